@@ -1,17 +1,25 @@
 package api
 
-import "time"
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
 
 // Name is a label under which people publish a file or folder. It leads to the current version, and
 // keeps earlier ones.
 type Name struct {
-	Label string `json:"label"`
+	Label string `json:"label"`           // in addresses: price-list
+	Title string `json:"title,omitempty"` // for people: Price list
 	// IPNS is the name in the IPFS network, /ipns/IPNS. It never changes.
 	IPNS    string `json:"ipns,omitempty"`
-	Account string `json:"account,omitempty"` // the owner
-	// Host is the name's own host, if the cluster has a domain for them (gateway.sites_domain).
-	Host string `json:"host,omitempty"`
-	// Hosts are other host names that lead here.
+	Account string `json:"account,omitempty"` // the owner; empty: the operator
+	// Plain marks a name that only `ipfs name publish` has published. As in kubo, it pins nothing,
+	// and its only address is the IPNS name. A new version, label or setting from this API ends that.
+	Plain bool `json:"plain,omitempty"`
+	// URL is the name's own host, if the cluster has a domain for them (gateway.sites_domain).
+	URL string `json:"url,omitempty"`
+	// Hosts are the own domains of the name.
 	Hosts []string `json:"hosts,omitempty"`
 	// Former are earlier labels. They still lead here.
 	Former []string `json:"former,omitempty"`
@@ -22,17 +30,26 @@ type Name struct {
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 	// Gone is set while the name is taken down.
 	Gone *Takedown `json:"gone,omitempty"`
+	// Warnings are the mistakes in the current version. The answer to a preview has those of the
+	// preview.
+	Warnings []Warning `json:"warnings,omitempty"`
 }
 
 // Version is content that a name leads to, or has led to.
 type Version struct {
-	Cid string    `json:"cid"`
-	At  time.Time `json:"at"`
-	By  string    `json:"by,omitempty"` // the account that published it
+	Cid string `json:"cid"`
+	// Path is set if `ipfs name publish` has published a path below Cid, or another name.
+	Path string    `json:"path,omitempty"`
+	At   time.Time `json:"at"`           // zero if an earlier release has published it
+	By   string    `json:"by,omitempty"` // the account that published it
 	// File is the name of a single file, for downloads.
 	File string `json:"file,omitempty"`
-	// Preview marks a version that was never current.
-	Preview bool `json:"preview,omitempty"`
+	// Preview marks a version that was never current. It has a Label and a URL of its own.
+	Preview bool   `json:"preview,omitempty"`
+	Label   string `json:"label,omitempty"`
+	URL     string `json:"url,omitempty"`
+	// Denied marks content that was taken down under its CID too.
+	Denied bool `json:"denied,omitempty"`
 }
 
 // Takedown says who has taken a name down, and when.
@@ -41,7 +58,22 @@ type Takedown struct {
 	By string    `json:"by,omitempty"`
 }
 
-// Current returns the version that the name leads to. Without one, its Cid is empty.
+// Warning is a mistake in the _redirects or _headers file of a website.
+type Warning struct {
+	File string `json:"file"`
+	Line int    `json:"line,omitempty"` // 0: the whole file
+	Text string `json:"text"`
+}
+
+// String returns the mistake with its place.
+func (w Warning) String() string {
+	if w.Line == 0 {
+		return w.File + ": " + w.Text
+	}
+	return fmt.Sprintf("%s, line %d: %s", w.File, w.Line, w.Text)
+}
+
+// Current returns the version that the name leads to, or the zero Version.
 func (n Name) Current() Version {
 	for _, v := range n.Versions {
 		if !v.Preview {
@@ -51,28 +83,135 @@ func (n Name) Current() Version {
 	return Version{}
 }
 
-// NameRequest is the body of POST /names/NAME, which makes one change. So only the fields of one
-// group are set.
+// Called returns the title, or the label if there is none.
+func (n Name) Called() string { return cmp.Or(n.Title, n.Label) }
+
+// Address returns the link to send to people, given the URL of a gateway. It does not depend on the
+// DNS records of an own domain.
+func (n Name) Address(gateway string) string {
+	if n.Plain {
+		return gateway + "/ipns/" + n.IPNS
+	}
+	return cmp.Or(n.URL, gateway+"/ipns/"+n.Label+n.Current().slash())
+}
+
+// Target returns the content path of the version. It is empty for the zero Version.
+func (v Version) Target() string {
+	if v.Path != "" || v.Cid == "" {
+		return v.Path
+	}
+	return "/ipfs/" + v.Cid
+}
+
+// Address returns a link to this very version, given the URL of a gateway.
+func (v Version) Address(gateway string) string {
+	if v.Label == "" {
+		return gateway + v.Target() + v.slash()
+	}
+	return cmp.Or(v.URL, gateway+"/ipns/"+v.Label+v.slash())
+}
+
+func (v Version) slash() string {
+	if v.File != "" {
+		return ""
+	}
+	return "/"
+}
+
+// Special values in a NameRequest.
+const (
+	OverNothing    = "nothing"  // Over: the name must have no current version yet
+	ReturnPrevious = "previous" // Return: the version before the current one
+)
+
+// NameRequest is the body of POST /names/NAME. All its changes are made in one step.
 type NameRequest struct {
-	// Cid publishes content as the current version, and creates the name if there is none.
+	// Over is the CID that the caller has seen as current, or OverNothing. If that is no longer so,
+	// nothing changes and the answer is 409.
+	Over string `json:"over,omitempty"`
+
+	// Cid publishes content as the current version. It creates the name if there is none, and brings
+	// back one that was taken down.
 	Cid  string `json:"cid,omitempty"`
 	File string `json:"file,omitempty"` // name of a single file, for downloads
-	// Over is the version that the publisher has seen. If another one is current, nothing changes.
-	Over string `json:"over,omitempty"`
 	// Uploaded says that the publisher has just added the content, with a pin for at most an hour.
 	// The name's pin replaces it.
 	Uploaded bool `json:"uploaded,omitempty"`
 	Preview  bool `json:"preview,omitempty"` // keeps the version without making it current
 
-	// Return makes an earlier version current: its CID, or "previous".
+	// Return makes a kept version or a preview current: its CID, or ReturnPrevious.
 	Return string `json:"return,omitempty"`
 
-	Label string `json:"label,omitempty"` // renames the name
+	Label string `json:"label,omitempty"` // a new label; the earlier one still leads here
+	Title string `json:"title,omitempty"`
+	// Account hands the name over to the account with this name or ID; "cluster" is the operator's.
+	Account string `json:"account,omitempty"`
 
-	Hosts   *[]string `json:"hosts,omitempty"` // replaces the host names
+	Hosts   *[]string `json:"hosts,omitempty"` // replaces the own domains
 	Keep    *int      `json:"keep,omitempty"`
-	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0s: for ever
+	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0: for ever
 
 	// Gone takes the name down everywhere, or brings it back.
 	Gone *bool `json:"gone,omitempty"`
+	// Content, with Gone, also denies the CIDs of all versions. Only administrators may do that.
+	Content bool `json:"content,omitempty"`
+}
+
+// The values of NameChange.Did. They fit between a person and a title.
+const (
+	DidPublish  = "published"
+	DidReplace  = "replaced"
+	DidPreview  = "previewed"
+	DidReturn   = "rolled back"
+	DidRename   = "renamed"
+	DidHandOver = "handed over"
+	DidSet      = "changed the settings of"
+	DidTakeDown = "took down"
+	DidRestore  = "brought back"
+	DidRemove   = "removed"
+)
+
+// NameChange is an entry in the history of names: By Did Title.
+type NameChange struct {
+	At      time.Time `json:"at"`
+	By      string    `json:"by,omitempty"` // an account; empty: the operator
+	Did     string    `json:"did"`
+	Title   string    `json:"title"` // what the name was called after the change
+	IPNS    string    `json:"ipns"`
+	Account string    `json:"account,omitempty"` // the owner after the change
+	Cid     string    `json:"cid,omitempty"`     // the new version
+	Was     string    `json:"was,omitempty"`     // the earlier title of a renamed name
+	// Undo is the request to POST /names/IPNS that takes the change back; nil: there is none.
+	Undo *NameRequest `json:"undo,omitempty"`
+}
+
+// The values of Domain.State.
+const (
+	DomainWorks       = "works"
+	DomainNoRecord    = "no_record"
+	DomainWrongRecord = "wrong_record"
+	DomainCached      = "cached"      // the record is right, but resolvers still have an old answer
+	DomainProxy       = "proxy"       // a proxy answers in the place of the gateway
+	DomainUnreachable = "unreachable" // the record is right, but no gateway answers
+	DomainCAA         = "caa"         // a CAA record forbids the certificate
+	DomainCertificate = "certificate" // only the certificate is missing
+	DomainUnknown     = "unknown"     // the check itself failed
+)
+
+// Domain is the result of checking an own domain of a name.
+type Domain struct {
+	Host  string `json:"host"`
+	URL   string `json:"url"`
+	State string `json:"state"`
+	// Text explains the state, and what to do about it.
+	Text string `json:"text"`
+	// Records are the DNS records to enter at the domain's provider.
+	Records []DNSRecord `json:"records"`
+}
+
+// DNSRecord is a record in a DNS zone.
+type DNSRecord struct {
+	Name  string `json:"name"`
+	Type  string `json:"type"`
+	Value string `json:"value"`
 }

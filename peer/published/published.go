@@ -138,7 +138,7 @@ func (p *Published) shown(ctx context.Context, r records.Record[wire.Name]) (wir
 	n := r.Value
 	n.IPNS = r.ID
 	if p.o.Sites != "" && n.Label != "" {
-		n.Host = n.Label + "." + p.o.Sites
+		n.URL = "https://" + n.Label + "." + p.o.Sites + "/"
 	}
 	id, err := peer.Decode(r.ID)
 	if err != nil {

@@ -125,7 +125,7 @@ func uploadFor(ctx context.Context, s *session, path, name string) (root api.Add
 
 // addressOf returns the best address of a name for people.
 func (s *session) addressOf(ctx context.Context, n wire.Name, dir bool) string {
-	for _, host := range append(n.Hosts, n.Host) {
+	for _, host := range n.Hosts {
 		if host != "" {
 			return "https://" + host + "/"
 		}
