@@ -24,7 +24,7 @@ func asFounder(t *testing.T, m *member) founder {
 	t.Helper()
 	m.stop()
 	return founder{t, m.id, newRaftTransport(newStreams(m.opts.Host), newRaftLogger(testLogger(t))), m,
-		termOf(time.Now())}
+		termOf(time.Now(), 0)}
 }
 
 // die ends the founder for good.

@@ -18,15 +18,28 @@ import (
 // handover needs no floor, because its voters follow a leader, which they would not if there had
 // been a later one.
 
-// termStep is the distance of the terms that peers choose at about the same time. So they mostly
-// choose the same one, and an election needs one more round at most.
-const termStep = 1000
+const (
+	// termStep is the distance of the terms that peers choose at about the same time. So they mostly
+	// choose the same one, and an election needs one more round at most.
+	termStep = 1000
+	// termEra is more than any time in milliseconds. A term is a multiple of it, plus a time.
+	termEra = 10_000_000_000_000
+	// termSkew is how far a term may be ahead of a correct clock.
+	termSkew = 60_000
+)
 
 var errBelowFloor = errors.New("the term began before this peer was started")
 
-// termOf returns the term with which elections go on at some time.
-func termOf(now time.Time) uint64 {
-	return uint64(max(0, now.UnixMilli())/termStep+1) * termStep // not negative
+// termOf returns the term with which elections go on at some time, given the latest known term.
+// Terms never go back, so after one wrong clock they would stay ahead of all floors, perhaps for
+// years. A term from the future therefore begins a new era, in which the time is right again.
+func termOf(now time.Time, known uint64) uint64 {
+	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra // not negative
+	term += known - known%termEra
+	if known > term+termSkew {
+		term += termEra
+	}
+	return term
 }
 
 // belowFloor reports whether a vote for the request could be a second one.
@@ -41,7 +54,8 @@ func (g *guard) raise() {
 		return
 	}
 	g.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.RequestVoteRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: termOf(time.Now()),
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
+		Term:      max(g.floor, termOf(time.Now(), g.floor)), // the clock may have been set back
 	}})
 }
 

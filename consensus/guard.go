@@ -63,8 +63,9 @@ type progress interface {
 func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 	return &guard{
 		NetworkTransport: t, terms: s.terms, answers: newAnswers(), log: s.log, snapshots: s.snapshots,
-		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal, floor: termOf(time.Now()),
-		low: make(chan struct{}, 1), rpcs: make(chan raft.RPC), handing: make(chan struct{}, 1),
+		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal,
+		floor: termOf(time.Now(), s.terms.current.Load()),
+		low:   make(chan struct{}, 1), rpcs: make(chan raft.RPC), handing: make(chan struct{}, 1),
 		stop: make(chan struct{}), hangs: func() bool { return false },
 	}
 }
