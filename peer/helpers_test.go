@@ -144,7 +144,7 @@ func startPeer(t testing.TB, o Options) *running {
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)
 		serving.Go(func() error { return p.Serve(ctx) })
-		serving.Go(func() error { return duty.Serve(ctx, p.consensus, o.Logger, p.Duties()...) })
+		serving.Go(func() error { return duty.Serve(ctx, p.Office(), o.Logger, p.Duties()...) })
 		r.served <- serving.Wait()
 	}()
 	t.Cleanup(r.stop)

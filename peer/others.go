@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/members"
@@ -67,6 +68,17 @@ func (p *Peer) Names(ctx context.Context) (map[peer.ID]string, error) { return p
 
 // Now returns the time at which pins, credentials and names end, by the clocks of all members.
 func (p *Peer) Now() time.Time { return p.others.Now() }
+
+// Office returns the state for the leader's duties. Several of them remove expired things, so a new
+// leader waits until it can compare its clock with others.
+func (p *Peer) Office() duty.State { return office{p.consensus, p.others} }
+
+type office struct {
+	duty.State
+	others *members.Others
+}
+
+func (o office) Leads() bool { return o.State.Leads() && o.others.KnowsTime() }
 
 // outside returns the reason why this peer has not joined a cluster since its start, or nil if it
 // has.

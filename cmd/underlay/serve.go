@@ -70,7 +70,7 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 	inside := []func(context.Context) error{
 		p.Serve, env.figures.History.Serve, denied.serve, door.registry.Serve,
 		func(ctx context.Context) error {
-			return duty.Serve(ctx, p.Replicated(), logger, duties(p, denied, private)...)
+			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private)...)
 		},
 		private.surveys.copies.Serve,
 		proxy.NewServer(p.Calls(), nil, env.requests("members", false, logger, members),

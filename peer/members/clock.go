@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // Now returns the time at which pins, credentials and names of the cluster end: the median of the
@@ -25,6 +27,23 @@ func (p *Others) Now() time.Time {
 		}
 	}
 	return median(clocks)
+}
+
+// KnowsTime reports whether Now rests on a majority of the voters. A peer may be elected before
+// anybody has greeted it.
+func (p *Others) KnowsTime() bool {
+	return p.roster.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
+}
+
+// hasMajority reports whether this peer and those that have greeted it are most of the voters.
+func (r *roster) hasMajority(self peer.ID, voters []peer.ID) bool {
+	heard := 0
+	for _, id := range voters {
+		if _, known := r.latest(id); known || id == self {
+			heard++
+		}
+	}
+	return heard > len(voters)/2
 }
 
 // clock returns what the sender's clock shows now.

@@ -3,6 +3,8 @@ package members
 import (
 	"testing"
 	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // One wrong clock has no effect, even this machine's.
@@ -27,5 +29,17 @@ func TestClockInTheMiddle(t *testing.T) {
 		if got := median(clocks).Sub(right); got != c.want {
 			t.Errorf("%s: the median is %v ahead, want %v", name, got, c.want)
 		}
+	}
+}
+
+func TestTimeNeedsAMajority(t *testing.T) {
+	var r roster
+	three := []peer.ID{"self", "second", "third"}
+	r.note("stranger", Hello{})
+	if !r.hasMajority("self", three[:1]) || r.hasMajority("self", three) {
+		t.Error("without a greeting by a voter only a single peer knows the time")
+	}
+	if r.note("second", Hello{}); !r.hasMajority("self", three) {
+		t.Error("two clocks of three are not enough")
 	}
 }
