@@ -9,9 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Caution returns the reason why no further disk may be replaced now, or an empty string. A disk
-// holds a vote and copies of pins, so each member must answer, vote and have its pins. Caution asks
-// no other peer.
+// Caution names the new members that still lack their vote or their pins, or is empty. Until then
+// no further disk may be replaced. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.others.Names(ctx)
 	if err != nil {
@@ -29,8 +28,8 @@ func (p *Peer) Caution(ctx context.Context) string {
 			name = strings.TrimSpace(name + " (" + id.String() + ")")
 		}
 		switch {
-		case !p.others.Connected(id):
-			why = append(why, name+" does not answer")
+		case len(voters) > 3 && len(voters)%2 == 0 && !p.others.Connected(id):
+			why = append(why, name+" does not answer") // perhaps its successor was not recognised
 		case !slices.Contains(voters, id):
 			why = append(why, name+" has no vote yet")
 		case p.isFetching(id):
@@ -43,29 +42,10 @@ func (p *Peer) Caution(ctx context.Context) string {
 	return "do not replace another disk yet: " + strings.Join(why, ", ")
 }
 
-// isFetching reports whether a member has not had all its pins since its start.
+// isFetching reports whether a new member is still fetching its pins.
 func (p *Peer) isFetching(id peer.ID) bool {
 	if id == p.ID() {
-		return p.fetching()
+		return p.startedEmpty && p.reconciler.Filling()
 	}
 	return p.others.Fetching(id)
-}
-
-// fetching reports whether this peer is in a cluster and has not had all its pins since its start.
-// Later work does not count, because a busy cluster always has some.
-func (p *Peer) fetching() bool {
-	select {
-	case <-p.consensus.Ready(context.Background()):
-	default:
-		return false
-	}
-	if p.complete.Load() {
-		return false
-	}
-	left := p.reconciler.Unfinished()
-	if p.reconciler.Checked() != nil || left.Queued+left.Pinning > 0 {
-		return true
-	}
-	p.complete.Store(true)
-	return false
 }

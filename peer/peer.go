@@ -121,7 +121,6 @@ type Peer struct {
 	keeper     *ipfs.Keeper
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
-	complete   atomic.Bool // this peer has had all its pins since its start
 	calls      *link.Calls
 	files      *files.Files
 	ahead      *ahead.Ahead
@@ -138,7 +137,8 @@ type Peer struct {
 	localSettings *settings.Local
 	settings      *settings.Settings
 
-	foreign chan error // gets a consensus.ErrForeign
+	startedEmpty bool       // without the data of a cluster
+	foreign      chan error // gets a consensus.ErrForeign
 
 	waitingMu sync.Mutex
 	waiting   error // why this peer is in no cluster yet
@@ -274,6 +274,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		return fmt.Errorf("open replicated pinset: %w", err)
 	}
 	p.onClose("replicated pinset", p.consensus.Close)
+	p.startedEmpty = !p.consensus.HasState()
 	return nil
 }
 
@@ -385,7 +386,8 @@ func (p *Peer) Ready() error {
 
 // standing returns this peer's part of the greetings that decides how many pins it gets.
 func (p *Peer) standing(ctx context.Context) *members.Standing {
-	s := &members.Standing{Queue: p.reconciler.Queued(), Fetching: p.fetching(), Tags: p.opts.Tags}
+	s := &members.Standing{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
+		Tags: p.opts.Tags}
 	if len(s.Tags) == 0 {
 		s.Tags = map[string]string{"group": "default"} // as IPFS Cluster has it
 	}

@@ -248,7 +248,7 @@ func (p *Others) meetMembers(ctx context.Context) error {
 		p.bar(other)
 		known := p.at(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||
-			(p.connected(known) && recent(known.greeted, greetInterval)) {
+			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID)) {
 			continue
 		}
 		g.Go(func() error {
@@ -263,6 +263,12 @@ func (p *Others) meetMembers(ctx context.Context) error {
 		})
 	}
 	return g.Wait()
+}
+
+// isNew reports whether a member lacks its vote or its pins. It is greeted more often, because an
+// operator waits for both.
+func (p *Others) isNew(id peer.ID) bool {
+	return p.Fetching(id) || !slices.Contains(p.o.Consensus.Voters(), id)
 }
 
 // bar excludes or admits the nodes of a member, as its record says.

@@ -23,7 +23,7 @@ const signTime = 2*greetInterval + greetTimeout
 type Standing struct {
 	Room  uint64 // bytes of blocks that it could still store
 	Queue int    // pins that wait to be fetched
-	// Fetching: it has not had all its pins since its start. Earlier versions leave it out.
+	// Fetching: it is new, and still fetching its pins. Earlier versions leave it out.
 	Fetching bool
 	Tags     map[string]string // such as its zone
 }
@@ -79,7 +79,7 @@ func (p *Others) memberSigns(ctx context.Context) (ids []peer.ID, signs []sign) 
 	return ids, signs
 }
 
-// Fetching reports whether a member has not had all its pins since its start.
+// Fetching reports whether a new member is still fetching its pins.
 func (p *Others) Fetching(id peer.ID) bool {
 	s, _ := p.roster.latest(id)
 	return s.Standing != nil && s.Standing.Fetching

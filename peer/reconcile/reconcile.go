@@ -212,7 +212,7 @@ func (r *Reconciler) mark(c cid.Cid, status api.TrackerStatus) *merkledag.Progre
 // settle records the result of an attempt and wakes its waiters. After a failure it plans the next
 // attempt.
 func (r *Reconciler) settle(c cid.Cid, err error) {
-	r.check.attempted(c)
+	r.check.ended(c)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for watcher := range r.watchers[c] {

@@ -232,3 +232,18 @@ func TestRecoverAllRetriesWhatFailed(t *testing.T) {
 	}
 	g.awaitLocal(bad.pin(0), api.IPFSPinStatusRecursive)
 }
+
+func TestFillingEndsWithThePinsOfTheStart(t *testing.T) {
+	g := newRig(t)
+	first := makeTree(t, "at the start")
+	g.feed.set(first.pin(api.PinModeRecursive))
+	close(g.feed.ready)
+	g.serve()
+	g.eventually("the pin waits for its blocks", func() bool { return g.Checked() == nil })
+	if !g.Filling() {
+		t.Error("the peer lacks a pin, and is not filling")
+	}
+	g.feed.set(makeTree(t, "later").pin(api.PinModeRecursive))
+	g.addTree("at the start")
+	g.eventually("only later work is left", func() bool { return !g.Filling() })
+}

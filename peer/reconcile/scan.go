@@ -98,12 +98,20 @@ var ErrUnchecked = errors.New("local pins are still being compared with the pins
 // local pins.
 func (r *Reconciler) Checked() error { return r.check.err() }
 
-// startCheck tracks the CIDs that the first scan finds, until an attempt at each has shown whether
-// its blocks are here.
+// Filling reports whether first attempts at the differences of the first scan are still running.
+// Failed attempts and later work do not count, because some clusters always have them.
+func (r *Reconciler) Filling() bool {
+	r.check.mu.Lock()
+	defer r.check.mu.Unlock()
+	return len(r.check.running) > 0
+}
+
+// startCheck tracks the CIDs that the first scan finds.
 type startCheck struct {
-	mu   sync.Mutex
-	over bool // the scan is complete
-	open map[cid.Cid]struct{}
+	mu      sync.Mutex
+	over    bool                 // the scan is complete
+	open    map[cid.Cid]struct{} // no attempt has shown yet whether the blocks are here
+	running map[cid.Cid]struct{} // no attempt has ended yet
 }
 
 func (s *startCheck) add(c cid.Cid) {
@@ -113,9 +121,16 @@ func (s *startCheck) add(c cid.Cid) {
 		return
 	}
 	if s.open == nil {
-		s.open = make(map[cid.Cid]struct{})
+		s.open, s.running = make(map[cid.Cid]struct{}), make(map[cid.Cid]struct{})
 	}
-	s.open[c] = struct{}{}
+	s.open[c], s.running[c] = struct{}{}, struct{}{}
+}
+
+func (s *startCheck) ended(c cid.Cid) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.open, c)
+	delete(s.running, c)
 }
 
 func (s *startCheck) attempted(c cid.Cid) {
