@@ -19,12 +19,12 @@ import (
 	"time"
 )
 
-// TestStoredBefore starts peers with the data of the first build of each format. Every peer must
+// TestStoredBefore starts peers with the data of an earlier build of each format. Every peer must
 // give the answers of that build.
 func TestStoredBefore(t *testing.T) {
-	for _, first := range []string{"c2083a9"} {
-		t.Run(first, func(t *testing.T) {
-			c := startStored(t, filepath.Join("testdata", "stored-by-"+first+".tar.gz"))
+	for build, ports := range map[string]int{"c2083a9": 46000, "9726211": 14000} {
+		t.Run(build, func(t *testing.T) {
+			c := startStored(t, filepath.Join("testdata", "stored-by-"+build+".tar.gz"), ports)
 			want := readAnswers(t, filepath.Join(c.Dir, "answers.txt"))
 			for _, p := range c.Peers {
 				Eventually(t, time.Minute, func() error { return p.answersAsBefore(want) })
@@ -39,8 +39,8 @@ func TestStoredBefore(t *testing.T) {
 	}
 }
 
-// startStored starts the three peers of an archive on free ports.
-func startStored(t *testing.T, archive string) *Cluster {
+// startStored starts the three peers of an archive on free ports. Its own began at ports.
+func startStored(t *testing.T, archive string, ports int) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Dir: t.TempDir(), acked: make(map[string]bool)}
 	unpack(t, archive, c.Dir)
@@ -56,7 +56,7 @@ func startStored(t *testing.T, archive string) *Cluster {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(file, relocate(settings, p.dir, base), 0o600); err != nil {
+		if err := os.WriteFile(file, relocate(settings, p.dir, ports, base), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -70,15 +70,15 @@ func startStored(t *testing.T, archive string) *Cluster {
 	return c
 }
 
-// relocate changes the directory and the ports in stored settings. Stored ports begin with 46000.
-func relocate(settings []byte, dir string, base int) []byte {
+// relocate changes the directory and the ports in stored settings.
+func relocate(settings []byte, dir string, from, base int) []byte {
 	var out []string
 	for line := range strings.Lines(string(settings)) {
 		if strings.HasPrefix(line, "data_dir:") {
 			line = "data_dir: " + filepath.Join(dir, "data") + "\n"
 		}
 		for i := range 3 {
-			old, now := fmt.Sprint(460+i), fmt.Sprint(base/100+i)
+			old, now := fmt.Sprint(from/100+i), fmt.Sprint(base/100+i)
 			line = strings.NewReplacer(":"+old, ":"+now, "tcp/"+old, "tcp/"+now, "udp/"+old,
 				"udp/"+now).Replace(line)
 		}
@@ -158,6 +158,12 @@ func (p *Peer) answersAsBefore(want map[string][]string) error {
 	get := func(url string) func() ([]byte, error) {
 		return func() ([]byte, error) { return p.Do("GET", url) }
 	}
+	var blog struct{ ID string }
+	for _, key := range want["keys"] {
+		if strings.Contains(key, `"blog"`) {
+			_ = json.Unmarshal([]byte(key), &blog) // holds reports a broken line
+		}
+	}
 	for _, q := range []struct {
 		section string
 		ask     func() ([]byte, error)
@@ -166,8 +172,7 @@ func (p *Peer) answersAsBefore(want map[string][]string) error {
 		{"allocations", get("/allocations"), ""},
 		{"pins", rpc("pin/ls", "type=recursive", "stream=true", "names=true"), ""},
 		{"keys", rpc("key/list"), "Keys"},
-		{"name", rpc("name/resolve", "k51qzi5uqu5dl1dur3ow1xdhhizizy52muifupyop4cu9x4l527oo5kf5px8hz"),
-			""},
+		{"name", rpc("name/resolve", blog.ID), ""},
 		{"files", rpc("files/stat", "/"), ""},
 		{"setting", rpc("config", "Import.CidVersion"), ""},
 		{"denied", get("/deny"), ""},
