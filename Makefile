@@ -56,7 +56,7 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 	internal/tools/fuzz.sh $(FUZZ)
 
 fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, power cuts (UNDERLAY_SEED=n replays)
-	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 150m ./test/itest ./consensus/...
+	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./test/itest ./consensus/...
 	internal/tools/fuzz.sh 600 7200
 
 race: ## run the unit tests, and peers that store adds and pins, with the race detector

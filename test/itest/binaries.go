@@ -71,19 +71,25 @@ var building sync.Map
 func build(pkg string) (string, error) {
 	once, _ := building.LoadOrStore(pkg, sync.OnceValues(func() (string, error) {
 		out := filepath.Join(root(), "bin", filepath.Base(pkg))
-		cmd := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w", "-o", out, pkg)
-		cmd.Dir = moduleOf(pkg)
-		cmd.Env = append([]string{"CGO_ENABLED=0"}, os.Environ()...) // `make race` sets it to 1
-		if pkg == servicePkg {
-			// Later versions of net/http cancel uploads that it answers before it has read them.
-			cmd.Env = append(cmd.Env, "GOTOOLCHAIN=go1.26.8")
-		}
-		if msg, err := cmd.CombinedOutput(); err != nil {
-			return "", fmt.Errorf("build %s: %w\n%s", pkg, err, msg)
-		}
-		return out, nil
+		return out, compile(moduleOf(pkg), pkg, out)
 	}))
 	return once.(func() (string, error))()
+}
+
+// compile builds a package of the module in dir.
+func compile(dir, pkg, out string, flags ...string) error {
+	args := append([]string{"build", "-trimpath", "-ldflags", "-s -w", "-o", out}, flags...)
+	cmd := exec.Command("go", append(args, pkg)...)
+	cmd.Dir = dir
+	cmd.Env = append([]string{"CGO_ENABLED=0"}, os.Environ()...) // `make race` sets it to 1
+	if pkg == servicePkg {
+		// Later versions of net/http cancel uploads that it answers before it has read them.
+		cmd.Env = append(cmd.Env, "GOTOOLCHAIN=go1.26.8")
+	}
+	if msg, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("build %s: %w\n%s", pkg, err, msg)
+	}
+	return nil
 }
 
 // environ returns the environment for peers. Variables of the tests begin with UNDERLAY_ too, and a

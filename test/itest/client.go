@@ -194,6 +194,18 @@ func (p *Peer) post(url, body string) ([]byte, error) {
 	return p.send(http.MethodPost, url, strings.NewReader(body), "application/json")
 }
 
+// postFor is post for a test that cannot go on without the object in the answer.
+func (p *Peer) postFor(t testing.TB, url, body string, object any) {
+	t.Helper()
+	answer, err := p.post(url, body)
+	if err == nil {
+		err = json.Unmarshal(answer, object)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // get reads a JSON object of the REST API, or of any other URL of the peer.
 func (p *Peer) get(url string, object any) error {
 	answer, err := p.Do(http.MethodGet, url)

@@ -41,6 +41,7 @@ type Peer struct {
 	PSA     string `json:"psa"`
 
 	dir     string
+	program string   // runs from the next start on; empty: the binary under test
 	env     []string // added to the environment at the next start
 	flags   []string // added to the command line at the next start
 	http    *http.Client
@@ -206,7 +207,11 @@ func (c *Cluster) Restart(p *Peer) {
 		c.t.Fatal(err)
 	}
 	defer log.Close()
-	p.cmd = exec.Command(Underlay(c.t), append([]string{"daemon", "--config",
+	program := p.program
+	if program == "" {
+		program = Underlay(c.t)
+	}
+	p.cmd = exec.Command(program, append([]string{"daemon", "--config",
 		filepath.Join(p.dir, "underlay.yaml")}, p.flags...)...)
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.Env = append(append(environ(), c.runtimeDir()), p.env...)

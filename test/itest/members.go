@@ -65,6 +65,20 @@ ipfs: {Addresses: {Swarm: ["/ip4/127.0.0.1/tcp/%d"]}}
 	return p
 }
 
+// prepareThree adds the three first members of a new cluster.
+func (c *Cluster) prepareThree() []*Peer {
+	c.t.Helper()
+	var addrs []string
+	for i := range 3 {
+		c.prepare(fmt.Sprint("peer", i+1))
+		addrs = append(addrs, c.clusterAddr(i))
+	}
+	for _, p := range c.Peers {
+		changeSettings(c.t, p, func(settings map[string]any) { set(settings, "cluster", "peers", addrs) })
+	}
+	return c.Peers
+}
+
 // changeSettings changes the settings file of a peer, which has a map for each section.
 func changeSettings(t testing.TB, p *Peer, change func(settings map[string]any)) {
 	t.Helper()
@@ -132,6 +146,7 @@ type consensusStatus struct {
 	ID      string
 	Leader  string
 	Voter   bool
+	Caution string
 	Waiting map[string]string // why members have no vote, by ID
 }
 

@@ -1,0 +1,141 @@
+package itest
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// previousRelease is the commit whose peers must form one cluster with those of this tree.
+const previousRelease = "9726211"
+
+// previousProgram builds the previous release from the history, unless bin has it.
+func previousProgram(t *testing.T) string {
+	out := filepath.Join(root(), "bin", "underlay-"+previousRelease)
+	if _, err := os.Stat(out); err == nil {
+		return out
+	}
+	if !faultMode() {
+		t.Skip("builds the previous release: only in fault mode (UNDERLAY_FAULT=1)")
+	}
+	dir := t.TempDir()
+	if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
+		previousRelease, dir).CombinedOutput(); err != nil {
+		t.Fatalf("check out %s: %v: %s", previousRelease, err, msg)
+	}
+	if err := compile(dir, underlayPkg, out); err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// Peers of the previous release are replaced one by one, and one goes back in between. A token and
+// a user of that release work all the time, through old and new peers, and keep their things.
+func TestRollingUpgrade(t *testing.T) {
+	old := previousProgram(t)
+	c := newCluster(t)
+	for _, p := range c.prepareThree() {
+		p.program = old
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	c.As(mustToken(t, c.Peers[0], `"admin"`))
+	token := mustToken(t, c.Peers[0], `"add", "pin"`)
+	const password = "the password of anna"
+	c.must(c.Peers[0].post("/access/users",
+		`{"name": "anna", "password": "`+password+`", "scopes": ["add", "pin"]}`))
+	job := c.signed(func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) })
+	anna := c.signed(func(r *http.Request) { r.SetBasicAuth("anna", password) })
+
+	l := startLoad(t, "upgrade", writer{"token", job, true, 100 * time.Millisecond},
+		writer{"user", anna, true, 100 * time.Millisecond})
+	things := c.makeThings(job, 0)
+	for n, step := range []struct {
+		peer    int
+		program string
+	}{{0, ""}, {1, ""}, {0, old}, {0, ""}, {2, ""}} {
+		p := c.Peers[step.peer]
+		c.Stop(p)
+		p.program = step.program
+		c.RestartReady(p)
+		l.awaitAcks(12, 2)
+		for i, thing := range things {
+			c.endThing(thing, job[(i+1)%3], anna[(i+2)%3])
+		}
+		things = c.makeThings(job, n+1)
+	}
+	l.stop()
+	l.verify(c.Peers...)
+	l.handOver(c)
+	if failed := l.failed(); failed != nil {
+		t.Errorf("writes failed during the upgrade: %s", strings.Join(failed, "\n"))
+	}
+	t.Logf("%d writes; longest time without one %s", len(l.acks), l.longestGap())
+}
+
+// signing changes each request before it is sent.
+type signing struct {
+	http.RoundTripper
+	sign func(*http.Request)
+}
+
+func (s signing) RoundTrip(req *http.Request) (*http.Response, error) {
+	req = req.Clone(req.Context())
+	s.sign(req)
+	return s.RoundTripper.RoundTrip(req)
+}
+
+// signed returns the peers as a client with another credential uses them.
+func (c *Cluster) signed(sign func(*http.Request)) (peers []*Peer) {
+	for _, p := range c.Peers {
+		q := *p
+		q.http = &http.Client{Timeout: requestTimeout,
+			Transport: signing{&http.Transport{DisableKeepAlives: true}, sign}}
+		peers = append(peers, &q)
+	}
+	return peers
+}
+
+// ownedThing is content with a pin, a request of the pinning service and a file.
+type ownedThing struct{ content, cid, request string }
+
+// makeThings makes one thing through each peer. Each is published, and all peers resolve it.
+func (c *Cluster) makeThings(peers []*Peer, round int) (things []ownedThing) {
+	for _, p := range peers {
+		content := fmt.Sprint(p.Name, "-", round)
+		cid := p.mustAdd(c.t, []byte(content), "cid-version=1")
+		request, err := p.RequestPin(InlineCID(content), content)
+		c.must(nil, err)
+		c.must(nil, p.WriteFile("/"+content, []byte(content)))
+		answer, err := p.RPC("name/publish", "/ipfs/"+cid, "offline=true", "allow-offline=true")
+		c.must(nil, err)
+		var published struct{ Name string }
+		c.must(nil, json.Unmarshal([]byte(answer), &published))
+		for _, q := range peers {
+			if got, err := q.Fetch("/ipns/" + published.Name); string(got) != content {
+				c.t.Errorf("the name through %s: %q, %v; want %q", q.Name, got, err, content)
+			}
+		}
+		things = append(things, ownedThing{content, cid, request.RequestID})
+	}
+	return things
+}
+
+// endThing checks that the owner finds and removes a thing, and that nobody else unpins it.
+func (c *Cluster) endThing(thing ownedThing, owner, stranger *Peer) {
+	if _, err := stranger.RPC("pin/rm", thing.cid); !isStatus(err, http.StatusForbidden) {
+		c.t.Errorf("unpin of %s by a stranger through %s: %v", thing.content, stranger.Name, err)
+	}
+	if got, err := owner.ReadFile("/" + thing.content); got != thing.content {
+		c.t.Errorf("file %s through %s: %q, %v", thing.content, owner.Name, got, err)
+	}
+	c.must(owner.RPC("pin/rm", thing.cid))
+	c.must(owner.PinRequest(thing.request))
+	c.must(nil, owner.DeleteRequest(thing.request))
+}
