@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/audit"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/keys"
@@ -77,6 +78,11 @@ func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypt
 		ring = ring.Renaming()
 	}
 	return ring.Keystore, ring.Self, nil
+}
+
+// HandOverKeys gives the keys and names of an account to another one, and counts them.
+func (p *Peer) HandOverKeys(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	return p.keys.HandOverAll(ctx, from, to)
 }
 
 // Held fetches blocks from the members' nodes only. They have pinned content, the shared files, and

@@ -1,6 +1,6 @@
 // Package keys keeps the private keys with which a cluster publishes names. All peers share one
-// keystore, and one key called self. The keys are replicated values, sealed with the cluster
-// secret.
+// keystore, and one key called self. Tenants have names and a self of their own (tenant.go). The
+// keys are sealed replicated values.
 //
 // Promise: a change through any peer holds on all peers when the call returns. A rename never loses
 // a key. No file of a peer contains an unsealed key.

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -49,30 +50,38 @@ func (k *Keys) Open(ctx context.Context) (Keyring, error) {
 	if err := k.values.Barrier(ctx); err != nil {
 		return Keyring{}, fmt.Errorf("read the keys of the cluster: %w", err)
 	}
-	self, err := k.self(ctx)
+	self, err := k.ownSelf(ctx)
 	if err != nil {
 		return Keyring{}, err
 	}
 	return Keyring{Keystore: view{ctx, k}, Self: self}, nil
 }
 
-// self returns the key called self. The first call in the cluster makes it.
-func (k *Keys) self(ctx context.Context) (crypto.PrivKey, error) {
+// self returns the key called self in a place. The first call makes it.
+func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 	for {
-		key, _, err := k.get(ctx, selfPlace)
+		key, _, err := k.get(ctx, place)
 		if !errors.Is(err, state.ErrNotFound) {
 			return key, err
 		}
 		key, _, err = crypto.GenerateEd25519Key(rand.Reader)
 		if err != nil {
-			return nil, fmt.Errorf("make the cluster's own key: %w", err)
+			return nil, fmt.Errorf("make the key self: %w", err)
 		}
-		op, err := k.places.Put(selfPlace, key)
+		op, err := k.places.Put(place, key)
 		if err != nil {
 			return nil, err
 		}
-		err = k.commit(ctx, op.IfRevision(0))
-		if !errors.Is(err, consensus.ErrConflict) { // on a conflict another peer has made it
+		id, err := peer.IDFromPrivateKey(key)
+		if err != nil {
+			return nil, err
+		}
+		ops := []consensus.Op{op.IfRevision(0)}
+		if place != selfPlace { // the cluster's belongs to its first publisher
+			ops = append(ops, own(ctx, id))
+		}
+		err = k.commit(consensus.WithAction(ctx, nil), ops...) // not the change that was asked for
+		if !errors.Is(err, consensus.ErrConflict) {            // on a conflict another peer has made it
 			return key, err
 		}
 	}

@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
@@ -44,7 +45,10 @@ func (v view) find(name string) (crypto.PrivKey, uint64, error) {
 	if name == "" {
 		return nil, 0, errNoName
 	}
-	key, revision, err := v.keys.get(v.ctx, names+name)
+	key, revision, err := v.keys.get(v.ctx, v.place(name))
+	if err == nil && !v.sees(key) {
+		err = state.ErrNotFound
+	}
 	if errors.Is(err, state.ErrNotFound) {
 		return nil, 0, keystore.ErrNoSuchKey // kubo compares with ==
 	}
@@ -56,7 +60,7 @@ func (v view) Put(name string, key crypto.PrivKey) error {
 	if name == "" {
 		return errNoName
 	}
-	op, err := v.keys.places.Put(names+name, key)
+	op, err := v.keys.places.Put(v.place(name), key)
 	if err != nil {
 		return err
 	}
@@ -89,7 +93,7 @@ func (v view) Delete(name string) error {
 			forget = nil
 		}
 		err = v.keys.commit(v.ctx,
-			append(forget, consensus.DelValueOp(names+name).IfRevision(revision))...)
+			append(forget, consensus.DelValueOp(v.place(name)).IfRevision(revision))...)
 		// On a conflict another peer has changed it, so try again.
 		if !errors.Is(err, consensus.ErrConflict) && !errors.Is(err, state.ErrNotFound) {
 			return err
@@ -108,38 +112,25 @@ func (v view) others(name string, key crypto.PrivKey) (bool, error) {
 	return false, err
 }
 
-// sees reports whether the owner of the request may list a key.
-func (v view) sees(name string) (bool, error) {
-	who := consensus.OwnerOf(v.ctx)
-	if !who.Apart { // it sees all keys
-		return true, nil
-	}
-	key, err := v.Get(name)
-	if err != nil {
-		return false, err
-	}
-	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		return false, err
-	}
-	owner, _, err := v.keys.ownerOf(v.ctx, id)
-	return who.May(consensus.See, consensus.AKey, owner), err
-}
-
 // List implements keystore.Keystore.
 func (v view) List() ([]string, error) {
 	values, err := v.keys.values.Values(consensus.WithStale(v.ctx), names)
 	if err != nil {
 		return nil, err
 	}
+	who := consensus.OwnerOf(v.ctx)
 	called := make([]string, 0, len(values))
 	for _, value := range values {
-		name := strings.TrimPrefix(value.Key, names)
-		if sees, err := v.sees(name); err != nil {
-			return nil, err
-		} else if sees {
+		stored := strings.TrimPrefix(value.Key, names)
+		name := strings.TrimPrefix(stored, prefixOf(who.Name))
+		switch {
+		case who.Apart && (name == selfName || !v.seesAt(value.Key)): // kubo lists self anyway
+		case name == selfName:
+			called = append(called, stored)
+		default:
 			called = append(called, name)
 		}
 	}
-	return called, nil
+	slices.Sort(called)
+	return slices.Compact(called), nil
 }

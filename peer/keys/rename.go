@@ -77,10 +77,10 @@ func (r *renaming) rename(from string) error {
 			return err
 		}
 	}
-	op, err := r.keys.places.Put(names+r.to, key)
+	op, err := r.keys.places.Put(r.place(r.to), key)
 	if err != nil {
 		return err
 	}
 	return r.keys.commit(r.ctx, op.IfRevision(there),
-		consensus.DelValueOp(names+from).IfRevision(revision))
+		consensus.DelValueOp(r.place(from)).IfRevision(revision))
 }

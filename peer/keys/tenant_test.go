@@ -1,0 +1,44 @@
+package keys
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/ipfs/boxo/keystore"
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit/lone"
+)
+
+// Keys stay with their accounts when tenants are switched on and off.
+func TestKeysOfTenants(t *testing.T) {
+	k := newKeys(t, lone.Open(t, t.TempDir()))
+	as := func(name string, apart bool) Keyring {
+		ring, err := k.Open(consensus.WithOwner(t.Context(),
+			consensus.Owner{Name: name, Confined: true, Apart: apart}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ring
+	}
+	early := put(t, as("oidc a", false), "site")
+	late := put(t, as("oidc a/b", true), "site")
+	put(t, as("oidc a", true), "b/site")
+	wantNames(t, as("oidc a", true), "b/site", "site")
+	wantNames(t, as("oidc a/b", true), "site")
+	for name, want := range map[string]crypto.PrivKey{"oidc a": early, "oidc a/b": late} {
+		for _, apart := range []bool{true, false} {
+			if got, err := as(name, apart).Get("site"); err != nil || !got.Equals(want) {
+				t.Errorf("%s, apart %t, gets another key: %v", name, apart, err)
+			}
+		}
+	}
+	if _, err := as("oidc a/b", true).Get("oidc a/self"); !errors.Is(err, keystore.ErrNoSuchKey) {
+		t.Errorf("get the key of another tenant: %v", err)
+	}
+	if n, err := k.HandOverAll(t.Context(), "oidc a/b", consensus.Owner{}); n != 2 || err != nil {
+		t.Errorf("handed over %d keys, %v, want 2", n, err)
+	}
+	wantNames(t, k.open(t), "oidc a/b/site", "oidc a/self", "self-2", "site", "site-2")
+}
