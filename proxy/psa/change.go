@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -95,7 +96,56 @@ func (s *Service) find(ctx context.Context, id requestID) (record, error) {
 	if err != nil {
 		return record{}, err
 	}
-	return r.whole()
+	return s.owned(ctx, r)
+}
+
+// owned decodes the rest of a record. Earlier releases stored no account there, but did in the
+// claim if the account had a quota.
+func (s *Service) owned(ctx context.Context, r record) (record, error) {
+	r, err := r.whole()
+	if err != nil || r.account != consensus.Anybody {
+		return r, err
+	}
+	pin, err := s.state.Local().Entry(ctx, r.pin.Cid)
+	for _, c := range pin.Claims {
+		if c.Owner == r.owner() {
+			r.account = consensus.AccountOf(c)
+		}
+	}
+	return r, err
+}
+
+// HandOver gives the requests of an account to another one, and counts them. Their claims move with
+// the account's other pins.
+func (s *Service) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
+	err error) {
+	const atOnce = 32 // so many of the largest requests fit into a log entry
+	err = s.eachRecord(ctx, query{}, func(page []record) error {
+		return each(func(some []record) error {
+			n, err := s.handOver(ctx, some, from, to.Name)
+			moved += n
+			return err
+		})(slices.Collect(slices.Chunk(page, atOnce)))
+	})
+	return moved, err
+}
+
+func (s *Service) handOver(ctx context.Context, some []record, from, to string) (n int, err error) {
+	err = s.change(ctx, func(d *draft) error {
+		for _, r := range some {
+			r, err := s.find(d.ctx, r.id)
+			if err == nil && r.account == from {
+				r.account = to
+				err = d.store(r.request, r.revision)
+			}
+			if err != nil && !errors.Is(err, errNoRequest) {
+				return err
+			}
+		}
+		n = len(d.ops)
+		return nil
+	})
+	return n, err
 }
 
 // change commits the draft that build completes.
@@ -123,7 +173,8 @@ type draft struct {
 	cids []*cidDraft
 }
 
-func (d *draft) add(r request) error {
+// store stores a request, if the one with its time has this revision.
+func (d *draft) store(r request, revision uint64) error {
 	data, err := r.encode()
 	if err != nil {
 		return err
@@ -132,15 +183,18 @@ func (d *draft) add(r request) error {
 		return fault.With(http.StatusRequestEntityTooLarge, fmt.Errorf("the request has %d bytes; the "+
 			"limit is %d", len(data), consensus.MaxValueBytes))
 	}
+	d.ops = append(d.ops, consensus.SetValueOp(r.key(), data).IfRevision(revision))
+	return nil
+}
+
+func (d *draft) add(r request) error {
 	on, err := d.on(r.pin.Cid)
 	if err != nil {
 		return err
 	}
 	on.made = append(on.made, r)
-	d.ops = append(d.ops,
-		consensus.SetValueOp(r.key(), data).IfRevision(0), // fails if another request has the same time
-		consensus.SetValueOp(r.indexKey(), nil))
-	return nil
+	d.ops = append(d.ops, consensus.SetValueOp(r.indexKey(), nil))
+	return d.store(r, 0)
 }
 
 func (d *draft) remove(r record, successor api.Cid) error {
@@ -155,12 +209,3 @@ func (d *draft) remove(r record, successor api.Cid) error {
 }
 
 func waitKey(c api.Cid) string { return waitSpace + c.String() }
-
-// waits returns the note of an unsettled CID. Its revision is 0 if there is none.
-func (d *draft) waits(c api.Cid) (consensus.Value, error) {
-	v, err := d.state.Value(d.ctx, waitKey(c))
-	if errors.Is(err, state.ErrNotFound) {
-		return consensus.Value{}, nil
-	}
-	return v, err
-}

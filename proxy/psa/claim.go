@@ -1,6 +1,7 @@
 package psa
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -65,11 +66,11 @@ func (d *draft) finish() ([]consensus.Op, error) {
 }
 
 func (d *draft) finishOn(on *cidDraft) error {
-	waits, err := d.waits(on.Cid)
+	waits, err := d.notes.Get(d.ctx, on.Cid.String())
 	if err != nil {
 		return err
 	}
-	if len(on.made) > 0 && len(waits.Data) > 0 { // the pin no longer waits for a successor
+	if len(on.made) > 0 && len(waits.Value) > 0 { // the pin no longer waits for a successor
 		if err := d.sweep(on); err != nil {
 			return err
 		}
@@ -93,7 +94,7 @@ func (d *draft) finishOn(on *cidDraft) error {
 		d.ops = append(d.ops, consensus.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
 	case !requested && waits.Revision != 0:
 		on.Entry = d.cluster.Relax(d.ctx, rest)
-		d.ops = append(d.ops, consensus.DelValueOp(waitKey(on.Cid)).IfRevision(waits.Revision))
+		d.ops = append(d.ops, d.notes.Delete(waits))
 	default:
 		on.Entry = d.cluster.Relax(d.ctx, rest)
 		if on.swept || len(on.made) > 0 && !on.knownToBeHeld() {
@@ -127,26 +128,13 @@ func (d *draft) claim(on *cidDraft, r request) (err error) {
 // removed through another API, or if an earlier build made the requests. It also rewrites the
 // records, so that a concurrent end of a request is a conflict.
 func (d *draft) restore(on *cidDraft) error {
-	from, to := (&query{}).keys()
-	err := d.eachRecordOf(d.ctx, []api.Cid{on.Cid}, from, to, func(records []record) error {
-		for _, r := range records {
-			r, err := r.whole()
-			if err != nil {
-				return err
-			}
-			if !slices.ContainsFunc(on.ended, func(e request) bool { return e.id == r.id }) {
-				data, err := r.encode()
-				if err != nil {
-					return err
-				}
-				d.ops = append(d.ops, consensus.SetValueOp(r.key(), data).IfRevision(r.revision))
-			}
-			if err := d.claim(on, r.request); err != nil {
-				return err
-			}
+	err := d.eachRecord(d.ctx, query{cids: []api.Cid{on.Cid}}, each(func(r record) error {
+		r, err := r.whole()
+		if err == nil && !slices.ContainsFunc(on.ended, func(e request) bool { return e.id == r.id }) {
+			err = d.store(r.request, r.revision)
 		}
-		return nil
-	})
+		return cmp.Or(err, d.claim(on, r.request))
+	}))
 	if err != nil || on.earlier.revision == 0 {
 		return err
 	}

@@ -1,7 +1,6 @@
 package psa
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -139,23 +137,13 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// leaderless is a state without a leader.
-type leaderless struct{ State }
-
-func (leaderless) Pins(ctx context.Context) (consensus.Pins, error) {
-	return nil, fmt.Errorf("read pinset: %w", consensus.ErrNoLeader)
-}
-
-func (leaderless) Transact(context.Context, func(context.Context) ([]consensus.Op,
-	error)) (consensus.Commit, error) {
-	return consensus.Commit{}, consensus.ErrNoLeader
-}
-
-// Without a leader the answer has a Retry-After.
-func TestWithoutLeader(t *testing.T) {
+// While the replicated state is unavailable, the answer has a Retry-After.
+func TestUnavailable(t *testing.T) {
 	r := newRig(t)
 	made := r.post(cidOf(t, 1), "")
-	r.handler = New(Options{State: leaderless{r.Consensus}, Cluster: r.cluster}).Handler()
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
 	for request, body := range map[string]string{
 		"GET /pins": "", "POST /pins": fmt.Sprintf(`{"cid":%q}`, inline),
 		"GET /pins/" + made.RequestID:    "",

@@ -1,11 +1,10 @@
 package psa
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
-
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -62,7 +61,7 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	who := consensus.OwnerOf(ctx)
 	for _, r := range page {
 		if who.Confined { // the account is in the rest
-			whole, err := r.whole()
+			whole, err := t.owned(ctx, r)
 			if err != nil {
 				return nil, err
 			}
@@ -113,71 +112,51 @@ func cut(newest []record, limit int) []record {
 
 // eachRecord calls f with pages of the records that may match, newest first.
 func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) error) error {
-	from, to := q.keys()
-	if len(q.cids) > 0 {
-		return s.eachRecordOf(ctx, q.cids, from, to, f)
-	}
-	return eachValue(ctx, s.state, from, to, func(values []consensus.Value) error {
-		records, err := decodeRecords(values)
-		if err != nil {
-			return err
-		}
-		return f(records)
-	})
-}
-
-func decodeRecords(values []consensus.Value) ([]record, error) {
-	records := make([]record, len(values))
-	for i, v := range values {
-		var err error
-		if records[i], err = decodeRecord(v); err != nil {
-			return nil, err
-		}
-	}
-	return records, nil
-}
-
-// eachRecordOf is eachRecord for the requests of some CIDs. It uses the index.
-func (s *Service) eachRecordOf(ctx context.Context, cids []api.Cid, from, to string,
-	f func([]record) error) error {
-	var keys []string
-	for _, c := range cids {
-		prefix := indexKeys(c)
-		first, end := prefix+from[len(recordSpace):], prefix+to[len(recordSpace):]
-		err := eachValue(ctx, s.state, first, end, func(values []consensus.Value) error {
-			for _, v := range values {
-				keys = append(keys, recordSpace+v.Key[len(prefix):])
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	slices.Sort(keys)
-	for page := range slices.Chunk(slices.Compact(keys), listPage) {
-		var values []consensus.Value
-		for _, key := range page {
-			// Nothing is found if the request has just ended.
-			found, err := s.state.ValuesBetween(ctx, key, key+"\x00", 1)
-			if err != nil {
+	decode := func(values []consensus.Value) (err error) {
+		page := make([]record, len(values))
+		for i, v := range values {
+			if page[i], err = decodeRecord(v); err != nil {
 				return err
 			}
-			values = append(values, found...)
 		}
-		records, err := decodeRecords(values)
+		return f(page)
+	}
+	from, to := q.keys()
+	if len(q.cids) == 0 {
+		return eachValue(ctx, s.state, from, to, decode)
+	}
+	var values []consensus.Value
+	for _, c := range q.cids {
+		prefix := indexKeys(c)
+		first, end := prefix+from[len(recordSpace):], prefix+to[len(recordSpace):]
+		err := eachValue(ctx, s.state, first, end, each(func(v consensus.Value) error {
+			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if it has just ended
+			values = append(values, found...)
+			return err
+		}))
 		if err != nil {
 			return err
 		}
-		if err := f(records); err != nil {
-			return err
-		}
 	}
-	return nil
+	slices.SortFunc(values, func(a, b consensus.Value) int { return cmp.Compare(a.Key, b.Key) })
+	sameKey := func(a, b consensus.Value) bool { return a.Key == b.Key }
+	return decode(slices.CompactFunc(values, sameKey))
+}
+
+// each turns a function for one item into one for a page.
+func each[T any](f func(T) error) func([]T) error {
+	return func(page []T) error {
+		for _, item := range page {
+			if err := f(item); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // eachValue calls f with pages of the values between two keys, in order.
-func eachValue(ctx context.Context, s Values, from, to string,
+func eachValue(ctx context.Context, s *consensus.Consensus, from, to string,
 	f func([]consensus.Value) error) error {
 	for {
 		values, err := s.ValuesBetween(ctx, from, to, listPage)

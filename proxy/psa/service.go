@@ -8,36 +8,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/pinstatus"
 )
-
-// State is the replicated state, which has the requests and the pinset.
-type State interface {
-	Values
-	Pinset
-}
-
-// Values are the replicated values.
-type Values interface {
-	// Value returns the value of a key.
-	Value(ctx context.Context, key string) (consensus.Value, error)
-	// ValuesBetween returns the first values from one key up to another, which is not included.
-	ValuesBetween(ctx context.Context, from, to string, limit int) ([]consensus.Value, error)
-}
-
-// Pinset reads pins, and changes pins and values.
-type Pinset interface {
-	// Pins returns the pinset.
-	Pins(ctx context.Context) (consensus.Pins, error)
-	// Removed returns the CIDs that were unpinned after entry seen. If ok is false, they are
-	// forgotten.
-	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
-	// Transact commits the operations that decide returns for the current state, in one step.
-	Transact(ctx context.Context, decide func(context.Context) ([]consensus.Op, error)) (
-		consensus.Commit, error)
-	// Commit commits independent operations. Each may fail.
-	Commit(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error)
-}
 
 // Cluster allocates pins and knows their status.
 type Cluster interface {
@@ -53,7 +26,7 @@ type Cluster interface {
 
 // Options configure a pinning service. State and Cluster are required.
 type Options struct {
-	State   State
+	State   *consensus.Consensus
 	Cluster Cluster
 	Logger  *slog.Logger // nil discards
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read answers.
@@ -63,10 +36,11 @@ type Options struct {
 
 // Service is a pinning service. Any goroutine may use it, and any peer may change the same state.
 type Service struct {
-	state   State
+	state   *consensus.Consensus
 	cluster Cluster
 	logger  *slog.Logger
 	headers map[string][]string
+	notes   records.Table[[]byte] // by CID, see waitSpace
 	orphans orphans
 }
 
@@ -75,7 +49,8 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Service{state: o.State, cluster: o.Cluster, logger: o.Logger, headers: o.HTTPHeaders}
+	return &Service{state: o.State, cluster: o.Cluster, logger: o.Logger, headers: o.HTTPHeaders,
+		notes: records.Table[[]byte]{State: o.State, Prefix: waitSpace, Codec: records.Bytes()}}
 }
 
 // pinsetNow returns the pinset with all changes that were acknowledged before the call. With the

@@ -2,12 +2,10 @@ package psa
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
@@ -71,10 +69,7 @@ func (s *Service) settleSome(ctx context.Context,
 // succeed ends the claims of replaced requests when the successor is held or gone.
 func (s *Service) succeed(ctx context.Context, c api.Cid,
 	note consensus.Value) (done bool, err error) {
-	switch _, err := s.state.Value(ctx, waitSpace+string(note.Data)); {
-	case err == nil:
-		return false, nil
-	case !errors.Is(err, state.ErrNotFound):
+	if next, err := s.notes.Get(ctx, string(note.Data)); err != nil || next.Revision != 0 {
 		return false, err
 	}
 	err = s.change(ctx, func(d *draft) error {

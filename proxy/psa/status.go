@@ -1,6 +1,7 @@
 package psa
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,31 +118,22 @@ func (s *Service) newTracker(pins consensus.Pins) *tracker {
 
 // load loads the state of one CID.
 func (t *tracker) load(ctx context.Context, c api.Cid) error {
-	_, err := t.state.Value(ctx, waitKey(c))
-	if err != nil && !errors.Is(err, state.ErrNotFound) {
-		return err
-	}
-	t.waiting[c] = err == nil
+	note, failed := t.notes.Get(ctx, c.String())
 	pinned, err := t.pins.Has(ctx, c)
-	t.gone[c] = !pinned
-	return err
+	t.waiting[c], t.gone[c] = note.Revision != 0, !pinned
+	return cmp.Or(failed, err)
 }
 
 // loadAll loads the state of all CIDs.
 func (t *tracker) loadAll(ctx context.Context) (err error) {
-	if t.gone, err = t.orphans.now(ctx, t.state, t.pins); err != nil {
+	if t.gone, err = t.orphansNow(ctx); err != nil {
 		return err
 	}
-	return eachValue(ctx, t.state, waitSpace, waitSpace+"\x7f", func(values []consensus.Value) error {
-		for _, v := range values {
-			c, err := waitingCid(v)
-			if err != nil {
-				return err
-			}
-			t.waiting[c] = true
-		}
-		return nil
-	})
+	return eachValue(ctx, t.state, waitSpace, waitSpace+"\x7f", each(func(v consensus.Value) error {
+		c, err := waitingCid(v)
+		t.waiting[c] = true
+		return err
+	}))
 }
 
 // outcomes returns the outcomes of requests, in their order.
