@@ -3,6 +3,8 @@ package consensus
 import (
 	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Act is what an account may do to a thing.
@@ -19,13 +21,15 @@ type Thing int
 
 // The kinds of things.
 const (
-	APin   Thing = iota // a CID that somebody has pinned
-	AClaim              // the options with which an account has pinned a CID, or requested that
-	AKey                // a key, and the name that is published with it
+	APin    Thing = iota // a CID that somebody has pinned
+	AClaim               // the options with which an account has pinned a CID, or requested that
+	AKey                 // a key, and the name that is published with it
+	AFile                // a tree of `ipfs files`
+	AnEvent              // a change of a pin
 )
 
-// Anybody owns the requests of the pinning service that an earlier release has stored without an
-// account. They stay as open as they were.
+// Anybody owns the shared tree of files, and the requests of the pinning service that an earlier
+// release has stored without an account. They stay as open as they were.
 const Anybody = "anybody"
 
 // May is the one rule for who may do what to whose things. All APIs ask it. owner is the name of
@@ -33,12 +37,13 @@ const Anybody = "anybody"
 // other account does.
 //
 // Accounts may see and change their own things. Owners that are not Confined act for the operator
-// too, and may see and change all. Others see everybody's pins and keys, unless they are kept Apart.
+// too, and may see and change all. Others see everybody's pins, keys and events, unless they are
+// kept Apart.
 func (o Owner) May(do Act, what Thing, owner string) bool {
 	switch {
 	case !o.Confined, owner == o.Name:
 		return true
-	case owner == Anybody, do == See && what != AClaim:
+	case owner == Anybody, do == See && what != AClaim && what != AFile:
 		return !o.Apart
 	default:
 		return false
@@ -51,6 +56,45 @@ func (o Owner) Sees(e Entry) bool {
 		return o.May(See, APin, "")
 	}
 	return slices.ContainsFunc(e.Claims, func(c Claim) bool { return o.May(See, APin, AccountOf(c)) })
+}
+
+// Files returns the account whose tree of files the owner uses. It is empty for the shared tree.
+func (o Owner) Files() string {
+	if o.May(Change, AFile, Anybody) {
+		return ""
+	}
+	return o.Name
+}
+
+// Mask returns a pin without the names, metadata and origins of accounts hidden from the owner.
+func (o Owner) Mask(e Entry) Entry {
+	if o.Apart && len(e.Claims) > 1 {
+		own := e.Without(func(c Claim) bool { return !o.May(See, APin, AccountOf(c)) }).Pin
+		e.Pin.Name, e.Pin.Metadata = own.Name, own.Metadata
+		e.Pin.Origins, e.Pin.PinUpdate = own.Origins, own.PinUpdate
+	}
+	return e
+}
+
+// Event returns a change of the pinset as the owner sees it. To an owner that sees only its own, a
+// pin ends with its last claim.
+func (o Owner) Event(e Event) (_ Event, sees bool) {
+	if o.May(See, AnEvent, Anybody) {
+		return e, true
+	}
+	i := slices.IndexFunc(e.Shares, func(s pinset.Share) bool {
+		return o.May(See, AnEvent, s.Account)
+	})
+	if i < 0 {
+		return e, len(e.Shares) == 0 && o.May(See, AnEvent, "")
+	}
+	if e.Name = e.Shares[i].Name; e.Shares[i].Gone {
+		e.Kind = OpUnpin
+	}
+	if !o.May(See, AnEvent, e.By) {
+		e.By = ByCluster
+	}
+	return e, true
 }
 
 // Some claims belong to a thing and not to an account directly. Their owner is a prefix with the ID

@@ -140,7 +140,7 @@ func (c *Consensus) Shown(ctx context.Context) (Pins, error) {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}
 	owner := OwnerOf(ctx)
-	return pinset.Shown{Store: c.machine.Store, Owner: owner.Name, Sees: owner.Sees,
+	return pinset.Shown{Store: c.machine.Store, Owner: owner.Name, Sees: owner.Sees, Mask: owner.Mask,
 		Now: c.opts.Now()}, nil
 }
 
@@ -174,11 +174,23 @@ func (c *Consensus) Events(ctx context.Context, after Position, limit int) ([]Ev
 	return c.machine.Events(ctx, after, limit)
 }
 
+// EventsAfter is Events without the wait. It skips changes that this peer no longer keeps.
+func (c *Consensus) EventsAfter(ctx context.Context, after Position, limit int) ([]Event, error) {
+	oldest, err := c.machine.OldestEvent()
+	if err != nil {
+		return nil, err
+	}
+	if after.Index < oldest.Index {
+		after = oldest
+	}
+	return c.machine.EventsAfter(ctx, after, limit)
+}
+
 // Recent returns up to limit of the latest changes that this peer keeps, oldest first.
 func (c *Consensus) Recent(limit int) []Event { return c.machine.Recent(limit) }
 
 // EventsBefore calls f with the changes that this peer keeps from before a time, latest first,
-// until f returns false.
+// until f returns false. The zero time selects all.
 func (c *Consensus) EventsBefore(ctx context.Context, until time.Time, f func(Event) bool) error {
 	return c.machine.EventsBefore(ctx, until, f)
 }

@@ -73,6 +73,7 @@ type application struct {
 	first  int       // first event of the current entry
 	time   time.Time // of the current entry
 	by     string    // account behind the current call
+	source string    // and its request
 }
 
 func (a *application) apply(l *raft.Log) (Reply, error) {
@@ -107,9 +108,7 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 func (a *application) applyCall(call entryCall) ([]byte, error) {
 	a.undo = a.undo[:0]
 	before := len(a.events)
-	if a.by = ""; call.ops[0].kind == OpSetValue && call.ops[0].key == ByKey {
-		a.by = string(call.ops[0].value)
-	}
+	a.by, a.source = call.by(0), call.by(1)
 	codes := make([]byte, len(call.ops))
 	failed := false
 	for i := range call.ops {
@@ -165,9 +164,9 @@ func (a *application) applyOp(op *entryOp) (byte, error) {
 	if op.kind == OpPin {
 		v.index = allKeys(op.pin, op.claims)
 	}
+	err = a.addEvent(op, s.value)
 	a.change(s, v)
-	a.addEvent(op)
-	return resultOK, nil
+	return resultOK, err
 }
 
 // remove removes the pin or value of the operation, if there is one.
@@ -175,22 +174,32 @@ func (a *application) remove(op *entryOp, s *slot) (byte, error) {
 	if s.value == nil {
 		return resultNotFound, nil
 	}
+	err := a.addEvent(op, s.value)
 	a.change(s, version{touched: true})
-	a.addEvent(op)
-	if op.kind != OpUnpin {
-		return resultOK, nil
+	if err != nil || op.kind != OpUnpin {
+		return resultOK, err
 	}
 	return resultOK, a.countFor(op.pin.Cid)
 }
 
-// addEvent records a change of the pinset.
-func (a *application) addEvent(op *entryOp) {
+// addEvent records a change of the pinset. stored is the pin before it.
+func (a *application) addEvent(op *entryOp, stored []byte) error {
 	if op.kind != OpPin && op.kind != OpUnpin {
-		return
+		return nil
 	}
+	shares, err := sharesOf(stored, op, a.by)
 	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // a length
 	a.events = append(a.events, Event{At: at, Kind: op.kind, Cid: op.pin.Cid, Name: op.pin.Name,
-		Time: a.time, By: a.by})
+		Time: a.time, By: a.by, Source: a.source, Shares: shares})
+	return err
+}
+
+// by returns the value of the call's operation i, if that sets ByKey.
+func (call entryCall) by(i int) string {
+	if i < len(call.ops) && call.ops[i].kind == OpSetValue && call.ops[i].key == ByKey {
+		return string(call.ops[i].value)
+	}
+	return ""
 }
 
 // storeKey returns the store's key of the operation's pin or value.

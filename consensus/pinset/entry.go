@@ -144,7 +144,7 @@ func OnlyRemoves(data []byte) bool {
 	}
 	for _, call := range e.calls {
 		for _, op := range call.ops {
-			if !op.kind.removes() {
+			if !op.kind.removes() && op.key != ByKey {
 				return false
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,6 +33,10 @@ type Event struct {
 	Name string    // of the pin; empty for OpUnpin
 	Time time.Time // by the clock of the leader
 	By   string    // account behind the change; empty: the cluster, or unknown
+	// Source describes the request behind the change, see ByKey; empty: unknown.
+	Source string
+	// Shares has the accounts whose claims have changed. It is empty if only the cluster has any.
+	Shares []Share
 }
 
 // history keeps the latest events in memory. It has none from before the peer's start or before the
@@ -122,13 +127,19 @@ func (h *history) has(p Position) bool {
 
 // Remembers reports whether all changes of the pinset after a position are kept.
 func (m *Machine) Remembers(p Position) bool {
-	_, err := m.eventsBehind(context.Background(), p, 0)
+	_, err := m.EventsAfter(context.Background(), p, 0)
 	return err == nil
 }
 
 // Recent returns up to limit of the latest changes of the pinset, oldest first.
-func (m *Machine) Recent(limit int) []Event {
-	found, _ := m.latestEvents(limit) // none if the state is closing
+func (m *Machine) Recent(limit int) (found []Event) {
+	// There are none if the state is closing.
+	_ = m.EventsBefore(context.Background(), time.Time{}, func(e Event) bool {
+		found = append(found, e)
+		return len(found) < limit
+	})
+	found = found[:min(len(found), limit)]
+	slices.Reverse(found)
 	return found
 }
 
@@ -139,7 +150,7 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 		events, grown, err := m.history.after(after, limit)
 		if errors.Is(err, ErrForgotten) { // the disk has more
 			grown = m.history.next()
-			events, err = m.eventsBehind(ctx, after, limit)
+			events, err = m.EventsAfter(ctx, after, limit)
 		}
 		if err != nil || len(events) > 0 {
 			return events, err

@@ -90,6 +90,10 @@ func isLocal(key []byte) bool {
 		string(key) == metaLocal || string(key) == metaFloor
 }
 
+// longEvents is a flag in metaLocal. Earlier builds cannot read events with a source. They find a
+// mismatch instead, and begin their events again.
+const longEvents = 1 << 63
+
 // indexBatch is how many bytes of the indexes are written at once.
 const indexBatch = 4 << 20
 
@@ -101,7 +105,7 @@ func (s *Store) buildIndexes() error {
 		return err
 	}
 	applied, err := s.number(metaApplied)
-	if err != nil || whole == applied {
+	if err != nil || whole&^longEvents == applied {
 		return err
 	}
 	for _, space := range []byte{keyDate, keyEnd, keyEvent, keyClaim} {
@@ -112,7 +116,8 @@ func (s *Store) buildIndexes() error {
 		err = s.indexAll()
 	}
 	if err == nil {
-		err = s.db.Set([]byte(metaLocal), now, pebble.NoSync)
+		err = s.db.Set([]byte(metaLocal), binary.BigEndian.AppendUint64(nil, applied|longEvents),
+			pebble.NoSync)
 	}
 	if err != nil {
 		return fmt.Errorf("build the local indexes of pins: %w", err)

@@ -114,7 +114,7 @@ func (s *Store) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next 
 }
 
 // scan is Scan with the pins as a viewer sees them. A nil viewer sees them as they are stored.
-func (s *Store) scan(ctx context.Context, q Query, as *viewer,
+func (s *Store) scan(ctx context.Context, q Query, as *Shown,
 	f func(api.Pin) error) (next string, err error) {
 	bounds, err := q.bounds()
 	if err != nil {
@@ -144,7 +144,7 @@ func (s *Store) scan(ctx context.Context, q Query, as *viewer,
 // cursor is one scan in progress.
 type cursor struct {
 	*Store
-	as     *viewer
+	as     *Shown
 	ranges []keyRange       // which the scan merges
 	pins   *pebble.Iterator // nil if the range is that of the pins
 }
@@ -168,7 +168,7 @@ func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
 	if c.pins, err = clone([]byte{keyPin}, []byte{keyPin + 1}); err != nil || c.as == nil {
 		return err
 	}
-	own := claimsOf(c.as.owner)
+	own := claimsOf(c.as.Owner)
 	it, err := clone(slices.Concat(own, bounds.LowerBound), slices.Concat(own, bounds.UpperBound))
 	if err == nil {
 		c.ranges = append(c.ranges, keyRange{it, len(own)})
@@ -272,8 +272,14 @@ func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 		return p, true, err
 	}
 	e, err := decodeStoredEntry(stored.Value())
-	if err != nil || !c.as.sees(e) || c.pins != nil && c.as.hasOwn(e) != (r.prefix > 0) {
+	if err != nil || !c.as.Sees(e) || c.pins != nil && c.as.hasOwn(e) != (r.prefix > 0) {
 		return p, false, err
 	}
-	return e.As(c.as.owner, c.as.now), true, nil
+	p = c.as.of(e)
+	if by := r.key()[0]; len(e.Claims) > 1 && (by == keyName || by == keyMetadata) {
+		// The key may have a masked text, which the cursor would reveal.
+		_, found = slices.BinarySearchFunc(indexKeys(p), r.key(), bytes.Compare)
+		return p, found, nil
+	}
+	return p, true, nil
 }

@@ -13,8 +13,9 @@ import (
 type Shown struct {
 	*Store
 	Owner string
-	Sees  func(Entry) bool // whether the owner may see a pin
-	Now   time.Time        // claims that have ended by then do not count
+	Sees  func(Entry) bool  // whether the owner may see a pin
+	Mask  func(Entry) Entry // hides the options of others; may be nil
+	Now   time.Time         // claims that have ended by then do not count
 }
 
 var _ state.ReadOnly = Shown{}
@@ -31,7 +32,7 @@ func (s Shown) GetRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, err
 	if err == nil && (!e.Pin.Defined() || !s.Sees(e)) {
 		return api.Pin{}, 0, state.ErrNotFound
 	}
-	return e.As(s.Owner, s.Now), e.Revision, err
+	return s.of(e), e.Revision, err
 }
 
 // Has implements state.ReadOnly.
@@ -50,18 +51,19 @@ func (s Shown) List(ctx context.Context, out chan<- api.Pin) error {
 
 // Scan selects pins as Store does, by the names, metadata and dates that the owner sees.
 func (s Shown) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string, err error) {
-	return s.scan(ctx, q, &viewer{owner: s.Owner, sees: s.Sees, now: s.Now}, f)
+	return s.scan(ctx, q, &s, f)
 }
 
-// viewer is the owner for whom a scan selects.
-type viewer struct {
-	owner string
-	sees  func(Entry) bool
-	now   time.Time
+// of returns a pin as the owner sees it.
+func (s Shown) of(e Entry) api.Pin {
+	if s.Mask != nil {
+		e = s.Mask(e)
+	}
+	return e.As(s.Owner, s.Now)
 }
 
-// hasOwn reports whether the viewer finds a pin by a claim of its own, and not by the pin itself.
-func (v *viewer) hasOwn(e Entry) bool {
-	own := e.Of(v.owner)
-	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(v.now)
+// hasOwn reports whether the owner finds a pin by a claim of its own, and not by the pin itself.
+func (s Shown) hasOwn(e Entry) bool {
+	own := e.Of(s.Owner)
+	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)
 }

@@ -86,7 +86,9 @@ func (a *application) commit() error {
 		case keyMember:
 			members = true
 		case keyValue:
-			values = append(values, string(s.key[1:]))
+			if key := string(s.key[1:]); key != ByKey { // nobody follows that
+				values = append(values, key)
+			}
 		case keyAccount, keyCharge, keyUnsettled:
 		default:
 			c, err := api.CastCid(s.key[1:])
@@ -103,7 +105,8 @@ func (a *application) commit() error {
 			return err
 		}
 	}
-	for key, n := range map[string]uint64{metaApplied: a.index, metaCount: count, metaLocal: a.index} {
+	for key, n := range map[string]uint64{metaApplied: a.index, metaCount: count,
+		metaLocal: a.index | longEvents} {
 		if err := a.batch.Set([]byte(key), binary.BigEndian.AppendUint64(nil, n), nil); err != nil {
 			return err
 		}

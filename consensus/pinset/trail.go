@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +17,8 @@ import (
 //
 //	'h', index and count of the position (8 bytes each, big endian)
 //
-// The value holds kind, time, CID, name and account. Events are not in snapshots: a peer that
-// received one has only later events.
+// The value holds kind, time, CID, name and account. Source and shares follow, unless an earlier
+// build wrote it. Events are not in snapshots: a peer that received one has only later events.
 const (
 	// trailLen is how many events are kept at least. When there are trailSlack more, the oldest
 	// are removed together.
@@ -30,7 +29,7 @@ const (
 )
 
 // ByKey is the key of a value that names the account behind a call. It is the call's first
-// operation and has no effect afterwards.
+// operation and has no effect afterwards. A second one with the same key is the source of the call.
 const ByKey = "by"
 
 func eventKey(p Position) []byte {
@@ -40,8 +39,18 @@ func eventKey(p Position) []byte {
 
 func (e Event) encode() []byte {
 	b := binary.AppendUvarint([]byte{byte(e.Kind)}, uint64(max(0, e.Time.UnixMicro()))) // not negative
-	name := strings.ToValidUTF8(e.Name[:min(len(e.Name), trailName)], "")
-	return appendBytes(appendBytes(appendBytes(b, e.Cid.Bytes()), []byte(name)), []byte(e.By))
+	short := func(name string) []byte {
+		return []byte(strings.ToValidUTF8(name[:min(len(name), trailName)], ""))
+	}
+	b = appendBytes(appendBytes(b, e.Cid.Bytes()), short(e.Name))
+	b = appendBytes(appendBytes(b, []byte(e.By)), []byte(e.Source))
+	for _, s := range e.Shares {
+		b = append(appendBytes(appendBytes(b, []byte(s.Account)), short(s.Name)), 0)
+		if s.Gone {
+			b[len(b)-1] = 1
+		}
+	}
+	return b
 }
 
 func decodeEvent(key, value []byte) (e Event, err error) {
@@ -50,6 +59,12 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC() // bounded
 	raw := r.bytes()
 	e.Name, e.By = string(r.bytes()), string(r.bytes())
+	if len(r.buf) > 0 {
+		e.Source = string(r.bytes())
+	}
+	for r.err == nil && len(r.buf) > 0 {
+		e.Shares = append(e.Shares, Share{string(r.bytes()), string(r.bytes()), r.uvarint() == 1})
+	}
 	if err = r.end(); err == nil && len(key) != 17 {
 		err = fmt.Errorf("%w: key of %d bytes", ErrCorrupt, len(key))
 	}
@@ -105,8 +120,8 @@ func (s *Store) countEvents() (n uint64, err error) {
 	return n, it.Close()
 }
 
-// eventsBehind returns up to limit stored events after a position.
-func (s *Store) eventsBehind(ctx context.Context, p Position,
+// EventsAfter returns up to limit stored events after a position, or ErrForgotten.
+func (s *Store) EventsAfter(ctx context.Context, p Position,
 	limit int) (events []Event, err error) {
 	if err := s.enter(); err != nil {
 		return nil, err
@@ -138,31 +153,14 @@ func (s *Store) eventsBehind(ctx context.Context, p Position,
 	return events, it.Error()
 }
 
-// latestEvents returns the latest stored events, oldest first.
-func (s *Store) latestEvents(limit int) (events []Event, err error) {
-	if err := s.enter(); err != nil {
-		return nil, err
-	}
-	defer s.mu.RUnlock()
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyEvent},
-		UpperBound: []byte{keyEvent + 1}})
-	if err != nil {
-		return nil, fmt.Errorf("read events: %w", err)
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for it.Last(); it.Valid() && len(events) < limit; it.Prev() {
-		e, err := decodeEvent(it.Key(), it.Value())
-		if err != nil {
-			return nil, err
-		}
-		events = append(events, e)
-	}
-	slices.Reverse(events)
-	return events, it.Error()
+// OldestEvent returns the position after which this peer has all events.
+func (s *Store) OldestEvent() (Position, error) {
+	floor, err := s.lookUp([]byte(metaFloor))
+	return Behind(bigEndian(floor)), err
 }
 
 // EventsBefore calls f with the stored events from before a time, latest first, until f returns
-// false.
+// false. The zero time selects all.
 func (s *Store) EventsBefore(ctx context.Context, until time.Time,
 	f func(Event) bool) (err error) {
 	if err := s.enter(); err != nil {
@@ -200,6 +198,9 @@ func entryAt(it *pebble.Iterator, at time.Time) (index uint64, err error) {
 	low, high := uint64(0), uint64(0)
 	if it.Last() {
 		high = binary.BigEndian.Uint64(it.Key()[1:]) + 1
+	}
+	if at.IsZero() {
+		low = high
 	}
 	for low < high {
 		middle := low + (high-low)/2

@@ -2,7 +2,7 @@
 // each member, and of the members and the leader.
 //
 // Promise: the changes of the pinset are complete and in the order of the log, from any position
-// that this peer still remembers.
+// that this peer still remembers. Tenants get only the events of their own pins.
 //
 // Not promised: changes of status and membership may be missing.
 //
@@ -36,26 +36,9 @@ const (
 	retryInterval = 500 * time.Millisecond
 )
 
-// Log has the changes of the pinset, see [consensus.Consensus].
-type Log interface {
-	Applied() uint64
-	Remembers(p consensus.Position) bool
-	Events(ctx context.Context, after consensus.Position, limit int) ([]consensus.Event, error)
-	Recent(limit int) []consensus.Event
-	EventsBefore(ctx context.Context, until time.Time, f func(consensus.Event) bool) error
-}
-
-// Cluster has the members and their leader, see [consensus.Consensus].
-type Cluster interface {
-	Barrier(ctx context.Context) error
-	Peers(ctx context.Context) ([]peer.ID, error)
-	Status() consensus.Status
-}
-
 // Options configure a Feed. All are required.
 type Options struct {
-	Log     Log
-	Cluster Cluster
+	Log *consensus.Consensus
 	// Names returns the names of the members.
 	Names func(context.Context) (map[peer.ID]string, error)
 	// Follow calls f with the status changes of a member until that fails.
@@ -117,7 +100,7 @@ func (f *Feed) eventsFrom(ctx context.Context,
 		return after, nil
 	}
 	// The position may come from a peer that has applied more than this one.
-	if err := f.o.Cluster.Barrier(ctx); err != nil {
+	if err := f.o.Log.Barrier(ctx); err != nil {
 		return nil, err
 	}
 	now := consensus.Behind(f.o.Log.Applied())
@@ -148,6 +131,10 @@ func (f *Feed) followPinset(ctx context.Context, after consensus.Position,
 		}
 		for _, e := range found {
 			after = e.At
+			e, sees := consensus.OwnerOf(ctx).Event(e)
+			if !sees {
+				continue
+			}
 			if err := tell(changeEvent(e)); err != nil {
 				return err
 			}
@@ -181,8 +168,10 @@ func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 // first, until each returns false.
 func (f *Feed) EventsBefore(ctx context.Context, until time.Time,
 	each func(wire.Event) bool) error {
-	return f.o.Log.EventsBefore(ctx, until,
-		func(e consensus.Event) bool { return each(changeEvent(e)) })
+	return f.o.Log.EventsBefore(ctx, until, func(e consensus.Event) bool {
+		e, sees := consensus.OwnerOf(ctx).Event(e)
+		return !sees || each(changeEvent(e))
+	})
 }
 
 // eventID returns a position as text.
@@ -207,7 +196,7 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 	}()
 	var leader peer.ID
 	for first := true; ; first = false {
-		members, err := f.o.Cluster.Peers(ctx)
+		members, err := f.o.Log.Peers(ctx)
 		if err != nil && !errors.Is(err, consensus.ErrNotMember) {
 			return err
 		}
@@ -232,7 +221,7 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 				return err
 			}
 		}
-		if now := f.o.Cluster.Status().Leader; now != leader && now != "" {
+		if now := f.o.Log.Status().Leader; now != leader && now != "" {
 			leader = now
 			if err := f.tellMember(ctx, !first, now, wire.MemberLeads, tell); err != nil {
 				return err
@@ -263,6 +252,11 @@ func (f *Feed) followStatus(member, ctx context.Context, id peer.ID,
 	tell func(wire.Event) error) error {
 	for {
 		err := f.o.Follow(member, id, func(c reconcile.Change) error {
+			if who := consensus.OwnerOf(ctx); !who.May(consensus.See, consensus.AnEvent, consensus.Anybody) {
+				if pin, err := f.o.Log.Local().Entry(ctx, c.Cid); err != nil || !who.Sees(pin) {
+					return err
+				}
+			}
 			return tell(wire.Event{
 				Type: wire.EventStatus, Cid: c.Cid.String(), Peer: id.String(), Status: c.Status.String(),
 				Error: c.Error, At: c.At,

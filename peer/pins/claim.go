@@ -132,6 +132,9 @@ func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entr
 		return !isVersion(c) && who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(c))
 	})
 	if len(rest.Claims) == len(e.Claims) {
+		e = e.Without(func(c consensus.Claim) bool { // the error must not name them
+			return !who.May(consensus.See, consensus.APin, consensus.AccountOf(c))
+		})
 		if i := slices.IndexFunc(e.Claims, isVersion); i >= 0 {
 			return e, inUse{fmt.Errorf("%s is a version of the published name %s; \"underlay names rm\" "+
 				"removes that", e.Cid, e.Claims[i].Pin.Name)}
@@ -160,7 +163,7 @@ func (p *Pinset) letGo(ctx context.Context, c api.Cid) (pin api.Pin, index uint6
 		if err != nil {
 			return pin, 0, err
 		}
-		pin = entry.As(consensus.OwnerOf(ctx).Name, p.o.Now())
+		pin = p.shown(ctx, entry)
 		rest, err := p.release(ctx, entry)
 		switch {
 		case err == nil && pin.Type != api.DataType:

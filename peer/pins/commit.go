@@ -71,7 +71,8 @@ func (p *Pinset) decide(ctx context.Context, pins consensus.Pins, c api.Cid,
 	if err != nil {
 		return entry, err
 	}
-	who, held := consensus.OwnerOf(ctx), entry.Pin
+	who := consensus.OwnerOf(ctx)
+	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
 		held = api.Pin{}
 	}

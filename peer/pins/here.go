@@ -136,8 +136,8 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	old, err := p.entryNow(ctx, api.NewCid(from))
 	who := consensus.OwnerOf(ctx)
 	now := p.o.Now()
-	pin := old.As(who.Name, now)
-	if err == nil && pin.ExpiredAt(now) { // the new pin would expire at once
+	pin := who.Mask(old).As(who.Name, now)
+	if err == nil && (!who.Sees(old) || pin.ExpiredAt(now)) { // the new pin would expire at once
 		err = state.ErrNotFound
 	}
 	if err != nil {

@@ -118,7 +118,13 @@ func (p *Pinset) PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, e
 	if err == nil && !consensus.OwnerOf(ctx).Sees(entry) {
 		return api.Pin{}, 0, state.ErrNotFound
 	}
-	return entry.As(consensus.OwnerOf(ctx).Name, p.o.Now()), entry.Revision, err
+	return p.shown(ctx, entry), entry.Revision, err
+}
+
+// shown returns a pin as the owner of ctx sees it.
+func (p *Pinset) shown(ctx context.Context, e consensus.Entry) api.Pin {
+	who := consensus.OwnerOf(ctx)
+	return who.Mask(e).As(who.Name, p.o.Now())
 }
 
 // entryNow returns a pin with its claims. It has everything that was acknowledged before. The error
@@ -140,6 +146,9 @@ func (p *Pinset) entryNow(ctx context.Context, c api.Cid) (consensus.Entry, erro
 func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
 	entry, err := p.entryNow(ctx, c)
 	who := consensus.OwnerOf(ctx)
+	if err == nil && !who.Sees(entry) {
+		return nil, state.ErrNotFound
+	}
 	return slices.DeleteFunc(entry.Claims, func(c consensus.Claim) bool {
 		return !who.May(consensus.See, consensus.AClaim, consensus.AccountOf(c))
 	}), err

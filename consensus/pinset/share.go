@@ -1,0 +1,59 @@
+package pinset
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+)
+
+// Share is an event as one account sees it.
+type Share struct {
+	Account string
+	Name    string // of the account's latest claim
+	Gone    bool   // the account has no claim any more
+}
+
+// sharesOf compares a stored pin, nil if there is none, with the result of an operation. The claims
+// of the account by count as changed even if they are the same.
+func sharesOf(stored []byte, op *entryOp, by string) (shares []Share, err error) {
+	var before []Claim
+	if stored != nil {
+		_, data, err := splitStored(stored)
+		if err == nil {
+			before, err = decodeClaims(data)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case len(before) == 0 && len(op.claims) == 0:
+		return nil, nil
+	case len(before) == 0 && len(op.claims) == 1: // most pins
+		return []Share{{Account: op.claims[0].holder(), Name: op.claims[0].Pin.Name}}, nil
+	}
+	was, now := byHolder(before), byHolder(op.claims)
+	for account, claims := range now {
+		if account == by || !reflect.DeepEqual(claims, was[account]) {
+			shares = append(shares, Share{Account: account, Name: claims[len(claims)-1].Pin.Name})
+		}
+	}
+	for account := range was {
+		if now[account] == nil && (account != "" || op.kind == OpUnpin || len(now) > 0) {
+			shares = append(shares, Share{Account: account, Gone: true})
+		}
+	}
+	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Account, b.Account) })
+	return shares, nil
+}
+
+// holder returns the account behind a claim.
+func (c Claim) holder() string { return cmp.Or(c.Account, c.Owner) }
+
+func byHolder(claims []Claim) map[string][]Claim {
+	of := make(map[string][]Claim)
+	for _, c := range claims {
+		of[c.holder()] = append(of[c.holder()], c)
+	}
+	return of
+}

@@ -1,0 +1,38 @@
+package pinset
+
+import (
+	"slices"
+	"testing"
+)
+
+// A stored event names its source, and the accounts whose claims it has changed.
+func TestShares(t *testing.T) {
+	m, e := testMachine(t, t.TempDir()), Entry{Cid: testCid(1)}
+	claim := func(owner, account, name string) Claim {
+		pin := plainPin(1)
+		pin.Name = name
+		return Claim{Owner: owner, Account: account, Pin: pin}
+	}
+	ann, bob := claim("ann", "", "hers"), claim("request 1", "bob", "his")
+	for i, step := range []struct {
+		entry Entry
+		want  []Share
+	}{
+		{e.With(ann), []Share{{"ann", "hers", false}}},
+		{e.With(ann).With(bob), []Share{{"bob", "his", false}}},
+		{e.With(bob), []Share{{"ann", "", true}}},
+		{e, []Share{{"bob", "", true}}},
+	} {
+		index := uint64(i + 1)
+		entry := command(t, index, 1, index, SetValueOp(ByKey, []byte("root")),
+			SetValueOp(ByKey, []byte("source")), step.entry.Op().IfRevision(index-1))
+		m.Apply(entry)
+		got := m.Recent(1)[0]
+		if got.By != "root" || got.Source != "source" || !slices.Equal(got.Shares, step.want) {
+			t.Errorf("step %d has the event %+v, want the shares %+v", i, got, step.want)
+		}
+		if frees := len(step.entry.Claims) == 0; OnlyRemoves(entry.Data) != frees {
+			t.Errorf("step %d is allowed on a full disk: %t", i, !frees)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package pins
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// handOverPage is the number of pins that are read together, and at most change in one entry.
+const handOverPage = 64
+
+// HandOver gives all claims of an account to another one, and returns the number of their pins.
+// They count for the receiver's quota, even beyond its limit. The owner of ctx must have no quota.
+func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
+	err error) {
+	pins, err := p.o.Consensus.Pins(ctx)
+	if err != nil {
+		return 0, err
+	}
+	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every, func(page []api.Pin) error {
+		done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []consensus.Op, _ error) {
+			for _, pin := range page {
+				more, err := p.handedOver(ctx, pin.Cid, from, to)
+				if err != nil {
+					return nil, err
+				}
+				ops = append(ops, more...)
+			}
+			return ops, nil
+		})
+		moved += len(done.Errs)
+		return err
+	})
+	return moved, err
+}
+
+// handedOver returns the operation that hands over the claims on a CID, or none.
+func (p *Pinset) handedOver(ctx context.Context, c api.Cid, from string,
+	to consensus.Owner) ([]consensus.Op, error) {
+	entry, err := p.o.Consensus.Local().Entry(ctx, c)
+	given := func(c consensus.Claim) bool { return consensus.AccountOf(c) == from }
+	if err != nil || !slices.ContainsFunc(entry.Claims, given) {
+		return nil, err
+	}
+	next := entry
+	for _, old := range entry.Claims {
+		if !given(old) {
+			continue
+		}
+		claim := to.ClaimOf(old.Owner) // of a request, a name or the like
+		claim.Pin = old.Pin
+		if old.Owner == from {
+			claim = to.ClaimOf(to.Name)
+			claim.Pin = consensus.Strictest(entry.Of(to.Name), old.Pin)
+		}
+		next = next.With(claim)
+	}
+	next = next.Without(given)
+	if !to.Limited() {
+		return next.Counting(nil), nil
+	}
+	counted, err := p.o.Consensus.Counted(c)
+	charge := consensus.Counted{Account: to.Name}
+	for _, before := range counted {
+		charge.Bytes = max(charge.Bytes, before.Bytes)
+	}
+	if charge.Bytes == 0 && to.MaxBytes > 0 {
+		charge.Bytes, _, _ = p.o.Node.Size(ctx, next.Pin, 0) // as far as this peer has the blocks
+	}
+	return next.Counting([]consensus.Counted{charge}), err
+}
