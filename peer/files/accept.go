@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
@@ -23,12 +24,14 @@ const maxListBytes = 64 << 20
 // when they are on this peer's disk. They stay there until this peer holds the tree that needs
 // them, or that tree is obsolete.
 func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	base, err := strconv.ParseUint(r.URL.Query().Get("base"), 10, 64)
+	text := r.URL.Query().Get("base")
+	id := strings.TrimLeft(text, "0123456789")
+	base, err := strconv.ParseUint(strings.TrimSuffix(text, id), 10, 64)
 	if err == nil {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		defer context.AfterFunc(f.ctx, cancel)()
-		err = f.accept(ctx, base, http.MaxBytesReader(w, r.Body, maxListBytes))
+		err = f.system(id).accept(ctx, base, http.MaxBytesReader(w, r.Body, maxListBytes))
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
@@ -38,7 +41,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // accept stores and protects the blocks of a list.
-func (f *Files) accept(ctx context.Context, base uint64, list io.Reader) error {
+func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error {
 	var cids, absent []cid.Cid
 	var inline []blocks.Block
 	for r := bufio.NewReader(list); ; {
@@ -63,13 +66,13 @@ func (f *Files) accept(ctx context.Context, base uint64, list io.Reader) error {
 			inline = append(inline, block)
 		}
 	}
-	if err := f.storeHeld(ctx, base, cids, inline); err != nil {
+	if err := s.storeHeld(ctx, base, cids, inline); err != nil {
 		return err
 	}
-	if err := f.fetch(ctx, absent); err != nil {
+	if err := s.fetch(ctx, absent); err != nil {
 		return err
 	}
-	if err := f.opts.Sync(ctx); err != nil {
+	if err := s.opts.Sync(ctx); err != nil {
 		return fmt.Errorf("sync blocks: %w", err)
 	}
 	return nil
@@ -89,25 +92,25 @@ func verify(item holdItem) error {
 
 // storeHeld stores blocks. No collection runs between that and the protection of all blocks of the
 // list.
-func (f *Files) storeHeld(ctx context.Context, base uint64, cids []cid.Cid,
+func (s *system) storeHeld(ctx context.Context, base uint64, cids []cid.Cid,
 	inline []blocks.Block) error {
-	lock := f.blocks.PinLock(ctx)
+	lock := s.blocks.PinLock(ctx)
 	defer lock.Unlock(ctx)
-	f.held.expect(base, cids)
-	if err := f.blocks.PutMany(ctx, inline); err != nil {
+	s.held.expect(base, cids)
+	if err := s.blocks.PutMany(ctx, inline); err != nil {
 		return fmt.Errorf("store %d blocks: %w", len(inline), err)
 	}
 	return nil
 }
 
 // fetch fetches missing blocks from the other members.
-func (f *Files) fetch(ctx context.Context, cids []cid.Cid) error {
-	source := f.blocks.members.NewSource()
+func (s *system) fetch(ctx context.Context, cids []cid.Cid) error {
+	source := s.blocks.members.NewSource()
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(walkers)
 	for _, c := range cids {
 		g.Go(func() error {
-			if has, err := f.blocks.Has(ctx, c); has || err != nil {
+			if has, err := s.blocks.Has(ctx, c); has || err != nil {
 				return err
 			}
 			block, _, err := source.Get(ctx, c)
@@ -115,7 +118,7 @@ func (f *Files) fetch(ctx context.Context, cids []cid.Cid) error {
 				err = errors.New("no member sends it")
 			}
 			if err == nil {
-				err = f.blocks.Put(ctx, block)
+				err = s.blocks.Put(ctx, block)
 			}
 			if err != nil {
 				return fmt.Errorf("fetch block %s: %w", c, err)

@@ -18,7 +18,7 @@ import (
 const operationLimit = 20 * time.Second
 
 // writer holds this peer's changes to the tree. It is discarded when the cluster's tree is no
-// longer the one that it builds on. The mutex of Files guards its fields, except where noted.
+// longer the one that it builds on. The mutex of its system guards its fields, unless noted.
 type writer struct {
 	base tree // the last commit
 	next tree // the next commit
@@ -42,11 +42,11 @@ type commit struct {
 }
 
 // closeRoot closes the writer's root. The caller has the turn, or all operations have ended.
-func (f *Files) closeRoot(w *writer) {
-	f.mu.Lock()
+func (s *system) closeRoot(w *writer) {
+	s.mu.Lock()
 	root := w.root
 	w.root = nil
-	f.mu.Unlock()
+	s.mu.Unlock()
 	if root != nil {
 		_ = root.Close() // publish stores what it would flush
 		w.end()
@@ -61,154 +61,162 @@ func (f *Files) closeRoot(w *writer) {
 // repeat the operation. After any other error the outcome may be unknown.
 func (f *Files) Begin(ctx context.Context,
 	flush bool) (root *mfs.Root, end func() (commit func(context.Context) error), err error) {
-	if err := f.takeTurn(ctx); err != nil {
+	s := f.of(ctx)
+	if err := s.takeTurn(ctx); err != nil {
 		return nil, nil, err
 	}
-	w, err := f.ready(ctx, flush)
+	w, err := s.ready(ctx, flush)
 	if err != nil {
-		f.giveTurn()
+		s.giveTurn()
 		return nil, nil, err
 	}
 	// The lock keeps collections from removing new blocks until the writer knows the new tree.
-	lock := f.opts.Node.Blockstore.PinLock(ctx)
+	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	over := context.AfterFunc(ctx, w.end)
 	late := time.AfterFunc(operationLimit, w.end)
 	return w.root, func() func(context.Context) error {
-		defer f.giveTurn()
+		defer s.giveTurn()
 		defer lock.Unlock(ctx)
 		inTime := late.Stop()
 		if !over() || !inTime { // the operation was interrupted; its changes are discarded
-			f.closeRoot(w)
-			err := errors.Join(ctx.Err(), f.ctx.Err())
+			s.closeRoot(w)
+			err := errors.Join(ctx.Err(), s.ctx.Err())
 			if err == nil {
 				err = errSlow
 			}
 			return func(context.Context) error { return err }
 		}
-		if err := f.checkGrowth(ctx, w); err != nil {
-			f.closeRoot(w)
+		if err := s.checkGrowth(ctx, w); err != nil {
+			s.closeRoot(w)
 			return func(context.Context) error { return err }
 		}
-		return f.finish(w, flush)
+		return s.finish(w, flush)
 	}, nil
 }
 
-func (f *Files) takeTurn(ctx context.Context) error {
+func (s *system) takeTurn(ctx context.Context) error {
 	select {
-	case f.turn <- struct{}{}:
+	case s.turn <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-f.ctx.Done():
+	case <-s.ctx.Done():
 		return ErrClosed
 	}
 }
 
-func (f *Files) giveTurn() { <-f.turn }
+func (s *system) giveTurn() { <-s.turn }
 
 // ready prepares the writer for an operation. The caller has the turn.
-func (f *Files) ready(ctx context.Context, flush bool) (*writer, error) {
-	w, err := f.current(ctx)
+func (s *system) ready(ctx context.Context, flush bool) (*writer, error) {
+	w, err := s.current(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if !flush {
-		if err := f.mark(ctx, w); err != nil {
+		if err := s.mark(ctx, w); err != nil {
 			return nil, err
 		}
 	}
 	if w.root != nil {
 		return w, nil
 	}
-	rootCtx, cancel := context.WithCancel(f.ctx)
+	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := f.openRoot(rootCtx, w.live, publishNothing, func(err error) {
-		f.mu.Lock()
-		defer f.mu.Unlock()
+	root, err := s.openRoot(rootCtx, w.live, publishNothing, func(err error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		w.lost = err
 	})
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	w.root, w.end, w.lost = root, cancel, nil
 	return w, nil
 }
 
 // current returns the writer, or a new one if it is obsolete. The caller has the turn.
-func (f *Files) current(ctx context.Context) (*writer, error) {
-	f.mu.Lock()
-	w := f.writer
+func (s *system) current(ctx context.Context) (*writer, error) {
+	now, err := s.applied()
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	w := s.writer
+	if w != nil && w.failed == nil && w.commit == nil && now.revision > w.base.revision {
+		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
+	}
 	if w != nil && w.failed == nil {
-		f.mu.Unlock()
+		s.mu.Unlock()
 		return w, nil
 	}
-	f.writer = nil
-	f.mu.Unlock()
+	s.writer = nil
+	s.mu.Unlock()
 	if w != nil {
-		f.closeRoot(w)
+		s.closeRoot(w)
 	}
-	base, err := f.tree(ctx)
+	base, err := s.tree(ctx)
 	if err != nil {
 		return nil, err
 	}
 	w = &writer{base: base, next: base, live: base.root}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.ctx.Err() != nil {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	f.writer = w
+	s.writer = w
 	return w, nil
 }
 
 // mark commits that this peer has changes that are not flushed, before it makes the first. Before
 // each further one it checks that this still holds. Otherwise the change would be lost, because
 // another peer has replaced the tree.
-func (f *Files) mark(ctx context.Context, w *writer) error {
-	f.mu.Lock()
-	if w.next.unflushed != f.opts.ID {
-		w.next.unflushed = f.opts.ID
+func (s *system) mark(ctx context.Context, w *writer) error {
+	s.mu.Lock()
+	if w.next.unflushed != s.opts.ID {
+		w.next.unflushed = s.opts.ID
 		w.seq++
 	}
-	seq, marked := w.seq, w.base.unflushed == f.opts.ID
-	f.mu.Unlock()
-	if err := f.awaitCommit(ctx, w, seq); err != nil || !marked {
+	seq, marked := w.seq, w.base.unflushed == s.opts.ID
+	s.mu.Unlock()
+	if err := s.awaitCommit(ctx, w, seq); err != nil || !marked {
 		return err
 	}
-	f.mu.Lock()
+	s.mu.Lock()
 	base := w.base
-	f.mu.Unlock()
-	err := f.confirm(ctx, base)
+	s.mu.Unlock()
+	err := s.confirm(ctx, base)
 	if errors.Is(err, consensus.ErrConflict) {
-		f.mu.Lock()
+		s.mu.Lock()
 		w.failed, w.tried = err, seq
-		f.mu.Unlock()
+		s.mu.Unlock()
 	}
 	return err
 }
 
 // finish ends a complete operation.
-func (f *Files) finish(w *writer, flush bool) (commit func(context.Context) error) {
+func (s *system) finish(w *writer, flush bool) (commit func(context.Context) error) {
 	node, err := w.root.GetDirectory().GetNode()
-	f.mu.Lock()
+	s.mu.Lock()
 	err = cmp.Or(w.lost, err)
-	f.mu.Unlock()
+	s.mu.Unlock()
 	if err != nil {
-		f.closeRoot(w)
+		s.closeRoot(w)
 		return func(context.Context) error { return fmt.Errorf("store the changed files: %w", err) }
 	}
-	f.mu.Lock()
+	s.mu.Lock()
 	w.live = node.Cid()
 	used := w.uses > 0
-	f.mu.Unlock()
+	s.mu.Unlock()
 	if !used { // each path adds to its memory, and to the time for storing it
-		f.closeRoot(w)
+		s.closeRoot(w)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if !flush {
 		failed := w.failed
 		return func(context.Context) error { return failed }
@@ -216,32 +224,32 @@ func (f *Files) finish(w *writer, flush bool) (commit func(context.Context) erro
 	w.next.root, w.next.unflushed = w.live, ""
 	w.seq++
 	seq := w.seq
-	return func(ctx context.Context) error { return f.awaitCommit(ctx, w, seq) }
+	return func(ctx context.Context) error { return s.awaitCommit(ctx, w, seq) }
 }
 
 // awaitCommit returns when a change is committed, with all later ones so far. If no commit runs, it
 // starts one.
-func (f *Files) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
+func (s *system) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
 	for {
-		f.mu.Lock()
+		s.mu.Lock()
 		switch {
 		case w.done >= seq:
-			f.mu.Unlock()
+			s.mu.Unlock()
 			return nil
 		case w.failed != nil && seq > w.tried:
-			f.mu.Unlock()
+			s.mu.Unlock()
 			return fmt.Errorf("a change before this one has failed: %w", consensus.ErrConflict)
 		case w.failed != nil:
-			defer f.mu.Unlock()
+			defer s.mu.Unlock()
 			return w.failed
-		case f.ctx.Err() != nil:
-			f.mu.Unlock()
+		case s.ctx.Err() != nil:
+			s.mu.Unlock()
 			return ErrClosed
 		case w.commit == nil:
-			f.startCommit(w)
+			s.startCommit(w)
 		}
 		c := w.commit
-		f.mu.Unlock()
+		s.mu.Unlock()
 		select {
 		case <-c.ended:
 		case <-ctx.Done():
@@ -251,14 +259,14 @@ func (f *Files) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
 }
 
 // startCommit commits the writer's current tree. The caller holds the mutex.
-func (f *Files) startCommit(w *writer) {
+func (s *system) startCommit(w *writer) {
 	c := &commit{next: w.next, ended: make(chan struct{})}
 	w.commit = c
 	base, next, seq := w.base, w.next, w.seq
-	f.running.Go(func() {
-		done, err := f.publish(f.ctx, base, next)
-		f.mu.Lock()
-		defer f.mu.Unlock()
+	s.running.Go(func() {
+		done, err := s.publish(s.ctx, base, next)
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		if err != nil {
 			w.failed, w.tried = err, seq
 		} else {

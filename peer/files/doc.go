@@ -1,5 +1,5 @@
 // Package files is the cluster's mutable file system. All peers share one tree of files and
-// directories, which kubo's files commands read and change.
+// directories, which kubo's files commands read and change. Each tenant has its own (system.go).
 //
 // Promise: the root of the tree is a replicated value with compare-and-swap. A change is a whole
 // operation. Its blocks are on the disks of a majority before the new root is committed, and only

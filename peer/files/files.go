@@ -14,23 +14,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
 )
-
-// Consensus is the part of the replicated state that the files need.
-type Consensus interface {
-	Value(ctx context.Context, key string) (consensus.Value, error)
-	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
-	Commit(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error)
-	Status() consensus.Status
-	Voters() []peer.ID
-}
 
 // Options configure the files of a peer.
 type Options struct {
 	ID        peer.ID // of this peer
 	Node      *core.IpfsNode
-	Consensus Consensus
+	Consensus *consensus.Consensus
 	Sync      func(context.Context) error // syncs all stored blocks to the disk
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
@@ -55,9 +47,11 @@ const (
 )
 
 // Files is one peer's part in the cluster's files. Its methods may be called from any goroutine.
+// Those that read or change files use the tree of their context's owner.
 type Files struct {
 	opts   Options
 	blocks *store
+	trees  records.Table[treeRecord]
 	// kubos is the root that an earlier build has left under kubo's own key. Kubo does not start
 	// without it.
 	kubos cid.Cid
@@ -66,15 +60,9 @@ type Files struct {
 	end     context.CancelFunc
 	running sync.WaitGroup // work that outlives its call
 
-	turn chan struct{} // has a token while an operation runs
+	opening sync.Mutex
+	systems map[string]*system // by ID
 
-	mu     sync.Mutex
-	writer *writer // this peer's changes; nil: none, or obsolete ones
-
-	viewing sync.Mutex
-	views   map[bool]*view // the latest ones, for partial and for full reads
-
-	held  *held
 	hurry chan struct{} // has a token when a caller waits for held
 	late  chan struct{} // one token per spread that continues after a majority has the blocks
 }
@@ -97,32 +85,38 @@ func Open(o Options) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Files{opts: o, views: make(map[bool]*view), turn: make(chan struct{}, 1),
+	f := &Files{opts: o, systems: make(map[string]*system),
+		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
+			Codec: records.JSON[treeRecord](0)},
 		hurry: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
 		blocks: newStore(o.Node, members)}
 	if own, err := o.Node.FilesRoot.GetDirectory().GetNode(); err == nil &&
 		own.Cid() != unixfs.EmptyDirNode().Cid() {
 		f.kubos = own.Cid()
 	}
-	f.ctx, f.end = context.WithCancel(context.Background())
-	if f.held, err = loadHeld(f.ctx, o.Node.Repo.Datastore()); err != nil {
-		f.end()
+	held, err := loadHeld(context.Background(), o.Node.Repo.Datastore())
+	if err != nil {
 		return nil, err
 	}
+	for id, tree := range held {
+		f.system(id).held.tree = tree
+	}
+	f.ctx, f.end = context.WithCancel(context.Background())
 	return f, nil
 }
 
 // Close cancels running work and waits for it. It may be called twice.
 func (f *Files) Close() error {
-	f.mu.Lock()
 	f.end()
-	w := f.writer
-	f.writer = nil
-	f.mu.Unlock()
-	f.running.Wait()
-	if w != nil {
-		f.closeRoot(w)
+	for _, s := range f.opened() {
+		s.mu.Lock() // after this it starts no work
+		if w := s.writer; w != nil {
+			s.writer = nil
+			defer s.closeRoot(w)
+		}
+		s.mu.Unlock()
 	}
+	f.running.Wait()
 	return nil
 }
 

@@ -8,7 +8,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
@@ -30,31 +31,23 @@ type behind struct{ error }
 // HTTPStatus is the status of the APIs' answer.
 func (behind) HTTPStatus() int { return 503 }
 
-// Serve fetches the tree from the other members after every change, until ctx ends.
+// Serve fetches the trees from the other members after every change, until ctx ends.
 func (f *Files) Serve(ctx context.Context) error {
-	var seen uint64
+	return records.Follow(ctx, f.opts.Consensus, space.Files, f.opts.Logger, f.fetchAll)
+}
+
+// fetchAll returns when this peer has the trees that it has applied.
+func (f *Files) fetchAll(ctx context.Context) error {
 	for {
-		next, err := f.opts.Consensus.NextValues(ctx, space, seen)
-		if ctx.Err() != nil || errors.Is(err, consensus.ErrClosed) {
+		err := f.each(func(s *system, now tree) error { return s.follow(ctx, now) })
+		if err == nil {
+			f.pause(ctx, followPause)
 			return nil
 		}
-		if err != nil {
-			return fmt.Errorf("follow the files: %w", err)
+		if ctx.Err() == nil && !errors.Is(err, errUnsure) {
+			f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
 		}
-		seen = next
-		for {
-			err := f.follow(ctx)
-			if err == nil {
-				break
-			}
-			if ctx.Err() == nil && !errors.Is(err, errUnsure) {
-				f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
-			}
-			if !f.pause(ctx, retryPause) {
-				return nil
-			}
-		}
-		if !f.pause(ctx, followPause) {
+		if !f.pause(ctx, retryPause) {
 			return nil
 		}
 	}
@@ -76,37 +69,33 @@ func (f *Files) pause(ctx context.Context, d time.Duration) bool {
 }
 
 // follow fetches the tree that this peer has applied.
-func (f *Files) follow(ctx context.Context) error {
-	now, err := f.applied()
-	if err != nil {
-		return err
-	}
-	before := f.held.now()
+func (s *system) follow(ctx context.Context, now tree) error {
+	before := s.held.now()
 	if now.revision == before.Revision {
 		return nil
 	}
-	source := f.blocks.members.NewSource()
+	source := s.blocks.members.NewSource()
 	fetching := swap.Bulk(ctx)
-	quorum := len(f.opts.Consensus.Voters())/2 + 1
-	d := &difference{old: f.blocks.links, new: func(_ context.Context, c cid.Cid) ([]cid.Cid, error) {
-		return f.blocks.linksAnywhere(fetching, source, quorum, c)
+	quorum := len(s.opts.Consensus.Voters())/2 + 1
+	d := &difference{old: s.blocks.links, new: func(_ context.Context, c cid.Cid) ([]cid.Cid, error) {
+		return s.blocks.linksAnywhere(fetching, source, quorum, c)
 	}}
 	added, err := d.find(ctx, before.Root, now.root)
 	if err != nil {
 		return err
 	}
-	return f.settle(ctx, now, added)
+	return s.settle(ctx, now, added)
 }
 
 // errCollected reports that a collection has removed blocks of a tree before it was complete.
 var errCollected = errors.New("a collection has taken blocks that were just fetched")
 
 // settle records that the tree is complete, if all its blocks are still here.
-func (f *Files) settle(ctx context.Context, now tree, added []cid.Cid) error {
-	lock := f.blocks.PinLock(ctx)
+func (s *system) settle(ctx context.Context, now tree, added []cid.Cid) error {
+	lock := s.blocks.PinLock(ctx)
 	defer lock.Unlock(ctx)
 	for _, c := range added {
-		has, err := f.blocks.Has(ctx, c)
+		has, err := s.blocks.Has(ctx, c)
 		if err != nil {
 			return fmt.Errorf("look for block %s: %w", c, err)
 		}
@@ -114,27 +103,27 @@ func (f *Files) settle(ctx context.Context, now tree, added []cid.Cid) error {
 			return errCollected
 		}
 	}
-	if err := f.opts.Sync(ctx); err != nil {
+	if err := s.opts.Sync(ctx); err != nil {
 		return fmt.Errorf("sync the blocks of the files: %w", err)
 	}
-	return f.held.set(ctx, heldRecord{now.root, now.revision})
+	return s.held.set(ctx, heldRecord{now.root, now.revision})
 }
 
-// CatchUp returns when this peer has the tree that it has applied. An earlier collection could
+// CatchUp returns when this peer has the trees that it has applied. An earlier collection could
 // remove blocks that no other peer has, because a directory above them is missing here.
 func (f *Files) CatchUp(ctx context.Context) error {
-	now, err := f.applied()
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeoutCause(ctx, catchUpLimit, ErrBehind)
 	defer cancel()
-	for f.held.now().Revision < now.revision {
+	return f.each(func(s *system, now tree) error { return s.catchUp(ctx, now) })
+}
+
+func (s *system) catchUp(ctx context.Context, now tree) error {
+	for s.held.now().Revision < now.revision {
 		select {
-		case f.hurry <- struct{}{}:
+		case s.hurry <- struct{}{}:
 		default:
 		}
-		if err := f.held.await(ctx, now.revision); err != nil {
+		if err := s.held.await(ctx, now.revision); err != nil {
 			return fmt.Errorf("hold the files: %w", context.Cause(ctx))
 		}
 	}

@@ -3,14 +3,15 @@ package files
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/query"
 )
 
 // expectLimit is how long blocks are protected for a change that may still be committed. It is
@@ -19,12 +20,14 @@ const expectLimit = 2 * time.Minute
 
 // heldKey is where a node stores which tree it has. It differs from kubo's own key, because kubo
 // does not start without the root under that, and overwrites it when it stops.
-func heldKey() datastore.Key { return datastore.NewKey("/local/underlay-files") }
+// The ID of a system follows.
+const heldKey = "/local/underlay-files"
 
 // held records the tree that this peer has completely, as far as any member has its blocks. It also
 // records the blocks that other peers have sent for later trees.
 type held struct {
 	store datastore.Datastore
+	key   datastore.Key
 
 	mu       sync.Mutex
 	tree     heldRecord
@@ -45,20 +48,25 @@ type expectation struct {
 	since time.Time
 }
 
-func loadHeld(ctx context.Context, store datastore.Datastore) (*held, error) {
-	h := &held{store: store, tree: heldRecord{Root: unixfs.EmptyDirNode().Cid()},
-		grew: make(chan struct{})}
-	raw, err := store.Get(ctx, heldKey())
-	if errors.Is(err, datastore.ErrNotFound) {
-		return h, nil
+func newHeld(store datastore.Datastore, id string) *held {
+	return &held{store: store, key: datastore.NewKey(heldKey + id),
+		tree: heldRecord{Root: unixfs.EmptyDirNode().Cid()}, grew: make(chan struct{})}
+}
+
+// loadHeld returns the trees that this peer has, by the IDs of their systems.
+func loadHeld(ctx context.Context, store datastore.Datastore) (map[string]heldRecord, error) {
+	trees := map[string]heldRecord{"": {Root: unixfs.EmptyDirNode().Cid()}}
+	for entry, err := range datastore.QueryIter(ctx, store, query.Query{Prefix: "/local"}) {
+		if id, ours := strings.CutPrefix(entry.Key, heldKey); err == nil && ours {
+			var tree heldRecord
+			err = json.Unmarshal(entry.Value, &tree)
+			trees[id] = tree
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read which files are held: %w", err)
+		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read which files are held: %w", err)
-	}
-	if err := json.Unmarshal(raw, &h.tree); err != nil {
-		return nil, fmt.Errorf("decode which files are held: %w", err)
-	}
-	return h, nil
+	return trees, nil
 }
 
 // now returns the latest complete tree.
@@ -82,10 +90,10 @@ func (h *held) set(ctx context.Context, t heldRecord) error {
 	if t.Root != before.Root {
 		raw, err := json.Marshal(t)
 		if err == nil {
-			err = h.store.Put(ctx, heldKey(), raw)
+			err = h.store.Put(ctx, h.key, raw)
 		}
 		if err == nil {
-			err = h.store.Sync(ctx, heldKey())
+			err = h.store.Sync(ctx, h.key)
 		}
 		if err != nil {
 			return fmt.Errorf("remember which files are held: %w", err)

@@ -1,37 +1,31 @@
 package files
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
-	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 )
 
 func TestHeldIsRemembered(t *testing.T) {
 	store := datastore.NewMapDatastore()
-	h, err := loadHeld(t.Context(), store)
-	if err != nil || h.now().Root != unixfs.EmptyDirNode().Cid() {
-		t.Fatalf("a new one holds %v, %v", h.now(), err)
+	want := map[string]heldRecord{"": {named(t, "root"), 7}, idOf("oidc a/../b"): {named(t, "own"), 9}}
+	for id, tree := range want {
+		if err := newHeld(store, id).set(t.Context(), tree); err != nil {
+			t.Fatal(err)
+		}
 	}
-	want := heldRecord{named(t, "root"), 7}
-	if err := h.set(t.Context(), want); err != nil {
-		t.Fatal(err)
-	}
-	again, err := loadHeld(t.Context(), store)
-	if err != nil || again.now() != want {
-		t.Errorf("loaded %v, %v, want %v", again.now(), err, want)
+	if got, err := loadHeld(t.Context(), store); err != nil || !maps.Equal(got, want) {
+		t.Errorf("loaded %v, %v, want %v", got, err, want)
 	}
 }
 
 // Blocks for a later tree are protected until this peer has a tree after it. Then they are part of
 // that tree, or of none.
 func TestExpectedBlocksAreSpared(t *testing.T) {
-	h, err := loadHeld(t.Context(), datastore.NewMapDatastore())
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := newHeld(datastore.NewMapDatastore(), "")
 	a, b := named(t, "a"), named(t, "b")
 	h.expect(3, []cid.Cid{a})
 	h.expect(5, []cid.Cid{b})

@@ -22,48 +22,54 @@ func (replaced) HTTPStatus() int { return http.StatusServiceUnavailable }
 // step. At the end the caller calls commit, which returns when all of them are acknowledged.
 func (f *Files) Join(ctx context.Context) (root *mfs.Root, commit func(context.Context) error,
 	err error) {
+	s := f.of(ctx)
 	if err := limited(ctx); err != nil {
 		return nil, nil, err
 	}
-	if err := f.takeTurn(ctx); err != nil {
+	if err := s.takeTurn(ctx); err != nil {
 		return nil, nil, err
 	}
-	defer f.giveTurn()
-	w, err := f.ready(ctx, true)
+	defer s.giveTurn()
+	w, err := s.ready(ctx, true)
 	if err != nil {
 		return nil, nil, err
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	w.uses++
 	root = w.root
-	return root, func(ctx context.Context) error { return f.commitJoined(ctx, w, root) }, nil
+	return root, func(ctx context.Context) error { return s.commitJoined(ctx, w, root) }, nil
 }
 
-func (f *Files) commitJoined(ctx context.Context, w *writer, root *mfs.Root) error {
+func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root) error {
 	done := sync.OnceFunc(func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		w.uses--
 	})
 	defer done()
 	if node, err := root.GetDirectory().GetNode(); err == nil {
-		f.Prepare(ctx, node.Cid())
+		s.Prepare(ctx, node.Cid())
 	}
-	if err := f.takeTurn(ctx); err != nil {
+	if err := s.takeTurn(ctx); err != nil {
 		return err
 	}
-	f.mu.Lock()
-	same := f.writer == w && w.root == root && w.failed == nil
-	f.mu.Unlock()
+	s.mu.Lock()
+	same := s.writer == w && w.root == root && w.failed == nil
+	s.mu.Unlock()
 	if !same {
-		f.giveTurn()
+		s.giveTurn()
 		return errReplaced
 	}
 	done()
-	lock := f.opts.Node.Blockstore.PinLock(ctx)
-	await := f.finish(w, true)
+	if err := s.checkGrowth(ctx, w); err != nil {
+		s.closeRoot(w)
+		s.giveTurn()
+		return err
+	}
+	lock := s.opts.Node.Blockstore.PinLock(ctx)
+	await := s.finish(w, true)
 	lock.Unlock(ctx)
-	f.giveTurn()
+	s.giveTurn()
 	return await(ctx)
 }

@@ -9,26 +9,26 @@ import (
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the
 // new blocks to the disks of a majority.
-func (f *Files) publish(ctx context.Context, base, next tree) (tree, error) {
-	if err := f.reached(ctx, Changed); err != nil {
+func (s *system) publish(ctx context.Context, base, next tree) (tree, error) {
+	if err := s.reached(ctx, Changed); err != nil {
 		return tree{}, err
 	}
 	if next.same(base) {
-		return base, f.confirm(ctx, base)
+		return base, s.confirm(ctx, base)
 	}
 	if next.root != base.root {
-		if err := f.spread(ctx, base, next); err != nil {
+		if err := s.spread(ctx, base, next); err != nil {
 			return tree{}, err
 		}
 	}
-	if err := f.reached(ctx, Held); err != nil {
+	if err := s.reached(ctx, Held); err != nil {
 		return tree{}, err
 	}
-	op, err := setOp(base, next)
+	op, err := s.trees.Put(s.id, treeRecord{next.root, next.unflushed})
 	if err != nil {
 		return tree{}, err
 	}
-	done, err := f.opts.Consensus.Commit(ctx, op)
+	done, err := s.opts.Consensus.Commit(ctx, op.IfRevision(base.revision))
 	if err == nil {
 		err = done.Errs[0]
 	}
@@ -36,13 +36,13 @@ func (f *Files) publish(ctx context.Context, base, next tree) (tree, error) {
 		return tree{}, fmt.Errorf("commit the root of the files: %w", err)
 	}
 	next.revision = done.Index
-	return next, f.reached(ctx, Committed)
+	return next, s.reached(ctx, Committed)
 }
 
 // confirm checks that base is still the cluster's tree. So an operation without a change does not
 // return old data.
-func (f *Files) confirm(ctx context.Context, base tree) error {
-	now, err := f.tree(ctx)
+func (s *system) confirm(ctx context.Context, base tree) error {
+	now, err := s.tree(ctx)
 	if err == nil && now.revision != base.revision {
 		err = fmt.Errorf("the files have changed: %w", consensus.ErrConflict)
 	}
@@ -50,9 +50,9 @@ func (f *Files) confirm(ctx context.Context, base tree) error {
 }
 
 // reached calls the hook of the tests.
-func (f *Files) reached(ctx context.Context, s Step) error {
-	if f.opts.Reached == nil {
+func (s *system) reached(ctx context.Context, step Step) error {
+	if s.opts.Reached == nil {
 		return nil
 	}
-	return f.opts.Reached(ctx, s)
+	return s.opts.Reached(ctx, step)
 }

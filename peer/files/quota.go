@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// overQuota refuses to make the files larger. They belong to all owners and count for none. So an
+// overQuota refuses to make the shared files larger. They belong to all and count for none. So an
 // owner with a quota can only rearrange them or make them smaller.
 type overQuota struct{ account consensus.Owner }
 
@@ -22,26 +22,26 @@ func (e overQuota) Error() string {
 // HTTPStatus is the status of the APIs' answer.
 func (overQuota) HTTPStatus() int { return http.StatusInsufficientStorage }
 
-// limited returns an error if the owner of ctx may not make the files larger.
+// limited returns an error if the owner of ctx may not make its files larger at all.
 func limited(ctx context.Context) error {
-	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 {
+	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && a.Files() == "" {
 		return overQuota{a}
 	}
 	return nil
 }
 
-// checkGrowth refuses an operation that has made the files larger than its owner may. The caller
-// has the turn.
-func (f *Files) checkGrowth(ctx context.Context, w *writer) error {
-	refusal := limited(ctx)
-	if refusal == nil {
+// checkGrowth refuses an operation that has made the files larger than its owner may. A tenant's
+// files must fit into its quota beside its pins. The caller has the turn.
+func (s *system) checkGrowth(ctx context.Context, w *writer) error {
+	who := consensus.OwnerOf(ctx)
+	if who.MaxBytes == 0 {
 		return nil
 	}
 	after, err := w.root.GetDirectory().GetNode()
 	if err != nil {
 		return fmt.Errorf("store the root directory of the files: %w", err)
 	}
-	before, err := f.opts.Node.DAG.Get(f.ctx, w.live)
+	before, err := s.directory(s.ctx, w.live)
 	if err != nil {
 		return fmt.Errorf("read the root directory of the files: %w", err)
 	}
@@ -49,10 +49,16 @@ func (f *Files) checkGrowth(ctx context.Context, w *writer) error {
 	if err != nil {
 		return fmt.Errorf("measure the files: %w", err)
 	}
-	if is, err := after.Size(); err != nil {
-		return fmt.Errorf("measure the files: %w", err)
-	} else if is > was {
-		return refusal
+	is, err := after.Size()
+	if err != nil || is <= was {
+		return err
 	}
-	return nil
+	if err := limited(ctx); err != nil {
+		return err
+	}
+	pinned, err := s.opts.Consensus.Usage(ctx, who.Name)
+	if err == nil && (is > who.MaxBytes || pinned.Bytes > who.MaxBytes-is) {
+		return s.opts.Consensus.OverBytes(who, is)
+	}
+	return err
 }

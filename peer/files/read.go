@@ -24,15 +24,16 @@ type view struct {
 // unless ctx is stale. It is the peer with changes that are not flushed, as long as that leads, and
 // otherwise this peer.
 func (f *Files) ReadPlace(ctx context.Context) (peer.ID, error) {
-	now, err := f.tree(ctx)
+	s := f.of(ctx)
+	now, err := s.tree(ctx)
 	if err != nil {
 		return "", err
 	}
-	if p := now.unflushed; p != "" && p == f.opts.Consensus.Status().Leader && p != f.opts.ID &&
-		f.opts.Connected(p) {
+	if p := now.unflushed; p != "" && p == s.opts.Consensus.Status().Leader && p != s.opts.ID &&
+		s.opts.Connected(p) {
 		return p, nil
 	}
-	return f.opts.ID, nil
+	return s.opts.ID, nil
 }
 
 // Read returns the tree that this peer has applied, with its own changes that are not flushed. The
@@ -41,19 +42,21 @@ func (f *Files) ReadPlace(ctx context.Context) (peer.ID, error) {
 //
 // Readers share a tree in memory. Readers of all entries of directories share a second one, because
 // they would slow down the others.
-func (f *Files) Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error) {
-	c, err := f.Root()
+func (f *Files) Read(ctx context.Context,
+	whole bool) (root *mfs.Root, release func(), err error) {
+	s := f.of(ctx)
+	c, err := s.root()
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := f.viewOf(ctx, c, all)
+	v, err := s.viewOf(ctx, c, whole)
 	if err != nil {
 		return nil, nil, err
 	}
 	// A cancelled reader may still wait for a block and lock the directory. So later readers get a
 	// new view.
 	gone := context.AfterFunc(ctx, func() {
-		f.forget(v)
+		s.forget(v)
 		v.release()
 	})
 	return v.root, func() {
@@ -63,56 +66,58 @@ func (f *Files) Read(ctx context.Context, all bool) (root *mfs.Root, release fun
 	}, nil
 }
 
-// Root returns the root for readers on this peer.
-func (f *Files) Root() (cid.Cid, error) {
-	now, err := f.applied()
+// Root returns the root of the shared tree for readers on this peer.
+func (f *Files) Root() (cid.Cid, error) { return f.system("").root() }
+
+func (s *system) root() (cid.Cid, error) {
+	now, err := s.applied()
 	if err != nil {
 		return cid.Undef, err
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if w := f.writer; now.unflushed == f.opts.ID && w != nil && w.failed == nil &&
-		w.base.unflushed == f.opts.ID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if w := s.writer; now.unflushed == s.opts.ID && w != nil && w.failed == nil &&
+		w.base.unflushed == s.opts.ID {
 		return w.live, nil
 	}
 	return now.root, nil
 }
 
 // viewOf returns a view and counts one more reader.
-func (f *Files) viewOf(ctx context.Context, c cid.Cid, all bool) (*view, error) {
-	f.viewing.Lock()
-	defer f.viewing.Unlock()
-	if f.ctx.Err() != nil {
+func (s *system) viewOf(ctx context.Context, c cid.Cid, all bool) (*view, error) {
+	s.viewing.Lock()
+	defer s.viewing.Unlock()
+	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	if v := f.views[all]; v != nil && v.cid == c {
+	if v := s.views[all]; v != nil && v.cid == c {
 		v.acquire()
 		return v, nil
 	}
-	rootCtx, cancel := context.WithCancel(f.ctx)
+	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := f.openRoot(rootCtx, c, nil, func(error) {})
+	root, err := s.openRoot(rootCtx, c, nil, func(error) {})
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	v := &view{cid: c, root: root, end: cancel, readers: 1}
-	if old := f.views[all]; old != nil {
+	if old := s.views[all]; old != nil {
 		old.retire()
 	}
-	f.views[all] = v
+	s.views[all] = v
 	return v, nil
 }
 
 // forget makes later readers open a new view.
-func (f *Files) forget(v *view) {
-	f.viewing.Lock()
-	for all, current := range f.views {
+func (s *system) forget(v *view) {
+	s.viewing.Lock()
+	for all, current := range s.views {
 		if current == v {
-			delete(f.views, all)
+			delete(s.views, all)
 		}
 	}
-	f.viewing.Unlock()
+	s.viewing.Unlock()
 	v.retire()
 }
 

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/boxo/provider"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
-
 	kuboconfig "github.com/ipfs/kubo/config"
 )
 
@@ -32,7 +32,7 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 	}
 	search, cancel := context.WithTimeout(ctx, rootLimit)
 	defer cancel()
-	node, err := f.opts.Node.DAG.Get(search, c)
+	node, err := f.directory(search, c)
 	if err != nil && search.Err() != nil && ctx.Err() == nil {
 		err = errSlow
 	}
@@ -49,6 +49,14 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 		return nil, fmt.Errorf("open the root directory %s of the files: %w", c, err)
 	}
 	return root, nil
+}
+
+// directory reads a root directory. The empty one of a new tree may not be stored.
+func (f *Files) directory(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	if empty := unixfs.EmptyDirNode(); c == empty.Cid() {
+		return empty, nil
+	}
+	return f.opts.Node.DAG.Get(ctx, c)
 }
 
 // publishNothing replaces kubo's publisher of roots, which would retry for ever without an error.

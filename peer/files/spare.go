@@ -10,9 +10,17 @@ import (
 )
 
 // Spare calls spare for every block that collections must not remove: the local blocks of the
-// committed tree, and of the next one. The caller holds the node's collection lock.
+// committed trees, and of the next ones. The caller holds the node's collection lock.
 func (f *Files) Spare(ctx context.Context, spare func(cid.Cid) error) error {
-	roots, single, err := f.alive()
+	var roots, single []cid.Cid
+	if f.kubos.Defined() {
+		roots = append(roots, f.kubos)
+	}
+	err := f.each(func(s *system, now tree) error {
+		trees, blocks, err := s.alive(now)
+		roots, single = append(roots, trees...), append(single, blocks...)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -24,13 +32,9 @@ func (f *Files) Spare(ctx context.Context, spare func(cid.Cid) error) error {
 	return f.walk(ctx, roots, spare)
 }
 
-// Each calls visit for every local block of the tree that this peer has applied.
+// Each calls visit for every local block of the trees that this peer has applied.
 func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
-	now, err := f.applied()
-	if err != nil {
-		return err
-	}
-	return f.walk(ctx, []cid.Cid{now.root}, visit)
+	return f.each(func(_ *system, now tree) error { return f.walk(ctx, []cid.Cid{now.root}, visit) })
 }
 
 // walk calls visit for every local block at or below the roots.
@@ -40,21 +44,13 @@ func (f *Files) walk(ctx context.Context, roots []cid.Cid, visit func(cid.Cid) e
 
 // alive returns the roots of all trees that count here, and single blocks that other peers have
 // sent.
-func (f *Files) alive() (roots, single []cid.Cid, err error) {
-	root, single := f.held.all()
-	roots = append(roots, root)
-	now, err := f.applied()
-	if err != nil {
-		return nil, nil, err
-	}
-	roots = append(roots, now.root)
-	if f.kubos.Defined() {
-		roots = append(roots, f.kubos)
-	}
-	f.mu.Lock()
-	w := f.writer
+func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
+	root, single := s.held.all()
+	roots = append(roots, root, now.root)
+	s.mu.Lock()
+	w := s.writer
 	if w == nil {
-		f.mu.Unlock()
+		s.mu.Unlock()
 		return roots, single, nil
 	}
 	roots = append(roots, w.base.root, w.next.root, w.live)
@@ -62,7 +58,7 @@ func (f *Files) alive() (roots, single []cid.Cid, err error) {
 		roots = append(roots, w.commit.next.root)
 	}
 	open := w.root
-	f.mu.Unlock()
+	s.mu.Unlock()
 	if open != nil { // an upload may have added nodes since
 		node, err := open.GetDirectory().GetNode()
 		if err != nil {

@@ -41,44 +41,44 @@ func (tooFew) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 // spread returns when the new blocks of next, compared with base, are on the disks of a majority.
 // It leaves out blocks that no member has.
-func (f *Files) spread(ctx context.Context, base, next tree) error {
-	voters := f.opts.Consensus.Voters()
+func (s *system) spread(ctx context.Context, base, next tree) error {
+	voters := s.opts.Consensus.Voters()
 	quorum := len(voters)/2 + 1
 	synced := make(chan error, 1)
-	f.running.Go(func() { synced <- f.opts.Sync(ctx) })
-	added, err := f.added(ctx, base.root, next.root, quorum)
+	s.running.Go(func() { synced <- s.opts.Sync(ctx) })
+	added, err := s.added(ctx, base.root, next.root, quorum)
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
-	list, err := f.list(ctx, added)
+	list, err := s.list(ctx, added)
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
-	f.held.expect(base.revision, added) // on this peer too, even if the change fails
+	s.held.expect(base.revision, added) // on this peer too, even if the change fails
 	sending, cancel := context.WithCancel(ctx)
-	others := slices.DeleteFunc(voters, func(id peer.ID) bool { return id == f.opts.ID })
+	others := slices.DeleteFunc(voters, func(id peer.ID) bool { return id == s.opts.ID })
 	outcomes := make(chan error, len(others))
 	for _, id := range others {
-		f.running.Go(func() { outcomes <- f.sendHold(sending, id, base.revision, list) })
+		s.running.Go(func() { outcomes <- s.sendHold(sending, id, base.revision, list) })
 	}
 	if err := <-synced; err != nil {
 		cancel()
 		return fmt.Errorf("sync the blocks of the change: %w", err)
 	}
-	if err := f.reached(ctx, Synced); err != nil {
+	if err := s.reached(ctx, Synced); err != nil {
 		cancel()
 		return err
 	}
-	return f.awaitHeld(cancel, outcomes, quorum-1)
+	return s.awaitHeld(cancel, outcomes, quorum-1)
 }
 
 // added lists the blocks of one DAG that another one lacks, as far as this peer or another member
 // has them.
-func (f *Files) added(ctx context.Context, base, next cid.Cid, quorum int) ([]cid.Cid, error) {
-	source := f.blocks.members.NewSource()
-	d := &difference{old: f.blocks.links,
+func (s *system) added(ctx context.Context, base, next cid.Cid, quorum int) ([]cid.Cid, error) {
+	source := s.blocks.members.NewSource()
+	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-			return f.blocks.linksAnywhere(ctx, source, quorum, c)
+			return s.blocks.linksAnywhere(ctx, source, quorum, c)
 		}}
 	found, err := d.find(ctx, base, next)
 	if err != nil && !errors.Is(err, errUnsure) {
@@ -88,7 +88,7 @@ func (f *Files) added(ctx context.Context, base, next cid.Cid, quorum int) ([]ci
 }
 
 // awaitHeld waits for need successful outcomes. The other peers may continue for a while.
-func (f *Files) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, need int) error {
+func (s *system) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, need int) error {
 	left := cap(outcomes)
 	var failures []error
 	for need > 0 && left >= need {
@@ -103,7 +103,7 @@ func (f *Files) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, need
 	if need > 0 || left == 0 {
 		cancel()
 	} else {
-		f.letBeLate(cancel)
+		s.letBeLate(cancel)
 	}
 	if need > 0 {
 		return fmt.Errorf("%w: %w", ErrTooFew, errors.Join(failures...))
@@ -112,32 +112,32 @@ func (f *Files) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, need
 }
 
 // letBeLate cancels after a while, or at once if too many changes have late peers.
-func (f *Files) letBeLate(cancel context.CancelFunc) {
+func (s *system) letBeLate(cancel context.CancelFunc) {
 	select {
-	case f.late <- struct{}{}:
+	case s.late <- struct{}{}:
 	default:
 		cancel()
 		return
 	}
-	f.running.Go(func() {
-		defer func() { <-f.late }()
+	s.running.Go(func() {
+		defer func() { <-s.late }()
 		defer cancel()
 		over := time.NewTimer(lateLimit)
 		defer over.Stop()
 		select {
 		case <-over.C:
-		case <-f.ctx.Done():
+		case <-s.ctx.Done():
 		}
 	})
 }
 
 // list encodes the list of blocks, with the content of the first ones.
-func (f *Files) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
+func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 	var out bytes.Buffer
 	for _, c := range cids {
 		item := holdItem{cid: c}
 		if out.Len() < inlineLimit {
-			block, err := f.blocks.Get(ctx, c)
+			block, err := s.blocks.Get(ctx, c)
 			if err != nil {
 				return nil, fmt.Errorf("read block %s of the change: %w", c, err)
 			}
@@ -150,11 +150,11 @@ func (f *Files) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 
 // sendHold sends a list to a peer, which stores and protects the blocks. It retries while the peer
 // may be restarting.
-func (f *Files) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
+func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	giveUp := time.NewTimer(reachLimit)
 	defer giveUp.Stop()
 	for {
-		err := f.sendHoldOnce(ctx, id, base, list)
+		err := s.sendHoldOnce(ctx, id, base, list)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
@@ -171,17 +171,17 @@ func (f *Files) sendHold(ctx context.Context, id peer.ID, base uint64, list []by
 	}
 }
 
-func (f *Files) sendHoldOnce(ctx context.Context, id peer.ID, base uint64, list []byte) error {
+func (s *system) sendHoldOnce(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, spreadLimit)
 	defer cancel()
 	target := url.URL{Scheme: "http", Host: id.String(), Path: HoldPath,
-		RawQuery: url.Values{"base": {strconv.FormatUint(base, 10)}}.Encode()}
+		RawQuery: url.Values{"base": {strconv.FormatUint(base, 10) + s.id}}.Encode()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target.String(),
 		bytes.NewReader(list))
 	if err != nil {
 		return fmt.Errorf("send blocks to peer %s: %w", id, err)
 	}
-	resp, err := f.opts.Transport.RoundTrip(req)
+	resp, err := s.opts.Transport.RoundTrip(req)
 	if err != nil {
 		return fmt.Errorf("send blocks to peer %s: %w", id, err)
 	}

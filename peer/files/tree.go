@@ -2,23 +2,18 @@ package files
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/space"
 )
 
-// The tree is one replicated value.
-const (
-	space = "files"
-	key   = space + "/tree"
-)
+// treeKeys is followed by the ID of a system.
+const treeKeys = space.Files + "/tree"
 
 // tree is the committed state of the files. A new cluster has kubo's empty directory, with revision
 // 0.
@@ -40,31 +35,18 @@ func (t tree) same(other tree) bool {
 }
 
 // tree returns the tree with everything that was acknowledged before, unless ctx is stale.
-func (f *Files) tree(ctx context.Context) (tree, error) {
-	value, err := f.opts.Consensus.Value(ctx, key)
-	if errors.Is(err, state.ErrNotFound) {
-		return tree{root: unixfs.EmptyDirNode().Cid()}, nil
-	}
+func (s *system) tree(ctx context.Context) (tree, error) {
+	r, err := s.trees.Get(ctx, s.id)
 	if err != nil {
 		return tree{}, fmt.Errorf("read the root of the files: %w", err)
 	}
-	var record treeRecord
-	if err := json.Unmarshal(value.Data, &record); err != nil {
-		return tree{}, fmt.Errorf("decode the root of the files: %w", err)
+	if r.Revision == 0 {
+		return tree{root: unixfs.EmptyDirNode().Cid()}, nil
 	}
-	return tree{record.Root, record.Unflushed, value.Revision}, nil
+	return tree{r.Value.Root, r.Value.Unflushed, r.Revision}, nil
 }
 
 // applied returns the tree by this peer's applied state.
-func (f *Files) applied() (tree, error) {
-	return f.tree(consensus.WithStale(f.ctx))
-}
-
-// setOp returns the operation that replaces base by next. It fails if the tree has changed.
-func setOp(base, next tree) (consensus.Op, error) {
-	data, err := json.Marshal(treeRecord{next.root, next.unflushed})
-	if err != nil {
-		return consensus.Op{}, fmt.Errorf("encode the root of the files: %w", err)
-	}
-	return consensus.SetValueOp(key, data).IfRevision(base.revision), nil
+func (s *system) applied() (tree, error) {
+	return s.tree(consensus.WithStale(s.ctx))
 }

@@ -16,6 +16,9 @@ import (
 // HoldPath is where a peer is told which blocks to hold. The body is a list of items:
 //
 //	uvarint length of the CID, CID, uvarint 0; or, with the content: uvarint length+1, content
+//
+// The parameter base is the revision of the tree, followed by the ID of its system. Earlier
+// releases refuse an ID, and so do not count as holders of blocks that they would not spare.
 const HoldPath = "/files/hold"
 
 // maxCIDBytes bounds a CID. It may hold the content of a small block.

@@ -43,6 +43,10 @@ type Files interface {
 
 const filesPath = "/files/"
 
+// tenantPath precedes the path of a forwarded command for a tenant's own files. Members of an
+// earlier release do not know it; they would run the command on the shared files.
+const tenantPath = "/tenant"
+
 // filesAPI runs kubo's commands for files, each on a copy of the node with the root for that
 // command.
 type filesAPI struct {
@@ -95,8 +99,13 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 // them.
 func routeFiles(files Files, next *member.Addressed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		self := next.ID()
-		switch use := usesFiles(r); {
+		self, use, sent := next.ID(), usesFiles(r), r
+		if use != filesUnused && consensus.OwnerOf(r.Context()).Files() != "" {
+			r.Header.Del(member.Header) // see tenantPath
+			sent = r.Clone(r.Context())
+			sent.URL.Path, sent.URL.RawPath = tenantPath+r.URL.Path, ""
+		}
+		switch {
 		case use == filesUnused, use == filesRead && r.Header.Get(member.Header) != "":
 			next.ServeHTTP(w, r)
 		case use == filesRead:
@@ -110,13 +119,13 @@ func routeFiles(files Files, next *member.Addressed) http.Handler {
 				w.Header().Set(member.Header, self.String())
 				writeFailure(w, err)
 			case place != self:
-				next.Send(place, w, r)
+				next.Send(place, w, sent)
 			default:
 				next.Cluster.ServeHTTP(w, r)
 			}
 		default:
 			if place := files.Place(r.Context()); place != self {
-				next.Send(place, w, r)
+				next.Send(place, w, sent)
 				return
 			}
 			next.Alone.ServeHTTP(w, r)

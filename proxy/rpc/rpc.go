@@ -106,6 +106,7 @@ func New(o Options) (*API, error) {
 func memberMux(o Options, forClients http.Handler, node map[string]http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", forClients)
+	mux.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
 	mux.Handle(filesPath, o.Files)
 	mux.Handle(aheadPath, o.Ahead)
 	for path, handler := range node {

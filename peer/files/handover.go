@@ -1,0 +1,88 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/boxo/mfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// HandOver moves the entries of an account's own root into the root that another account uses, and
+// counts them. An entry whose name is taken gets a number. The shared tree is not handed over.
+func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	if from == "" {
+		return 0, nil
+	}
+	to.MaxBytes = 0 // as for pins
+	giver, empty := f.system(idOf(from)), tree{root: unixfs.EmptyDirNode().Cid()}
+	for {
+		base, err := giver.tree(ctx)
+		if err != nil || base.root == empty.root {
+			return 0, err
+		}
+		moved, err := f.receive(consensus.WithOwner(ctx, to), base.root)
+		if err == nil {
+			_, err = giver.publish(ctx, base, empty)
+		}
+		if !errors.Is(err, consensus.ErrConflict) {
+			return moved, err
+		}
+	}
+}
+
+// receive adds the entries of a directory to the root of the owner of ctx.
+func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
+	reading, cancel := context.WithTimeout(ctx, operationLimit)
+	defer cancel()
+	given, err := f.openRoot(reading, c, nil, func(error) {})
+	if err != nil {
+		return 0, err
+	}
+	names, err := given.GetDirectory().ListNames(reading)
+	if err != nil {
+		return 0, err
+	}
+	root, end, err := f.Begin(ctx, true)
+	if err != nil {
+		return 0, err
+	}
+	for _, name := range names {
+		if err = copyEntry(given.GetDirectory(), root.GetDirectory(), name); err != nil {
+			break
+		}
+	}
+	return len(names), errors.Join(err, end()(ctx))
+}
+
+// copyEntry copies an entry under a free name, unless an earlier attempt has done so.
+func copyEntry(from, to *mfs.Directory, name string) error {
+	node, err := entryOf(from, name)
+	if err != nil {
+		return err
+	}
+	for n, as := 2, name; ; n++ {
+		there, err := entryOf(to, as)
+		if errors.Is(err, os.ErrNotExist) {
+			return to.AddChild(as, node)
+		}
+		if err != nil || there.Cid() == node.Cid() {
+			return err
+		}
+		as = fmt.Sprintf("%s-%d", name, n)
+	}
+}
+
+func entryOf(dir *mfs.Directory, name string) (ipld.Node, error) {
+	child, err := dir.Child(name)
+	if err != nil {
+		return nil, err
+	}
+	return child.GetNode()
+}

@@ -1,0 +1,78 @@
+package files
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// system is one file system: the shared one, or that of a tenant. Systems change independently.
+type system struct {
+	*Files
+	id string // of its record; empty: the shared one
+
+	turn chan struct{} // has a token while an operation runs
+
+	mu     sync.Mutex
+	writer *writer // this peer's changes; nil: none, or obsolete ones
+
+	viewing sync.Mutex
+	views   map[bool]*view // the latest ones, for partial and for full reads
+
+	held *held
+}
+
+// idOf returns the ID of an account's own system. The operator's is the shared one.
+func idOf(account string) string {
+	if account == "" {
+		return ""
+	}
+	return "/" + hex.EncodeToString([]byte(account))
+}
+
+// of returns the system that the owner of ctx uses.
+func (f *Files) of(ctx context.Context) *system {
+	return f.system(idOf(consensus.OwnerOf(ctx).Files()))
+}
+
+func (f *Files) system(id string) *system {
+	f.opening.Lock()
+	defer f.opening.Unlock()
+	if f.systems[id] == nil {
+		f.systems[id] = &system{Files: f, id: id, turn: make(chan struct{}, 1),
+			views: make(map[bool]*view), held: newHeld(f.opts.Node.Repo.Datastore(), id)}
+	}
+	return f.systems[id]
+}
+
+func (f *Files) opened() []*system {
+	f.opening.Lock()
+	defer f.opening.Unlock()
+	return slices.Collect(maps.Values(f.systems))
+}
+
+// each calls do with every system that is committed or known here, and its applied tree. A failure
+// of one does not keep it from the others.
+func (f *Files) each(do func(*system, tree) error) error {
+	stored, faults, err := f.trees.All(consensus.WithStale(f.ctx))
+	if err != nil {
+		return fmt.Errorf("read the roots of the files: %w", err)
+	}
+	for _, r := range stored {
+		f.system(r.ID)
+	}
+	for _, s := range f.opened() {
+		now, err := s.applied()
+		if err == nil {
+			err = do(s, now)
+		}
+		faults = errors.Join(faults, err)
+	}
+	return faults
+}
