@@ -4,7 +4,7 @@ import "time"
 
 // AuditEntry is a line of the audit log.
 type AuditEntry struct {
-	ID         string    `json:"id,omitempty"` // grows with time
+	ID         string    `json:"id,omitempty"` // sorts in the order of the changes
 	At         time.Time `json:"at"`
 	Account    string    `json:"account,omitempty"`    // that made the change; empty: the operator
 	Credential string    `json:"credential,omitempty"` // of the request
@@ -13,3 +13,15 @@ type AuditEntry struct {
 	What       string    `json:"what"`                 // the command or route
 	Detail     string    `json:"detail,omitempty"`     // what was changed
 }
+
+// AuditQuery selects entries of the audit log.
+type AuditQuery struct {
+	// Since selects the first entries after the one with this ID; "0" is the beginning. Without it the
+	// latest entries are selected.
+	Since  string
+	Limit  int  // at most MaxAuditEntries
+	NoPins bool // leaves out the changes of pins
+}
+
+// MaxAuditEntries is the largest number of entries in one answer.
+const MaxAuditEntries = 10_000

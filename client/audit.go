@@ -8,13 +8,18 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	wire "github.com/underlay/underlay/api"
 )
 
-// AuditLog returns the entries of the audit log after the one with the ID since, oldest first.
-func (c *Client) AuditLog(ctx context.Context, since string) ([]wire.AuditEntry, error) {
-	body, err := c.open(ctx, http.MethodGet, "/audit", url.Values{"since": {since}})
+// AuditLog returns the entries of the audit log that a query selects, oldest first.
+func (c *Client) AuditLog(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+	query := url.Values{"since": {q.Since}, "no-pins": {strconv.FormatBool(q.NoPins)}}
+	if q.Limit != 0 {
+		query.Set("limit", strconv.Itoa(q.Limit))
+	}
+	body, err := c.open(ctx, http.MethodGet, "/audit", query)
 	if err != nil {
 		return nil, err
 	}

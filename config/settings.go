@@ -98,8 +98,8 @@ func table() []row {
 		{"api.tls_key", "", "Key of that certificate, a PEM file."},
 		{"api.tls_client_ca", "", "Authorities of client certificates, a PEM file; every client then " +
 			"needs a certificate."},
-		{"access.tenants", "false", "Show tokens and users without the scope admin only their own pins " +
-			"and keys; the same on all peers. See docs/reference/access.md."},
+		{"access.tenants", "false", "Show tokens and users without the scope admin only their own " +
+			"things. It holds for the whole cluster while any peer has it. See docs/reference/access.md."},
 		{"access.oidc.issuer", "", "URL of the OpenID Connect provider at which people sign in to the " +
 			"console; empty: none. See docs/reference/access.md."},
 		{"access.oidc.client_id", "", "ID that the provider has given to the cluster."},

@@ -1,10 +1,13 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,15 +17,31 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Action describes a request whose changes belong into the audit log. The first commit of the
-// request stores it, in the same step as the change.
+// Action describes a request for the audit log. Changes of pins carry its Source into their events.
+// If it has a What or a description, its first commit also stores an entry, in the same step.
 type Action struct {
-	Credential string // that the request came with
-	From       string // address of the client
-	What       string // the command or route
+	Source
+	What string // the command or route
 
 	detail atomic.Pointer[string]
 	stored atomic.Bool
+}
+
+// Source is the origin of a request.
+type Source struct {
+	Credential string  // that the request came with
+	From       string  // address of the client
+	Via        peer.ID // that took the request
+}
+
+// Encode returns the form of the source in log entries and between members.
+func (s Source) Encode() string { return s.Credential + "\x00" + s.From + "\x00" + string(s.Via) }
+
+// DecodeSource is the inverse of Encode. Missing parts are empty.
+func DecodeSource(text string) Source {
+	credential, rest, _ := strings.Cut(text, "\x00")
+	from, via, _ := strings.Cut(rest, "\x00")
+	return Source{credential, from, peer.ID(via)}
 }
 
 // AuditPrefix is that of the entries of the audit log among the values, followed by their time.
@@ -47,9 +66,33 @@ func WithAction(ctx context.Context, a *Action) context.Context {
 	return context.WithValue(ctx, actionKey{}, a)
 }
 
+// ActionOf returns the action set by WithAction, or nil.
+func ActionOf(ctx context.Context) *Action {
+	a, _ := ctx.Value(actionKey{}).(*Action)
+	return a
+}
+
+// NoOp returns an operation without an effect. Its commit stores the action of its context.
+func NoOp() Op { return SetValueOp(pinset.ByKey, nil) }
+
+// signature returns the operations that name the author of a call's changes of pins, if it has any.
+func signature(ctx context.Context, ops []Op) []Op {
+	by := func(text string) Op { return SetValueOp(pinset.ByKey, []byte(text)) }
+	switch account, a := OwnerOf(ctx).Name, ActionOf(ctx); {
+	case !slices.ContainsFunc(ops, func(o Op) bool { return o.Kind == OpPin || o.Kind == OpUnpin }):
+	case ctx.Value(upkeepKey{}) != nil:
+		return []Op{by(ByCluster)}
+	case a != nil:
+		return []Op{by(account), by(a.Encode())}
+	case account != "":
+		return []Op{by(account)}
+	}
+	return nil
+}
+
 // Describe adds what a request changes to its entry in the audit log. It must contain no secret.
 func Describe(ctx context.Context, format string, args ...any) {
-	if a, _ := ctx.Value(actionKey{}).(*Action); a != nil {
+	if a := ActionOf(ctx); a != nil {
 		text := fmt.Sprintf(format, args...)
 		a.detail.Store(&text)
 	}
@@ -63,13 +106,13 @@ func auditKey(at time.Time) string {
 // audit returns the operation that stores the action of ctx. ok is false if there is none, or if an
 // earlier commit has stored it.
 func (c *Consensus) audit(ctx context.Context) (op Op, a *Action, ok bool) {
-	a, _ = ctx.Value(actionKey{}).(*Action)
-	if a == nil || a.stored.Load() {
+	a = ActionOf(ctx)
+	if a == nil || a.stored.Load() || a.What == "" && a.detail.Load() == nil {
 		return op, nil, false
 	}
 	now := time.Now().UTC()
 	entry := auditEntry{Version: 1, At: now.Truncate(time.Millisecond), Account: OwnerOf(ctx).Name,
-		Credential: a.Credential, From: a.From, Via: c.id, What: a.What}
+		Credential: a.Credential, From: a.From, Via: cmp.Or(a.Via, c.id), What: a.What}
 	if detail := a.detail.Load(); detail != nil {
 		entry.Detail = *detail
 	}

@@ -12,7 +12,7 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	c := tc.peers[0].Consensus
 	ctx := WithAction(WithOwner(t.Context(), Owner{Name: "user ann"}),
-		&Action{Credential: "token 1", From: "10.0.0.7", What: "POST /deny"})
+		&Action{Source: Source{Credential: "token 1", From: "10.0.0.7"}, What: "POST /deny"})
 	Describe(ctx, "deny %s", "x")
 	entries := func() []Value {
 		t.Helper()

@@ -239,15 +239,9 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit,
 	if account.Limited() {
 		ops = c.charge(ctx, account, ops)
 	}
-	by := account.Name
-	if ctx.Value(upkeepKey{}) != nil {
-		by = ByCluster
-	}
-	named := by != "" && slices.ContainsFunc(ops, func(o Op) bool {
-		return o.Kind == OpPin || o.Kind == OpUnpin
-	})
-	if named {
-		ops = slices.Insert(slices.Clone(ops), 0, pinset.SetValueOp(pinset.ByKey, []byte(by)))
+	signed := signature(ctx, ops)
+	if len(signed) > 0 {
+		ops = append(signed, ops...)
 	}
 	entry, action, audited := c.audit(ctx)
 	if audited {
@@ -272,8 +266,8 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit,
 		action.stored.Store(done.Errs[last] == nil)
 		ops, done.Errs = ops[:last], done.Errs[:last]
 	}
-	if named && len(done.Errs) > 0 {
-		ops, done.Errs = ops[1:], done.Errs[1:]
+	if len(done.Errs) > 0 {
+		ops, done.Errs = ops[len(signed):], done.Errs[len(signed):]
 	}
 	if account.Limited() && err == nil {
 		c.addFigures(ctx, account, ops, done)

@@ -91,7 +91,7 @@ func openEntrance(conf config.Config, files accessFiles, p *peer.Peer,
 	}
 	e.guard = access.New(access.Options{
 		Registry: e.registry, Kubo: node.API.Authorizations, Terms: terms,
-		OIDC: provider, Logger: logging.Named(logger, logging.Access),
+		OIDC: provider, Belongings: belongings(p), Logger: logging.Named(logger, logging.Access),
 	})
 	if e.guard.Closed(terms) {
 		return nil, cli.UsageError{Err: errNobody(conf)}

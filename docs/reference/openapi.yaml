@@ -188,10 +188,13 @@ paths:
   /audit:
     get:
       operationId: audit
-      summary: Show who has changed credentials, settings, members, names and denied content, oldest first.
+      summary: Show who has signed in or changed something, oldest first.
       parameters:
-        - { name: since, in: query, description: ID of the last entry that the client has., schema: { type: string } }
+        - { name: since, in: query, description: 'ID of the last entry that the client has, or 0. Without it the latest entries are shown.', schema: { type: string } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 1000 } }
+        - { name: no-pins, in: query, description: Leave out the changes of pins., schema: { type: boolean } }
       responses:
+        "400": { $ref: "#/components/responses/Error" }
         "200":
           description: An object a line.
           content:
@@ -457,6 +460,88 @@ paths:
       responses:
         "204": { description: No peer accepts the credential any more. }
         "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /access/accounts:
+    get:
+      operationId: accounts
+      summary: List all accounts.
+      responses:
+        "200":
+          description: The accounts, by name.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Account" } } }
+  /access/accounts/{account}:
+    parameters:
+      - { name: account, in: path, required: true, description: Name or ID., schema: { type: string } }
+    put:
+      operationId: changeAccount
+      summary: Change the name or the quota; `null` removes a limit.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: { type: string }
+                max_pins: { type: integer, nullable: true }
+                max_bytes: { type: integer, nullable: true }
+      responses:
+        "200":
+          description: The changed account.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Account" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /access/accounts/{account}/give:
+    parameters:
+      - { name: account, in: path, required: true, description: Name or ID., schema: { type: string } }
+    post:
+      operationId: give
+      summary: Hand all things of the account to another one. A repetition moves the rest.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                to: { type: string, description: Name or ID. }
+      responses:
+        "200":
+          description: Everything has moved.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Given" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /access/tenants:
+    get:
+      operationId: tenants
+      summary: Show whether accounts are kept apart.
+      responses:
+        "200":
+          description: The state of the cluster.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Tenants" } }
+    put:
+      operationId: setTenants
+      summary: Keep accounts apart on all peers, or stop that.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "on": { type: boolean }
+      responses:
+        "200":
+          description: The new state.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Tenants" } }
+        "400": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
   /access/users:
     get:
@@ -901,6 +986,30 @@ components:
         max_bytes: { type: integer }
         used: { $ref: "#/components/schemas/Usage" }
         token: { type: string, description: "Secret of a token, only when it is created." }
+    Account:
+      type: object
+      required: [id, name]
+      additionalProperties: false
+      properties:
+        id: { type: string }
+        name: { type: string }
+        credentials: { type: array, items: { type: string } }
+        max_pins: { type: integer }
+        max_bytes: { type: integer }
+        used: { $ref: "#/components/schemas/Usage" }
+    Given:
+      type: object
+      required: [from, to, moved]
+      properties:
+        from: { type: string }
+        to: { type: string }
+        moved: { type: object, description: Numbers by kind., additionalProperties: { type: integer } }
+    Tenants:
+      type: object
+      required: ["on"]
+      properties:
+        "on": { type: boolean }
+        peers: { type: array, description: Those with the setting access.tenants., items: { type: string } }
     Self:
       type: object
       required: [kind, scopes]

@@ -43,12 +43,12 @@ func Handler(o Options, next http.Handler) http.Handler {
 			return
 		}
 		began, path := time.Now(), r.URL.Path // handlers change the URL
-		ctx, span := o.start(ctx, r)
+		ctx, span := o.start(context.WithValue(ctx, accountKey{}, &seen.account), r)
 		defer func() {
 			seen.describe(span)
 			if logged {
 				o.Logger.DebugContext(ctx, "request", "server", o.Server, "client", r.RemoteAddr, "method",
-					r.Method, "path", path,
+					r.Method, "path", path, "account", seen.account,
 					"status", seen.Status, "bytes", seen.Bytes, "complete", seen.ended, "took", time.Since(began))
 			}
 		}()
@@ -56,6 +56,16 @@ func Handler(o Options, next http.Handler) http.Handler {
 		seen.begin()
 		seen.ended = true
 	})
+}
+
+type accountKey struct{}
+
+// SetAccount names the account of ctx's request in its line of the log. Only the goroutine of the
+// handler may call it.
+func SetAccount(ctx context.Context, account string) {
+	if into, ok := ctx.Value(accountKey{}).(*string); ok {
+		*into = account
+	}
 }
 
 // start starts the span of a whole request, if there is a tracer.
@@ -99,7 +109,8 @@ func route(path string) string {
 // recorder is the answer of Handler.
 type recorder struct {
 	Recorder
-	ended bool // false: the answer was interrupted
+	ended   bool // false: the answer was interrupted
+	account string
 }
 
 // describe adds the answer to its span and ends the span.

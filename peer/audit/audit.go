@@ -1,11 +1,16 @@
-// Package audit reads the cluster's audit log: who has changed credentials, settings, members,
-// denied content, keys and names, from where and through which peer. Package consensus stores each
-// entry together with the change (consensus.Action).
+// Package audit reads the cluster's audit log: who has signed in or changed something, from where
+// and through which peer.
+//
+// Package consensus commits each entry together with its change (consensus.Action). Changes of pins
+// are frequent, so their entries are the events that every peer stores anyway. All others are
+// replicated values. Both are ordered by their place in the log, which no clock can disturb.
 package audit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -23,29 +28,89 @@ const (
 
 // Log is the audit log. Any goroutine may use it.
 type Log struct {
+	state *consensus.Consensus
 	table records.Table[wire.AuditEntry]
 }
 
 // New returns the log in a replicated state.
-func New(s records.State) *Log {
-	return &Log{records.Table[wire.AuditEntry]{State: s, Prefix: consensus.AuditPrefix,
+func New(s *consensus.Consensus) *Log {
+	return &Log{s, records.Table[wire.AuditEntry]{State: s, Prefix: consensus.AuditPrefix,
 		Codec: records.JSON[wire.AuditEntry](1)}}
 }
 
-// Entries returns the entries after the one with the ID since, oldest first.
-func (l *Log) Entries(ctx context.Context, since string) ([]wire.AuditEntry, error) {
-	all, _, err := l.table.All(ctx)
+// idForm is the start of an ID: a position in the log.
+const idForm = "%016x-%08x"
+
+// Entries returns the entries that a query selects, oldest first.
+func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+	var after consensus.Position
+	if q.Since != "" && q.Since != "0" {
+		if _, err := fmt.Sscanf(q.Since, idForm, &after.Index, &after.Count); err != nil {
+			return nil, fmt.Errorf("%w: since: %q is not the ID of an entry", consensus.ErrInvalid, q.Since)
+		}
+	}
+	if err := l.state.Barrier(ctx); err != nil {
+		return nil, fmt.Errorf("read the audit log: %w", err)
+	}
+	// Both sources are cut at one entry. Otherwise a client that continues could skip some.
+	end := fmt.Sprintf(idForm, l.state.Applied()+1, 0)
+	stored, _, err := l.table.All(consensus.WithStale(ctx))
+	var all []wire.AuditEntry
+	if err == nil && !q.NoPins {
+		all, err = l.pins(ctx, q, after)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
-	entries := make([]wire.AuditEntry, 0, len(all))
-	for _, r := range all {
-		if r.ID > since {
-			r.Value.ID = r.ID
-			entries = append(entries, r.Value)
+	for _, r := range stored {
+		r.Value.ID = fmt.Sprintf(idForm+"-%s", r.Revision, 0, r.ID)
+		all = append(all, r.Value)
+	}
+	all = slices.DeleteFunc(all, func(e wire.AuditEntry) bool {
+		return e.ID <= q.Since || e.ID >= end
+	})
+	slices.SortFunc(all, func(a, b wire.AuditEntry) int { return cmp.Compare(a.ID, b.ID) })
+	if q.Since == "" {
+		return all[max(0, len(all)-q.Limit):], nil
+	}
+	return all[:min(len(all), q.Limit)], nil
+}
+
+// pins returns enough changes of pins for a query. It leaves out those of the cluster itself.
+func (l *Log) pins(ctx context.Context, q wire.AuditQuery,
+	after consensus.Position) (found []wire.AuditEntry, err error) {
+	add := func(e consensus.Event) bool {
+		if e.Source != "" || e.By != "" && e.By != consensus.ByCluster {
+			found = append(found, entryOf(e))
+		}
+		return len(found) < q.Limit
+	}
+	if q.Since == "" {
+		err = l.state.EventsBefore(ctx, time.Time{}, add)
+		return found, err
+	}
+	for {
+		events, err := l.state.EventsAfter(ctx, after, slack)
+		if err != nil || len(events) == 0 {
+			return found, err
+		}
+		for _, e := range events {
+			if after = e.At; !add(e) {
+				return found, nil
+			}
 		}
 	}
-	return entries, nil
+}
+
+func entryOf(e consensus.Event) wire.AuditEntry {
+	what := "pin "
+	own, _ := consensus.Owner{Name: e.By, Confined: true, Apart: true}.Event(e)
+	if own.Kind == consensus.OpUnpin { // also if others keep the pin
+		what = "unpin "
+	}
+	s := consensus.DecodeSource(e.Source)
+	return wire.AuditEntry{ID: fmt.Sprintf(idForm, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
+		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String()}
 }
 
 // Trimming returns the duty that deletes old entries.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/adding"
+	"github.com/underlay/underlay/internal/request"
 )
 
 // accountHeader carries the account of a forwarded request.
@@ -15,6 +16,9 @@ const accountHeader = "X-Underlay-Account"
 
 // addingHeader marks a forwarded request that adds content.
 const addingHeader = "X-Underlay-Adding"
+
+// actionHeader carries the action of a forwarded request, for the audit log.
+const actionHeader = "X-Underlay-Action"
 
 // accountTransport sends the account of a request's context, and whether the request adds content.
 // It drops headers of these names that came from a client.
@@ -24,11 +28,17 @@ type accountTransport struct{ http.RoundTripper }
 func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	o := consensus.OwnerOf(req.Context())
 	adds := adding.Of(req.Context())
-	if o != (consensus.Owner{}) || adds || req.Header.Get(accountHeader) != "" ||
-		req.Header.Get(addingHeader) != "" {
+	action := consensus.ActionOf(req.Context())
+	if o != (consensus.Owner{}) || adds || action != nil || req.Header.Get(accountHeader) != "" ||
+		req.Header.Get(addingHeader) != "" || req.Header.Get(actionHeader) != "" {
 		req = req.Clone(req.Context())
 		req.Header.Del(accountHeader)
 		req.Header.Del(addingHeader)
+		req.Header.Del(actionHeader)
+	}
+	if action != nil {
+		req.Header.Set(actionHeader,
+			url.Values{"source": {action.Encode()}, "what": {action.What}}.Encode())
 	}
 	if adds {
 		req.Header.Set(addingHeader, "yes")
@@ -55,6 +65,11 @@ func FromMembers(next http.Handler) http.Handler {
 			}
 			r = r.WithContext(consensus.WithOwner(r.Context(), o))
 			r.Header.Del(accountHeader)
+			request.SetAccount(r.Context(), o.Name)
+		}
+		if sent, err := url.ParseQuery(r.Header.Get(actionHeader)); err == nil && len(sent) > 0 {
+			r = r.WithContext(consensus.WithAction(r.Context(), &consensus.Action{
+				Source: consensus.DecodeSource(sent.Get("source")), What: sent.Get("what")}))
 		}
 		if r.Header.Get(addingHeader) != "" {
 			r = r.WithContext(adding.With(r.Context()))

@@ -40,6 +40,12 @@ func newAPI(g *Guard) http.Handler {
 		"GET /access/users/{id}":     a.get(userKeys),
 		"PUT /access/users/{id}":     a.change(userKeys),
 		"DELETE /access/users/{id}":  a.remove(userKeys),
+
+		"GET /access/accounts":            a.accounts,
+		"PUT /access/accounts/{id}":       a.changeAccount,
+		"POST /access/accounts/{id}/give": a.give,
+		"GET /access/tenants":             a.tenants,
+		"PUT /access/tenants":             a.setTenants,
 	} {
 		mux.HandleFunc(pattern, answer(handle))
 		method, route, _ := strings.Cut(pattern, " ")

@@ -37,7 +37,7 @@ func (r *Registry) change(ctx context.Context, decide func(*snapshot) ([]consens
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)
 		}
-		err = failure(done.Errs)
+		err = done.Err()
 		if errors.Is(err, consensus.ErrConflict) {
 			continue
 		}
@@ -46,16 +46,6 @@ func (r *Registry) change(ctx context.Context, decide func(*snapshot) ([]consens
 		}
 		return err
 	}
-}
-
-// failure returns the error that made the others fail.
-func failure(errs []error) error {
-	for _, err := range errs {
-		if err != nil && !errors.Is(err, consensus.ErrNotApplied) {
-			return err
-		}
-	}
-	return nil
 }
 
 // settle waits until every peer has applied an entry, or no longer trusts its old credentials. If

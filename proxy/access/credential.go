@@ -91,6 +91,7 @@ type snapshot struct {
 	accounts map[string]*account // by ID
 	exists   bool                // there is a credential, readable or not
 	revision uint64              // of changeKey
+	tenancy  tenancy
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
@@ -107,6 +108,10 @@ func newSnapshot(values []consensus.Value) (*snapshot, []error) {
 		switch {
 		case v.Key == changeKey:
 			b.revision = v.Revision
+		case v.Key == tenancyKey:
+			if err = json.Unmarshal(v.Data, &b.tenancy); err != nil {
+				b.tenancy.Chosen = true // the safe side
+			}
 		case isAccount:
 			a := &account{id: id, revision: v.Revision, stored: true}
 			if err = decodeRecord(v, &a.accountRecord, &a.Version); err == nil {

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"crypto/subtle"
 	"log/slog"
 	"maps"
@@ -13,7 +12,6 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/proxy/origin"
 )
@@ -26,8 +24,9 @@ type Options struct {
 	Registry *Registry
 	Kubo     map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
 	Terms
-	OIDC   OIDC
-	Logger *slog.Logger
+	OIDC       OIDC
+	Belongings []Belongings // all kinds of things that accounts own
+	Logger     *slog.Logger
 }
 
 // Terms are the settings of this peer for access.
@@ -38,7 +37,7 @@ type Terms struct {
 	// Hosts are further host names of this machine, in lower case. While no credential is needed, only
 	// pages under its own names may use the APIs.
 	Hosts []string
-	// Tenants confines tokens and users to their own data, unless they have the scope admin.
+	// Tenants makes the whole cluster keep accounts apart, see tenancy.
 	Tenants bool
 	// Open allows everything to everybody while there is no credential.
 	Open bool
@@ -49,7 +48,6 @@ type terms struct {
 	admin   []byte // hash of the admin token; nil: none
 	metrics []byte // hash of the token for metrics; nil: none
 	open    bool
-	tenants bool
 	hosts   []string
 }
 
@@ -64,6 +62,8 @@ type Guard struct {
 	attempts  *attempts
 	provider  *provider // nil: none
 	api       http.Handler
+
+	belongings []Belongings
 }
 
 // New returns a guard.
@@ -71,7 +71,7 @@ func New(o Options) *Guard {
 	g := &Guard{
 		registry: o.Registry, kubo: newKuboUsers(o.Kubo), logger: o.Logger,
 		needs: newNeeds(), passwords: newPasswords(), attempts: newAttempts(time.Now),
-		provider: newProvider(o.OIDC),
+		provider: newProvider(o.OIDC), belongings: o.Belongings,
 	}
 	g.Use(o.Terms)
 	g.api = newAPI(g)
@@ -83,7 +83,7 @@ func (g *Guard) now() time.Time { return g.registry.peers.Now() }
 
 // Use replaces the terms for new requests.
 func (g *Guard) Use(t Terms) {
-	now := &terms{open: t.Open, tenants: t.Tenants, hosts: t.Hosts}
+	now := &terms{open: t.Open, hosts: t.Hosts}
 	if t.AdminToken != "" {
 		now.admin = hashSecret(t.AdminToken)
 	}
@@ -91,6 +91,7 @@ func (g *Guard) Use(t Terms) {
 		now.metrics = hashSecret(t.MetricsToken)
 	}
 	g.terms.Store(now)
+	g.registry.askForTenants(t.Tenants)
 }
 
 // Configured reports whether this peer knows of any credential.
@@ -126,15 +127,18 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r = g.named(r)
 		row, _ := find(r)
-		need, tenants := row.Needs, g.terms.Load().tenants
-		if tenants && row.Shared {
-			need = Admin
-		}
+		need := row.Needs
 		if need == open || g.preflight(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
 		who, fault := g.admit(r, need)
+		if fault == nil && row.Shared && g.registry.tenants() { // admit has refreshed the registry
+			if need = Admin; !who.May(r.URL.Path, need) {
+				fault = refuse(http.StatusForbidden, "%s lacks the scope admin, which this request needs "+
+					"because it concerns all tenants", who)
+			}
+		}
 		if fault != nil {
 			if to := g.signInFor(r, fault); to != "" {
 				http.Redirect(w, r, to, http.StatusSeeOther)
@@ -146,13 +150,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			dialect.refuse(w, r, fault)
 			return
 		}
-		ctx := context.WithValue(r.Context(), identityKey{}, who)
-		owner := who.Owner()
-		owner.Apart = tenants && owner.Confined
-		r = passedOn(r.WithContext(consensus.WithOwner(ctx, owner)))
-		if row.audited() {
-			r = r.WithContext(consensus.WithAction(r.Context(), actionOf(r, who)))
-		}
+		r = passedOn(r.WithContext(g.acting(r, who, row.audited())))
 		if row.adds {
 			r = r.WithContext(adding.With(r.Context()))
 		}

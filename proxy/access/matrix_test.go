@@ -1,6 +1,7 @@
 package access_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/gorilla/mux"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/console"
 	"github.com/underlay/underlay/proxy/psa"
@@ -153,6 +155,8 @@ func matrixCalls() (calls []call) {
 		"PUT /access/tokens/{id}", "DELETE /access/tokens/{id}",
 		"GET /access/users", "POST /access/users", "GET /access/users/{id}", "PUT /access/users/{id}",
 		"DELETE /access/users/{id}",
+		"GET /access/accounts", "PUT /access/accounts/{id}", "POST /access/accounts/{id}/give",
+		"GET /access/tenants", "PUT /access/tenants",
 		"GET /debug/pprof/{name}", "GET /debug/diag", "GET /metrics", "GET /metrics/history",
 		"GET /psa/pins", "POST /psa/pins", "GET /psa/pins/{id}", "POST /psa/pins/{id}",
 		"DELETE /psa/pins/{id}",
@@ -198,8 +202,12 @@ func TestAccessMatrix(t *testing.T) {
 		_, tokens[i] = m.make(s.json, "")
 	}
 	var page strings.Builder
-	page.WriteString("\n| | read | pin | add | pin, add | admin | acts on | makes the peer do |\n" +
-		"|---|---|---|---|---|---|---|---|\n")
+	apart := newMatrix(t)
+	apart.guard.Use(access.Terms{AdminToken: matrixAdmin, Tenants: true})
+	_, tenant := apart.make(`"pin", "add"`, "")
+	page.WriteString(thingsTable() + "\n## Routes and commands\n\n" +
+		"| | read | pin | add | pin, add | admin | tenant | acts on | makes the peer do |\n" +
+		"|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range matrixCalls() {
 		free := strings.Contains(c.path, "/ui/sign-in") || slices.Contains([]string{"GET /health",
 			"GET /healthz", "GET /readyz", "GET /ui/static/{name}"}, c.name)
@@ -212,6 +220,7 @@ func TestAccessMatrix(t *testing.T) {
 		for i := range scopes {
 			row += m.cell(c, tokens[i])
 		}
+		row += apart.cell(c, tenant)
 		says := m.guard.Row(httptest.NewRequest(c.method, c.path, nil))
 		if says.Shared {
 			says.On += " of all"
@@ -220,6 +229,40 @@ func TestAccessMatrix(t *testing.T) {
 	}
 	docs.Generated(t, "../../docs/reference/access-matrix.md", page.String(), *updateMatrix,
 		"go test ./proxy/access -run TestAccessMatrix -update-matrix")
+}
+
+// thingsTable asks the rule of ownership about every kind of thing, owner and caller.
+func thingsTable() string {
+	table := "\n## Things\n\n| thing | of | an account may | a tenant may | `admin` may |\n" +
+		"|---|---|---|---|---|\n"
+	const own, other, operator = "the caller", "another account", ""
+	for _, thing := range []struct {
+		name   string
+		kind   consensus.Thing
+		owners []string
+	}{
+		{"pin", consensus.APin, []string{own, other, operator}},
+		{"claim, request", consensus.AClaim, []string{own, other, operator, consensus.Anybody}},
+		{"key, name", consensus.AKey, []string{own, other, operator}},
+		{"files", consensus.AFile, []string{own, other, consensus.Anybody}},
+		{"event", consensus.AnEvent, []string{own, other, operator}},
+	} {
+		for _, owner := range thing.owners {
+			table += "| " + thing.name + " | " + cmp.Or(owner, "the operator") + " |"
+			for _, who := range []consensus.Owner{{Name: own, Confined: true},
+				{Name: own, Confined: true, Apart: true}, {Name: own}} {
+				if who.May(consensus.See, thing.kind, owner) {
+					table += " see"
+				}
+				if thing.kind != consensus.AnEvent && who.May(consensus.Change, thing.kind, owner) {
+					table += ", change"
+				}
+				table += " |"
+			}
+			table += "\n"
+		}
+	}
+	return table
 }
 
 // cell returns the result of one request with one token.

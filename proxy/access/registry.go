@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -27,16 +28,9 @@ const (
 	askPatience = 5 * time.Second
 )
 
-// Values is the part of the replicated state that the registry needs.
+// Values is the replicated state.
 type Values interface {
-	// Barrier returns when this peer has applied all changes that were acknowledged before the call.
-	Barrier(ctx context.Context) error
-	// Values returns the values of all keys with a prefix.
-	Values(ctx context.Context, prefix string) ([]consensus.Value, error)
-	// NextValues waits for a change in a space after entry seen, and returns the entry to name next.
-	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
-	// CommitAtomic commits all operations or none.
-	CommitAtomic(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error)
+	records.State
 	// Usage returns the pins and bytes of an account.
 	Usage(ctx context.Context, account string) (consensus.Usage, error)
 }
@@ -71,6 +65,9 @@ type Registry struct {
 	aged  chan struct{} // tells Serve to query the leader before the trust ends
 
 	running running
+
+	asks    atomic.Bool   // this peer's settings ask for tenants
+	compare chan struct{} // tells Serve to compare that with the cluster's record
 }
 
 // known is a snapshot with the start of its trust.
@@ -82,8 +79,8 @@ type known struct {
 // OpenRegistry reads the credentials that this peer has applied.
 func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, error) {
 	r := &Registry{values: values, peers: peers, logger: logger, now: time.Now,
-		aged: make(chan struct{}, 1)}
-	r.running.requests = make(map[*request]struct{})
+		aged: make(chan struct{}, 1), compare: make(chan struct{}, 1)}
+	r.running.requests = make(map[*inFlight]struct{})
 	r.known.Store(&known{snapshot: &snapshot{}})
 	if _, err := r.read(context.Background(), time.Time{}); err != nil {
 		return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
@@ -95,26 +92,16 @@ func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, e
 // are only slower.
 func (r *Registry) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return r.follow(ctx) })
+	g.Go(func() error {
+		return records.Follow(ctx, r.values, space.Access, r.logger, func(ctx context.Context) error {
+			_, err := r.read(ctx, time.Time{})
+			return err
+		})
+	})
+	g.Go(func() error { return r.shareSetting(ctx) })
 	g.Go(func() error { return r.renew(ctx) })
 	g.Go(func() error { return r.expire(ctx) })
 	return g.Wait()
-}
-
-// follow reads the credentials after each change.
-func (r *Registry) follow(ctx context.Context) error {
-	for seen := uint64(0); ; {
-		var err error
-		if seen, err = r.values.NextValues(ctx, space.Access, seen); err == nil {
-			_, err = r.read(ctx, time.Time{})
-		}
-		switch {
-		case ctx.Err() != nil || errors.Is(err, consensus.ErrClosed):
-			return nil
-		case err != nil:
-			return fmt.Errorf("follow the credentials of the cluster: %w", err)
-		}
-	}
 }
 
 // renew queries the leader when half of the trust is over.
@@ -151,12 +138,16 @@ func (r *Registry) current(ctx context.Context) (*snapshot, error) {
 		return r.refresh(ctx)
 	}
 	if !within(k.since, now, trust/2) {
-		select {
-		case r.aged <- struct{}{}:
-		default:
-		}
+		signal(r.aged)
 	}
 	return k.snapshot, nil
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // within reports whether less than d has passed, by both clocks. The monotonic clock stops while a
@@ -193,7 +184,7 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 		return nil, err
 	}
 	if at > r.seen {
-		values, err := r.values.Values(consensus.WithStale(ctx), prefix)
+		values, err := r.values.Values(consensus.WithStale(ctx), space.Access)
 		if err != nil {
 			return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
 		}
@@ -207,6 +198,7 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 	r.known.Store(&next)
 	if next.snapshot != before {
 		r.running.cut(next.snapshot, r.peers.Now())
+		signal(r.compare)
 	}
 	return next.snapshot, nil
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // errCut is the cause when a request is cancelled with its credential.
@@ -17,22 +19,23 @@ const cutEvery = time.Second
 // running has the running requests of tokens and users, which end with their credentials.
 type running struct {
 	mu       sync.Mutex
-	requests map[*request]struct{}
+	requests map[*inFlight]struct{}
 }
 
-type request struct {
+type inFlight struct {
 	key     string
 	hash    []byte
 	need    Scopes
 	endless bool
+	seesAll bool // the data of other accounts
 	cut     context.CancelCauseFunc
 }
 
-// holds reports whether the request may go on. Expiry only ends endless requests.
-func (q *request) holds(b *snapshot, now time.Time) bool {
+// holds reports whether the request may go on. Expiry and becoming a tenant only end endless ones.
+func (q *inFlight) holds(b *snapshot, now time.Time) bool {
 	c := b.find(q.key)
 	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.allows(q.need) &&
-		!(q.endless && c.expired(now))
+		!(q.endless && (c.expired(now) || q.seesAll && b.tenancy.on() && c.owner().Confined))
 }
 
 // begin returns a context for a request, which ends if its credential is revoked. The caller must
@@ -40,7 +43,8 @@ func (q *request) holds(b *snapshot, now time.Time) bool {
 func (r *Registry) begin(ctx context.Context, c *credential, need Scopes,
 	endless bool) (_ context.Context, end func() (cut bool)) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	q := &request{key: c.key, hash: c.Hash, need: need, endless: endless, cut: cancel}
+	q := &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless, cut: cancel,
+		seesAll: !consensus.OwnerOf(ctx).Apart}
 	r.running.mu.Lock()
 	r.running.requests[q] = struct{}{}
 	r.running.mu.Unlock()

@@ -47,6 +47,13 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 	case who.Kind == KindAnybody || who.Kind == KindCertificate:
 		return nil, nil
 	case who.Kind == KindSettings:
+		// This token works without a leader, and so without the audit log.
+		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readPatience)
+		defer cancel()
+		if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+			g.logger.Warn("a sign-in with the admin token may be missing in the audit log", "client",
+				r.RemoteAddr, "error", err)
+		}
 		end := g.now().Add(sessionFor)
 		return cookie(r, sessionCookie, ownSession(g.terms.Load().admin, end), sessionFor), nil
 	case who.credential == nil:
@@ -56,7 +63,7 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 }
 
 func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error) {
-	secret, err := accessAPI{g}.derive(r, c, sessionFor)
+	secret, err := accessAPI{g}.derive(g.signingIn(r, identityOf(c)), c, sessionFor)
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +74,7 @@ func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error
 // the browser.
 func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
 	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
+		consensus.Describe(r.Context(), "sign out")
 		err := g.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
 			if b.byKey[who.credential.key] == nil {
 				return nil, nil

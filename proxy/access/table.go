@@ -6,7 +6,8 @@ type Row struct {
 	On    string // the subject
 	Does  string // side effects on the network or machine; empty: none
 
-	// Shared rows also show or change the data of others. With access.tenants they need Admin.
+	// Shared rows return or change the data of all accounts, so tenants cannot use them. All others
+	// return nobody's data, content that the caller has named, or pass consensus.Owner.May.
 	Shared bool
 
 	adds bool // the request adds content, which pins it
@@ -43,7 +44,7 @@ func commandTable() []rows {
 		{Row{Needs: Read, On: "content", Does: reads, Shared: true},
 			`filestore/dups filestore/ls filestore/verify`},
 		{Row{Needs: Read, On: "pins"}, `pin/ls pin/verify`},
-		{Row{Needs: Read, On: "files", Shared: true}, `files/ls files/read files/stat`},
+		{Row{Needs: Read, On: "files"}, `files/ls files/read files/stat`},
 		{Row{Needs: Read, On: "keys"}, `key/list key/ls`},
 		{Row{Needs: Read, On: "names", Does: looks}, `name/get name/resolve resolve`},
 		{Row{Needs: Read, On: "the IPFS network", Does: looks}, `
@@ -51,18 +52,19 @@ func commandTable() []rows {
 			routing/get version/check`},
 		{Row{Needs: Read, On: "settings"}, `bootstrap bootstrap/list`},
 		{Row{Needs: Read, On: "this peer"}, `
-			bitswap/stat diag/healthy name/pubsub/state name/pubsub/subs p2p/ls p2p/stream/ls provide/stat
-			pubsub/ls pubsub/peers repo/version stats/bitswap stats/bw stats/dht stats/provide
+			diag/healthy name/pubsub/state p2p/ls p2p/stream/ls provide/stat
+			pubsub/peers repo/version stats/bw stats/dht stats/provide
 			stats/reprovide swarm/addrs swarm/addrs/autonat swarm/addrs/listen swarm/addrs/local
 			swarm/filters swarm/peering/ls swarm/peers swarm/resources version version/deps`},
-		{Row{Needs: Read, On: "this peer", Shared: true}, `bitswap/ledger bitswap/wantlist`},
+		{Row{Needs: Read, On: "this peer", Shared: true}, `
+			bitswap/ledger bitswap/stat bitswap/wantlist name/pubsub/subs pubsub/ls stats/bitswap`},
 		{Row{Needs: Pin, On: "pins", Does: looks}, `pin/add pin/rm pin/update`},
 		{Row{Needs: Pin, On: "the IPFS network", Does: looks},
 			`provide/once routing/provide dht/provide`},
 		{Row{Needs: Add, On: "content"}, `
 			add block/put dag/import dag/put object/new object/put
 			object/patch/add-link object/patch/append-data object/patch/rm-link object/patch/set-data`},
-		{Row{Needs: Add | Pin, On: "files", Shared: true}, `
+		{Row{Needs: Add | Pin, On: "files"}, `
 			add?to-files files/chcid files/chmod files/cp files/flush files/mkdir files/mv files/rm files/touch files/write`},
 		{Row{Needs: Add | Pin, On: "names", Does: looks}, `name/publish name/put`},
 		{Row{Needs: Add | Pin, On: "one's own keys"}, `key/gen key/import key/rename key/rm`},
@@ -120,21 +122,20 @@ func routeTable() []rows {
 			GET /allocations/{hash}
 			GET /pins
 			GET /pins/{hash}
-			GET /pins/{hash}/claims`},
-		{Row{Needs: Read, On: "pins", Shared: true}, `
+			GET /pins/{hash}/claims
 			GET /events
 			GET /psa/pins
 			GET /psa/pins/{id}`},
 		{Row{Needs: Pin, On: "pins", Does: looks}, `
+			POST /psa/pins
+			POST /psa/pins/{id}
+			DELETE /psa/pins/{id}
 			POST /pins
 			POST /pins/{rest...}
 			DELETE /pins/{rest...}`},
 		{Row{Needs: Pin, On: "pins", Does: looks, Shared: true}, `
 			POST /pins/recover
 			POST /pins/{hash}/recover
-			POST /psa/pins
-			POST /psa/pins/{id}
-			DELETE /psa/pins/{id}
 			POST /ui/retry
 			POST /ui/pins
 			POST /ui/pins/{rest...}`},
@@ -152,18 +153,18 @@ func routeTable() []rows {
 		{Row{Needs: Add | Pin, On: "names", Does: looks}, `
 			POST /names/{name}
 			DELETE /names/{name}`},
-		{Row{Needs: Read, On: "the denylist"}, `GET /deny`},
+		{Row{Needs: Read, On: "the denylist", Shared: true}, `GET /deny`},
 		{Row{Needs: Admin, On: "the denylist"}, `
 			POST /deny
 			DELETE /deny`},
 		{Row{Needs: Admin, On: "pins"}, `
 			POST /pins/rebalance
-			GET /backup
-			POST /restore`},
+			GET /backup`},
 		{Row{Needs: Admin, On: "content"}, `
 			POST /ipfs/gc
 			POST /ipfs/verify`},
 		{Row{Needs: Admin, On: "the cluster"}, `
+			POST /restore
 			POST /secret
 			GET /ui/admin
 			GET /ui/admin/{rest...}

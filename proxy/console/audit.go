@@ -14,31 +14,42 @@ import (
 const auditShown = 500
 
 // auditData is the input of the template for the audit log.
-type auditData struct{ Lines []auditLine }
+type auditData struct {
+	Lines []auditLine
+	Pins  bool // it includes the changes of pins
+}
 
 // auditLine is an entry of the audit log.
 type auditLine struct {
-	What, By, From, When string
-	At                   time.Time
+	What, By, From, Via, When string
+	At                        time.Time
 }
 
 // audit shows who has changed credentials, settings, members, names and denied content, the latest
 // first.
 func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
-	entries, err := c.o.Audit.Entries(r.Context(), "")
+	d := auditData{Pins: r.URL.Query().Has("pins")}
+	entries, err := c.o.Audit.Entries(r.Context(),
+		wire.AuditQuery{Limit: auditShown, NoPins: !d.Pins})
 	if err != nil {
 		return err
 	}
-	var d auditData
-	now := time.Now()
-	for _, e := range slices.Backward(entries[max(0, len(entries)-auditShown):]) {
-		d.Lines = append(d.Lines, lineOf(e, now))
+	o, err := c.o.Overview.Overview(r.Context())
+	if err != nil {
+		return err
+	}
+	peers := make(map[string]string)
+	for _, p := range o.Peers {
+		peers[p.ID] = p.Label()
+	}
+	for _, e := range slices.Backward(entries) {
+		d.Lines = append(d.Lines, lineOf(e, peers, o.At))
 	}
 	c.show(w, r, http.StatusOK, "audit", "Audit log", d)
 	return nil
 }
 
-func lineOf(e wire.AuditEntry, now time.Time) auditLine {
+func lineOf(e wire.AuditEntry, peers map[string]string, now time.Time) auditLine {
 	return auditLine{What: cmp.Or(e.Detail, e.What), By: cmp.Or(e.Account, e.Credential), From: e.From,
-		When: human.Ago(e.At, now), At: e.At}
+		When: human.Ago(e.At, now), At: e.At, Via: cmp.Or(peers[e.Via], e.Via)}
 }

@@ -45,7 +45,7 @@ type Options struct {
 
 // Audit is the cluster's audit log.
 type Audit interface {
-	Entries(ctx context.Context, since string) ([]wire.AuditEntry, error)
+	Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error)
 }
 
 // Overview describes the whole cluster.
@@ -156,6 +156,8 @@ func (c *Console) routes() []route {
 		{"GET", adminRoot, c.withLeader(c.admin)},
 		{"GET", adminRoot + "/settings", c.settings},
 		{"GET", adminRoot + "/audit", c.audit},
+		{"GET", accountsRoot, c.withLeader(c.accounts)},
+		{"POST", accountsRoot, c.changeAccounts},
 		{"POST", adminRoot + "/tokens", c.createToken},
 		{"POST", adminRoot + "/users", c.createUser},
 		{"POST", adminRoot + "/revoke", c.revoke},

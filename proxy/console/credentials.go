@@ -35,16 +35,21 @@ func newCredentialRow(kind string, c wire.Grant, now time.Time) credentialRow {
 	if !c.Expires.IsZero() {
 		row.Expires = human.Within(c.Expires, now)
 	}
+	row.Quotas = quotasOf(c.Quota)
+	return row
+}
+
+func quotasOf(c wire.Quota) (all []quotaData) {
 	used := cmp.Or(c.Used, new(wire.Usage))
 	if c.MaxBytes > 0 {
-		row.Quotas = append(row.Quotas, quotaData{human.Size(used.Bytes) + " of " +
+		all = append(all, quotaData{human.Size(used.Bytes) + " of " +
 			human.Size(c.MaxBytes), barOf(used.Bytes, c.MaxBytes)})
 	}
 	if c.MaxPins > 0 {
-		row.Quotas = append(row.Quotas, quotaData{count(used.Pins) + " of " + count(c.MaxPins) +
+		all = append(all, quotaData{count(used.Pins) + " of " + count(c.MaxPins) +
 			" pins", barOf(used.Pins, c.MaxPins)})
 	}
-	return row
+	return all
 }
 
 // right is a choice of permissions. Value has the scopes, separated by commas.
@@ -73,18 +78,19 @@ func rightsText(scopes []string) string {
 // credentialForm is the user's input for a new credential.
 type credentialForm struct {
 	Name, Password, Rights, Bytes, Pins, Days string
-	Fault                                     string
+	For, Fault                                string
 }
 
 func readCredentialForm(v url.Values) credentialForm {
 	return credentialForm{Name: strings.TrimSpace(v.Get("name")), Password: v.Get("password"),
 		Rights: v.Get("may"), Bytes: strings.TrimSpace(v.Get("bytes")),
-		Pins: strings.TrimSpace(v.Get("pins")), Days: v.Get("days")}
+		Pins: strings.TrimSpace(v.Get("pins")), Days: v.Get("days"),
+		For: strings.TrimSpace(v.Get("for"))}
 }
 
 // request converts the input to a request of the credentials API.
 func (f credentialForm) request() (wire.GrantRequest, error) {
-	wanted := wire.GrantRequest{Name: f.Name, Password: f.Password,
+	wanted := wire.GrantRequest{Name: f.Name, Password: f.Password, For: f.For,
 		Scopes: strings.Split(f.Rights, ",")}
 	if f.Bytes != "" {
 		bytes, err := human.ParseSize(f.Bytes)

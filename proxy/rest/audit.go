@@ -5,18 +5,30 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	wire "github.com/underlay/underlay/api"
 )
 
 // Audit is the cluster's audit log.
 type Audit interface {
-	Entries(ctx context.Context, since string) ([]wire.AuditEntry, error)
+	Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error)
 }
 
-// audit writes the entries after the parameter since as lines of JSON, oldest first.
+// audit writes the selected entries as lines of JSON, oldest first.
 func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
-	entries, err := a.Audit.Entries(r.Context(), r.URL.Query().Get("since"))
+	noPins, err := boolParam(r, "no-pins")
+	if err != nil {
+		return err
+	}
+	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), Limit: 1000, NoPins: noPins}
+	if text := r.URL.Query().Get("limit"); text != "" {
+		q.Limit, err = strconv.Atoi(text)
+		if err != nil || q.Limit < 1 || q.Limit > wire.MaxAuditEntries {
+			return badRequest("parameter limit invalid: %q is not from 1 to %d", text, wire.MaxAuditEntries)
+		}
+	}
+	entries, err := a.Audit.Entries(r.Context(), q)
 	if err != nil {
 		return err
 	}

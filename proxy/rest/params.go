@@ -29,7 +29,7 @@ func parameters() []string {
 		"pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",
 		"shard-size", "since", "stream-channels", "type",
-		"user-allocations", "wrap-with-directory",
+		"no-pins", "user-allocations", "wrap-with-directory",
 	}
 }
 

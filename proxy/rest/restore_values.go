@@ -45,7 +45,7 @@ func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte
 			return fault.With(http.StatusConflict, errValuesThere)
 		case of.Name == space.Access:
 			credentials = append(credentials, key)
-		case !kept[key]:
+		case !kept[key] && of.Name != space.Audit: // a restore must not erase its own history
 			gone = append(gone, key)
 		}
 		return nil

@@ -37,7 +37,7 @@ func (p *Peer) follow(t *testing.T, query string) *follower {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := (&http.Client{Transport: p.http.Transport}).Do(req) // without a timeout
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -156,6 +156,13 @@ func accessExamples(t *testing.T, c *Cluster) []example {
 		{"changeUser", http.MethodPut, "/access/users/ann", `{"scopes": ["read"], "max_bytes": null}`,
 			200},
 		{"changeUser", http.MethodPut, "/access/users/ann", password, 400},
+		{"accounts", http.MethodGet, "/access/accounts", "", 200},
+		{"changeAccount", http.MethodPut, "/access/accounts/ann", `{"name": "anna", "max_pins": 9}`, 200},
+		{"give", http.MethodPost, "/access/accounts/anna/give", `{"to": "cluster"}`, 200},
+		{"give", http.MethodPost, "/access/accounts/anna/give", `{"to": "nobody"}`, 404},
+		{"setTenants", http.MethodPut, "/access/tenants", `{"on": false}`, 200},
+		{"tenants", http.MethodGet, "/access/tenants", "", 200},
+		{"audit", http.MethodGet, "/audit?since=yesterday", "", 400},
 		{"revokeUser", http.MethodDelete, "/access/users/ann", "", 204},
 		{"revokeUser", http.MethodDelete, "/access/users/ann", "", 404},
 	}

@@ -56,10 +56,10 @@ func TestTenants(t *testing.T) {
 		}{
 			{"GET /allocations/" + hers, 404}, {"DELETE /pins/" + hers, 404}, {"DELETE /pins/" + ours, 404},
 			{"POST /api/v0/pin/rm?arg=" + ours, 500},
-			{"POST /api/v0/pin/ls?arg=" + hers, 500}, {"GET /events", 403}, {"GET /pins?local=true", 403},
+			{"POST /api/v0/pin/ls?arg=" + hers, 500}, {"GET /pins?local=true", 403},
 			{"GET /pins/" + hers + "?local=true", 403}, {"GET /ui/pins", 403},
-			{"POST /api/v0/files/ls", 403}, {"POST /api/v0/refs/local", 403},
-			{"GET /psa/pins", 403}, {"POST /pins/recover", 403}, {"GET /allocations/" + both, 200},
+			{"POST /api/v0/files/ls", 200}, {"POST /api/v0/refs/local", 403},
+			{"GET /psa/pins", 200}, {"POST /pins/recover", 403}, {"GET /allocations/" + both, 200},
 			{"POST /api/v0/cat?arg=" + hers, 200},
 		} {
 			method, path, _ := strings.Cut(ask.request, " ")
@@ -68,8 +68,8 @@ func TestTenants(t *testing.T) {
 			}
 		}
 		if status, err := p.Try(http.MethodGet, p.PSA+"/pins", bob); err != nil ||
-			status != http.StatusForbidden {
-			t.Errorf("port of the pinning service on %s: status %d, %v, want 403", p.Name, status, err)
+			status != http.StatusOK {
+			t.Errorf("port of the pinning service on %s: status %d, %v, want 200", p.Name, status, err)
 		}
 		for token, sees := range map[string]bool{ann: true, bob: false, adminToken: true} {
 			if _, answer := as(p, http.MethodPost, "/api/v0/key/list", token); strings.Contains(answer,

@@ -7,22 +7,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
 func auditCommand(g *globals) *cobra.Command {
-	var since string
+	var q wire.AuditQuery
 	cmd := &cobra.Command{
 		Use:   "audit",
-		Short: "Show who has changed credentials, settings, members, names and denied content",
-		Long: "Show who has changed credentials, settings, members, names and denied content, oldest " +
-			"first. \"underlay events\" shows the changes of pins. With --json each line is an object for a " +
-			"log collector, which continues with --since and the last ID.",
+		Short: "Show who has signed in or changed something",
+		Long: "Show who has signed in, or changed credentials, settings, members, pins, names and " +
+			"denied content, oldest first. With --json each line is an object for a log collector, which " +
+			"begins with --since=0 and continues with the last ID.",
 		Args: cobra.NoArgs,
 	}
-	cmd.Flags().StringVar(&since, "since", "", "show only entries after the one with this `ID`")
+	cmd.Flags().StringVar(&q.Since, "since", "", "show the entries after this `ID`, not the latest")
+	cmd.Flags().IntVar(&q.Limit, "limit", 1000, "show at most this `number` of entries")
+	cmd.Flags().BoolVar(&q.NoPins, "no-pins", false, "leave out the changes of pins")
 	return g.reading(cmd, func(ctx context.Context, s *session, _ []string) error {
-		entries, err := s.api.AuditLog(ctx, since)
+		entries, err := s.api.AuditLog(ctx, q)
 		if err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func Complete(root *cobra.Command, env Environment) {
 		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g),
 		peersCommand(g), idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		tokenCommand(g), userCommand(g), denyCommand(g), useCommand(g),
-		secretCommand(g),
+		secretCommand(g), accountCommand(g),
 	} {
 		cmd.GroupID = GroupUse
 		root.AddCommand(cmd)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // Log is the log that all members share.
@@ -29,6 +30,8 @@ func New() *Log { return &Log{} }
 
 // Member is a member's view of the log. Its methods are those of [consensus.Consensus].
 type Member struct {
+	records.State // nil; tests use only the methods below
+
 	// Barriers counts the calls of Barrier.
 	Barriers atomic.Int64
 

@@ -1,0 +1,51 @@
+package api
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Account is a person, an app or the operator. It owns things, and credentials act for it.
+type Account struct {
+	ID          string   `json:"id"` // as in claims and the audit log; it never changes
+	Name        string   `json:"name"`
+	Credentials []string `json:"credentials,omitempty"` // the valid ones, such as "token ID"
+	Quota
+}
+
+// AccountRequest changes the fields of an account that are set.
+type AccountRequest struct {
+	Name     string          `json:"name,omitempty"`
+	MaxPins  json.RawMessage `json:"max_pins,omitempty"` // see Limit
+	MaxBytes json.RawMessage `json:"max_bytes,omitempty"`
+}
+
+// GiveRequest hands all things of an account to another one.
+type GiveRequest struct {
+	To string `json:"to"` // name or ID
+}
+
+// Given is the result of a [GiveRequest].
+type Given struct {
+	From  string         `json:"from"` // IDs of the accounts
+	To    string         `json:"to"`
+	Moved map[string]int `json:"moved"` // numbers by kind, such as "pins"
+}
+
+// Summary returns the numbers as text.
+func (g Given) Summary() string {
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(g.Moved)) {
+		parts = append(parts, fmt.Sprintf("%s: %d", kind, g.Moved[kind]))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Tenants says whether the cluster keeps its accounts apart.
+type Tenants struct {
+	On    bool     `json:"on"`
+	Peers []string `json:"peers,omitempty"` // that have access.tenants in their settings
+}

@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+func accountCommand(g *globals) *cobra.Command {
+	return family(&cobra.Command{
+		Use:   "account",
+		Short: "List and rename accounts, and hand over their things",
+		Long: "Pins, names, keys and files belong to accounts. Tokens and users act for them; " +
+			"\"underlay token create --for NAME\" makes one. Commands take the name or ID of an account.",
+	}, g.reading(&cobra.Command{
+		Use:   "ls",
+		Short: "List accounts with their credentials and usage",
+		Args:  cobra.NoArgs,
+	}, listAccounts), g.command(&cobra.Command{
+		Use:   "rename ACCOUNT NAME",
+		Short: "Rename an account; its ID, things and credentials stay",
+		Args:  cobra.ExactArgs(2),
+	}, renameAccount), g.command(&cobra.Command{
+		Use:   "give FROM TO",
+		Short: "Hand all things of an account to another one",
+		Long: "Hand all things of an account to another one. Content and published addresses stay " +
+			"available. The operator's account is called cluster. If the command is interrupted, repeat it.",
+		Example: "  underlay account give ann ci-website",
+		Args:    cobra.ExactArgs(2),
+	}, giveThings), g.command(&cobra.Command{
+		Use:       "tenants [on|off]",
+		Short:     "Show or change whether accounts see only their own things",
+		ValidArgs: []string{"on", "off"},
+		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
+	}, switchTenants))
+}
+
+func listAccounts(ctx context.Context, s *session, _ []string) error {
+	all, err := s.api.Accounts(ctx)
+	if err != nil {
+		return err
+	}
+	l := s.list("NAME", "ID", "PINS", "BYTES", "CREDENTIALS")
+	for _, a := range all {
+		pins, size := quotaCells(a.Quota)
+		credentials := cmp.Or(strings.Join(a.Credentials, ", "), "none")
+		if err := l.add(a, a.ID, a.Name, a.ID, pins, size, credentials); err != nil {
+			return err
+		}
+	}
+	return l.end()
+}
+
+func renameAccount(ctx context.Context, s *session, args []string) error {
+	if args[1] == "" {
+		return UsageError{Err: errors.New("the new name is empty")}
+	}
+	now, err := s.api.ChangeAccount(ctx, args[0], wire.AccountRequest{Name: args[1]})
+	if err != nil {
+		return err
+	}
+	return s.result(now, "", "renamed "+args[0]+" to "+now.Name)
+}
+
+func giveThings(ctx context.Context, s *session, args []string) error {
+	given, err := s.api.Give(ctx, args[0], args[1])
+	if err != nil {
+		return err
+	}
+	return s.result(given, "", "handed over to "+args[1]+" ("+given.Summary()+")")
+}
+
+func switchTenants(ctx context.Context, s *session, args []string) (err error) {
+	var now wire.Tenants
+	if len(args) == 0 {
+		now, err = s.api.Tenants(ctx)
+	} else {
+		now, err = s.api.SetTenants(ctx, args[0] == "on")
+	}
+	if err != nil {
+		return err
+	}
+	if !now.On {
+		return s.result(now, "off", "off: accounts see each other's pins and share one tree of files")
+	}
+	if len(now.Peers) > 0 {
+		s.note("access.tenants is in the settings of %s", strings.Join(now.Peers, ", "))
+	}
+	return s.result(now, "on", "on: accounts without the scope admin see only their own things")
+}

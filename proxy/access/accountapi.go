@@ -1,0 +1,193 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+)
+
+// Belongings is a kind of things that accounts own.
+type Belongings struct {
+	Name string // in the plural
+	// HandOver gives all such things of an account to another one, and counts them. The operator's
+	// account is "". After an error a second call moves the rest.
+	HandOver func(ctx context.Context, from string, to consensus.Owner) (moved int, err error)
+}
+
+// existing returns the account with a name or ID, or a refusal.
+func (b *snapshot) existing(name string) (*account, error) {
+	a, err := b.knownAccount(name)
+	if a == nil && err == nil {
+		return nil, noAccount(name)
+	}
+	return a, err
+}
+
+func noAccount(name string) error {
+	return refuse(http.StatusNotFound, "there is no account %q; \"underlay account ls\" lists them",
+		name)
+}
+
+// actors returns a credential for each account that has the scopes of all its valid ones, and the
+// names of those.
+func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]string) {
+	actors, names := make(map[string]*credential), make(map[string][]string)
+	for id, a := range b.accounts {
+		actors[id] = &credential{record: record{Account: id, limits: a.limits}}
+	}
+	for _, key := range slices.Sorted(maps.Keys(b.byKey)) {
+		if c := b.byKey[key]; c.Parent == "" && !c.expired(now) {
+			actors[c.Account].Scopes |= c.Scopes
+			names[c.Account] = append(names[c.Account], c.String())
+		}
+	}
+	return actors, names
+}
+
+// showAccounts describes the accounts that match, by name.
+func (a accessAPI) showAccounts(ctx context.Context,
+	matches func(*account) bool) (list []wire.Account, err error) {
+	b, err := a.guard.registry.refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	actors, names := b.actors(a.guard.now())
+	for _, one := range b.accountsWhere(matches) {
+		quota, err := a.guard.registry.quota(consensus.WithStale(ctx), actors[one.id])
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, wire.Account{ID: one.id, Name: one.Name, Credentials: names[one.id],
+			Quota: quota})
+	}
+	slices.SortStableFunc(list, func(x, y wire.Account) int { return cmp.Compare(x.Name, y.Name) })
+	return list, nil
+}
+
+func (a accessAPI) accounts(r *http.Request) (int, any, error) {
+	list, err := a.showAccounts(r.Context(), func(*account) bool { return true })
+	return http.StatusOK, list, err
+}
+
+// changeAccount changes the name or the quota of an account.
+func (a accessAPI) changeAccount(r *http.Request) (int, any, error) {
+	var w wire.AccountRequest
+	if err := decode(r, &w); err != nil {
+		return 0, nil, err
+	}
+	var next account
+	err := a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
+		old, err := b.existing(r.PathValue("id"))
+		if err == nil {
+			next, err = b.changed(old, w)
+		}
+		if err != nil {
+			return nil, err
+		}
+		consensus.Describe(r.Context(), "change the account %q (%s): name %q, max_pins %d, max_bytes %d",
+			old.Name, old.id, next.Name, next.MaxPins, next.MaxBytes)
+		ops, err := b.limit(old, next.limits)
+		op, failed := next.value()
+		return append(ops, op), errors.Join(err, failed)
+	})
+	if err != nil {
+		return 0, nil, err
+	}
+	list, err := a.showAccounts(r.Context(), func(one *account) bool { return one.id == next.id })
+	if len(list) == 0 {
+		return 0, nil, cmp.Or(err, noAccount(next.id))
+	}
+	return http.StatusOK, list[0], nil
+}
+
+// changed returns an account with the fields of a request that are set.
+func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error) {
+	next := *old
+	switch {
+	case b.accounts[old.id] == nil:
+		return next, noAccount(old.id)
+	case old.id == consensus.ByCluster:
+		return next, refuse(http.StatusBadRequest, "the cluster's account has no other name or quota")
+	case w.Name != "" && w.Name != old.Name:
+		if err := checkName(w.Name, tokenNames); err != nil {
+			return next, err
+		}
+		if other, err := b.knownAccount(w.Name); other != nil || err != nil {
+			return next, refuse(http.StatusConflict, "name: %q is taken, or has the form of an ID", w.Name)
+		}
+		next.Name = w.Name
+	}
+	err := next.limits.apply(wire.GrantRequest{MaxPins: w.MaxPins, MaxBytes: w.MaxBytes})
+	return next, err
+}
+
+// give hands all things of an account to another one. Credentials stay where they are.
+func (a accessAPI) give(r *http.Request) (int, any, error) {
+	var w wire.GiveRequest
+	if err := decode(r, &w); err != nil {
+		return 0, nil, err
+	}
+	from, to, err := a.parties(r.Context(), r.PathValue("id"), w.To)
+	if err != nil {
+		return 0, nil, err
+	}
+	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
+		To: cmp.Or(to.Name, consensus.ByCluster), Moved: make(map[string]int)}
+	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
+	// Nothing counts for the caller's own quota.
+	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
+	if _, err := a.guard.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+		return 0, nil, err
+	}
+	for _, kind := range a.guard.belongings {
+		if given.Moved[kind.Name], err = kind.HandOver(ctx, from, to); err != nil {
+			return 0, nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
+				kind.Name, given.From, err)
+		}
+	}
+	return http.StatusOK, given, nil
+}
+
+// parties looks up the two accounts of a hand-over.
+func (a accessAPI) parties(ctx context.Context, giver, receiver string) (from string,
+	to consensus.Owner, err error) {
+	if receiver == "" {
+		return "", to, refuse(http.StatusBadRequest, "to: must name an account")
+	}
+	b, err := a.guard.registry.refresh(ctx)
+	if err != nil {
+		return "", to, err
+	}
+	old, oldErr := b.existing(giver)
+	next, err := b.existing(receiver)
+	switch err = cmp.Or(oldErr, err); {
+	case err != nil:
+		return "", to, err
+	case b.accounts[next.id] == nil:
+		return "", to, noAccount(receiver)
+	case old.id == next.id:
+		return "", to, refuse(http.StatusBadRequest, "to: must be another account")
+	case old.id != consensus.ByCluster:
+		from = old.id
+	}
+	actors, _ := b.actors(a.guard.now())
+	to = actors[next.id].owner()
+	to.Apart = to.Confined && a.guard.registry.tenants()
+	return from, to, nil
+}
+
+// AccountName returns the name of the account with an ID, or the ID if it is unknown.
+func (g *Guard) AccountName(id string) string {
+	if a := g.registry.cached().accounts[id]; a != nil {
+		return a.Name
+	}
+	return id
+}

@@ -1,0 +1,140 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/pause"
+)
+
+// tenancyKey is in the space of the credentials, so peers learn of both alike. It lacks their
+// prefix, because earlier releases take every value there for a credential.
+const tenancyKey = space.Access
+
+// tenancy has the reasons for which the cluster keeps its accounts apart.
+type tenancy struct {
+	Chosen bool      `json:"chosen,omitempty"` // by an administrator
+	Peers  []peer.ID `json:"peers,omitempty"`  // whose settings ask for it; they may have left since
+}
+
+func (t tenancy) on() bool { return t.Chosen || len(t.Peers) > 0 }
+
+// tenants reports whether accounts are kept apart. This peer's setting counts before it is shared.
+func (r *Registry) tenants() bool { return r.asks.Load() || r.cached().tenancy.on() }
+
+// askForTenants notes this peer's setting.
+func (r *Registry) askForTenants(asks bool) {
+	r.asks.Store(asks)
+	signal(r.compare)
+}
+
+// shareSetting keeps this peer's setting in the cluster's record, until ctx ends. It waits for the
+// first credential, because a new cluster must stay empty.
+func (r *Registry) shareSetting(ctx context.Context) error {
+	self := r.peers.ID()
+	for {
+		select {
+		case <-r.compare:
+		case <-ctx.Done():
+			return nil
+		}
+		b, asks := r.cached(), r.asks.Load()
+		if asks == slices.Contains(b.tenancy.Peers, self) || asks && !b.exists {
+			continue
+		}
+		what := fmt.Sprintf("access.tenants: %t", asks)
+		action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
+		err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
+			if t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self }); asks {
+				t.Peers = append(t.Peers, self)
+			}
+			return nil
+		})
+		if err == nil {
+			r.logger.Info("access.tenants holds for the whole cluster while any peer has it", "here", asks,
+				"cluster", r.tenants())
+		} else if pause.For(ctx, unavailableWait) {
+			r.logger.Debug("could not share access.tenants; retrying", "error", err)
+			signal(r.compare)
+		}
+	}
+}
+
+// changeTenancy commits a change of the record, and forgets the peers that have left.
+func (r *Registry) changeTenancy(ctx context.Context, edit func(*tenancy) error) error {
+	return r.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
+		members, err := r.peers.Names(ctx)
+		if err != nil {
+			return nil, err
+		}
+		next := tenancy{Chosen: b.tenancy.Chosen}
+		for _, id := range b.tenancy.Peers {
+			if _, stays := members[id]; stays {
+				next.Peers = append(next.Peers, id)
+			}
+		}
+		if err := edit(&next); err != nil || !next.on() && !b.tenancy.on() {
+			return nil, err
+		}
+		if !next.on() { // a restore only adds missing values
+			return []consensus.Op{consensus.DelValueOp(tenancyKey)}, nil
+		}
+		data, err := json.Marshal(next)
+		return []consensus.Op{consensus.SetValueOp(tenancyKey, data)}, err
+	})
+}
+
+// peerNames returns the names of peers, or their IDs.
+func (r *Registry) peerNames(ctx context.Context, ids []peer.ID) (names []string) {
+	members, _ := r.peers.Names(ctx)
+	for _, id := range ids {
+		names = append(names, cmp.Or(members[id], id.String()))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (a accessAPI) tenants(r *http.Request) (int, any, error) {
+	reg := a.guard.registry
+	b, err := reg.refresh(r.Context())
+	if err != nil {
+		return 0, nil, err
+	}
+	return http.StatusOK, wire.Tenants{On: reg.tenants(),
+		Peers: reg.peerNames(r.Context(), b.tenancy.Peers)}, nil
+}
+
+func (a accessAPI) setTenants(r *http.Request) (int, any, error) {
+	var w struct {
+		On *bool `json:"on"`
+	}
+	if err := decode(r, &w); err != nil {
+		return 0, nil, err
+	}
+	if w.On == nil {
+		return 0, nil, refuse(http.StatusBadRequest, "on: must be true or false")
+	}
+	reg := a.guard.registry
+	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
+	err := reg.changeTenancy(r.Context(), func(t *tenancy) error {
+		if t.Chosen = *w.On; !t.Chosen && (t.on() || reg.asks.Load()) {
+			return refuse(http.StatusConflict, "access.tenants is in the settings of %s; remove it there",
+				cmp.Or(strings.Join(reg.peerNames(r.Context(), t.Peers), ", "), "this peer"))
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, nil, err
+	}
+	return a.tenants(r)
+}
