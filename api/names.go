@@ -17,6 +17,8 @@ type Name struct {
 	// Plain marks a name that only `ipfs name publish` has published. As in kubo, it pins nothing,
 	// and its only address is the IPNS name. A new version, label or setting from this API ends that.
 	Plain bool `json:"plain,omitempty"`
+	// Gateway is the URL of the answering peer's gateway, for Address.
+	Gateway string `json:"gateway,omitempty"`
 	// URL is the name's own host, if the cluster has a domain for them (gateway.sites_domain).
 	URL string `json:"url,omitempty"`
 	// Hosts are the own domains of the name.

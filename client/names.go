@@ -32,3 +32,20 @@ func (c *Client) ChangeName(ctx context.Context, address string,
 func (c *Client) RemoveName(ctx context.Context, address string) error {
 	return c.call(ctx, http.MethodDelete, "/names/"+url.PathEscape(address), nil, nil)
 }
+
+// NameHistory returns the last 100 changes of a name, latest first. Without an address it returns
+// those of all names.
+func (c *Client) NameHistory(ctx context.Context, address string) ([]wire.NameChange, error) {
+	path := "/history/names"
+	if address != "" {
+		path = "/names/" + url.PathEscape(address) + "/history"
+	}
+	var changes []wire.NameChange
+	return changes, c.call(ctx, http.MethodGet, path, nil, &changes)
+}
+
+// CheckDomains finds out whether the own domains of a name lead to it.
+func (c *Client) CheckDomains(ctx context.Context, address string) ([]wire.Domain, error) {
+	var all []wire.Domain
+	return all, c.call(ctx, http.MethodGet, "/names/"+url.PathEscape(address)+"/domains", nil, &all)
+}

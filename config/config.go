@@ -64,6 +64,11 @@ type Gateway struct {
 	PinnedOnly            bool            `yaml:"pinned_only"`
 	PublicURL             weburl.URL      `yaml:"public_url"`
 	SitesDomain           string          `yaml:"sites_domain"`
+	DNSServer             string          `yaml:"dns_server"`
+	TLSListen             string          `yaml:"tls_listen"`
+	ACMEDirectory         weburl.URL      `yaml:"acme_directory"`
+	ACMEEmail             string          `yaml:"acme_email"`
+	ACMERootsFile         string          `yaml:"acme_roots_file"`
 	LandingPage           string          `yaml:"landing_page"`
 	RobotsFile            string          `yaml:"robots_file"`
 	DenylistDir           string          `yaml:"denylist_dir"`

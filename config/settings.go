@@ -60,6 +60,14 @@ func table() []row {
 			"of gateway.hosts, else the console's host with the gateway's port."},
 		{"gateway.sites_domain", "", "Domain whose subdomains lead to published names: with " +
 			"sites.example.org, price-list has price-list.sites.example.org; empty: none."},
+		{"gateway.dns_server", "", "Resolver for checks of own domains, IP:port; empty: the system's."},
+		{"gateway.tls_listen", "", "Address for HTTPS with automatic certificates, such as " +
+			"0.0.0.0:443; empty: off, as behind a load balancer. See docs/operate/domains.md."},
+		{"gateway.acme_directory", "", "URL of the certificate authority's ACME server. Setting it " +
+			"accepts the authority's terms."},
+		{"gateway.acme_email", "", "E-mail address for notices of the certificate authority."},
+		{"gateway.acme_roots_file", "", "PEM file with the roots to trust for a private ACME server; " +
+			"empty: the system's."},
 		{"gateway.landing_page", "", "HTML file for the path /; empty: a page about the gateway."},
 		{"gateway.robots_file", "", "File for /robots.txt; empty: ask crawlers to leave content alone."},
 		{"gateway.denylist_dir", "", "Directory of denylists, files *.deny, reloaded when they change; " +

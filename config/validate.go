@@ -30,6 +30,7 @@ func (c Config) check() faults {
 	c.checkRootRedirect(&fs)
 	c.checkAccess(&fs)
 	c.checkPolicy(&fs)
+	c.Gateway.checkSites(&fs)
 	c.checkCluster(&fs)
 	checkWord(&fs, "log.level", c.Log.Level, "debug", "info", "warn", "error")
 	for _, name := range sortedKeys(c.Log.Levels) {
@@ -147,6 +148,7 @@ func (c Config) checkListeners(fs *faults) {
 		optional   bool
 	}{
 		{"gateway.listen", c.Gateway.Listen, false},
+		{"gateway.tls_listen", c.Gateway.TLSListen, true},
 		{"api.listen", c.API.Listen, false},
 		{"api.rest_listen", c.API.RESTListen, true},
 		{"psa.listen", c.PSA.Listen, true},

@@ -235,7 +235,7 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit,
 	if err := c.spare(ctx, ops); err != nil {
 		return Commit{}, err
 	}
-	account := OwnerOf(ctx)
+	account := PayerOf(ctx)
 	if account.Limited() {
 		ops = c.charge(ctx, account, ops)
 	}

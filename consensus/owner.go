@@ -12,6 +12,8 @@ type Owner struct {
 	Confined bool
 	// Apart owners also see only their own things.
 	Apart bool
+	// Publishes is the label of the only name that the request may see and publish; empty: no limit.
+	Publishes string
 	// MaxPins and MaxBytes bound the owner's pins; 0 means no limit.
 	MaxPins, MaxBytes uint64
 }
@@ -30,4 +32,20 @@ func WithOwner(ctx context.Context, o Owner) context.Context {
 func OwnerOf(ctx context.Context) Owner {
 	o, _ := ctx.Value(ownerKey{}).(Owner)
 	return o
+}
+
+type payerKey struct{}
+
+// WithPayer returns a context for changes to a thing of another account. The claims of the thing
+// belong to that account, and count for its quota.
+func WithPayer(ctx context.Context, o Owner) context.Context {
+	return context.WithValue(ctx, payerKey{}, o)
+}
+
+// PayerOf returns the account set by WithPayer, or else the owner.
+func PayerOf(ctx context.Context) Owner {
+	if o, ok := ctx.Value(payerKey{}).(Owner); ok {
+		return o
+	}
+	return OwnerOf(ctx)
 }

@@ -77,6 +77,9 @@ type Options struct {
 	// Policy denies content. The caller runs its Serve. nil: nothing is denied.
 	Policy *policy.Policy
 
+	// Domains answers the requests that prove and secure a domain, and passes on all others. It may be
+	// nil.
+	Domains func(http.Handler) http.Handler
 	// Observe wraps the whole handler. nil: no wrapper.
 	Observe func(http.Handler) http.Handler
 	// Metrics and BoxoMetrics register the gateway's metrics and those of boxo's handler. nil: a
@@ -88,6 +91,7 @@ type Options struct {
 // Gateway is a listening public gateway. Any goroutine may call its methods.
 type Gateway struct {
 	server  *httpserver.Server
+	serving httpserver.Options
 	handler atomic.Pointer[http.Handler]
 	options atomic.Pointer[Options] // the current ones
 	ready   *readiness
@@ -103,7 +107,7 @@ func New(l net.Listener, o Options) *Gateway {
 	o = o.withDefaults()
 	g := &Gateway{ready: newReadiness(starting), grace: o.ShutdownTimeout, log: o.Logger}
 	g.use(through(http.HandlerFunc(notYet), headers(nil), g.ready.answer), o)
-	g.server = httpserver.New(l, httpserver.Options{
+	g.serving = httpserver.Options{
 		Name: "gateway",
 		Handler: o.Observe(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			(*g.handler.Load()).ServeHTTP(w, r)
@@ -117,7 +121,8 @@ func New(l net.Listener, o Options) *Gateway {
 		Connections:       g.connections(o.Limits),
 		Grace:             o.ShutdownTimeout,
 		Logger:            o.Logger,
-	})
+	}
+	g.server = httpserver.New(l, g.serving)
 	return g
 }
 
@@ -165,6 +170,9 @@ func (g *Gateway) use(h http.Handler, o Options) {
 func (o Options) withDefaults() Options {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Domains == nil {
+		o.Domains = func(h http.Handler) http.Handler { return h }
 	}
 	if o.Observe == nil {
 		o.Observe = func(h http.Handler) http.Handler { return h }

@@ -75,6 +75,7 @@ func newHandler(o Options, ready *readiness) (http.Handler, hotFiles, error) {
 		ready.answer,
 		own.Errors,                   // errors have the client's format
 		clients,                      // each client has limits
+		o.Domains,                    // certificate challenges, domain checks, redirects to HTTPS
 		hosts.known(memory),          // cached files skip the steps below
 		outcome.Handler,              // caches store no errors and no incomplete answers
 		onCleanPath,                  // paths are canonical before host names become a part of them

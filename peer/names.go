@@ -2,15 +2,23 @@ package peer
 
 import (
 	"context"
+	"crypto/tls"
+	"net/http"
 
 	"github.com/ipfs/boxo/exchange"
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/peer/audit"
+	"github.com/underlay/underlay/peer/certs"
+	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/peer/names"
@@ -26,7 +34,10 @@ func (p *Peer) openNames(context.Context) (err error) {
 	p.keys = keys.New(p.consensus, p.secrets)
 	p.names, err = names.New(names.Options{
 		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
-		Sites: p.opts.Sites,
+		Sites: p.opts.Sites.Domains.Sites,
+		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error {
+			return p.published.Follow(ctx, name, to, ops)
+		},
 	})
 	if err != nil {
 		return err
@@ -35,13 +46,49 @@ func (p *Peer) openNames(context.Context) (err error) {
 	return nil
 }
 
+// Sites configure published names, their domains and their certificates.
+type Sites struct {
+	published.Outside
+	Domains domains.Settings
+	HTTPS   *certs.Settings // nil: the gateway serves no HTTPS
+}
+
 func (p *Peer) openPublished(context.Context) error {
-	p.published = published.Open(published.Options{State: p.consensus, Names: p.names, Keys: p.keys,
-		Pins: p.pinset, Locker: p.node.Blockstore,
-		Now: p.Now, Sites: p.opts.Sites, Logger: p.logger})
+	sites := p.opts.Sites
+	hosts := domains.Options{Settings: sites.Domains, NameAt: p.names.At, Dials: p.opts.Dials}
+	if sites.HTTPS != nil {
+		p.certs = certs.Open(certs.Options{Settings: *sites.HTTPS, State: p.consensus,
+			Sealer: p.secrets, Serves: domains.New(hosts).Serves, Now: p.Now, Logger: p.logger})
+		p.onClose("certificates", p.certs.Close)
+		hosts.Certs = p.certs
+	}
+	p.domains = domains.New(hosts)
+	p.published = published.Open(published.Options{Outside: sites.Outside, State: p.consensus,
+		Names: p.names, Keys: p.keys, Domains: p.domains, Pins: p.pinset, DAG: p.node.DAG,
+		Locker: p.node.Blockstore, Now: p.Now, Logger: p.logger})
 	p.onClose("published names", p.published.Close)
 	return nil
 }
+
+func (p *Peer) nameDuties() []duty.Duty {
+	duties := append(p.published.Duties(), p.names.Republishing())
+	if p.certs != nil {
+		duties = append(duties, p.certs.Duties()...)
+	}
+	return duties
+}
+
+// AnswerDomains is the gateway's step for certificate challenges, domain checks and redirects to
+// HTTPS.
+func (p *Peer) AnswerDomains(next http.Handler) http.Handler {
+	if next = p.domains.Wrap(next); p.certs != nil {
+		return p.certs.Wrap(next)
+	}
+	return next
+}
+
+// TLS returns the configuration of the gateway's HTTPS listener. It needs Sites.HTTPS.
+func (p *Peer) TLS() *tls.Config { return p.certs.TLS() }
 
 // Audit returns the cluster's audit log.
 func (p *Peer) Audit() *audit.Log { return audit.New(p.consensus) }
@@ -49,7 +96,13 @@ func (p *Peer) Audit() *audit.Log { return audit.New(p.consensus) }
 // PublishedAt reports whether a label or host name leads to a published name, and the name of its
 // file if that is a single one.
 func (p *Peer) PublishedAt(ctx context.Context, address string) (file string, ok bool) {
-	return p.names.PublishedAt(ctx, address)
+	n, ok := p.NameAt(ctx, address)
+	return n.Current().File, ok
+}
+
+// NameAt returns the published name at an address, see [names.Names.At].
+func (p *Peer) NameAt(ctx context.Context, address string) (wire.Name, bool) {
+	return p.names.At(ctx, address)
 }
 
 // Published returns the names under which people share content. They belong to the peer.

@@ -28,7 +28,9 @@ import (
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ahead"
+	"github.com/underlay/underlay/peer/certs"
 	"github.com/underlay/underlay/peer/datadir"
+	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/files"
 	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/holdings"
@@ -75,7 +77,7 @@ type Options struct {
 	// Stays keeps this peer in an empty cluster, see members.ErrMoves.
 	Stays bool
 
-	Sites  string     // domain whose subdomains are labels of published names; may be empty
+	Sites  Sites      // how published names are reached
 	Public bool       // the node joins the public IPFS network
 	Dials  reach.Rule // which origins of pins the node connects to
 	// Applied to the node's default configuration at every start.
@@ -117,6 +119,8 @@ type Peer struct {
 	keys       *keys.Keys
 	names      *names.Names
 	published  *published.Published
+	domains    *domains.Domains
+	certs      *certs.Certs // nil without HTTPS
 	pins       *ipfs.Pins
 	keeper     *ipfs.Keeper
 	connector  *ipfs.Connector
@@ -332,8 +336,8 @@ func (p *Peer) Serve(ctx context.Context) error {
 
 // Duties returns the work that this peer does while it leads. The caller runs it beside Serve.
 func (p *Peer) Duties() []duty.Duty {
-	return []duty.Duty{p.pinset.Expiring(), p.placement.Repinning(), p.names.Republishing(),
-		p.secrets.Settling(), p.Audit().Trimming()}
+	return append(p.nameDuties(), p.pinset.Expiring(), p.placement.Repinning(),
+		p.secrets.Settling(), p.Audit().Trimming())
 }
 
 // Close hands over leadership, leaves the network and closes all parts, in the reverse order of

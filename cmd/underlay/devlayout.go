@@ -176,6 +176,9 @@ func (p devPeer) apply(settings map[string]any, members []string, secret string,
 	settings["data_dir"] = p.dataDir()
 	settings["public_network"] = public
 	section(settings, "gateway")["listen"] = loopback(p.gateway)
+	if given, ok := section(settings, "gateway")["tls_listen"].(*yaml.Node); ok && given.Value != "" {
+		given.Value = loopback(p.gateway + 3)
+	}
 	section(settings, "api")["listen"] = loopback(p.api)
 	section(settings, "api")["rest_listen"] = loopback(p.rest)
 	section(settings, "psa")["listen"] = loopback(p.psa)

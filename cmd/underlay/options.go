@@ -46,7 +46,6 @@ func peerOptions(c config.Config, s sources, env environment, logger *slog.Logge
 		Tags:           c.Cluster.Tags,
 		Slot:           c.Cluster.Slot,
 		Machines:       s.machines,
-		Sites:          c.Gateway.SitesDomain,
 		Public:         c.PublicNetwork,
 		Stays:          env.stays,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
@@ -64,7 +63,7 @@ func peerOptions(c config.Config, s sources, env environment, logger *slog.Logge
 func gatewayOptions(c config.Config, p *peer.Peer, denied *denials, env environment,
 	logger *slog.Logger) gateway.Options {
 	o := gatewayListenerOptions(c, env, logger)
-	o.Removals = p.Removals
+	o.Removals, o.Domains = p.Removals, p.AnswerDomains
 	o.Node, o.NamesOver, o.Held, o.HeldOnly = p.PublicNode(), p.NamesOver, p.Held(),
 		c.Gateway.PinnedOnly
 	o.LandingPage, o.RobotsFile, o.RootRedirect = c.Gateway.LandingPage, c.Gateway.RobotsFile,

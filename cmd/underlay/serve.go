@@ -82,6 +82,9 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 		denylistPart(denied, env, logger), gatewayPart(gw, p, denied, env, logger))
 	inside = append(inside, env.follow(p)...)
 	clients := append(private.servers(conf, files, p, listeners, door, env, logger), gatewayServes)
+	if listeners.tls != nil {
+		clients = append(clients, gw.Secure(listeners.tls, p.TLS()).Serve)
+	}
 	logServing(conf, p, logger)
 	return serveInStages(ctx, inside, clients)
 }
@@ -112,8 +115,8 @@ func logServing(conf config.Config, p *peer.Peer, logger *slog.Logger) {
 		conf.PSA.Listen)
 }
 
-// listenerSet holds a peer's HTTP listeners; rest and psa are nil when they are off.
-type listenerSet struct{ gateway, api, rest, psa net.Listener }
+// listenerSet holds a peer's HTTP listeners; tls, rest and psa are nil when they are off.
+type listenerSet struct{ gateway, tls, api, rest, psa net.Listener }
 
 func listen(conf config.Config) (set *listenerSet, err error) {
 	set = &listenerSet{}
@@ -127,6 +130,7 @@ func listen(conf config.Config) (set *listenerSet, err error) {
 		to            *net.Listener
 	}{
 		{"gateway.listen", conf.Gateway.Listen, &set.gateway},
+		{"gateway.tls_listen", conf.Gateway.TLSListen, &set.tls},
 		{"api.listen", conf.API.Listen, &set.api},
 		{"api.rest_listen", conf.API.RESTListen, &set.rest},
 		{"psa.listen", conf.PSA.Listen, &set.psa},
@@ -144,7 +148,7 @@ func listen(conf config.Config) (set *listenerSet, err error) {
 // Close closes all listeners. The servers may have closed some already.
 func (s *listenerSet) Close() error {
 	var errs []error
-	for _, l := range []net.Listener{s.gateway, s.api, s.rest, s.psa} {
+	for _, l := range []net.Listener{s.gateway, s.tls, s.api, s.rest, s.psa} {
 		if l == nil {
 			continue
 		}

@@ -20,7 +20,11 @@ func openPeer(ctx context.Context, conf config.Config, env environment,
 	if err != nil {
 		return nil, err
 	}
-	p, err := peer.Open(ctx, peerOptions(conf, found, env, logger))
+	o := peerOptions(conf, found, env, logger)
+	if o.Sites, err = siteOptions(conf.Gateway, env.live); err != nil {
+		return nil, wrongSettings(err)
+	}
+	p, err := peer.Open(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("open peer: %w", err)
 	}

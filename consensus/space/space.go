@@ -30,14 +30,17 @@ const (
 	Address   = "address"    // labels and host names that lead to a published name
 	Audit     = "audit"      // the audit log
 	By        = "by"         // the account behind a call; only in log entries
+	Cert      = "cert"       // certificates of the gateway, and its ACME account
 	Deny      = "deny"       // denied content
 	Files     = "files"      // the roots of `ipfs files`
 	IPNS      = "ipns"       // IPNS records that the cluster has published
 	Key       = "key"        // private keys, by name
 	Name      = "name"       // published names with their versions
+	NameLog   = "name-log"   // the history of published names
 	NameOwner = "name-owner" // the owners of IPNS names
 	PSA       = "psa"        // requests of the pinning service
 	Public    = "public"     // nodes of the public network that members have met
+	Purge     = "purge"      // changed names that the CDN may still have
 	Record    = "record"     // IPNS records that clients have stored
 	Removed   = "removed"    // pins whose removal can be undone
 	Secret    = "secret"     // the data keys, sealed with the secret
@@ -52,14 +55,17 @@ func All() []Space {
 		{Name: Address},
 		{Name: Audit, Usual: true, Initial: true},
 		{Name: By, Usual: true, Initial: true, Unsaved: true},
+		{Name: Cert, Usual: true, Sealed: true},
 		{Name: Deny, Guards: true},
 		{Name: Files},
 		{Name: IPNS},
 		{Name: Key, Sealed: true},
 		{Name: Name},
+		{Name: NameLog, Usual: true},
 		{Name: NameOwner},
 		{Name: PSA},
 		{Name: Public},
+		{Name: Purge, Usual: true, Unsaved: true},
 		{Name: Record},
 		{Name: Removed, Usual: true},
 		{Name: Secret, Usual: true, Initial: true, Unsaved: true},

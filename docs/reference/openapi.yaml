@@ -226,7 +226,7 @@ paths:
         "503": { $ref: "#/components/responses/Error" }
     post:
       operationId: changeName
-      summary: Make one change to a published name. `cid` creates it if there is none.
+      summary: Change a published name, in one step. `cid` creates it if there is none.
       requestBody:
         required: true
         content:
@@ -237,15 +237,18 @@ paths:
               properties:
                 cid: { type: string, description: Content to publish as the current version. }
                 file: { type: string, description: "Name of a single file, for downloads." }
-                over: { type: string, description: The version that the publisher has seen. If another one is current the answer is 409. }
+                over: { type: string, description: "The CID that the caller has seen as current, or `nothing`. Otherwise the answer is 409." }
                 uploaded: { type: boolean, description: The name's pin replaces the caller's own pin if that ends within an hour. }
                 preview: { type: boolean, description: Keep the version without making it current. }
                 return: { type: string, description: "An earlier version to go back to: its CID, or `previous`." }
                 label: { type: string, description: The new label. The earlier one still leads here. }
+                title: { type: string }
+                account: { type: string, description: Hands the name over to the account with this name or ID. }
                 hosts: { type: array, items: { type: string }, description: Replaces the host names. }
-                keep: { type: integer, minimum: 0, description: "Number of kept versions; 0: 10." }
+                keep: { type: integer, minimum: 0, maximum: 100, description: "Number of kept versions; 0: 10." }
                 keep_for: { type: string, description: "Time for which versions are kept, such as 90d; 0: for ever." }
                 gone: { type: boolean, description: "Take the name down on all gateways, or bring it back." }
+                content: { type: boolean, description: "With `gone`: also deny the CIDs of all versions. Needs the scope admin." }
       responses:
         "200": { $ref: "#/components/responses/Name" }
         "400": { $ref: "#/components/responses/Error" }
@@ -261,6 +264,47 @@ paths:
         "204": { description: The name is gone. }
         "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /names/{name}/domains:
+    get:
+      operationId: nameDomains
+      summary: Check the own domains of a name, and order missing certificates.
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string } }
+      responses:
+        "200":
+          description: One result for each domain.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Domain" } } }
+        "404": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /names/{name}/history:
+    get:
+      operationId: nameHistory
+      summary: List the changes of a name.
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string } }
+        - { name: limit, in: query, schema: { type: integer, default: 100 } }
+      responses:
+        "200":
+          description: Latest first.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/NameChange" } } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /history/names:
+    get:
+      operationId: namesHistory
+      summary: List the changes of all names that the caller may see.
+      parameters:
+        - { name: limit, in: query, schema: { type: integer, default: 100 } }
+      responses:
+        "200":
+          description: Latest first.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/NameChange" } } }
+        "400": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
   /secret:
     post:
@@ -649,7 +693,17 @@ components:
         label: { type: string }
         ipns: { type: string, description: "The name in the IPFS network, which never changes: /ipns/IPNS." }
         account: { type: string, description: The owner. }
-        host: { type: string, description: Its host below `gateway.sites_domain`. }
+        title: { type: string }
+        plain: { type: boolean, description: "Only `ipfs name publish` has published it: it pins nothing, and its only address is the IPNS name." }
+        gateway: { type: string, description: URL of the answering peer's gateway. }
+        url: { type: string, description: Its address below `gateway.sites_domain`. }
+        warnings:
+          description: Mistakes in `_redirects` and `_headers`.
+          type: array
+          items:
+            type: object
+            required: [file, text]
+            properties: { file: { type: string }, line: { type: integer }, text: { type: string } }
         hosts: { type: array, items: { type: string } }
         former: { type: array, items: { type: string }, description: Earlier labels. They still lead here. }
         versions: { type: array, items: { $ref: "#/components/schemas/Version" }, description: Latest first. The first one that is no preview is current. }
@@ -670,7 +724,41 @@ components:
         at: { type: string, format: date-time }
         by: { type: string, description: The account that published it. }
         file: { type: string }
+        path: { type: string, description: "The target, if that is a path below the CID or another name." }
         preview: { type: boolean }
+        label: { type: string, description: Of a preview. }
+        url: { type: string, description: "Of a preview, below `gateway.sites_domain`." }
+        denied: { type: boolean, description: Taken down under its CID too. }
+    NameChange:
+      type: object
+      required: [at, did, title, ipns]
+      additionalProperties: false
+      properties:
+        at: { type: string, format: date-time }
+        by: { type: string }
+        did: { type: string, enum: [published, replaced, previewed, rolled back, renamed, handed over, changed the settings of, took down, brought back, removed] }
+        title: { type: string }
+        ipns: { type: string }
+        account: { type: string, description: The owner after the change. }
+        cid: { type: string, description: The new version. }
+        was: { type: string, description: The earlier title. }
+        undo: { type: object, description: The body for `POST /names/IPNS` that takes the change back. }
+    Domain:
+      type: object
+      required: [host, url, state, text, records]
+      additionalProperties: false
+      properties:
+        host: { type: string }
+        url: { type: string }
+        state: { type: string, enum: [works, no_record, wrong_record, cached, proxy, unreachable, caa, certificate, unknown] }
+        text: { type: string, description: "The reason, and what to do." }
+        records:
+          description: The DNS records to enter.
+          type: array
+          items:
+            type: object
+            required: [name, type, value]
+            properties: { name: { type: string }, type: { type: string }, value: { type: string } }
     Rule:
       type: object
       required: [rule, by, at]
@@ -955,7 +1043,7 @@ components:
         bytes: { type: integer }
     Scopes:
       type: array
-      items: { type: string, enum: [read, pin, add, admin] }
+      items: { type: string, pattern: "^(read|pin|add|admin|publish:[a-z0-9-]+)$" }
     Wish:
       type: object
       description: A credential to create or change. docs/reference/access.md describes the fields.

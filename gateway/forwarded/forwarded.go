@@ -74,6 +74,9 @@ func (l layer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address is in no prefix
 	client := Client{Addr: peer.Addr().Unmap()}
 	taken := take(r.Header)
+	if r.TLS != nil { // later steps know the scheme only by this header
+		r.Header.Set(Proto, "https")
+	}
 	if l.isProxy(client.Addr) {
 		claim := l.read(taken)
 		client = l.origin(client.Addr, claim.hops)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 
+	"golang.org/x/net/idna"
 	"golang.org/x/text/unicode/norm"
 )
 
@@ -26,4 +27,14 @@ func Of(title string) string {
 	}
 	text := strings.Trim(b.String(), "-")
 	return strings.TrimRight(text[:min(len(text), Max)], "-")
+}
+
+// Host returns a domain as DNS has it: "https://Bücher.example/" becomes xn--bcher-kva.example. ok
+// is false for IP addresses, single labels and other text.
+func Host(text string) (host string, ok bool) {
+	text = strings.TrimPrefix(strings.TrimPrefix(strings.TrimSpace(text), "https://"), "http://")
+	host, err := idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true)).
+		ToASCII(strings.TrimRight(text, "./"))
+	last := strings.LastIndex(host, ".")
+	return host, err == nil && last > 0 && strings.ContainsFunc(host[last:], unicode.IsLetter)
 }

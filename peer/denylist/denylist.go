@@ -43,12 +43,13 @@ type Denylist struct {
 	mu    sync.Mutex                   // held while rules are read and applied
 }
 
+func tableAt(s records.State, place string) records.Table[wire.DenyRule] {
+	return records.Table[wire.DenyRule]{State: s, Prefix: place, Codec: records.JSON[wire.DenyRule](1)}
+}
+
 // Open puts the rules that this peer knows into force.
 func Open(o Options) (*Denylist, error) {
-	form := records.JSON[wire.DenyRule](1)
-	d := &Denylist{o: o,
-		rules: records.Table[wire.DenyRule]{State: o.State, Prefix: rulePlace, Codec: form},
-		open:  records.Table[wire.DenyRule]{State: o.State, Prefix: purgePlace, Codec: form}}
+	d := &Denylist{o: o, rules: tableAt(o.State, rulePlace), open: tableAt(o.State, purgePlace)}
 	if err := d.apply(consensus.WithStale(context.Background())); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}
@@ -103,37 +104,41 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 		return r, err
 	}
 	consensus.Describe(ctx, "deny %s", r.Rule)
-	id := idOf(r.Rule)
 	_, err = d.o.State.Transact(ctx, func(ctx context.Context) (ops []consensus.Op, err error) {
-		all, _, err := d.rules.All(ctx)
-		if err != nil {
-			return nil, err
-		}
-		tables := []records.Table[wire.DenyRule]{d.rules}
-		if len(pathsOf(r.Rule)) > 0 {
-			tables = append(tables, d.open)
-		}
-		for _, table := range tables {
-			old, err := table.Get(ctx, id)
-			if err != nil && old.Revision == 0 {
-				return nil, err
-			}
-			if old.Revision == 0 && len(all) >= maxRules {
-				return nil, ErrFull
-			}
-			old.Value = r
-			op, err := table.Set(old)
-			if err != nil {
-				return nil, err
-			}
-			ops = append(ops, op)
-		}
-		return ops, nil
+		return adding(ctx, d.o.State, r)
 	})
 	if err != nil {
 		return r, fmt.Errorf("deny %s: %w", r.Rule, err)
 	}
 	return r, d.applied(ctx)
+}
+
+// adding returns the operations that store a checked rule and its purge.
+func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []consensus.Op, err error) {
+	all, err := s.Values(ctx, rulePlace)
+	if err != nil {
+		return nil, err
+	}
+	tables := []records.Table[wire.DenyRule]{tableAt(s, rulePlace)}
+	if len(pathsOf(r.Rule)) > 0 {
+		tables = append(tables, tableAt(s, purgePlace))
+	}
+	for _, table := range tables {
+		old, err := table.Get(ctx, idOf(r.Rule))
+		if err != nil && old.Revision == 0 {
+			return nil, err
+		}
+		if old.Revision == 0 && len(all) >= maxRules {
+			return nil, ErrFull
+		}
+		old.Value = r
+		op, err := table.Set(old)
+		if err != nil {
+			return nil, err
+		}
+		ops = append(ops, op)
+	}
+	return ops, nil
 }
 
 // applied puts a change of this peer into force. The peer may not have applied it yet.

@@ -30,7 +30,8 @@ type Hook struct {
 
 // purge is the body of a call.
 type purge struct {
-	Paths []string        `json:"paths"` // content paths; everything below them is denied too
+	Paths []string        `json:"paths"`           // content paths, with everything below them
+	Hosts []string        `json:"hosts,omitempty"` // websites, with all their paths
 	Rules []wire.DenyRule `json:"rules"`
 }
 
@@ -40,6 +41,15 @@ func (h Hook) Purge(ctx context.Context, rules []wire.DenyRule) error {
 	for _, r := range rules {
 		message.Paths = append(message.Paths, pathsOf(r.Rule)...)
 	}
+	return h.call(ctx, message)
+}
+
+// PurgeNames is Purge for the addresses of names that have changed.
+func (h Hook) PurgeNames(ctx context.Context, paths, hosts []string) error {
+	return h.call(ctx, purge{Paths: paths, Hosts: hosts, Rules: []wire.DenyRule{}})
+}
+
+func (h Hook) call(ctx context.Context, message purge) error {
 	body, err := json.Marshal(message)
 	if err != nil {
 		return fmt.Errorf("encode a purge: %w", err)

@@ -24,8 +24,8 @@ const (
 // Purging returns the duty that purges the CDN of new rules. A purge is done only after the CDN's
 // answer, so a new leader may repeat the last one.
 func (d *Denylist) Purging() duty.Duty {
-	return duty.Duty{Name: "purge the CDN of denied content", Every: time.Second, Space: space.Deny,
-		Do: d.purge}
+	return duty.Duty{Name: "purge the CDN of denied content", Every: 100 * time.Millisecond,
+		Space: space.Deny, Do: d.purge}
 }
 
 // purge purges one batch of rules.

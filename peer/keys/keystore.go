@@ -91,6 +91,8 @@ func (v view) Delete(name string) error {
 		}
 		if others, err := v.others(name, key); err != nil || others {
 			forget = nil
+		} else if err := v.keys.checkUnused(v.ctx, key); err != nil {
+			return err
 		}
 		err = v.keys.commit(v.ctx,
 			append(forget, consensus.DelValueOp(v.place(name)).IfRevision(revision))...)

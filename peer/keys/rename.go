@@ -76,6 +76,9 @@ func (r *renaming) rename(from string) error {
 		if _, err := r.keys.change(r.ctx, replaced); err != nil {
 			return err
 		}
+		if err := r.keys.checkUnused(r.ctx, replaced); err != nil {
+			return err
+		}
 	}
 	op, err := r.keys.places.Put(r.place(r.to), key)
 	if err != nil {

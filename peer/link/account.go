@@ -48,6 +48,7 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 			"name": {o.Name}, "pins": {strconv.FormatUint(o.MaxPins, 10)},
 			"bytes":    {strconv.FormatUint(o.MaxBytes, 10)},
 			"confined": {strconv.FormatBool(o.Confined)}, "apart": {strconv.FormatBool(o.Apart)},
+			"publishes": {o.Publishes},
 		}.Encode())
 	}
 	return t.RoundTripper.RoundTrip(req)
@@ -84,9 +85,10 @@ func parseOwner(sent string) (o consensus.Owner, err error) {
 	if err != nil {
 		return o, err
 	}
-	// Earlier versions do not send these two.
+	// Earlier versions do not send these.
 	o.Name, o.Confined = values.Get("name"), values.Get("confined") == "true"
 	o.Apart = values.Get("apart") == "true"
+	o.Publishes = values.Get("publishes")
 	pins, pinsErr := strconv.ParseUint(values.Get("pins"), 10, 64)
 	bytes, bytesErr := strconv.ParseUint(values.Get("bytes"), 10, 64)
 	o.MaxPins, o.MaxBytes = pins, bytes

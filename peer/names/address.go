@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/ipfs/boxo/ipns"
@@ -12,7 +13,11 @@ import (
 	"github.com/underlay/underlay/consensus"
 	table "github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/keys"
 )
+
+// decodedNames is the number of published names that a peer keeps decoded.
+const decodedNames = 1024
 
 // Address leads from a label such as price-list, or from a host name, to a published name.
 type Address struct {
@@ -24,40 +29,44 @@ func Addresses(s table.State) table.Table[Address] {
 	return table.Table[Address]{State: s, Prefix: space.Address + "/", Codec: table.JSON[Address](1)}
 }
 
-// Published returns the table of the names that people have published, by IPNS name.
-func Published(s table.State) table.Table[wire.Name] {
-	return table.Table[wire.Name]{State: s, Prefix: space.Name + "/", Codec: table.JSON[wire.Name](1)}
-}
-
-// PublishedAt reports whether a label or host name leads to a published name, by this peer's
-// applied state. If that is a single file, it also returns the file's name.
-func (n *Names) PublishedAt(ctx context.Context, address string) (file string, ok bool) {
-	ctx = consensus.WithStale(ctx)
-	at, err := Addresses(n.records.values).Get(ctx, n.records.label(address))
-	if err != nil || at.Revision == 0 {
-		return "", false
+// At returns the published name at a label, a host name or an IPNS name, by this peer's applied
+// state. At the label of a preview, that is the current version. It does not find plain names,
+// which visitors see as in kubo. The caller must not change the slices of the result.
+func (n *Names) At(ctx context.Context, address string) (wire.Name, bool) {
+	name, known, err := n.records.lookUp(consensus.WithStale(ctx), address)
+	if err != nil || !known {
+		return wire.Name{}, false
 	}
-	name, err := Published(n.records.values).Get(ctx, at.Value.Name)
-	return name.Value.Current().File, err == nil
+	found, _, err := n.records.shownAt(ctx, name, address)
+	return found, err == nil && found.Label != "" && !found.Plain
 }
 
 // label returns the label in a host name below the domain for labels, and other addresses
 // unchanged.
 func (r *records) label(address string) string {
 	address = strings.ToLower(address)
-	if label, ok := strings.CutSuffix(address, "."+r.sites); ok && r.sites != "" {
+	label, below := strings.CutSuffix(address, "."+r.sites)
+	if below && r.sites != "" && !strings.Contains(label, ".") {
 		return label
 	}
 	return address
 }
 
-// gone is the answer for a name that its owner has taken down.
-type gone struct{ error }
+// absent is the answer for an address without content.
+type absent struct {
+	error
+	status int
+}
 
 // HTTPStatus is the status of the answer.
-func (gone) HTTPStatus() int { return http.StatusGone }
+func (a absent) HTTPStatus() int { return a.status }
 
-var errGone error = gone{errors.New("the owner of this address has taken its content down")}
+var (
+	errGone error = absent{errors.New("the owner of this address has taken its content down"),
+		http.StatusGone}
+	errUnpublished error = absent{errors.New("nothing is published at this address"),
+		http.StatusNotFound}
+)
 
 // lookUp returns the name behind the first segment of a path: an IPNS name, a label or a host name.
 // Domains that are no address of the cluster have none.
@@ -80,11 +89,28 @@ func (r *records) lookUp(ctx context.Context, segment string) (name ipns.Name, o
 	return name, err == nil, err
 }
 
-// checkGone returns errGone if a name was taken down.
-func (r *records) checkGone(ctx context.Context, name ipns.Name) error {
-	published, err := Published(r.values).Get(consensus.WithStale(ctx), name.String())
-	if err == nil && published.Value.Gone != nil {
-		err = errGone
+// shownAt returns a published name as visitors of one of its addresses see it, by this peer's
+// applied state. preview reports whether the address is that of a preview.
+func (r *records) shownAt(ctx context.Context, name ipns.Name, address string) (n wire.Name,
+	preview bool, err error) {
+	all, id := keys.Published(r.values), name.String()
+	value, err := r.here(ctx, all.Prefix+id)
+	if err != nil || value.Data == nil {
+		return n, false, err
 	}
-	return err
+	known, _ := r.decoded.Get(id)
+	if known.Revision != value.Revision {
+		if known.Value, err = all.Codec.Decode(value.Data); err != nil {
+			return n, false, err
+		}
+		known.Revision, known.Value.IPNS = value.Revision, id
+		r.decoded.Add(id, known)
+	}
+	n, label := known.Value, r.label(address)
+	i := slices.IndexFunc(n.Versions, func(v wire.Version) bool { return v.Label == label })
+	if i >= 0 {
+		n.Label, n.Hosts, n.Versions = label, nil, []wire.Version{n.Versions[i]}
+		n.Versions[0].Preview = false
+	}
+	return n, i >= 0, nil
 }

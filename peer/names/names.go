@@ -5,13 +5,18 @@ import (
 	"fmt"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	table "github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/nodecopy"
 	"github.com/underlay/underlay/peer/keys"
@@ -26,6 +31,9 @@ type Options struct {
 
 	// Sites is the domain whose subdomains are labels of published names; empty: there is none.
 	Sites string
+	// Follow commits the operations that store a new record, together with the version that it adds
+	// to its name. nil: they are committed alone.
+	Follow func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error
 	// Note gets every failure of the cluster during a request, with the request's context, and
 	// returns it.
 	Note func(context.Context, error) error
@@ -49,7 +57,10 @@ func New(o Options) (*Names, error) {
 	}
 	n := &Names{node: nodecopy.Of(o.Node), network: o.Node.Routing, keys: o.Keys}
 	n.records = &records{values: o.Values, validator: o.Node.RecordValidator, now: o.Now,
-		note: o.Note, sites: o.Sites}
+		note: o.Note, sites: o.Sites, follow: o.Follow}
+	if n.records.decoded, err = lru.New[string, table.Record[wire.Name]](decodedNames); err != nil {
+		return nil, err
+	}
 	if n.period, n.lifetime, err = schedule(conf); err != nil {
 		return nil, err
 	}

@@ -50,3 +50,17 @@ func (n *Names) Next(ctx context.Context, key crypto.PrivKey, to path.Path) (op 
 	}
 	return consensus.SetValueOp(place, raw).IfRevision(old.Revision), announce, nil
 }
+
+// Target returns where the cluster's record of a name leads, by this peer's applied state. The
+// revision is 0 if there is no record.
+func (n *Names) Target(ctx context.Context, name ipns.Name) (to path.Path, revision uint64,
+	err error) {
+	value, err := n.records.here(ctx, published+name.String())
+	if err != nil || value.Data == nil {
+		return nil, 0, err
+	}
+	if to, err = valueOf(value.Data); err != nil {
+		return nil, 0, nil // it leads nowhere
+	}
+	return to, value.Revision, nil
+}

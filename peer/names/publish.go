@@ -86,11 +86,10 @@ func (s *slot) Get(ctx context.Context, _ datastore.Key) ([]byte, error) {
 
 // Put implements datastore.Write.
 func (s *slot) Put(ctx context.Context, _ datastore.Key, rec []byte) error {
-	ops := []consensus.Op{consensus.SetValueOp(published+s.name.String(), rec).IfRevision(s.revision)}
 	if s.revision == 0 {
-		ops = append(ops, s.claim...)
+		return s.records.publish(ctx, s.name, rec, 0, s.claim...)
 	}
-	return s.records.commit(ctx, ops...)
+	return s.records.publish(ctx, s.name, rec, s.revision)
 }
 
 // Sync implements datastore.Datastore. A committed record is already on a majority of disks.

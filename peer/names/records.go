@@ -8,10 +8,13 @@ import (
 	"net/http"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
 	record "github.com/libp2p/go-libp2p-record"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	table "github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -43,6 +46,8 @@ type records struct {
 	now       func() time.Time
 	note      func(context.Context, error) error // gets every failure
 	sites     string                             // domain whose subdomains are labels; may be empty
+	follow    func(context.Context, ipns.Name, path.Path, []consensus.Op) error
+	decoded   *lru.Cache[string, table.Record[wire.Name]]
 }
 
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
@@ -119,6 +124,30 @@ func (r *records) set(ctx context.Context, key string, rec []byte, revision uint
 	return r.commit(ctx, consensus.SetValueOp(key, rec).IfRevision(revision))
 }
 
+// publish is set for a record that may lead one of the cluster's names elsewhere. claim records the
+// owner of a new name.
+func (r *records) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
+	claim ...consensus.Op) error {
+	ops := append(claim, consensus.SetValueOp(published+name.String(), rec).IfRevision(revision))
+	to, err := valueOf(rec)
+	if err != nil || r.follow == nil {
+		return r.commit(ctx, ops...)
+	}
+	if err = r.follow(ctx, name, to, ops); err == nil || errors.Is(err, consensus.ErrConflict) {
+		return err
+	}
+	return r.note(ctx, fmt.Errorf("commit record of a name: %w", err))
+}
+
+// valueOf returns where a record leads.
+func valueOf(raw []byte) (path.Path, error) {
+	rec, err := ipns.UnmarshalRecord(raw)
+	if err != nil {
+		return nil, err
+	}
+	return rec.Value()
+}
+
 // commit makes all changes or none.
 func (r *records) commit(ctx context.Context, ops ...consensus.Op) error {
 	done, err := r.values.CommitAtomic(ctx, ops...)
@@ -164,7 +193,11 @@ func (r *records) replace(ctx context.Context, place string, name ipns.Name, rec
 				return errOlder
 			}
 		}
-		err = r.set(ctx, old.Key, rec, old.Revision)
+		if place == published {
+			err = r.publish(ctx, name, rec, old.Revision)
+		} else {
+			err = r.set(ctx, old.Key, rec, old.Revision)
+		}
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -33,19 +34,18 @@ func (n *Names) Redirect(ctx context.Context, from, to cid.Cid,
 		if only != nil && !slices.Contains(only, name) {
 			continue
 		}
-		if versions, err := Published(n.records.values).Get(ctx, name); err != nil {
-			return r, err
-		} else if versions.Revision != 0 {
+		if versions, ok := n.At(ctx, name); ok {
 			return r, ownVersions{fmt.Errorf("%s has versions of its own; publish the new one there",
-				versions.Value.Label)}
+				versions.Label)}
 		}
-		key, err := n.Key(ctx, name)
+		all, err := n.keys.All(ctx)
 		if err != nil {
 			return r, err
 		}
-		id, err := peer.IDFromPrivateKey(key)
-		if err != nil {
-			return r, err
+		id, _ := peer.Decode(name)
+		key := all[ipns.NameFromPeer(id)].Private
+		if key == nil {
+			return r, fmt.Errorf("the key of %s is missing in the keystore", name)
 		}
 		if _, err := n.keys.MayPublish(ctx, id, true); err != nil {
 			return r, err

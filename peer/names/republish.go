@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
-	"github.com/ipfs/boxo/keystore"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/namesys/republisher"
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
@@ -55,7 +53,10 @@ func (n *Names) Republishing() duty.Duty {
 
 // republish republishes every record of the cluster.
 func (n *Names) republish(ctx context.Context) error {
-	keys, err := n.privateKeys(ctx)
+	if err := n.records.values.Barrier(ctx); err != nil {
+		return err
+	}
+	keys, err := n.keys.All(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func (n *Names) republish(ctx context.Context) error {
 				return errors.Join(errs...)
 			}
 			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, place))
-			if key := keys[name]; err == nil && key != nil && place == published {
+			if key := keys[name].Private; err == nil && key != nil && place == published {
 				err = n.renew(ctx, key, value)
 			} else {
 				err = n.release(ctx, value)
@@ -82,50 +83,6 @@ func (n *Names) republish(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// privateKeys returns the keys of the cluster by their names.
-func (n *Names) privateKeys(ctx context.Context) (map[ipns.Name]crypto.PrivKey, error) {
-	ring, err := n.keys.Open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	called, err := ring.List()
-	if err != nil {
-		return nil, fmt.Errorf("list keys: %w", err)
-	}
-	keys := []crypto.PrivKey{ring.Self}
-	for _, name := range called {
-		key, err := ring.Get(name)
-		if err != nil {
-			return nil, fmt.Errorf("read key %q: %w", name, err)
-		}
-		keys = append(keys, key)
-	}
-	byName := make(map[ipns.Name]crypto.PrivKey)
-	for _, key := range keys {
-		id, err := peer.IDFromPrivateKey(key)
-		if err != nil {
-			return nil, fmt.Errorf("identify key: %w", err)
-		}
-		byName[ipns.NameFromPeer(id)] = key
-	}
-	return byName, nil
-}
-
-// Key returns the private key of a published name.
-func (n *Names) Key(ctx context.Context, name string) (crypto.PrivKey, error) {
-	keys, err := n.privateKeys(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for of, key := range keys {
-		if of.String() == name {
-			return key, nil
-		}
-	}
-	return nil, fmt.Errorf("the key of %s is missing in the keystore: %w", name,
-		keystore.ErrNoSuchKey)
 }
 
 // renew commits and publishes a record with the same value and sequence number and a later end.

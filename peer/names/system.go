@@ -124,13 +124,22 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 	if err != nil {
 		return namesys.AsyncResult{Err: err}, true
 	}
-	if !ours {
+	shown, preview, err := s.records.shownAt(ctx, name, p.Segments()[1])
+	switch {
+	case err != nil:
+		result.Err = err
+	case shown.Gone != nil:
+		result.Err = errGone
+	case ours && !preview:
+		result.Path, result.TTL, result.Err = target(raw, p, s.records.now())
+	case shown.Label == "" || shown.Plain:
 		return result, false
+	default: // a preview, or the record has expired while the cluster was off
+		base, err := path.NewPath(shown.Current().Target())
+		if result.Err, result.TTL = errUnpublished, siteTTL; err == nil {
+			result.Path, result.Err = join(base, p)
+		}
 	}
-	if err := s.records.checkGone(ctx, name); err != nil {
-		return namesys.AsyncResult{Err: err}, true
-	}
-	result.Path, result.TTL, result.Err = target(raw, p, s.records.now())
 	result.LastMod = time.Now() // as kubo does for a new record
 	return result, true
 }
@@ -152,15 +161,20 @@ func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, e
 	if end, err := rec.Validity(); err == nil {
 		ttl = min(ttl, end.Sub(now))
 	}
+	joined, err := join(base, p)
+	return joined, max(ttl, 0), err
+}
+
+// join replaces the name in p by base.
+func join(base, p path.Path) (path.Path, error) {
 	below := p.Segments()[2:]
 	if len(below) == 0 && !trailingSlash(p) {
-		return base, max(ttl, 0), nil
+		return base, nil
 	}
 	if trailingSlash(p) {
 		below = append(below, "")
 	}
-	joined, err := path.Join(base, below...)
-	return joined, max(ttl, 0), err
+	return path.Join(base, below...)
 }
 
 func trailingSlash(p path.Path) bool { text := p.String(); return text[len(text)-1] == '/' }

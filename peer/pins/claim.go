@@ -36,7 +36,7 @@ func (notYours) HTTPStatus() int { return http.StatusForbidden }
 // the values that the request leaves open, and refuses impossible ones.
 func (p *Pinset) Claim(ctx context.Context, e consensus.Entry, owner string,
 	wanted api.Pin) (consensus.Entry, error) {
-	return p.claim(ctx, e, consensus.OwnerOf(ctx).ClaimOf(owner), wanted)
+	return p.claim(ctx, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
 }
 
 func (p *Pinset) claim(ctx context.Context, e consensus.Entry, made consensus.Claim,

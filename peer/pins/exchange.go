@@ -23,6 +23,8 @@ type Use struct {
 	Cid  api.Cid
 	Name string // of the pin
 	Less bool
+	// Anew is no further use. It gives the claim this name, and the account that pays now.
+	Anew bool
 	// Uploaded ends the claim of the caller on the content, if that ends within an hour anyway: it
 	// only protected an upload.
 	Uploaded bool
@@ -73,7 +75,7 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 			return nil, err
 		}
 		for _, entry := range claimed {
-			ops = append(ops, entry.Op())
+			ops = append(ops, entry.Counting(nil)...) // for the accounts of its claims
 		}
 		return ops, nil
 	})
@@ -108,7 +110,7 @@ func (p *Pinset) awaitAll(entries []consensus.Entry, index uint64) func(context.
 func (p *Pinset) claimUses(ctx context.Context, owner string,
 	uses []Use) (changed []consensus.Entry, err error) {
 	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
-	uploaded := make(map[api.Cid]bool)
+	uploaded, anew := make(map[api.Cid]bool), make(map[api.Cid]bool)
 	var order []api.Cid
 	for _, u := range uses {
 		if _, seen := more[u.Cid]; !seen {
@@ -118,26 +120,29 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 			more[u.Cid]--
 			continue
 		}
-		more[u.Cid]++
+		if more[u.Cid]++; u.Anew {
+			more[u.Cid]--
+			anew[u.Cid] = true
+		}
 		names[u.Cid], uploaded[u.Cid] = u.Name, u.Uploaded
 	}
 	slices.SortStableFunc(order, func(a, b api.Cid) int { // less first, so that its bytes are free
 		return cmp.Compare(more[a], more[b])
 	})
 	for _, c := range order {
-		if more[c] == 0 {
+		if more[c] == 0 && !anew[c] {
 			continue
 		}
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
 			return nil, err
 		}
-		if uploaded[c] {
-			entry = entry.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now()))
-		}
 		next, err := p.useMore(ctx, entry, owner, names[c], more[c])
 		if err != nil {
 			return nil, err
+		}
+		if uploaded[c] { // afterwards, so that the holders of the upload stay
+			next = p.Relax(ctx, next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now())))
 		}
 		if next.Pin.Defined() || entry.Pin.Defined() {
 			changed = append(changed, next)
@@ -168,6 +173,8 @@ func (p *Pinset) useMore(ctx context.Context, entry consensus.Entry, owner, name
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
+	} else if more == 0 {
+		pin.Name = name
 	}
 	pin.Metadata = maps.Clone(pin.Metadata)
 	delete(pin.Metadata, usesKey)

@@ -1,151 +1,182 @@
 package published
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/ipfs/go-cid"
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/internal/label"
+	"github.com/underlay/underlay/peer/keys"
 )
 
-// edit changes the name at an address.
-func (p *Published) edit(ctx context.Context, address string,
-	f func(*wire.Name) error) (wire.Name, error) {
-	r, err := p.find(ctx, address)
+// Change makes all changes of a request in one step, and returns the name afterwards. With new
+// content it returns when enough peers hold that.
+func (p *Published) Change(ctx context.Context, address string, b wire.NameRequest) (wire.Name,
+	error) {
+	r, err := parse(b)
 	if err != nil {
 		return wire.Name{}, err
 	}
-	key, err := p.o.Names.Key(ctx, r.ID)
+	c, err := p.begin(ctx, address, r.Cid != "")
 	if err != nil {
 		return wire.Name{}, err
 	}
-	return p.change(ctx, key, nil, false, f)
-}
-
-// Return makes an earlier version current again; an empty CID means the one before the current.
-func (p *Published) Return(ctx context.Context, address, version string) (wire.Name, error) {
-	r, err := p.find(ctx, address)
+	if err := p.admit(ctx, c.of, r); err != nil {
+		return wire.Name{}, err
+	}
+	v, err := r.version(c.of.Name) // refuses before content is fetched
 	if err != nil {
 		return wire.Name{}, err
 	}
-	now := r.Value.Current()
-	i := slices.IndexFunc(r.Value.Versions, func(v wire.Version) bool {
-		return v.Cid == version || version == "" && !v.Preview && v.Cid != now.Cid
-	})
-	if i < 0 {
-		return wire.Name{}, invalid("%s has no such version; names log shows them", r.Value.Label)
+	if content, err := api.DecodeCid(r.Cid); err == nil {
+		c.gained = []api.Cid{content}
 	}
-	v := r.Value.Versions[i]
-	c, err := cid.Decode(v.Cid)
-	if err != nil {
-		return wire.Name{}, fmt.Errorf("read version %s: %w", v.Cid, err)
-	}
-	key, err := p.o.Names.Key(ctx, r.ID)
-	if err != nil {
-		return wire.Name{}, err
-	}
-	return p.publishWith(ctx, key, Publication{Label: r.Value.Label, Cid: c, File: v.File,
-		Over: now.Cid})
-}
-
-// Rename gives a name another label. The earlier one still leads there.
-func (p *Published) Rename(ctx context.Context, address, label string) (wire.Name, error) {
-	if err := checkLabel(label); err != nil {
-		return wire.Name{}, err
-	}
-	return p.edit(ctx, address, func(n *wire.Name) error {
-		if n.Label != "" && n.Label != label && !slices.Contains(n.Former, n.Label) {
-			n.Former = append(n.Former, n.Label)
+	c.request = r.NameRequest
+	var warnings []wire.Warning
+	c.edit = func(ctx context.Context, n *wire.Name) (err error) {
+		if n.Plain && (r.Cid != "" || r.configures()) {
+			p.adopt(ctx, n, r.Label)
 		}
-		n.Former = slices.DeleteFunc(n.Former, func(old string) bool { return old == label })
-		n.Label = label
+		if v, err = r.version(*n); err != nil {
+			return err
+		}
+		if r.Return != "" && n.Plain && !p.available(ctx, v) {
+			return conflict("the cluster no longer has %s; add that version again", v.Cid)
+		}
+		r.at, r.by = p.now(), consensus.OwnerOf(ctx).Name
+		r.apply(n, v)
+		if warnings = p.inspect(ctx, v); v.Cid != "" && !v.Preview {
+			n.Warnings = warnings
+		}
 		return nil
-	})
+	}
+	after, err := p.commit(ctx, c)
+	if v.Preview {
+		after.Warnings = warnings
+	}
+	return p.shown(after), err
 }
 
-// Terms are settings of a name. A nil field stays as it is.
-type Terms struct {
-	Hosts   *[]string
-	Keep    *int
-	KeepFor *time.Duration
+// Remove deletes a name with its versions and addresses. Its key stays, so that no other account
+// can publish behind links that were sent.
+func (p *Published) Remove(ctx context.Context, address string) error {
+	c, err := p.begin(ctx, address, false)
+	if err != nil {
+		return err
+	}
+	c.edit = func(_ context.Context, n *wire.Name) error {
+		n.Versions = nil
+		return nil
+	}
+	_, err = p.commit(ctx, c)
+	return err
 }
 
-// Set changes the settings of a name.
-func (p *Published) Set(ctx context.Context, address string, t Terms) (wire.Name, error) {
-	if t.Hosts != nil {
-		for _, host := range *t.Hosts {
-			if err := checkHost(host); err != nil {
-				return wire.Name{}, err
+// Follow commits an IPNS record that one of kubo's commands has made, together with the version
+// that it adds. ops store the record. The error is consensus.ErrConflict if one is outdated.
+func (p *Published) Follow(ctx context.Context, id ipns.Name, to path.Path,
+	ops []consensus.Op) error {
+	n, err := p.byID(ctx, id)
+	if err != nil {
+		return err
+	}
+	c, tried := change{of: n, record: ops}, false
+	if c.account = n.Account; len(ops) > 1 { // they also make the caller the owner
+		c.account = consensus.OwnerOf(ctx).Name
+	}
+	v := versionAt(to)
+	v.At, v.By = p.now(), consensus.OwnerOf(ctx).Name
+	c.edit = func(ctx context.Context, n *wire.Name) error {
+		if tried {
+			return consensus.ErrConflict
+		}
+		if to.String() != target(*n) {
+			if addVersion(n, v); !n.Plain {
+				n.Warnings = p.inspect(ctx, v)
 			}
 		}
-	}
-	if t.Keep != nil && *t.Keep < 0 || t.KeepFor != nil && *t.KeepFor < 0 {
-		return wire.Name{}, invalid("keep and keep_for must not be negative")
-	}
-	return p.edit(ctx, address, func(n *wire.Name) error {
-		if t.Hosts != nil {
-			n.Hosts = *t.Hosts
-		}
-		if t.Keep != nil {
-			n.Keep = *t.Keep
-		}
-		if t.KeepFor != nil {
-			n.KeepFor = *t.KeepFor
-		}
 		return nil
-	})
+	}
+	c.decided = func() { tried = true }
+	_, err = p.commit(ctx, c)
+	return err
 }
 
-// TakeDown makes all addresses of a name answer that it is gone. Its versions stay, so that Return
-// or the next publication brings it back.
-func (p *Published) TakeDown(ctx context.Context, address string) (wire.Name, error) {
-	return p.edit(ctx, address, func(n *wire.Name) error {
-		if n.Gone == nil {
-			n.Gone = &wire.Takedown{At: p.o.Now().UTC().Truncate(time.Millisecond),
-				By: consensus.OwnerOf(ctx).Name}
-		}
-		return nil
-	})
-}
-
-// Restore makes a name that was taken down lead to its current version again.
-func (p *Published) Restore(ctx context.Context, address string) (wire.Name, error) {
-	return p.edit(ctx, address, func(n *wire.Name) error {
-		n.Gone = nil
-		return nil
-	})
-}
-
-// Remove deletes a name with its versions and addresses. Its key stays in the keystore, so a new
-// name with the same label gets the same IPNS name.
-func (p *Published) Remove(ctx context.Context, address string) error {
-	if _, err := p.TakeDown(ctx, address); err != nil {
-		return err
+// begin finds the name for a change, and checks that the owner of ctx may change it.
+func (p *Published) begin(ctx context.Context, address string, create bool) (c change, err error) {
+	if c.of, err = p.find(ctx, address); err != nil {
+		return c, err
 	}
-	r, err := p.find(ctx, address)
+	n := &c.of
+	if create && !n.exists() && n.key.Private == nil {
+		if n.key, err = newKey(address); err != nil {
+			return c, err
+		}
+		n.Label, n.Account, c.newKey = address, consensus.OwnerOf(ctx).Name, true
+	}
+	switch c.account = n.Account; {
+	case !create && !(n.exists() && n.may(ctx, consensus.See)):
+		return c, notFound(address)
+	case !n.may(ctx, consensus.See):
+		return c, taken(address)
+	case !n.may(ctx, consensus.Change):
+		return c, forbidden("%s belongs to %s; choose another name, or ask to have it handed over",
+			address, cmp.Or(n.Account, operator))
+	}
+	return c, nil
+}
+
+func newKey(label string) (keys.Key, error) {
+	if err := checkLabel(label); err != nil {
+		return keys.Key{}, err
+	}
+	private, _, err := crypto.GenerateEd25519Key(rand.Reader)
 	if err != nil {
-		return err
+		return keys.Key{}, fmt.Errorf("make the key of %s: %w", label, err)
 	}
-	_, err = p.exchange(ctx, owner(r.ID), nil,
-		func(ctx context.Context) ([]pins.Use, []consensus.Op, error) { return p.removal(ctx, r) })
-	if err != nil {
-		return fmt.Errorf("remove the name %s: %w", r.Value.Label, err)
+	id, err := peer.IDFromPrivateKey(private)
+	return keys.Key{Called: label, Name: ipns.NameFromPeer(id), Private: private}, err
+}
+
+// admit refuses the parts of a request that need more than the right to change the name.
+func (p *Published) admit(ctx context.Context, n name, r request) error {
+	switch who := consensus.OwnerOf(ctx); {
+	case who.Publishes != "" && (r.configures() || r.Account != "" || r.Gone != nil):
+		return forbidden("this token may only publish versions of %s", who.Publishes)
+	case who.Apart && r.Account != "":
+		return forbidden("only an administrator can hand a name over to another tenant")
+	case r.Hosts == nil:
+		return nil
+	}
+	for _, host := range *r.Hosts {
+		if slices.Contains(n.Hosts, host) {
+			continue
+		}
+		if err := p.o.Domains.Admit(ctx, host, n.IPNS); err != nil {
+			return conflict("%s", err)
+		}
 	}
 	return nil
 }
 
-func (p *Published) removal(ctx context.Context, r records.Record[wire.Name]) ([]pins.Use,
-	[]consensus.Op, error) {
-	now, err := p.names.Get(ctx, r.ID)
-	if err != nil || now.Revision == 0 {
-		return nil, nil, err
+// adopt gives a plain name a readable address, and lets it pin its versions. It forgets earlier
+// versions whose content is gone.
+func (p *Published) adopt(ctx context.Context, n *wire.Name, wanted string) {
+	if n.Plain, n.Label = false, cmp.Or(wanted, n.Label); n.Label == n.IPNS {
+		n.Label = label.Of(fmt.Sprintf("%.50s %s", label.Of(n.Title), n.IPNS[len(n.IPNS)-6:]))
 	}
-	ops, err := p.moveAddresses(ctx, r.ID, now.Value, wire.Name{})
-	return usesOf(now.Value, wire.Name{}, false), append(ops, p.names.Delete(now)), err
+	now := n.Current()
+	n.Versions = slices.DeleteFunc(n.Versions, func(v wire.Version) bool {
+		return v != now && !p.pinned(ctx, v)
+	})
 }

@@ -3,9 +3,9 @@
 //
 // Promise: each change is one step for the whole cluster. It sets the versions, their pins, the
 // addresses and the IPNS record together or not at all. A publisher who has not seen the current
-// version does not replace it. The kept versions are pinned for the account that published them.
+// version does not replace it. The kept versions are pinned for the account that owns the name.
 //
 // Not promised: that other networks forget content that was taken down.
 //
-// Start reading at [Published.Publish]. Package names resolves the addresses.
+// Start reading at [Published.Change], then commit.go. Package names resolves the addresses.
 package published

@@ -1,6 +1,7 @@
 package published
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"time"
@@ -28,17 +29,26 @@ func invalid(format string, args ...any) error {
 	return failure{http.StatusBadRequest, fmt.Sprintf(format, args...)}
 }
 
-func taken(address string) error {
-	return failure{http.StatusConflict, fmt.Sprintf("%q already leads to another name", address)}
+func forbidden(format string, args ...any) error {
+	return failure{http.StatusForbidden, fmt.Sprintf(format, args...)}
 }
+
+func conflict(format string, args ...any) error {
+	return failure{http.StatusConflict, fmt.Sprintf(format, args...)}
+}
+
+func taken(address string) error { return conflict("%s is taken; choose another one", address) }
+
+// operator stands for the account without a name in messages.
+const operator = "the cluster's operator"
 
 // changed tells a publisher that somebody else was faster.
 func changed(n wire.Name) error {
 	now := n.Current()
-	by := now.By
-	if by == "" {
-		by = "the cluster's operator"
+	if now.At.IsZero() {
+		return conflict("%s now leads to %s; look at it, then try again", n.Label,
+			cmp.Or(now.Target(), wire.OverNothing))
 	}
-	return failure{http.StatusConflict, fmt.Sprintf("%s was changed by %s at %s and now leads to %s; "+
-		"look at that version, then publish again", n.Label, by, now.At.Format(time.RFC3339), now.Cid)}
+	return conflict("%s was changed by %s at %s and now leads to %s; look at that version, then try "+
+		"again", n.Label, cmp.Or(now.By, operator), now.At.Format(time.RFC3339), now.Target())
 }

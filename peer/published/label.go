@@ -1,7 +1,10 @@
 package published
 
 import (
+	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/go-cid"
@@ -9,8 +12,8 @@ import (
 	text "github.com/underlay/underlay/internal/label"
 )
 
-// maxHost is the length of a host name in DNS.
-const maxHost = 253
+// maxText is the length of a title or file name.
+const maxText = 255
 
 // checkLabel returns why a name cannot have a label.
 func checkLabel(label string) error {
@@ -29,18 +32,28 @@ func checkLabel(label string) error {
 	return nil
 }
 
-// checkHost returns why a name cannot have a host name.
-func checkHost(host string) error {
-	labels := strings.Split(host, ".")
-	valid := len(labels) > 1 && len(host) <= maxHost
-	for _, label := range labels {
-		valid = valid && label != "" && len(label) <= text.Max && strings.Trim(label, "-") == label &&
-			!strings.ContainsFunc(label, func(r rune) bool {
-				return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-'
-			})
-	}
-	if !valid {
-		return invalid("%q is no host name: write it as www.example.org", host)
+// checkText returns why a text cannot be a title or file name.
+func checkText(field, s string) error {
+	if len(s) > maxText || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
+		return invalid("%s: must be one line of %d bytes at most", field, maxText)
 	}
 	return nil
+}
+
+// parseHosts returns own domains as DNS has them, each once.
+func parseHosts(given []string) (*[]string, error) {
+	if len(given) > maxHosts {
+		return nil, invalid("hosts: a name can have %d at most", maxHosts)
+	}
+	var hosts []string
+	for _, pasted := range given {
+		host, ok := text.Host(pasted)
+		if !ok {
+			return nil, invalid("%q is no host name: write it as www.example.org", pasted)
+		}
+		if !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return &hosts, nil
 }

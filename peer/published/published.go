@@ -2,23 +2,19 @@ package published
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/ipns"
-	"github.com/ipfs/boxo/keystore"
-	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/peer/names"
 	"github.com/underlay/underlay/peer/pins"
@@ -32,24 +28,37 @@ type Pins interface {
 		await func(context.Context) error, err error)
 }
 
-// Options are all required, except Sites.
+// Outside connects names to parts of the program outside the peer.
+type Outside struct {
+	// Account returns the account with a name or ID, with its quota.
+	Account func(ctx context.Context, s records.State, name string) (consensus.Owner, error)
+	// Purge removes content paths and whole hosts from a CDN; nil: there is none.
+	Purge func(ctx context.Context, paths, hosts []string) error
+}
+
+// Options are all required.
 type Options struct {
-	State  records.State
-	Names  *names.Names
-	Keys   *keys.Keys
-	Pins   Pins
-	Locker blockstore.GCLocker // of this peer's node
-	Now    func() time.Time    // by the clocks of all members
-	Sites  string              // domain whose subdomains are labels; empty: there is none
-	Logger *slog.Logger
+	Outside
+	State   *consensus.Consensus
+	Names   *names.Names
+	Keys    *keys.Keys
+	Domains *domains.Domains
+	Pins    Pins
+	DAG     ipld.DAGService     // of this peer's node
+	Locker  blockstore.GCLocker // of this peer's node
+	Now     func() time.Time    // by the clocks of all members
+	Logger  *slog.Logger
 }
 
 // Published has the names of a cluster. Its methods act for the owner of their context, and may be
-// called from any goroutine.
+// called from any goroutine. They find a name by an address: a label, an own domain or an IPNS
+// name.
 type Published struct {
 	o         Options
 	names     records.Table[wire.Name]
 	addresses records.Table[names.Address]
+	history   records.Table[wire.NameChange]
+	purges    records.Table[purge]
 
 	ctx        context.Context // ends with Close
 	end        context.CancelFunc
@@ -58,7 +67,11 @@ type Published struct {
 
 // Open returns the names. The caller must call Close before the node closes.
 func Open(o Options) *Published {
-	p := &Published{o: o, names: names.Published(o.State), addresses: names.Addresses(o.State)}
+	p := &Published{o: o, names: keys.Published(o.State), addresses: names.Addresses(o.State),
+		history: records.Table[wire.NameChange]{State: o.State, Prefix: space.NameLog + "/",
+			Codec: records.JSON[wire.NameChange](1)},
+		purges: records.Table[purge]{State: o.State, Prefix: space.Purge + "/",
+			Codec: records.JSON[purge](1)}}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	return p
 }
@@ -86,88 +99,4 @@ func (p *Published) Announce(records ...func(context.Context) error) {
 	}
 }
 
-// owner returns the owner of the claims on a name's versions.
-func owner(id string) string { return consensus.ForName + id }
-
-// List returns the names that the owner of ctx may see, by label.
-func (p *Published) List(ctx context.Context) ([]wire.Name, error) {
-	all, faults, err := p.names.All(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("list names: %w", err)
-	}
-	if faults != nil {
-		p.o.Logger.Error("some published names are unreadable", "error", faults)
-	}
-	list := make([]wire.Name, 0, len(all))
-	for _, r := range all {
-		if n, err := p.shown(ctx, r); err == nil {
-			list = append(list, n)
-		}
-	}
-	return list, nil
-}
-
-// Get returns the name at an address: a label, a host name or an IPNS name.
-func (p *Published) Get(ctx context.Context, address string) (wire.Name, error) {
-	r, err := p.find(ctx, address)
-	if err != nil {
-		return wire.Name{}, err
-	}
-	return p.shown(ctx, r)
-}
-
-// find returns the record at an address. The error is ErrNotFound when there is none.
-func (p *Published) find(ctx context.Context, address string) (r records.Record[wire.Name],
-	err error) {
-	id := address
-	if _, err := ipns.NameFromString(address); err != nil {
-		at, err := p.addresses.Get(ctx, address)
-		if err != nil {
-			return r, fmt.Errorf("look up %s: %w", address, err)
-		}
-		id = at.Value.Name
-	}
-	if r, err = p.names.Get(ctx, id); err == nil && r.Revision == 0 {
-		err = notFound(address)
-	}
-	return r, err
-}
-
-// shown returns a name with its owner, for clients that may see it.
-func (p *Published) shown(ctx context.Context, r records.Record[wire.Name]) (wire.Name, error) {
-	n := r.Value
-	n.IPNS = r.ID
-	if p.o.Sites != "" && n.Label != "" {
-		n.URL = "https://" + n.Label + "." + p.o.Sites + "/"
-	}
-	id, err := peer.Decode(r.ID)
-	if err != nil {
-		return n, err
-	}
-	if n.Account, err = p.o.Keys.Owner(ctx, id); err != nil {
-		return n, err
-	}
-	if !consensus.OwnerOf(ctx).May(consensus.See, consensus.AKey, n.Account) {
-		return n, notFound(n.Label)
-	}
-	return n, nil
-}
-
-// newKey returns the key for a new name. An earlier attempt may have made it, or the owner.
-func (p *Published) newKey(ctx context.Context, label string) (crypto.PrivKey, error) {
-	ring, err := p.o.Keys.Open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	key, err := ring.Get(label)
-	if !errors.Is(err, keystore.ErrNoSuchKey) {
-		return key, err
-	}
-	if key, _, err = crypto.GenerateEd25519Key(rand.Reader); err != nil {
-		return nil, fmt.Errorf("make the key of %s: %w", label, err)
-	}
-	if err = ring.Put(label, key); errors.Is(err, keystore.ErrKeyExists) {
-		return ring.Get(label)
-	}
-	return key, err
-}
+func (p *Published) now() time.Time { return p.o.Now().UTC().Truncate(time.Millisecond) }

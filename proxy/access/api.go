@@ -107,7 +107,7 @@ func refusalOf(err error) *refusal {
 
 // show describes a credential, with the usage that this peer has applied.
 func (a accessAPI) show(ctx context.Context, c *credential) (wire.Grant, error) {
-	g := wire.Grant{Name: c.Name, Scopes: c.Scopes.names(), Created: c.Created,
+	g := wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
 	if c.isToken() {
 		g.ID = c.id()
@@ -127,6 +127,7 @@ func (a accessAPI) self(r *http.Request) (int, any, error) {
 		return http.StatusOK, s, nil
 	}
 	var err error
+	s.Scopes = who.credential.scopeNames()
 	s.Expires, s.Account = who.credential.Expires, who.credential.Account
 	s.Quota, err = a.guard.registry.quota(r.Context(), who.credential)
 	return http.StatusOK, s, err
@@ -198,8 +199,7 @@ func decode(r *http.Request, into any) error {
 // apply copies the fields of a request that are set.
 func (r *record) apply(w wire.GrantRequest, now time.Time) error {
 	if w.Scopes != nil {
-		var err error
-		if r.Scopes, err = ParseScopes(w.Scopes); err != nil {
+		if err := r.setScopes(w.Scopes); err != nil {
 			return refuse(http.StatusBadRequest, "%s", err)
 		}
 	}
@@ -207,7 +207,7 @@ func (r *record) apply(w wire.GrantRequest, now time.Time) error {
 		return err
 	}
 	switch {
-	case r.Scopes == 0:
+	case r.Scopes == 0 && r.Publishes == "":
 		return refuse(http.StatusBadRequest, "scopes: must name at least one of %s",
 			strings.Join(scopeNames(), ", "))
 	case r.expired(now):

@@ -39,6 +39,8 @@ type record struct {
 	// Account is the ID of the account that the credential acts for. Records of earlier releases have
 	// none; then it is that of the credential.
 	Account string `json:"account,omitempty"`
+	// Publishes is the label of the scope publish:NAME.
+	Publishes string `json:"publishes,omitempty"`
 	// ParentHash is the parent's hash at that time. A new password makes the token invalid.
 	ParentHash []byte `json:"parent_hash,omitempty"`
 	limits

@@ -192,7 +192,7 @@ func passedOn(r *http.Request) *http.Request {
 // answer does not look complete.
 func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request, c *credential,
 	need Scopes) {
-	ctx, end := g.registry.begin(r.Context(), c, need, endless(r))
+	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.full(), endless(r))
 	defer func() {
 		if end() {
 			panic(http.ErrAbortHandler)
@@ -225,6 +225,9 @@ func (g *Guard) preflight(r *http.Request) bool {
 // admit authenticates and authorizes a request.
 func (g *Guard) admit(r *http.Request, need Scopes) (Identity, *refusal) {
 	who, fault := g.identify(r)
+	if fault == nil && who.Owner().Publishes != "" {
+		return who, admitPublisher(r, who)
+	}
 	if fault == nil && !who.May(r.URL.Path, need) {
 		if who.kubo == nil {
 			return who, refuse(http.StatusForbidden, "%s lacks the scope %s", who, need)

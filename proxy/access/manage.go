@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -82,7 +83,7 @@ func (a accessAPI) makeUser(r *http.Request) (int, any, error) {
 
 // add commits a new credential, which acts for the account that the request names.
 func (a accessAPI) add(ctx context.Context, c *credential, w wire.GrantRequest) error {
-	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, c.Scopes)
+	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, strings.Join(c.scopeNames(), " and "))
 	return a.guard.registry.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
 		terms := a.guard.terms.Load()
 		first := !b.exists && terms.open && terms.admin == nil && len(a.guard.kubo) == 0

@@ -19,7 +19,7 @@ type limits struct {
 // owner returns the account of the credential.
 func (c *credential) owner() consensus.Owner {
 	o := consensus.Owner{Name: c.Account, Confined: !c.Scopes.allows(Admin), MaxPins: c.MaxPins,
-		MaxBytes: c.MaxBytes}
+		MaxBytes: c.MaxBytes, Publishes: c.Publishes}
 	if o.Name == consensus.ByCluster {
 		o.Name = ""
 	}

@@ -149,7 +149,10 @@ func routeTable() []rows {
 			POST /ui/pins/{cid}/replace`},
 		{Row{Needs: Read, On: "names"}, `
 			GET /names
-			GET /names/{name}`},
+			GET /names/{name}
+			GET /names/{name}/history
+			GET /history/names`},
+		{Row{Needs: Read, On: "names", Does: calls}, `GET /names/{name}/domains`},
 		{Row{Needs: Add | Pin, On: "names", Does: looks}, `
 			POST /names/{name}
 			DELETE /names/{name}`},

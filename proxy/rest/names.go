@@ -1,8 +1,10 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"strconv"
 
 	"github.com/gorilla/mux"
 
@@ -15,6 +17,8 @@ type Names interface {
 	List(ctx context.Context) ([]wire.Name, error)
 	Get(ctx context.Context, address string) (wire.Name, error)
 	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
+	History(ctx context.Context, address string, limit int) ([]wire.NameChange, error)
+	Domains(ctx context.Context, address string) ([]wire.Domain, error)
 	Remove(ctx context.Context, address string) error
 }
 
@@ -45,4 +49,19 @@ func (a *handlers) removeName(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return writeEmpty(w)
+}
+
+func (a *handlers) nameHistory(w http.ResponseWriter, r *http.Request) error {
+	text := cmp.Or(r.URL.Query().Get("limit"), "100")
+	limit, err := strconv.Atoi(text)
+	if err != nil || limit < 1 || limit > maxLimit {
+		return badRequest("parameter limit invalid: %q is not a number from 1 to %d", text, maxLimit)
+	}
+	changes, err := a.Names.History(r.Context(), mux.Vars(r)["name"], limit)
+	return reply(w, changes, err)
+}
+
+func (a *handlers) nameDomains(w http.ResponseWriter, r *http.Request) error {
+	checked, err := a.Names.Domains(r.Context(), mux.Vars(r)["name"])
+	return reply(w, checked, err)
 }

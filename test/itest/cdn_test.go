@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -40,7 +41,8 @@ func TestCDN(t *testing.T) {
 		}
 		return nil
 	})
-	if !slices.Equal(cdn.Purged(), []string{denied}) || cdn.refused > 0 {
+	isName := func(path string) bool { return strings.HasPrefix(path, "/ipns/") }
+	if !slices.Equal(slices.DeleteFunc(cdn.Purged(), isName), []string{denied}) || cdn.refused > 0 {
 		t.Errorf("purged %v, want only %s; %d purges had a wrong token", cdn.Purged(), denied,
 			cdn.refused)
 	}

@@ -34,7 +34,7 @@ func addGrantFlags(cmd *cobra.Command, change bool) *grantFlags {
 	o, none := &grantFlags{}, ""
 	flags := cmd.Flags()
 	flags.StringSliceVar(&o.scopes, "scope", nil, "allow these `scopes`: read, pin, add, admin; "+
-		"repeatable")
+		"repeatable. publish:NAME allows only to publish that name")
 	flags.StringVar(&o.account, "for", "", "act for the `account` with this name or ID; a new name "+
 		"makes an account")
 	if change {
@@ -97,7 +97,7 @@ func (o *grantFlags) fields() (r client.GrantRequest, err error) {
 
 func (o *grantFlags) checkScopes() error {
 	for _, scope := range o.scopes {
-		if !slices.Contains(scopes(), scope) {
+		if !slices.Contains(scopes(), scope) && !strings.HasPrefix(scope, "publish:") {
 			return usagef("--scope: unknown scope %q; choose from %s", scope, strings.Join(scopes(), ", "))
 		}
 	}

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -19,7 +21,8 @@ func namesCommand(g *globals) *cobra.Command {
 		Long: "Manage the names of published content. \"underlay publish\" makes them. A NAME may also " +
 			"be one of its host names, or its IPNS name.",
 	}, namesListCommand(g), namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g),
-		namesSetCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g))
+		namesSetCommand(g), namesCheckCommand(g), namesGiveCommand(g), namesHistoryCommand(g),
+		namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g))
 }
 
 func namesListCommand(g *globals) *cobra.Command {
@@ -35,11 +38,11 @@ func namesListCommand(g *globals) *cobra.Command {
 		l, now := s.list("NAME", "CHANGED", "BY", "VERSIONS", "ADDRESS"), time.Now()
 		for _, n := range all {
 			current := n.Current()
-			address := s.addressOf(ctx, n, current.File == "")
+			address := n.Address(s.gatewayOf(n))
 			if n.Gone != nil {
 				address = "taken down"
 			}
-			if err := l.add(n, n.Label, n.Label, human.Ago(current.At, now), current.By,
+			if err := l.add(n, n.Label, n.Label, publishedAgo(current, now), current.By,
 				strconv.Itoa(len(n.Versions)), address); err != nil {
 				return err
 			}
@@ -63,16 +66,89 @@ func namesLogCommand(g *globals) *cobra.Command {
 		for _, v := range n.Versions {
 			state := ""
 			switch {
+			case v.Denied:
+				state = "denied"
 			case v.Preview:
-				state = "preview"
+				state = "preview at " + v.Address(s.gatewayOf(n))
 			case v == n.Current() && n.Gone == nil:
 				state = "current"
 			}
-			if err := l.add(v, v.Cid, v.Cid, human.Ago(v.At, now), v.By, state); err != nil {
+			if err := l.add(v, v.Cid, cmp.Or(v.Path, v.Cid), publishedAgo(v, now), v.By, state); err != nil {
 				return err
 			}
 		}
 		return l.end()
+	})
+}
+
+// publishedAgo returns the age of a version. That of an earlier release is unknown.
+func publishedAgo(v wire.Version, now time.Time) string {
+	if v.At.IsZero() {
+		return ""
+	}
+	return human.Ago(v.At, now)
+}
+
+func namesHistoryCommand(g *globals) *cobra.Command {
+	return g.reading(&cobra.Command{
+		Use:               "history [NAME]",
+		Short:             "List who has changed what, latest first",
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: g.completeNames,
+	}, func(ctx context.Context, s *session, args []string) error {
+		changes, err := s.api.NameHistory(ctx, append(args, "")[0])
+		if err != nil {
+			return err
+		}
+		l, now := s.list("WHEN", "WHO", "WHAT", "CID"), time.Now()
+		for _, c := range changes {
+			what := c.Did + " " + printable(c.Title)
+			if err := l.add(c, what, human.Ago(c.At, now), c.By, what, c.Cid); err != nil {
+				return err
+			}
+		}
+		return l.end()
+	})
+}
+
+func namesCheckCommand(g *globals) *cobra.Command {
+	return g.command(&cobra.Command{
+		Use:               "check NAME",
+		Short:             "Show the DNS records for the own domains of a name, and check them",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completeNames,
+	}, func(ctx context.Context, s *session, args []string) (failed error) {
+		domains, err := s.api.CheckDomains(ctx, args[0])
+		if err != nil {
+			return about(args[0], err)
+		}
+		if len(domains) == 0 {
+			s.note("%s has no own domain; \"underlay names set --host\" adds one", args[0])
+		}
+		for _, d := range domains {
+			text := "✓ " + d.URL
+			if d.State != wire.DomainWorks {
+				text, failed = "✗ "+printable(d.Text), fmt.Errorf("%s does not work yet", d.Host)
+				for _, r := range d.Records {
+					text += fmt.Sprintf("\n    %s.  %s  %s", r.Name, r.Type, r.Value)
+				}
+			}
+			if err := s.result(d, d.State, text); err != nil {
+				return err
+			}
+		}
+		return failed
+	})
+}
+
+func namesGiveCommand(g *globals) *cobra.Command {
+	done := func(n wire.Name) string { return n.Label + " belongs to " + cmp.Or(n.Account, "cluster") }
+	return g.changing(&cobra.Command{
+		Use:   "give NAME ACCOUNT",
+		Short: "Hand a name over to another account, with its versions and its key",
+		Args:  cobra.ExactArgs(2),
+	}, done, func(args []string) (wire.NameRequest, error) {
+		return wire.NameRequest{Account: args[1]}, nil
 	})
 }
 
@@ -103,7 +179,7 @@ func namesRollbackCommand(g *globals) *cobra.Command {
 			"\"underlay names log\" lists them.",
 		Args: cobra.RangeArgs(1, 2),
 	}, leadsAgain, func(args []string) (wire.NameRequest, error) {
-		return wire.NameRequest{Return: append(args, "previous")[1]}, nil
+		return wire.NameRequest{Return: append(args, wire.ReturnPrevious)[1]}, nil
 	})
 }
 
@@ -112,27 +188,36 @@ func namesRenameCommand(g *globals) *cobra.Command {
 		Use:   "rename NAME NEW",
 		Short: "Rename a name; its earlier address still works",
 		Args:  cobra.ExactArgs(2),
-	}, func(n wire.Name) string { return "renamed to " + n.Label }, func(args []string) (wire.NameRequest, error) {
-		return wire.NameRequest{Label: args[1]}, nil
-	})
+	}, func(n wire.Name) string { return "renamed to " + n.Label },
+		func(args []string) (wire.NameRequest, error) {
+			return wire.NameRequest{Label: args[1]}, nil
+		})
 }
 
 func namesSetCommand(g *globals) *cobra.Command {
-	var hosts, keepFor string
+	var title, hosts, keepFor string
 	var keep int
 	cmd := &cobra.Command{
 		Use:     "set NAME",
-		Short:   "Set the host names of a name, and how many versions it keeps",
+		Short:   "Set the title and the own domains of a name, and which versions it keeps",
 		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&hosts, "host", "", "`names` of hosts that lead here, separated by commas; empty "+
 		"removes them")
+	flags.StringVar(&title, "title", "", "`text` by which people know the name")
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
 	flags.StringVar(&keepFor, "keep-for", "", "keep versions for this `time`, such as 90d; 0 is for "+
 		"ever")
-	return g.changing(cmd, func(n wire.Name) string { return "changed " + n.Label }, func([]string) (r wire.NameRequest, err error) {
+	done := func(n wire.Name) string {
+		if hosts == "" {
+			return "changed " + n.Label
+		}
+		return fmt.Sprintf("changed %s; \"underlay names check %[1]s\" shows the DNS records", n.Label)
+	}
+	return g.changing(cmd, done, func([]string) (r wire.NameRequest, err error) {
+		r.Title = title
 		if flags.Changed("host") {
 			list := strings.FieldsFunc(hosts, func(c rune) bool { return c == ',' || c == ' ' })
 			r.Hosts = &list
@@ -144,23 +229,27 @@ func namesSetCommand(g *globals) *cobra.Command {
 			r.KeepFor = &keepFor
 		}
 		if r == (wire.NameRequest{}) {
-			err = usagef("nothing to set: use --host, --keep or --keep-for")
+			err = usagef("nothing to set: use --title, --host, --keep or --keep-for")
 		}
 		return r, err
 	})
 }
 
 func namesDownCommand(g *globals) *cobra.Command {
-	gone := true
-	return g.changing(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "down NAME",
 		Short: "Take a name down on all gateways at once",
 		Long: "Take a name down on all gateways at once. Its addresses then answer that it is gone; " +
-			"\"underlay names up\" brings it back. Copies that others have made stay where they are, and " +
-			"so does the content under its CID: deny that with \"underlay deny add CID\".",
+			"\"underlay names up\" brings it back. Copies that others have made stay where they are.",
 		Args: cobra.ExactArgs(1),
-	}, func(n wire.Name) string { return n.Label + " is down" }, func([]string) (wire.NameRequest, error) {
-		return wire.NameRequest{Gone: &gone}, nil
+	}
+	content := cmd.Flags().Bool("content", false, "also deny the CIDs of all versions; needs the "+
+		"scope admin")
+	done := func(n wire.Name) string {
+		return n.Label + " is down; copies that others have made stay where they are"
+	}
+	return g.changing(cmd, done, func([]string) (wire.NameRequest, error) {
+		return wire.NameRequest{Gone: new(true), Content: *content}, nil
 	})
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +21,8 @@ import (
 
 // publishOptions are the flags of publish.
 type publishOptions struct {
-	name             string
-	preview, replace bool
+	name, title              string
+	preview, replace, hidden bool
 }
 
 func publishCommand(g *globals) *cobra.Command {
@@ -39,10 +40,12 @@ func publishCommand(g *globals) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.name, "name", "", "`name` of the address (default: made of the file name)")
+	flags.StringVar(&o.title, "title", "", "`text` by which people know it, such as \"Price list\"")
 	flags.BoolVar(&o.preview, "preview", false, "keep this version and print an address of its own; "+
 		"visitors of the name see the current one")
 	flags.BoolVar(&o.replace, "force", false, "replace the current version even if somebody else "+
 		"publishes meanwhile")
+	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include hidden files, such as .well-known")
 	ShowFirst(cmd, "", "name", "preview")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		return o.publish(ctx, s, args[0])
@@ -50,91 +53,81 @@ func publishCommand(g *globals) *cobra.Command {
 }
 
 func (o publishOptions) publish(ctx context.Context, s *session, what string) error {
+	change := wire.NameRequest{Preview: o.preview, Title: o.title}
+	info, missing := os.Stat(what)
 	name := o.name
-	if name == "" {
-		base := filepath.Base(what)
-		if abs, err := filepath.Abs(what); err == nil {
-			base = filepath.Base(abs)
-		}
-		name = label.Of(strings.TrimSuffix(base, filepath.Ext(base)))
+	switch c, noCID := pasted.CID(what); {
+	case missing != nil && noCID != nil:
+		return UsageError{missing}
+	case missing != nil:
+		change.Cid = c.String()
+	case info.IsDir():
+		abs, _ := filepath.Abs(what) // without it --name is needed
+		name = cmp.Or(name, label.Of(filepath.Base(abs)))
+	default:
+		change.File = info.Name()
+		name = cmp.Or(name, label.Of(strings.TrimSuffix(change.File, filepath.Ext(change.File))))
+	}
+	if label.Of(name) == "" {
+		return usagef("choose a name with --name, such as --name=price-list")
 	}
 	now, err := s.api.Name(ctx, name)
+	if isStatus(err, http.StatusNotFound) && name != label.Of(name) { // it is a title
+		change.Title, name = cmp.Or(o.title, name), label.Of(name)
+		now, err = s.api.Name(ctx, name)
+	}
 	if err != nil && !isStatus(err, http.StatusNotFound) {
 		return about(name, err)
 	}
-	change := wire.NameRequest{Preview: o.preview}
-	if !o.replace {
-		change.Over = now.Current().Cid
+	if !o.replace && !o.preview {
+		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
 	}
-	dir := true
-	if _, err := os.Stat(what); err == nil {
-		root, isDir, err := uploadFor(ctx, s, what, name)
-		if err != nil {
+	if change.Uploaded = missing == nil; change.Uploaded {
+		if change.Cid, err = uploadFor(ctx, s, what, name, o.hidden); err != nil {
 			return err
 		}
-		change.Uploaded = true
-		if change.Cid, dir = root.Cid.String(), isDir; !dir {
-			change.File = filepath.Base(what)
-		}
-	} else if c, noCID := pasted.CID(what); noCID == nil {
-		change.Cid = c.String()
-	} else {
-		return UsageError{err}
 	}
 	n, err := s.api.ChangeName(ctx, name, change)
 	if err != nil {
 		return about(name, err)
 	}
-	address := s.addressOf(ctx, n, dir)
+	address := n.Address(s.gatewayOf(n))
 	if o.preview {
-		address = s.gatewayURL(ctx) + "/ipfs/" + change.Cid
-		if dir {
-			address += "/"
-		}
+		address = n.Versions[0].Address(s.gatewayOf(n))
+	}
+	for _, w := range n.Warnings {
+		s.note("warning: %s", printable(w.String()))
 	}
 	return s.result(n, address, address)
 }
 
 // uploadFor adds a file or folder for a name. Its own pin ends soon, because the name pins it.
-func uploadFor(ctx context.Context, s *session, path, name string) (root api.AddedOutput, dir bool,
+func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (root string,
 	err error) {
-	o := addOptions{recursive: true}
+	o := addOptions{recursive: true, hidden: hidden}
 	content, total, err := o.open([]string{path}, s.in)
 	if err != nil {
-		return root, false, err
+		return "", err
 	}
 	defer content.Close()
-	info, err := os.Stat(path)
-	if err != nil {
-		return root, false, UsageError{err}
-	}
 	meter := newMeter(s, total)
 	query := map[string][]string{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
 		"raw-leaves": {"true"}, "recursive": {"true"}}
 	err = s.api.Add(ctx, content, query, meter.sent, func(added api.AddedOutput) error {
 		if added.Cid.Defined() && !strings.Contains(added.Name, "/") {
-			root = added
+			root = added.Cid.String()
 		}
 		return nil
 	})
 	if err != nil {
-		return root, false, fmt.Errorf("add %s: %w", path, err)
+		return "", fmt.Errorf("add %s: %w", path, err)
 	}
-	return root, info.IsDir(), nil
+	return root, nil
 }
 
-// addressOf returns the best address of a name for people.
-func (s *session) addressOf(ctx context.Context, n wire.Name, dir bool) string {
-	for _, host := range n.Hosts {
-		if host != "" {
-			return "https://" + host + "/"
-		}
-	}
-	address := s.gatewayURL(ctx) + "/ipns/" + n.Label
-	if dir {
-		address += "/"
-	}
-	return address
+// gatewayOf returns the URL at which the user reaches the gateway of a name.
+func (s *session) gatewayOf(n wire.Name) string {
+	return cmp.Or(s.gateway, reachedFrom(s.api.URL(), n.Gateway))
 }
 
 // isStatus reports whether the API has answered with a status.

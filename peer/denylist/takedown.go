@@ -1,0 +1,39 @@
+package denylist
+
+import (
+	"context"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// takenDown is the reason of the rules that published names make and remove.
+const takenDown = "taken down with a published name"
+
+// TakeDown returns the operations that deny a version of a name. There are none if it is denied
+// already, or cannot be, like the empty folder.
+func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]consensus.Op, error) {
+	r.Reason = takenDown
+	r, err := check(r)
+	if err != nil {
+		return nil, nil
+	}
+	if old, err := tableAt(s, rulePlace).Get(ctx, idOf(r.Rule)); err != nil || old.Revision != 0 {
+		return nil, err
+	}
+	return adding(ctx, s, r)
+}
+
+// BringBack returns the operations that undo TakeDown. A rule of an administrator's own stays.
+func BringBack(ctx context.Context, s records.State, rule string) ([]consensus.Op, error) {
+	rules := tableAt(s, rulePlace)
+	old, err := rules.Get(ctx, idOf(rule))
+	if err != nil || old.Value.Reason != takenDown {
+		return nil, err
+	}
+	return []consensus.Op{rules.Delete(old)}, nil
+}
+
+// Key returns the same text for all forms of a content path.
+func Key(path string) string { return idOf(path) }

@@ -1,0 +1,228 @@
+package domains
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+const (
+	checkLimit = 5 * time.Second
+	probeLimit = 2 * time.Second
+	maxProbes  = 4 // addresses of one domain
+)
+
+// check is one check of a domain.
+type check struct {
+	*Domains
+	result wire.Domain
+	name   string // the IPNS name
+	want   route  // of the gateway
+}
+
+// Check finds out whether visitors of a host reach the name with an IPNS name. If only the
+// certificate is missing, it orders that.
+func (d *Domains) Check(ctx context.Context, host, name string) wire.Domain {
+	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	defer cancel()
+	c := check{Domains: d, name: name,
+		result: wire.Domain{Host: host, URL: d.URL(host), Records: []wire.DNSRecord{}}}
+	err := c.checkRoute(ctx)
+	if err == nil && c.result.State == wire.DomainWorks && d.o.Certs != nil {
+		err = c.checkCertificate(ctx)
+	}
+	if err != nil {
+		c.say(wire.DomainUnknown, "The check failed: %s.", err)
+	}
+	return c.result
+}
+
+func (c *check) say(state, format string, args ...any) {
+	c.result.State, c.result.Text = state, fmt.Sprintf(format, args...)
+}
+
+func (c *check) checkRoute(ctx context.Context) (err error) {
+	host, gateway := c.result.Host, c.gateway.Hostname()
+	c.want, err = c.routeOf(ctx, "", gateway)
+	if slices.ContainsFunc(c.want.addrs, netip.Addr.IsUnspecified) {
+		return errors.New("the cluster does not know its public address; set gateway.public_url")
+	}
+	zone, server := c.zoneOf(ctx, host)
+	if c.suggest(zone == host || strings.Count(host, ".") == 1); err != nil {
+		return err
+	}
+	seen, err := c.routeOf(ctx, "", host)
+	switch {
+	case err != nil:
+		return err
+	case c.isRight(seen):
+		c.checkGateway(ctx, seen)
+	case c.isRight(c.uncached(ctx, server, host)):
+		c.say(wire.DomainCached, "The record is right, but DNS resolvers still have the old answer. "+
+			"Wait up to %.0f minutes.", cmp.Or(seen.ttl, time.Hour).Minutes()+1)
+	case len(seen.addrs)+len(seen.aliases) == 0:
+		c.say(wire.DomainNoRecord, "%s has no DNS record yet. Enter it at the domain's provider.", host)
+	default:
+		c.checkDetour(ctx, seen)
+	}
+	return nil
+}
+
+// suggest lists the records that lead to the gateway. The top of a zone cannot have a CNAME.
+func (c *check) suggest(top bool) {
+	add := func(kind, value string) {
+		c.result.Records = append(c.result.Records,
+			wire.DNSRecord{Name: c.result.Host, Type: kind, Value: value})
+	}
+	gateway := c.gateway.Hostname()
+	switch _, noIP := netip.ParseAddr(gateway); {
+	case noIP != nil && !top:
+		add("CNAME", gateway+".")
+	case len(c.want.addrs) == 0:
+		add("ALIAS", gateway+".")
+	default:
+		for _, ip := range c.want.addrs {
+			add(typeOf(ip), ip.String())
+		}
+	}
+}
+
+func typeOf(ip netip.Addr) string {
+	if ip.Is4() {
+		return "A"
+	}
+	return "AAAA"
+}
+
+func (c *check) isGateway(ip netip.Addr) bool { return slices.Contains(c.want.addrs, ip) }
+
+// strangers returns the addresses of a route that are not the gateway's.
+func (c *check) strangers(r route) []netip.Addr {
+	return slices.DeleteFunc(slices.Clone(r.addrs), c.isGateway)
+}
+
+func (c *check) isRight(r route) bool {
+	return slices.Contains(r.aliases, c.gateway.Hostname()) ||
+		len(r.addrs) > 0 && len(c.strangers(r)) == 0
+}
+
+// checkGateway checks that the gateway answers behind a right record.
+func (c *check) checkGateway(ctx context.Context, seen route) {
+	host := c.result.Host
+	c.say(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
+		"the operator to check the gateway's address and firewall.", c.probeOrigin())
+	for _, ip := range seen.addrs[:min(len(seen.addrs), maxProbes)] {
+		switch got := c.probe(ctx, ip); {
+		case got.ours:
+			c.say(wire.DomainWorks, "%s works.", host)
+			return
+		case got.badCertificate:
+			c.say(wire.DomainCertificate, "The record is right, but the load balancer has no "+
+				"certificate for %s. Ask the operator to add one.", host)
+		case got.status != 0:
+			c.say(wire.DomainProxy, "The record is right, but a proxy before the gateway answers with "+
+				"status %d. Ask the operator to pass on requests for %s with their Host header.",
+				got.status, host)
+		}
+	}
+}
+
+// checkDetour checks a host that leads elsewhere. That is fine for a CDN which asks the gateway.
+func (c *check) checkDetour(ctx context.Context, seen route) {
+	host, others := c.result.Host, c.strangers(seen)
+	wrong := func(kind string, to any) {
+		if len(seen.aliases) > 0 {
+			kind, to = "CNAME", seen.aliases[0]
+		}
+		c.say(wire.DomainWrongRecord, "The %s record of %s leads to %s, which is not this cluster. "+
+			"Remove it, and keep only the records shown.", kind, host, to)
+	}
+	if len(others) == 0 { // an alias that leads nowhere
+		wrong("", nil)
+	}
+	for _, ip := range others[:min(len(others), maxProbes)] {
+		switch got := c.probe(ctx, ip); {
+		case got.ours:
+			c.say(wire.DomainWorks, "%s works, through %s.", host, ip)
+		case got.proxy:
+			c.say(wire.DomainProxy, "%s leads to a proxy or CDN at %s, which answers with status %d in "+
+				"the place of the gateway. Turn the proxy off (\"DNS only\"), or let it pass on all "+
+				"requests with their Host header.", host, ip, got.status)
+			return
+		case got.status != 0 || ip.Is4() || c.result.State == "": // this peer may lack IPv6
+			wrong(typeOf(ip), ip)
+			return
+		}
+	}
+}
+
+// answer is the result of a probe. The zero answer is none.
+type answer struct {
+	status                      int
+	ours, proxy, badCertificate bool
+}
+
+// probeOrigin returns where a probe goes. The gateway's own HTTPS cannot work before it succeeds.
+func (c *check) probeOrigin() string {
+	if c.o.Certs != nil {
+		return origin("http", c.result.Host, c.o.HTTPPort)
+	}
+	return strings.TrimSuffix(c.result.URL, "/")
+}
+
+// probe asks the server at an address which name it has for the host. It follows no redirect.
+func (c *check) probe(ctx context.Context, ip netip.Addr) (a answer) {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.probeOrigin()+probePath, nil)
+	if err != nil || !c.isGateway(ip) && !c.o.Dials.Allows(ip) {
+		return a
+	}
+	transport := &http.Transport{DisableKeepAlives: true, TLSHandshakeTimeout: probeLimit,
+		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
+			_, port, _ := net.SplitHostPort(address)
+			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
+		}}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return answer{badCertificate: errors.As(err, new(*tls.CertificateVerificationError))}
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(len(c.name))+1))
+	return answer{status: resp.StatusCode, ours: err == nil && string(body) == c.name,
+		proxy: slices.ContainsFunc([]string{"Via", "CF-Ray", "X-Cache", "Cache-Status", "Proxy-Status"},
+			func(header string) bool { return resp.Header.Get(header) != "" })}
+}
+
+// checkCertificate checks CAA records even if there is a certificate, because renewals need them.
+func (c *check) checkCertificate(ctx context.Context) error {
+	allowed, at, err := c.allowedIssuers(ctx, c.result.Host)
+	var ours []string
+	if len(allowed) > 0 {
+		ours, err = c.o.Certs.Issuers(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	if len(ours) > 0 &&
+		!slices.ContainsFunc(ours, func(ca string) bool { return slices.Contains(allowed, ca) }) {
+		c.result.Records = append(c.result.Records,
+			wire.DNSRecord{Name: at, Type: "CAA", Value: fmt.Sprintf("0 issue %q", ours[0])})
+		c.say(wire.DomainCAA, "The CAA records of %s forbid certificates from %s. Add the CAA record "+
+			"shown.", at, ours[0])
+	} else if err := c.o.Certs.Order(ctx, c.result.Host); err != nil {
+		c.say(wire.DomainCertificate, "The record is right, and %s.", err)
+	}
+	return nil
+}

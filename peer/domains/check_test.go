@@ -1,0 +1,125 @@
+package domains
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/test/dnstest"
+)
+
+// authority has issued every certificate. test/itest has a real one.
+type authority struct{}
+
+func (authority) Has(context.Context, string) bool          { return true }
+func (authority) Order(context.Context, string) error       { return nil }
+func (authority) Issuers(context.Context) ([]string, error) { return []string{"ca.test"}, nil }
+
+func shop(_ context.Context, host string) (wire.Name, bool) {
+	return wire.Name{IPNS: "k51shop"}, within(host, "shop.test")
+}
+
+// web is a gateway at 127.0.0.1, and other servers on the same port.
+type web struct {
+	*Domains
+	resolver, zone *dnstest.Server
+	intruded       atomic.Bool
+}
+
+func startWeb(t *testing.T) *web {
+	w := &web{resolver: dnstest.Start(t), zone: dnstest.Start(t)}
+	gateway := New(Options{NameAt: shop}).Wrap(http.NotFoundHandler()).ServeHTTP
+	port := "0"
+	for i, h := range []http.HandlerFunc{
+		gateway,
+		http.NotFound, // .2: the earlier host of the website
+		func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Via", "1.1 cdn") },
+		gateway, // .4: a CDN that passes requests on
+		func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		func(http.ResponseWriter, *http.Request) { w.intruded.Store(true) }, // .6: not allowed
+	} {
+		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.%d:%s", i+1, port))
+		if err != nil {
+			t.Skipf("the test needs several loopback addresses: %v", err)
+		}
+		_, port, _ = net.SplitHostPort(l.Addr().String())
+		s := &httptest.Server{Listener: l, Config: &http.Server{Handler: h}}
+		s.Start()
+		t.Cleanup(s.Close)
+	}
+	w.Domains = New(Options{NameAt: shop, Certs: authority{},
+		Settings: Settings{Gateway: "https://gw.test", Resolver: w.resolver.Addr, HTTPPort: port},
+		Dials: reach.Networks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/30"),
+			netip.MustParsePrefix("127.0.0.4/31")})})
+	_, w.dnsPort, _ = net.SplitHostPort(w.zone.Addr)
+	return w
+}
+
+func TestCheck(t *testing.T) {
+	const gw, right = "gw.test A 127.0.0.1, ", "www.shop.test CNAME gw.test"
+	const at = gw + "www.shop.test 600 A 127.0.0."
+	w := startWeb(t)
+	for name, c := range map[string]struct{ cached, zone, state, text string }{
+		"no record":         {gw, "", wire.DomainNoRecord, "{www.shop.test CNAME gw.test.}"},
+		"an alias":          {gw + right, "", wire.DomainWorks, "https://www.shop.test/"},
+		"an address":        {at + "1", "", wire.DomainWorks, ""},
+		"another server":    {at + "2", "", wire.DomainWrongRecord, "A record of www.shop.test leads to"},
+		"one record more":   {at + "1, " + at + "2", "", wire.DomainWrongRecord, "127.0.0.2"},
+		"a mistyped alias":  {gw + right + ".shop.test", "", wire.DomainWrongRecord, "gw.test.shop.test"},
+		"a proxy":           {at + "3", "", wire.DomainProxy, "DNS only"},
+		"a working CDN":     {at + "4", "", wire.DomainWorks, "through 127.0.0.4"},
+		"a private address": {at + "6", "", wire.DomainWrongRecord, ""},
+		"an old answer":     {at + "2", right, wire.DomainCached, "11 minutes"},
+		"an old absence":    {gw, right, wire.DomainCached, ""},
+		"a balancer":        {"gw.test A 127.0.0.2, " + right, "", wire.DomainProxy, "status 404"},
+		"no answer":         {"gw.test A 127.0.0.5, " + right, "", wire.DomainUnreachable, ""},
+		"another authority": {at + `1, shop.test CAA 0 issue "other.test"`, "", wire.DomainCAA,
+			`{shop.test CAA 0 issue "ca.test"}`},
+		"no authority":   {at + `1, shop.test CAA 0 issue ";"`, "", wire.DomainCAA, ""},
+		"this authority": {at + `1, shop.test CAA 0 issue "ca.test; a=b"`, "", wire.DomainWorks, ""},
+	} {
+		lines := func(text string) []string {
+			return strings.Split(strings.TrimSuffix("shop.test NS ns.test, ns.test A 127.0.0.1, "+text,
+				", "), ", ")
+		}
+		w.resolver.Set(lines(c.cached)...)
+		w.zone.Set(lines(c.zone)...)
+		got := w.Check(t.Context(), "www.shop.test", "k51shop")
+		if got.State != c.state || !strings.Contains(fmt.Sprint(got), c.text) {
+			t.Errorf("%s: %+v, want %s and %q", name, got, c.state, c.text)
+		}
+	}
+	if w.intruded.Load() {
+		t.Error("a check has connected to an address that is not allowed")
+	}
+	w.resolver.Set("gw.test A 127.0.0.1", "eu.shop.test NS ns.test")
+	top := w.Check(t.Context(), "eu.shop.test", "k51shop").Records
+	if fmt.Sprint(top) != "[{eu.shop.test A 127.0.0.1}]" {
+		t.Errorf("the top of a zone needs %v", top)
+	}
+}
+
+func TestAdmitSparesOtherWebsites(t *testing.T) {
+	d := New(Options{Settings: Settings{Hosts: func() []string { return []string{"*.gw.test"} },
+		Resolver: dnstest.Start(t, `_dnslink.theirs.test TXT "dnslink=/ipns/k51other"`,
+			`_dnslink.mine.test TXT "dnslink=/ipns/k51mine"`).Addr}})
+	user := consensus.WithOwner(t.Context(), consensus.Owner{Name: "alice", Confined: true})
+	for host, want := range map[string]bool{"theirs.test": false, "a.gw.test": false,
+		"mine.test": true, "new.test": true} {
+		if err := d.Admit(user, host, "k51mine"); (err == nil) != want {
+			t.Errorf("%s for a user: %v", host, err)
+		}
+		if err := d.Admit(t.Context(), host, "k51mine"); err != nil {
+			t.Errorf("%s for an administrator: %v", host, err)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package domains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+// ask returns the records of a type from a DNS server; empty: the resolver. A name that does not
+// exist has none.
+func (d *Domains) ask(ctx context.Context, server, name string, kind uint16) ([]dns.RR, error) {
+	servers := []string{cmp.Or(server, d.o.Resolver)}
+	if servers[0] == "" {
+		if isReserved(name) {
+			return nil, nil
+		}
+		conf, err := dns.ClientConfigFromFile("/etc/resolv.conf")
+		if err != nil || len(conf.Servers) == 0 {
+			return nil, errors.New("this peer knows no DNS resolver; set gateway.dns_server")
+		}
+		servers = nil
+		for _, ip := range conf.Servers {
+			servers = append(servers, net.JoinHostPort(ip, conf.Port))
+		}
+	}
+	question := new(dns.Msg).SetQuestion(dns.Fqdn(name), kind)
+	var failure error
+	for _, server := range servers {
+		reply, _, err := new(dns.Client).ExchangeContext(ctx, question, server)
+		if err == nil && reply.Truncated {
+			reply, _, err = (&dns.Client{Net: "tcp"}).ExchangeContext(ctx, question, server)
+		}
+		switch {
+		case err != nil:
+			failure = errors.New("the DNS server does not answer")
+		case reply.Rcode == dns.RcodeSuccess || reply.Rcode == dns.RcodeNameError:
+			return reply.Answer, nil
+		default:
+			failure = fmt.Errorf("the DNS server answers %s", dns.RcodeToString[reply.Rcode])
+		}
+	}
+	return nil, fmt.Errorf("look up %s: %w", name, failure)
+}
+
+// isReserved reports whether nobody can register a name (RFC 2606).
+func isReserved(name string) bool {
+	return slices.ContainsFunc([]string{"test", "example", "invalid", "localhost", "example.com",
+		"example.net", "example.org"}, func(domain string) bool { return within(name, domain) })
+}
+
+// only returns the records of one type.
+func only[T dns.RR](records []dns.RR) (found []T) {
+	for _, r := range records {
+		if t, ok := r.(T); ok {
+			found = append(found, t)
+		}
+	}
+	return found
+}
+
+func plain(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+
+// route is where a host name leads.
+type route struct {
+	aliases []string // targets of CNAME records
+	addrs   []netip.Addr
+	ttl     time.Duration
+}
+
+// routeOf asks a server where a host name or an IP address leads.
+func (d *Domains) routeOf(ctx context.Context, server, host string) (r route, err error) {
+	if within(host, "localhost") { // as in browsers
+		host = "127.0.0.1"
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return route{addrs: []netip.Addr{ip}}, nil
+	}
+	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
+		records, err := d.ask(ctx, server, host, kind)
+		if err != nil {
+			return r, err
+		}
+		for _, record := range records {
+			r.ttl = max(r.ttl, time.Duration(record.Header().Ttl)*time.Second)
+			if alias, ok := record.(*dns.CNAME); ok {
+				r.aliases = append(r.aliases, plain(alias.Target))
+			} else if record.Header().Rrtype == kind {
+				if ip, err := netip.ParseAddr(dns.Field(record, 1)); err == nil {
+					r.addrs = append(r.addrs, ip.Unmap())
+				}
+			}
+		}
+	}
+	return r, nil
+}
+
+// upwards returns a host name and its parents, without the top-level domain.
+func upwards(host string) (names []string) {
+	for ; strings.Contains(host, "."); _, host, _ = strings.Cut(host, ".") {
+		names = append(names, host)
+	}
+	return names
+}
+
+// zoneOf returns the zone of a host and one of its name servers, or empty names.
+func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string) {
+	for _, zone := range upwards(host) {
+		records, _ := d.ask(ctx, "", zone, dns.TypeNS) // the check reports a failing resolver
+		for _, ns := range only[*dns.NS](records) {
+			if plain(ns.Hdr.Name) == zone { // not that of an alias
+				return zone, plain(ns.Ns)
+			}
+		}
+	}
+	return "", ""
+}
+
+// uncached asks the name server of a host's zone where it leads. A failure leads nowhere.
+func (d *Domains) uncached(ctx context.Context, server, host string) (r route) {
+	if server == "" {
+		return r
+	}
+	at, _ := d.routeOf(ctx, "", server)
+	if i := slices.IndexFunc(at.addrs, d.o.Dials.Allows); i >= 0 {
+		r, _ = d.routeOf(ctx, net.JoinHostPort(at.addrs[i].String(), d.dnsPort), host)
+	}
+	return r
+}
+
+// allowedIssuers returns the certificate authorities that CAA records allow for a host, and the
+// name that has the records (RFC 8659). No issuers means that all are allowed.
+func (d *Domains) allowedIssuers(ctx context.Context, host string) (issuers []string, at string,
+	err error) {
+	for _, at := range upwards(host) {
+		records, err := d.ask(ctx, "", at, dns.TypeCAA)
+		rules := only[*dns.CAA](records)
+		for _, rule := range rules {
+			if issuer, _, _ := strings.Cut(rule.Value, ";"); strings.EqualFold(rule.Tag, "issue") {
+				issuers = append(issuers, plain(strings.TrimSpace(issuer)))
+			}
+			at = plain(rule.Hdr.Name)
+		}
+		if err != nil || len(rules) > 0 {
+			return issuers, at, err
+		}
+	}
+	return nil, "", nil
+}

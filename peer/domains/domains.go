@@ -1,0 +1,184 @@
+// Package domains knows the host names of the gateway, and checks the own domains of published
+// names: whether they lead to the cluster, and why not.
+//
+// Promise: a check connects only to the resolver, to the gateway, and to addresses that
+// Options.Dials allows. Not promised: that every visitor's resolver answers like this peer's.
+//
+// Start reading at [Domains.Check].
+package domains
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/label"
+	"github.com/underlay/underlay/internal/reach"
+)
+
+// Settings describe how visitors reach the gateway.
+type Settings struct {
+	Gateway string // its URL
+	// Hosts returns its further host names, which may begin with "*."; nil: there are none.
+	Hosts    func() []string
+	Sites    string // domain whose subdomains are labels; empty: there is none
+	Resolver string // host:port; empty: that of the system
+	// HTTPPort and HTTPSPort are the ports that visitors use, if the gateway itself serves HTTPS.
+	HTTPPort, HTTPSPort string
+}
+
+// Certificates are those of a gateway that serves HTTPS, see certs.Certs.
+type Certificates interface {
+	Has(ctx context.Context, host string) bool
+	Order(ctx context.Context, host string) error
+	Issuers(ctx context.Context) ([]string, error)
+}
+
+// Options configure Domains.
+type Options struct {
+	Settings
+	NameAt func(ctx context.Context, host string) (wire.Name, bool)
+	Certs  Certificates // nil: a balancer ends TLS, or nobody
+	Dials  reach.Rule
+}
+
+// Domains are the host names of a cluster. Any goroutine may use them.
+type Domains struct {
+	o       Options
+	gateway url.URL
+	dnsPort string // of the name servers of zones
+}
+
+// New returns the host names for valid settings.
+func New(o Options) *Domains {
+	d := &Domains{o: o, dnsPort: "53"}
+	if u, err := url.Parse(strings.ToLower(o.Gateway)); err == nil {
+		d.gateway = *u
+	}
+	return d
+}
+
+// Gateway returns the URL of the gateway.
+func (d *Domains) Gateway() string { return d.o.Gateway }
+
+// HostOf returns the host name of a label, if labels have one.
+func (d *Domains) HostOf(label string) string {
+	if d.o.Sites == "" || label == "" {
+		return ""
+	}
+	return label + "." + d.o.Sites
+}
+
+// URL returns the address of a host that leads to the gateway. It is empty for no host.
+func (d *Domains) URL(host string) string {
+	switch {
+	case host == "":
+		return ""
+	case d.o.Certs != nil:
+		return origin("https", host, d.o.HTTPSPort) + "/"
+	}
+	return origin(d.gateway.Scheme, host, d.gateway.Port()) + "/"
+}
+
+func origin(scheme, host, port string) string {
+	if port != "" {
+		host = net.JoinHostPort(host, port)
+	}
+	return scheme + "://" + host
+}
+
+// Twin returns a host name with www if it has none, and without it otherwise.
+func Twin(host string) string {
+	if bare, ok := strings.CutPrefix(host, "www."); ok {
+		return bare
+	}
+	return "www." + host
+}
+
+// own returns the host names of the gateway itself.
+func (d *Domains) own() []string {
+	if d.o.Hosts == nil {
+		return []string{d.gateway.Hostname()}
+	}
+	return append(d.o.Hosts(), d.gateway.Hostname())
+}
+
+// Serves reports whether a domain is one of the gateway, of a name, or the twin of an own domain.
+func (d *Domains) Serves(ctx context.Context, host string) bool {
+	if valid, ok := label.Host(host); !ok || valid != host {
+		return false
+	}
+	if _, ok := d.o.NameAt(ctx, host); ok || slices.Contains(d.own(), host) {
+		return true
+	}
+	n, _ := d.o.NameAt(ctx, Twin(host))
+	return slices.Contains(n.Hosts, Twin(host))
+}
+
+func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
+
+// Admit returns why the owner of ctx cannot give a domain to the name with an IPNS name. A name
+// must not capture the visitors of the gateway, of other names, or of a DNSLink website.
+func (d *Domains) Admit(ctx context.Context, host, name string) error {
+	if within(host, d.o.Sites) {
+		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
+	}
+	confined := consensus.OwnerOf(ctx).Confined
+	for _, own := range append(d.own(), "localhost") {
+		below, star := strings.CutPrefix(own, "*.")
+		listed := host == own || star && within(host, below)
+		if host == d.gateway.Hostname() || within(host, "ipfs."+own) || within(host, "ipns."+own) ||
+			confined && listed {
+			return fmt.Errorf("%s is a host name of the gateway itself; choose another one", host)
+		}
+	}
+	if !confined {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	defer cancel()
+	links, _ := d.ask(ctx, "", "_dnslink."+host, dns.TypeTXT) // without an answer there is no website
+	for _, txt := range only[*dns.TXT](links) {
+		to, ok := strings.CutPrefix(strings.Join(txt.Txt, ""), "dnslink=")
+		if ok && strings.TrimSuffix(to, "/") != "/ipns/"+name {
+			return fmt.Errorf("%s has a DNSLink record for other content; remove the record, or ask an "+
+				"administrator", host)
+		}
+	}
+	return nil
+}
+
+// probePath returns the IPNS name of the host's name, by which a check recognizes the cluster.
+const probePath = "/.well-known/underlay-name"
+
+// Wrap answers the probes of checks. It redirects visitors of a name to HTTPS once the host has a
+// certificate.
+func (d *Domains) Wrap(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		plain := d.o.Certs != nil && r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https"
+		if r.URL.Path != probePath && !plain {
+			next.ServeHTTP(w, r)
+			return
+		}
+		host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
+		switch n, ok := d.o.NameAt(r.Context(), host); {
+		case ok && r.URL.Path == probePath:
+			w.Header().Set("Cache-Control", "no-store")
+			_, _ = io.WriteString(w, n.IPNS) // the client is gone if this fails
+		case ok && plain && d.o.Certs.Has(r.Context(), host):
+			http.Redirect(w, r, origin("https", host, d.o.HTTPSPort)+r.URL.RequestURI(),
+				http.StatusPermanentRedirect)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}

@@ -1,0 +1,118 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// This file serves published names. It reads this peer's applied state, and checks no rights.
+
+// Key is a private key of the cluster. The zero Key is none.
+type Key struct {
+	Called  string // in the keystore
+	Name    ipns.Name
+	Private crypto.PrivKey
+}
+
+func placeOf(called string) string {
+	if called == selfName {
+		return selfPlace
+	}
+	return names + called
+}
+
+// Called returns the key with a name in the keystore, or the zero Key.
+func (k *Keys) Called(ctx context.Context, called string) (Key, error) {
+	private, _, err := k.get(ctx, placeOf(called))
+	if errors.Is(err, state.ErrNotFound) {
+		return Key{}, nil
+	}
+	if err != nil {
+		return Key{}, fmt.Errorf("read key %q: %w", called, err)
+	}
+	id, err := peer.IDFromPrivateKey(private)
+	return Key{called, ipns.NameFromPeer(id), private}, err
+}
+
+// Find is Called, but prefers a key among the own ones of a tenant.
+func (k *Keys) Find(ctx context.Context, called string) (Key, error) {
+	key, err := k.Called(ctx, prefixOf(consensus.OwnerOf(ctx).Name)+called)
+	if err != nil || key.Private != nil {
+		return key, err
+	}
+	return k.Called(ctx, called)
+}
+
+// Short returns the name by which the owner of ctx finds the key.
+func (k Key) Short(ctx context.Context) string {
+	return strings.TrimPrefix(k.Called, prefixOf(consensus.OwnerOf(ctx).Name))
+}
+
+// All returns the keys of all accounts.
+func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
+	values, err := k.values.Values(consensus.WithStale(ctx), names)
+	if err != nil {
+		return nil, fmt.Errorf("list keys: %w", err)
+	}
+	all := make(map[ipns.Name]Key)
+	for _, value := range append(values, consensus.Value{Key: selfName}) {
+		key, err := k.Called(ctx, strings.TrimPrefix(value.Key, names))
+		if err != nil {
+			return nil, err
+		}
+		if key.Private != nil {
+			all[key.Name] = key
+		}
+	}
+	return all, nil
+}
+
+// Add returns the operation that stores a new key.
+func (k *Keys) Add(key Key) (consensus.Op, error) {
+	op, err := k.places.Put(placeOf(key.Called), key.Private)
+	return op.IfRevision(0), err
+}
+
+// Give returns the operation that makes an account the owner of a name and its key.
+func Give(ctx context.Context, name ipns.Name, to consensus.Owner) consensus.Op {
+	return own(consensus.WithOwner(ctx, to), name.Peer())
+}
+
+// Published returns the table of the names that people have published, by IPNS name.
+func Published(s records.State) records.Table[wire.Name] {
+	return records.Table[wire.Name]{State: s, Prefix: space.Name + "/",
+		Codec: records.JSON[wire.Name](1)}
+}
+
+// inUse refuses to remove the key of a published name.
+type inUse struct{ error }
+
+// HTTPStatus is the status of the APIs' answer.
+func (inUse) HTTPStatus() int { return http.StatusConflict }
+
+// checkUnused returns an error if a name with pinned versions needs a key.
+func (k *Keys) checkUnused(ctx context.Context, key crypto.PrivKey) error {
+	id, err := peer.IDFromPrivateKey(key)
+	if err != nil {
+		return err
+	}
+	name, err := Published(k.values).Get(consensus.WithStale(ctx), ipns.NameFromPeer(id).String())
+	if err != nil || name.Revision == 0 || name.Value.Plain {
+		return err
+	}
+	return inUse{fmt.Errorf("the published name %s needs this key; remove the name first with "+
+		"\"underlay names rm\"", name.Value.Label)}
+}

@@ -1,0 +1,287 @@
+package published
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/path"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/domains"
+	"github.com/underlay/underlay/peer/keys"
+	"github.com/underlay/underlay/peer/names"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// change is one change of a name.
+type change struct {
+	of      name   // as it was when the caller's rights were checked
+	account string // the owner, unless the request hands the name over
+	request wire.NameRequest
+	newKey  bool           // the key is not stored yet
+	gained  []api.Cid      // content to fetch first
+	record  []consensus.Op // store an IPNS record that the caller has made
+	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
+	edit func(context.Context, *wire.Name) error
+	// decided, unless it is nil, is called before each attempt to commit.
+	decided func()
+}
+
+// step is one attempt to commit a change.
+type step struct {
+	change
+	before   name
+	after    wire.Name
+	announce []func(context.Context) error
+}
+
+// commit makes a change in one log entry, and returns the name afterwards.
+func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
+	owner, err := p.ownerAfter(ctx, c)
+	if err != nil {
+		return wire.Name{}, err
+	}
+	var s step
+	decide := func(ctx context.Context) (_ []pins.Use, ops []consensus.Op, err error) {
+		if s, err = p.attempt(ctx, c, owner.Name); err != nil {
+			return nil, nil, err
+		}
+		for _, part := range []func(context.Context, *step) ([]consensus.Op, error){
+			p.moveAddresses, p.storeKey, p.store, p.lead, p.deny, p.note,
+		} {
+			more, err := part(ctx, &s)
+			if err != nil {
+				return nil, nil, err
+			}
+			ops = append(ops, more...)
+		}
+		if c.decided != nil {
+			c.decided()
+		}
+		return s.uses(), ops, nil
+	}
+	await, err := p.exchange(consensus.WithPayer(ctx, owner), c, decide)
+	if err != nil {
+		return wire.Name{}, err
+	}
+	if p.Announce(s.announce...); c.gained == nil {
+		return s.after, nil
+	}
+	return s.after, await(ctx)
+}
+
+// ownerAfter returns the account that owns a name after a change, and pays for its versions.
+func (p *Published) ownerAfter(ctx context.Context, c change) (consensus.Owner, error) {
+	switch who, named := consensus.OwnerOf(ctx), cmp.Or(c.request.Account, c.account); named {
+	case who.Name:
+		return who, nil
+	case "":
+		return consensus.Owner{}, nil
+	default:
+		owner, err := p.o.Account(consensus.WithStale(ctx), p.o.State, named)
+		if err != nil && c.request.Account == "" { // the record of the account was removed
+			return consensus.Owner{Name: named}, nil
+		}
+		return owner, err
+	}
+}
+
+// attempt applies a change to the name as it is now.
+func (p *Published) attempt(ctx context.Context, c change, owner string) (s step, err error) {
+	s.change = c
+	if s.before, err = p.load(ctx, c.of.key); err != nil {
+		return s, err
+	}
+	switch {
+	case c.record != nil: // its own conditions decide
+	case c.of.exists() && !s.before.exists():
+		return s, notFound(c.of.Label)
+	case !c.newKey && s.before.Account != c.of.Account:
+		return s, conflict("%s has just been handed over; try again", c.of.Label)
+	case consensus.OwnerOf(ctx).Publishes != "" && s.before.Gone != nil:
+		return s, forbidden("%s was taken down; its owner can bring it back", c.of.Label)
+	}
+	s.after = clone(s.before.Name)
+	s.after.Account = owner
+	if err := c.edit(ctx, &s.after); err != nil {
+		return s, err
+	}
+	if len(s.after.Former) > maxFormer {
+		return s, conflict("%s has %d earlier labels, which is the limit; choose one of them",
+			c.of.Label, maxFormer)
+	}
+	trim(&s.after, p.now())
+	return s, nil
+}
+
+// exchange is pins.Exchange. Only new content needs the node's pin lock, so that no garbage
+// collection delays a takedown.
+func (p *Published) exchange(ctx context.Context, c change,
+	decide func(context.Context) ([]pins.Use, []consensus.Op, error)) (
+	await func(context.Context) error, err error) {
+	claimant := consensus.ForName + c.of.key.Name.String()
+	if c.gained == nil {
+		return p.o.Pins.Exchange(ctx, claimant, nil, nil, decide)
+	}
+	lock := p.o.Locker.PinLock(ctx)
+	defer func() { lock.Unlock(ctx) }()
+	pause := func(ctx context.Context) (resume func()) {
+		lock.Unlock(ctx)
+		return func() { lock = p.o.Locker.PinLock(ctx) }
+	}
+	return p.o.Pins.Exchange(ctx, claimant, c.gained, pause, decide)
+}
+
+// storeKey stores a new key, and a new owner.
+func (p *Published) storeKey(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+	key := s.of.key
+	if s.newKey || s.request.Account != "" {
+		ops = append(ops, keys.Give(ctx, key.Name, consensus.Owner{Name: s.after.Account}))
+	}
+	if !s.newKey {
+		return ops, nil
+	}
+	if other, err := p.o.Keys.Called(ctx, key.Called); err != nil || other.Private != nil {
+		return nil, cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
+			"publish again", key.Called))
+	}
+	op, err := p.o.Keys.Add(key)
+	return append(ops, op), err
+}
+
+// store stores or deletes the name itself. Its revision orders concurrent changes.
+func (p *Published) store(_ context.Context, s *step) ([]consensus.Op, error) {
+	next := s.before.stored
+	if len(s.after.Versions) == 0 {
+		if next.Revision == 0 {
+			return nil, nil
+		}
+		return []consensus.Op{p.names.Delete(next)}, nil
+	}
+	for {
+		next.Value = s.after
+		next.Value.IPNS, next.Value.Account = "", "" // they are those of the key
+		op, err := p.names.Set(next)
+		last := len(s.after.Versions) - 1
+		if err != nil || len(op.Value.Data) <= consensus.MaxValueBytes || last == 0 ||
+			s.after.Versions[last] == s.after.Current() {
+			return []consensus.Op{op}, err
+		}
+		s.after.Versions = s.after.Versions[:last] // very long paths or file names
+	}
+}
+
+// lead makes the IPNS record follow the current version.
+func (p *Published) lead(ctx context.Context, s *step) ([]consensus.Op, error) {
+	is := target(s.after)
+	switch {
+	case s.record != nil, is == target(s.before.Name):
+		return s.record, nil
+	case s.of.key.Private == nil && is == emptyFolder:
+		return nil, nil
+	case s.of.key.Private == nil:
+		return nil, conflict("the key of %s is missing; import it, or remove the name", s.of.Label)
+	}
+	to, err := path.NewPath(is)
+	if err != nil {
+		return nil, fmt.Errorf("read a version of %s: %w", s.of.Label, err)
+	}
+	op, announce, err := p.o.Names.Next(ctx, s.of.key.Private, to)
+	s.announce = append(s.announce, announce)
+	return []consensus.Op{op}, err
+}
+
+// unchanged reports whether the step leaves the name as it is.
+func (s *step) unchanged() bool { return reflect.DeepEqual(s.before.Name, s.after) }
+
+// uses returns the changes of the claims on the versions.
+func (s *step) uses() (uses []pins.Use) {
+	had, has := contentOf(s.before.stored.Value), contentOf(s.after)
+	anew := s.before.Account != s.after.Account || s.before.Label != s.after.Label
+	for c := range has {
+		uploaded := s.request.Uploaded && slices.Contains(s.gained, c)
+		if !had[c] || anew || uploaded {
+			uses = append(uses, pins.Use{Cid: c, Name: s.after.Label, Anew: had[c], Uploaded: uploaded})
+		}
+	}
+	for c := range had {
+		if !has[c] {
+			uses = append(uses, pins.Use{Cid: c, Less: true})
+		}
+	}
+	return uses
+}
+
+// contentOf returns the content that a name pins.
+func contentOf(n wire.Name) map[api.Cid]bool {
+	all := make(map[api.Cid]bool)
+	for _, v := range n.Versions {
+		if c, err := api.DecodeCid(v.Cid); err == nil && !n.Plain {
+			all[c] = true
+		}
+	}
+	return all
+}
+
+// moveAddresses makes exactly the addresses of a name lead to it.
+func (p *Published) moveAddresses(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+	had, has := addressesOf(s.before.stored.Value), addressesOf(s.after)
+	for _, address := range slices.Concat(had, has) {
+		at, err := p.addresses.Get(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		switch {
+		case !slices.Contains(has, address) && at.Value.Name == s.after.IPNS:
+			ops = append(ops, p.addresses.Delete(at))
+		case slices.Contains(had, address), at.Value.Name == s.after.IPNS:
+		case at.Revision != 0:
+			return nil, taken(address)
+		default:
+			if err := p.checkFree(ctx, s, address); err != nil {
+				return nil, err
+			}
+			at.Value = names.Address{Name: s.after.IPNS}
+			op, err := p.addresses.Set(at)
+			if err != nil {
+				return nil, err
+			}
+			ops = append(ops, op)
+		}
+	}
+	return ops, nil
+}
+
+// checkFree refuses a new address that another account uses without a record: as the name of a key,
+// or as the twin of a domain.
+func (p *Published) checkFree(ctx context.Context, s *step, address string) error {
+	used := address
+	if slices.Contains(s.after.Hosts, address) {
+		used = domains.Twin(address)
+	}
+	other, err := p.find(consensus.WithOwner(ctx, consensus.Owner{}), used)
+	if err == nil && other.IPNS != "" && other.IPNS != s.after.IPNS &&
+		(!other.may(ctx, consensus.Change) || used == address && other.exists()) {
+		return taken(address)
+	}
+	return err
+}
+
+// addressesOf returns the labels and host names that lead to a name.
+func addressesOf(n wire.Name) []string {
+	if n.Plain || len(n.Versions) == 0 {
+		return nil
+	}
+	all := slices.Concat(n.Hosts, n.Former, []string{n.Label})
+	for _, v := range n.Versions {
+		if v.Label != "" {
+			all = append(all, v.Label)
+		}
+	}
+	return unique(all)
+}

@@ -1,0 +1,237 @@
+package itest
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"go.yaml.in/yaml/v3"
+)
+
+// writeTree writes files below a directory.
+func writeTree(t testing.TB, dir string, files map[string]string) {
+	t.Helper()
+	for name, text := range files {
+		name = filepath.Join(dir, name)
+		_ = os.MkdirAll(filepath.Dir(name), 0o700) // WriteFile fails too
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// allShow reports the first gateway that answers a path with another text, or status.
+func (c *Cluster) allShow(want string, paths ...string) error {
+	for _, p := range c.running() {
+		for _, path := range paths {
+			body, err := p.Fetch(path)
+			if string(body) != want && !strings.Contains(fmt.Sprint(err), "status "+want) {
+				return fmt.Errorf("%s%s: %q, %v, want %s", p.Name, path, body, err, want)
+			}
+		}
+	}
+	return nil
+}
+
+// Once a command has returned, the very next request to any gateway has its effect. While a name
+// changes, a visitor who has seen the next version never gets a file of the one before.
+func TestPublishedEverywhereAtOnce(t *testing.T) {
+	cdn, hook := NewCDN(t)
+	c := Start(t, "--config", settingsFile(t, fmt.Sprintf("gateway: {purge_url: %q, "+
+		"purge_token_file: %q}", hook, settingsFile(t, cdnToken))))
+	cdn.Serve(c.Peers)
+	u, paths := c.shell(), []string{"/ipns/site/", "/ipns/site/a.css", "/ipns/site/js/b.js"}
+	change := func(what, body, want string) {
+		t.Helper()
+		began, done := time.Now(), make(chan error, 1)
+		go func() { _, err := c.Peers[1].post("/names/site", body); done <- err }()
+		for i := 0; len(done) == 0; i++ {
+			if got, _ := c.Peers[i%3].Fetch(paths[i/3%3]); string(got) == want {
+				break
+			}
+		}
+		c.must(nil, c.allShow(want, paths...))
+		t.Logf("FIGURE %s: on all gateways after %v", what, time.Since(began))
+		c.must(nil, <-done)
+		Eventually(t, 30*time.Second, func() error { // the CDN would keep it for a minute
+			if status, got, _ := cdn.get(t, paths[1]); got != want && fmt.Sprint(status) != want {
+				return fmt.Errorf("the CDN has %d %q, want %s", status, got, want)
+			}
+			return nil
+		})
+		t.Logf("FIGURE %s: in the CDN after %v", what, time.Since(began))
+	}
+	write := func(v string) {
+		writeTree(t, u.dir, map[string]string{"site/index.html": v, "site/a.css": v, "site/js/b.js": v})
+	}
+	write("one")
+	u.must("publish", "site")
+	c.must(nil, c.allShow("one", paths...))
+	cdn.get(t, paths[1])
+	write("two")
+	two := cid.MustParse(strings.TrimSpace(u.must("add", "-q", "site")))
+	change("publish", fmt.Sprintf(`{"cid": %q}`, two), "two")
+	change("rollback", `{"return": "previous"}`, "one")
+
+	forms := []string{"/ipfs/" + two.String() + "/a.css",
+		"/ipfs/" + cid.NewCidV1(two.Type(), two.Hash()).String() + "/a.css"}
+	c.must(nil, c.allShow("two", forms...))
+	change("take down", `{"gone": true, "content": true}`, "410")
+	Eventually(t, 10*time.Second, func() error { return c.allShow("410", forms...) })
+	u.must("names", "up", "site")
+	Eventually(t, 10*time.Second, func() error { return c.allShow("two", forms...) })
+	c.must(nil, c.allShow("one", paths...))
+	if purged := strings.Join(cdn.Purged(), " "); strings.Count(purged, "/ipns/site") < 2 {
+		t.Errorf("purged: %s", purged)
+	}
+	u.must("names", "rm", "site")
+	if c.allShow("one", paths[0]) == nil {
+		t.Error("a removed name is served")
+	}
+}
+
+// runWorkflow runs the commands of the workflow in the docs for an event, and returns their output.
+func runWorkflow(t *testing.T, u *commandLine, values ...string) string {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/operate/publish-from-ci.md")
+	_, text, _ := strings.Cut(string(page), "```yaml\n")
+	text, _, _ = strings.Cut(text, "```")
+	var workflow struct {
+		Jobs map[string]struct {
+			Env   map[string]string
+			Steps []struct{ Run string }
+		}
+	}
+	if err != nil || yaml.Unmarshal([]byte(text), &workflow) != nil {
+		t.Fatalf("the page has no workflow: %v", err)
+	}
+	job, output := workflow.Jobs["publish"], ""
+	env := append([]string{"GITHUB_STEP_SUMMARY=/dev/null"}, u.env...)
+	for name, value := range job.Env {
+		env = append(env, name+"="+strings.NewReplacer(values...).Replace(value))
+	}
+	for _, step := range job.Steps {
+		cmd := exec.Command("bash", "-eo", "pipefail", "-c", step.Run)
+		cmd.Dir, cmd.Env = u.dir, env
+		out, err := cmd.CombinedOutput()
+		if output += string(out); err != nil {
+			t.Fatalf("%s: %v: %s", step.Run, err, out)
+		}
+	}
+	return output
+}
+
+func TestPublishFromCI(t *testing.T) {
+	c := startWithAdmin(t, "access: {tenants: true}", "--peers", "1")
+	p, admin, runner := c.Peers[0], c.shell(), newUser(t)
+	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
+	token := strings.TrimSpace(admin.must("token", "create", "-q", "--scope=publish:my-site", "ci"))
+	run := func(event, page string) string {
+		writeTree(t, runner.dir, map[string]string{"public/index.html": page,
+			"public/_redirects": "/a /b\n/c /d 999\n", "public/_headers": "X-Early: 1\n"})
+		return runWorkflow(t, runner, "${{ vars.UNDERLAY_API }}", p.REST,
+			"${{ secrets.UNDERLAY_TOKEN }}", token,
+			"${{ github.event_name == 'pull_request' }}", fmt.Sprint(event == "pull_request"))
+	}
+	if out := run("push", "one"); !strings.Contains(out, "_redirects, line 2") ||
+		!strings.Contains(out, "_headers, line 1") {
+		t.Errorf("the mistakes are not reported: %s", out)
+	}
+	run("pull_request", "draft") // the workflow compares the page behind the address
+	c.must(nil, c.allShow("one", "/ipns/my-site/"))
+
+	anna := strings.TrimSpace(admin.must("token", "create", "-q", "--scope=add,pin", "--max-pins=9",
+		"anna"))
+	if out := admin.run("", "names", "give", "my-site", "nobody"); out.code == 0 {
+		t.Error("a name was handed over to an unknown account")
+	}
+	admin.must("names", "give", "my-site", "anna")
+	run("push", "two")
+	if _, self, _ := p.tryBody(http.MethodGet, "/access/self", anna); !strings.Contains(self,
+		`"pins":3`) {
+		t.Errorf("the owner does not pay for the three versions: %s", self)
+	}
+
+	runner.env = append(runner.env, "UNDERLAY_API="+p.REST, "UNDERLAY_TOKEN="+token)
+	runner.must("names", "rollback", "my-site")
+	for _, command := range []string{"publish --name=other public", "names ls", "names rm my-site",
+		"names down my-site", "names set --host=a.test my-site", "names give my-site ci", "pin ls"} {
+		if out := runner.run("", strings.Fields(command)...); !strings.Contains(out.stderr, "may only") {
+			t.Errorf("%s: %+v", command, out)
+		}
+	}
+	added := strings.TrimSpace(runner.must("add", "-q", "public/_headers"))
+	if pin, err := p.Allocation(added); err != nil || pin.ExpireAt.IsZero() {
+		t.Errorf("the token keeps content without the name: %+v, %v", pin, err)
+	}
+}
+
+func TestNamesInBackups(t *testing.T) {
+	from := Start(t, "--peers", "1")
+	u := from.shell()
+	for _, version := range []string{"one", "two"} {
+		u.must("publish", "--name=Price list", InlineCID(version))
+	}
+	backup, err := from.Peers[0].Do(http.MethodGet, from.Peers[0].REST+"/backup")
+	from.must(nil, err)
+	secret, err := os.ReadFile(filepath.Join(from.Dir, "secret"))
+	from.must(nil, err)
+	dir := t.TempDir()
+	writeTree(t, dir, map[string]string{"secret": string(secret)})
+
+	to := Start(t, "--peers", "1", "--dir", dir)
+	to.must(nil, to.Peers[0].restore(backup, ""))
+	to.must(nil, to.allShow("two", "/ipns/price-list"))
+	u = to.shell()
+	u.must("names", "rollback", "price-list")
+	to.must(nil, to.allShow("one", "/ipns/price-list"))
+	if history := u.must("names", "history"); !strings.Contains(history, "replaced Price list") {
+		t.Errorf("the history is\n%s", history)
+	}
+	u.must("names", "rm", "price-list")
+	if pins, err := to.Peers[0].Allocations(); err != nil || len(pins) != 0 {
+		t.Errorf("the name has not got its claims back: %v, %v", pins, err)
+	}
+}
+
+// A member of the previous release knows names only by their IPNS records.
+func TestNamesWithThePreviousRelease(t *testing.T) {
+	program, c := previousProgram(t), newCluster(t)
+	old := c.prepareThree()[0]
+	old.program = program
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	p := c.Peers[1]
+	c.As(mustToken(t, p, `"admin"`))
+	link := "/ipns/" + old.keyCommand(t, "key/gen", "site").Id
+	publish := func(text string) {
+		c.must(old.RPC("name/publish", InlineCID(text), "key=site", "offline=true", "allow-offline=true"))
+		c.must(nil, c.allShow(text, link))
+	}
+	publish("one")
+	c.must(p.post("/names/site", fmt.Sprintf(`{"cid": %q}`, InlineCID("two"))))
+	c.must(nil, c.allShow("two", link))
+	publish("three")
+	c.must(p.post("/names/site", `{"return": "previous"}`))
+	c.must(nil, c.allShow("two", link))
+
+	c.must(p.post("/names/site", `{"gone": true, "content": true}`))
+	if got, _ := old.Fetch(link); string(got) == "two" {
+		t.Error("the old member serves a name that was taken down")
+	}
+	status, err := old.Try(http.MethodPost, "/add", mustToken(t, p, `"publish:site"`))
+	if status != http.StatusForbidden {
+		t.Errorf("a token for one name at the old member: %d, %v", status, err)
+	}
+	c.must(p.post("/names/site", `{"gone": false}`))
+	c.Stop(old)
+	old.program = ""
+	c.RestartReady(old)
+	Eventually(t, time.Minute, func() error { return c.allShow("two", link, "/ipns/site") })
+}
