@@ -18,16 +18,19 @@ import (
 // look for them there.
 type namedRepo struct {
 	repo.Repo
-	records *records
+	names *Names
 }
 
 // Datastore implements repo.Repo.
-func (r namedRepo) Datastore() repo.Datastore { return &store{r.Repo.Datastore(), r.records} }
+func (r namedRepo) Datastore() repo.Datastore {
+	return &store{r.Repo.Datastore(), r.names.records, r.names}
+}
 
 // store keeps the records of names in the cluster, and everything else in the node's datastore.
 type store struct {
 	repo.Datastore
 	records *records
+	names   *Names
 }
 
 // Get implements datastore.Read.
@@ -52,6 +55,11 @@ func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 // Put implements datastore.Write.
 func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	if name, ok := publisherName(key); ok {
+		// Offline publishers record no owner, so a plain name without one stays open to them.
+		_, pins := s.names.At(ctx, name.String())
+		if _, err := s.names.keys.MayPublish(ctx, name.Peer(), pins); err != nil {
+			return s.records.note(ctx, err)
+		}
 		return s.records.replace(ctx, published, name, value)
 	}
 	name, ok := routedName(key)

@@ -65,7 +65,7 @@ func New(o Options) (*Names, error) {
 		return nil, err
 	}
 	n.node.Routing = &router{o.Node.Routing, n.records}
-	n.node.Repo = namedRepo{o.Node.Repo, n.records}
+	n.node.Repo = namedRepo{o.Node.Repo, n}
 	wider, err := widerNames(conf, n.node)
 	if err != nil {
 		return nil, err

@@ -207,6 +207,7 @@ func TestOwnersOfNames(t *testing.T) {
 		{ann, "name/publish?key=blog&arg=" + content, 200}, {ann, "name/publish?key=site&arg=" + other,
 			403}, {ann, "name/publish?key=shop&arg=" + other, 403},
 		{ann, "name/publish?arg=" + other, 403}, {bob, "name/publish?key=blog&arg=" + other, 403},
+		{bob, "name/publish?offline=true&key=blog&arg=" + other, 403},
 		{root, "name/publish?key=blog&arg=" + content, 200},
 		{bob, "key/rm?arg=blog", 403}, {bob, "key/rename?arg=blog&arg=mine", 403},
 		{bob, "key/rename?arg=site&arg=mine&force=true", 403},
