@@ -47,11 +47,6 @@ func (a API) RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []
 	return a.peer.secrets.Rotate(ctx, secret)
 }
 
-// NamesOf returns the cluster's names that lead to a CID, each with the path below.
-func (a API) NamesOf(ctx context.Context, c api.Cid) (map[string]string, error) {
-	return a.peer.names.LeadingTo(ctx, c.Cid)
-}
-
 // PinPath resolves an IPFS or IPNS path and pins its CID.
 func (a API) PinPath(ctx context.Context, path string, opts api.PinOptions) (api.Pin, error) {
 	c, err := a.peer.connector.Resolve(ctx, path)

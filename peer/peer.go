@@ -11,7 +11,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
-	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -303,10 +302,6 @@ func (p *Peer) openPins(context.Context) error {
 		Holdings: p.status, Candidates: p.others.Candidates, Alive: p.others.Alive, Now: p.Now,
 		ReplicationMin: p.opts.ReplicationMin, ReplicationMax: p.opts.ReplicationMax,
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
-		Redirect: func(ctx context.Context, from, to cid.Cid, only []string) (names.Redirection, error) {
-			return p.names.Redirect(ctx, from, to, only)
-		},
-		Announce: func(r names.Redirection) { p.published.Announce(r.Announce...) },
 	})
 	return nil
 }

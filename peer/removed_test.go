@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"testing"
@@ -9,8 +8,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/ipfs/boxo/path"
-	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -71,65 +68,5 @@ func TestRemovalsAreUndone(t *testing.T) {
 	}
 	if _, err := a.UndoRemoval(ctx, id); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the second undo: %v", err)
-	}
-}
-
-// A replacement leads the permanent links to the new version. Its undo leads them back, unless they
-// lead elsewhere by now.
-func TestReplacementIsUndone(t *testing.T) {
-	r := startPeer(t, testOptions(t.TempDir(), freePorts(t, 1)[0]))
-	r.awaitReady()
-	a, ctx := r.API(), t.Context()
-	first, _ := r.addTree("first version")
-	second, _ := r.addTree("broken version")
-	old, next := api.NewCid(first.Cid()), api.NewCid(second.Cid())
-	for _, c := range []api.Cid{old, next} {
-		if _, err := a.Pin(ctx, c, api.PinOptions{Name: "page"}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	ring, key, err := r.Keys(ctx, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	other, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err == nil {
-		err = ring.Put("other", other)
-	}
-	publish := func(key crypto.PrivKey, to string) {
-		t.Helper()
-		target, err := path.NewPath("/ipfs/" + to)
-		if err == nil {
-			err = r.Node().Namesys.Publish(ctx, key, target)
-		}
-		if err != nil {
-			t.Logf("publish: %v", err) // without other nodes, only the cluster has the record
-		}
-	}
-	publish(key, old.String()+"/a")
-	publish(other, old.String())
-	expect := func(when string, c api.Cid, want int) {
-		t.Helper()
-		if names, err := a.NamesOf(ctx, c); len(names) != want || err != nil {
-			t.Errorf("%s: names %v, %v, want %d", when, names, err, want)
-		}
-	}
-	expect("before", old, 2)
-	id, err := a.BeginRemoval(ctx, "earlier version", 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := a.Replace(ctx, id, old, 0, next); err != nil {
-		t.Fatal(err)
-	}
-	expect("replaced", next, 2)
-	publish(other, "bafyaabakaieac")
-	if n, err := a.UndoRemoval(ctx, id); n != 1 || err != nil {
-		t.Errorf("undo: %d pins, %v", n, err)
-	}
-	expect("undone", old, 1)
-	expect("undone, new version", next, 0)
-	if pin, err := a.PinGet(ctx, old); err != nil || pin.Name != "page" {
-		t.Errorf("the old version is pinned as %+v, %v", pin, err)
 	}
 }

@@ -59,6 +59,7 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 	clusterAPI := rest.New(cluster)
 	pages, err := console.New(console.Options{
 		Overview: asked.overview, Pins: p.API(), Contents: about, Unfinished: left,
+		Names: p.Published(), AccountName: door.guard.AccountName,
 		Adder: rest.NewAdder(cluster), Commands: api.Clients, API: withCredentials(clusterAPI,
 			door.guard.API()),
 		Links: asked.links, Hours: asked.hours, Events: p.Events(),

@@ -19,7 +19,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
@@ -28,7 +27,6 @@ import (
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/names"
 	"github.com/underlay/underlay/peer/placement"
 	"github.com/underlay/underlay/peer/reconcile"
 )
@@ -45,11 +43,6 @@ type Options struct {
 	Candidates func(context.Context) []placement.Candidate // connected members with room
 	Alive      func(context.Context) []peer.ID             // members that were heard of recently
 	Now        func() time.Time                            // by the clocks of all members
-
-	// Redirect leads IPNS names to another version, see names.Names. Announce sends their records to
-	// the network in the background.
-	Redirect func(ctx context.Context, from, to cid.Cid, only []string) (names.Redirection, error)
-	Announce func(names.Redirection)
 
 	ReplicationMin, ReplicationMax int        // of pins that do not say; -1: every member
 	AckReplicas                    func() int // number of holders of an acknowledged pin

@@ -16,7 +16,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/peer/names"
 )
 
 // Keys of removals among the values of the cluster. The title of a removal is under
@@ -36,10 +35,6 @@ const (
 type removedPin struct {
 	Cid    api.Cid           `json:"cid"`
 	Claims []consensus.Claim `json:"claims"`
-	// Next is the version that has replaced it, if there is one, and Names are the IPNS names that
-	// have moved there.
-	Next  *api.Cid `json:"next,omitempty"`
-	Names []string `json:"names,omitempty"`
 }
 
 // removalID returns the start of the IDs of removals at a time.
@@ -69,18 +64,6 @@ func (p *Pinset) BeginRemoval(ctx context.Context, title string, pins int) (id s
 // Remove is Unpin on condition that the pin has the given revision; 0 means any. Otherwise the
 // error is consensus.ErrConflict. The removal stores the pin, unless it is sharded content.
 func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint64) error {
-	return p.remove(ctx, id, c, revision, nil)
-}
-
-// Replace is Remove for a pin that has a new version. In the same step, the IPNS names that lead to
-// the old one lead to next. Undoing the removal leads them back.
-func (p *Pinset) Replace(ctx context.Context, id string, c api.Cid, revision uint64,
-	next api.Cid) error {
-	return p.remove(ctx, id, c, revision, &next)
-}
-
-func (p *Pinset) remove(ctx context.Context, id string, c api.Cid, revision uint64,
-	next *api.Cid) error {
 	for {
 		entry, err := p.entryNow(ctx, c)
 		if err != nil {
@@ -96,14 +79,8 @@ func (p *Pinset) remove(ctx context.Context, id string, c api.Cid, revision uint
 		if entry.Pin.Type != api.DataType {
 			return p.unpinSharded(ctx, entry.Pin)
 		}
-		var moved names.Redirection
-		if next != nil {
-			if moved, err = p.o.Redirect(ctx, c.Cid, next.Cid, nil); err != nil {
-				return err
-			}
-		}
-		ops := append(moved.Ops, rest.Op())
-		data, err := json.Marshal(removedPin{c, claimsGone(entry, rest), next, moved.Names})
+		ops := []consensus.Op{rest.Op()}
+		data, err := json.Marshal(removedPin{c, claimsGone(entry, rest)})
 		if err != nil {
 			return fmt.Errorf("remember pin of %s: %w", c, err)
 		}
@@ -112,10 +89,9 @@ func (p *Pinset) remove(ctx context.Context, id string, c api.Cid, revision uint
 			ops = append(ops, consensus.SetValueOp(key, data))
 		}
 		if _, err = p.commit(ctx, ops...); err == nil {
-			p.o.Announce(moved)
 			return nil
 		}
-		if !errors.Is(err, consensus.ErrConflict) { // else the revision decides above
+		if revision != 0 || !errors.Is(err, consensus.ErrConflict) {
 			return fmt.Errorf("commit unpin of %s: %w", c, err)
 		}
 	}
@@ -186,62 +162,44 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (pins int, err erro
 	return len(seen), p.commitAll(ctx, forget)
 }
 
-// pinAgain restores a pin of a removal and the names that led to it, and deletes it there, in one
-// step.
+// pinAgain restores a pin of a removal, and deletes it there.
 func (p *Pinset) pinAgain(ctx context.Context, value consensus.Value) error {
 	var gone removedPin
 	if err := json.Unmarshal(value.Data, &gone); err != nil {
 		return fmt.Errorf("read removed pin %s: %w", value.Key, err)
 	}
-	var moved names.Redirection
-	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
-		now, err := p.o.Consensus.Value(ctx, value.Key)
-		if err != nil {
-			return nil, err // also when another request has restored it
+	who := consensus.OwnerOf(ctx)
+	for _, claim := range gone.Claims {
+		if !who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim)) {
+			return notYours{gone.Cid}
 		}
-		entry, err := p.o.Consensus.Local().Entry(ctx, gone.Cid)
-		if err != nil {
-			return nil, err
+		if err := p.claimAgain(ctx, gone.Cid, claim); err != nil {
+			return err
 		}
-		again := entry
-		for _, claim := range gone.Claims {
-			if again, err = p.claimAgain(ctx, again, claim); err != nil {
-				return nil, err
-			}
-		}
-		if gone.Next != nil {
-			if moved, err = p.o.Redirect(ctx, gone.Next.Cid, gone.Cid.Cid, gone.Names); err != nil {
-				return nil, err
-			}
-		}
-		ops := append(moved.Ops, consensus.DelValueOp(value.Key).IfRevision(now.Revision))
-		if len(again.Claims) > len(entry.Claims) {
-			ops = append(ops, again.Op())
-		}
-		return ops, nil
-	})
-	if err == nil {
-		p.o.Announce(moved)
-		p.o.Reconciler.Hint(gone.Cid.Cid)
 	}
-	return err
+	return p.commitAll(ctx, []consensus.Op{consensus.DelValueOp(value.Key)})
 }
 
-// claimAgain adds a claim to an entry, unless its owner has made a new one or it would have
-// expired.
-func (p *Pinset) claimAgain(ctx context.Context, entry consensus.Entry,
-	claim consensus.Claim) (consensus.Entry, error) {
-	who := consensus.OwnerOf(ctx)
-	if !who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim)) {
-		return entry, notYours{entry.Cid}
-	}
-	if entry.Of(claim.Owner).Defined() || claim.Pin.ExpiredAt(p.o.Now()) {
-		return entry, nil
-	}
-	if consensus.AccountOf(claim) == who.Name {
+// claimAgain restores a claim, unless its owner has made a new one or it would have expired.
+func (p *Pinset) claimAgain(ctx context.Context, c api.Cid, claim consensus.Claim) error {
+	if who := consensus.OwnerOf(ctx); consensus.AccountOf(claim) == who.Name {
 		claim.Account = who.ClaimOf(claim.Owner).Account
 	} else { // it must not count for who
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	return p.claim(ctx, entry, claim, api.PinWithOpts(entry.Cid, claim.Pin.PinOptions))
+	for {
+		entry, err := p.entryNow(ctx, c)
+		switch {
+		case err != nil && !errors.Is(err, state.ErrNotFound):
+			return err
+		case entry.Of(claim.Owner).Defined(), claim.Pin.ExpiredAt(p.o.Now()):
+			return nil
+		}
+		if entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, claim.Pin.PinOptions)); err != nil {
+			return err
+		}
+		if _, err = p.propose(ctx, entry.Op()); !errors.Is(err, consensus.ErrConflict) {
+			return err
+		}
+	}
 }

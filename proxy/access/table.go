@@ -147,6 +147,9 @@ func routeTable() []rows {
 			POST /ui/pins/{cid}/mend
 			POST /ui/pins/{cid}/name
 			POST /ui/pins/{cid}/replace`},
+		{Row{Needs: Add | Pin, On: "names", Shared: true}, `
+			POST /ui/names
+			POST /ui/names/{rest...}`},
 		{Row{Needs: Read, On: "names"}, `
 			GET /names
 			GET /names/{name}

@@ -105,7 +105,8 @@ func (c *Console) add(w http.ResponseWriter, r *http.Request) error {
 		options, err = d.Options.parse(c.o.Pins.Now())
 	}
 	if err == nil {
-		err = c.feedAdder(r, form, options, func(o api.AddedOutput) { d.note(c.o.Gateway, r, o) })
+		err = c.feedAdder(r.Context(), form, options,
+			func(o api.AddedOutput) { d.note(c.o.Gateway, r, o) })
 	}
 	status := http.StatusOK
 	if err != nil {
@@ -116,14 +117,14 @@ func (c *Console) add(w http.ResponseWriter, r *http.Request) error {
 }
 
 // feedAdder streams the files of a form to the adder.
-func (c *Console) feedAdder(r *http.Request, form *upload, options url.Values,
+func (c *Console) feedAdder(ctx context.Context, form *upload, options url.Values,
 	added func(api.AddedOutput)) error {
-	return form.feed(r.Context(), func(contentType string, files io.Reader) error {
+	return form.feed(ctx, func(contentType string, files io.Reader) error {
 		_, params, err := mime.ParseMediaType(contentType)
 		if err != nil {
 			return err
 		}
-		return c.o.Adder.Add(r.Context(), options, multipart.NewReader(files, params["boundary"]), added)
+		return c.o.Adder.Add(ctx, options, multipart.NewReader(files, params["boundary"]), added)
 	})
 }
 
@@ -166,14 +167,11 @@ func (d *addData) note(g Gateway, r *http.Request, o api.AddedOutput) {
 		d.folder = top // a folder comes after its entries
 	}
 	if d.Options.Wrap && o.Name == "" || !d.Options.Wrap && !inFolder {
-		root := rootData{Name: o.Name, CID: o.Cid.String(), Size: human.Size(o.Size),
-			Open: g.content(r, o.Cid.String(), o.Name)}
+		root := rootData{Name: o.Name, CID: o.Cid.String(), Size: human.Size(o.Size)}
 		if o.Name == "" {
 			root.Name = cmp.Or(d.Options.Name, "Folder with all files")
 		}
-		if o.Name == "" || o.Name == d.folder {
-			root.Open = g.content(r, o.Cid.String(), "") + "/"
-		}
+		root.Open, _ = g.links(r, root.CID, o.Name, o.Name == "" || o.Name == d.folder)
 		if len(d.Roots) < maxShown {
 			d.Roots = append(d.Roots, root)
 		} else {

@@ -26,6 +26,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 type Options struct {
 	Overview   Overview
 	Pins       Pins
+	Names      Names
 	Contents   Contents
 	Unfinished Unfinished
 	Adder      Adder
@@ -39,8 +40,10 @@ type Options struct {
 	Settings   func() ([]Setting, error) // the effective settings of this peer
 	Gateway    Gateway
 	Sessions   Sessions
-	Version    string // of this program
-	Logger     *slog.Logger
+	// AccountName returns the name of the account with an ID.
+	AccountName func(id string) string
+	Version     string // of this program
+	Logger      *slog.Logger
 }
 
 // Audit is the cluster's audit log.
@@ -59,6 +62,7 @@ type Console struct {
 	assets   *assets
 	projects *projectList
 	pictures *pictures
+	listings listings
 	pages    map[string]*template.Template // by template name
 	handler  http.Handler
 }
@@ -117,7 +121,7 @@ type route struct {
 
 // routes lists all routes. Package access has the scopes that each one requires.
 func (c *Console) routes() []route {
-	return []route{
+	return append(c.placeRoutes(), []route{
 		{"GET", Root + "{$}", c.overview},
 		{"POST", Root + "retry", c.retry},
 		{"GET", pinsRoot, c.pinList},
@@ -129,19 +133,13 @@ func (c *Console) routes() []route {
 		{"POST", pinsRoot + "/{cid}/replace", c.replacePin},
 		{"POST", pinsRoot + "/{cid}/mend", c.uploadMissing},
 		{"POST", pinsRoot + "/{cid}/address", c.addAddress},
-		{"POST", pinsRoot + "/{cid}/name", c.namePin},
+		{"POST", pinsRoot + "/{cid}/name", c.publishPin},
 		{"POST", pinsRoot + "/{cid}", c.changePin},
 		{"POST", pinsRoot + "/{cid}/recover", c.recoverPin},
 		{"GET", pinsRoot + "/{cid}/unpin", c.withLeader(c.askUnpin)},
 		{"POST", pinsRoot + "/{cid}/unpin", c.unpin},
 		{"GET", Root + "add", c.addPage},
 		{"POST", Root + "add", c.add},
-		{"GET", Root + "files", c.withLeader(c.files)},
-		{"POST", Root + "files/folder", c.changeFiles("folder", "name", c.makeFolder)},
-		{"POST", Root + "files/move", c.changeFiles("move", "to", c.move)},
-		{"POST", Root + "files/remove", c.changeFiles("remove", "", c.remove)},
-		{"POST", Root + "files/upload", c.uploadFiles},
-		{"POST", Root + "files/replace", c.replaceFile},
 		{"GET", Root + "health", c.health},
 		{"GET", Root + "health/hour", c.hour},
 		{"GET", historyRoot, c.history},
@@ -163,7 +161,29 @@ func (c *Console) routes() []route {
 		{"POST", adminRoot + "/revoke", c.revoke},
 		{"POST", adminRoot + "/members", c.removeMember},
 		{"POST", adminRoot + "/collect", c.collect},
+	}...)
+}
+
+// placeRoutes lists the routes of names and of the tree of `ipfs files`.
+func (c *Console) placeRoutes() []route {
+	name := namePath("{name}")
+	routes := []route{
+		{"GET", filesRoot, c.withLeader(c.item)},
+		{"POST", namesRoot, c.publishUpload},
+		{"GET", name, c.item},
+		{"POST", name, c.changeName},
+		{"GET", name + "/domains", c.domains},
 	}
+	for _, base := range []string{filesRoot, name} {
+		routes = append(routes, []route{
+			{"POST", base + "/folder", c.changeItem("name", makeFolder)},
+			{"POST", base + "/move", c.changeItem("to", moveItem)},
+			{"POST", base + "/remove", c.changeItem("folder", removeItem)},
+			{"POST", base + "/upload", c.uploadItem},
+			{"POST", base + "/replace", c.uploadItem},
+		}...)
+	}
+	return routes
 }
 
 // Routes lists the method and pattern of each route.

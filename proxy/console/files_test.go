@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -31,19 +32,23 @@ func (c *commands) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	kind, there := c.tree[q.Get("arg")]
 	switch {
 	case name == "files/stat" && q.Get("arg") == "/", name == "files/stat" && there && kind == 1:
-		fmt.Fprintf(w, `{"Hash":%q,"Type":"directory","CumulativeSize":9}`, exampleCID)
+		fmt.Fprintf(w, `{"Hash":%q,"Type":"directory","CumulativeSize":9}`,
+			hex.EncodeToString([]byte(q.Get("arg"))))
 	case name == "files/stat" && there:
 		fmt.Fprintf(w, `{"Hash":%q,"Type":"file","Size":7}`, exampleCID)
 	case name == "files/stat":
 		http.Error(w, `{"Message":"file does not exist"}`, http.StatusInternalServerError)
-	case name == "files/ls":
-		c.list(w, q.Get("arg"))
+	case name == "ls": // the hash of a folder is its path
+		dir, _ := hex.DecodeString(path.Base(q.Get("arg")))
+		c.list(w, string(dir))
+	case name == "cat":
+		_, _ = io.WriteString(w, c.content)
 	case c.fails != "":
 		http.Error(w, c.fails, http.StatusServiceUnavailable)
 	default:
 		_, _ = io.Copy(io.Discard, r.Body)
 		c.asked = append(c.asked, name+"?"+q.Encode())
-		if name == "add" || name == "cat" {
+		if name == "add" {
 			_, _ = io.WriteString(w, c.content)
 		}
 	}
@@ -57,13 +62,13 @@ func (c *commands) list(w io.Writer, dir string) {
 	var entries []entry
 	for p, kind := range c.tree {
 		if path.Dir(p) == dir {
-			entries = append(entries, entry{path.Base(p), exampleCID, kind, 7})
+			entries = append(entries, entry{path.Base(p), exampleCID, 2 - kind, 7})
 		}
 	}
 	for _, name := range c.names {
 		entries = append(entries, entry{name, exampleCID, 0, 7})
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"Entries": entries})
+	_ = json.NewEncoder(w).Encode(map[string]any{"Objects": []any{map[string]any{"Links": entries}}})
 }
 
 const hostile = `"><img src=x onerror=a()>%2F&amp;#?+é ' `
@@ -121,7 +126,7 @@ func TestFilesPages(t *testing.T) {
 				t.Errorf("page %s does not show %q", page, text)
 			}
 		}
-		if rows := strings.Count(w.Body.String(), `class="thumb"`); rows > 100 ||
+		if rows := strings.Count(w.Body.String(), `class="pin"`); rows > 100 ||
 			w.Body.Len() > 100_000 {
 			t.Errorf("page %s has %d rows and %d bytes", page, rows, w.Body.Len())
 		}
@@ -147,7 +152,7 @@ func TestFilesChange(t *testing.T) {
 			`value="a/b" aria-invalid="true"`, ""},
 		"folder upwards": {"folder", url.Values{"path": {"/d"}, "name": {".."}}, 400,
 			`value=".." aria-invalid="true"`, ""},
-		"folder no name": {"folder", url.Values{"path": {"/d"}}, 400, "the name is empty", ""},
+		"folder no name": {"folder", url.Values{"path": {"/d"}}, 400, "The name is empty", ""},
 		"no such folder": {"folder", url.Values{"path": {"/nothing/.."}, "name": {"x"}}, 400,
 			"is not a valid path", ""},
 		"rename": {"move", url.Values{"path": {"/d/f"}, "to": {"g h"}}, 303,
@@ -163,7 +168,7 @@ func TestFilesChange(t *testing.T) {
 		"move upwards": {"move", url.Values{"path": {"/d/f"}, "to": {"../../g"}}, 400,
 			"is not a valid path", ""},
 		"same name": {"move", url.Values{"path": {"/d/f"}, "to": {"f"}}, 400,
-			"the new name is the same", ""},
+			"The new name is the same", ""},
 		"into itself": {"move", url.Values{"path": {"/d"}, "to": {"/d/sub/x"}}, 400,
 			"cannot be moved into itself", ""},
 		"the root": {"move", url.Values{"path": {"/"}, "to": {"x"}}, 400, "", ""},
@@ -257,7 +262,8 @@ func TestFilesScopes(t *testing.T) {
 			}
 		}
 		for action, allowed := range map[string]bool{"add": c.adds, "files/folder": c.changes,
-			"files/move": c.changes, "files/remove": c.changes, "files/upload": c.changes} {
+			"files/move": c.changes, "files/remove": c.changes, "files/upload": c.changes,
+			"names": c.changes, "names/x": c.changes, "names/x/replace": c.changes} {
 			w := post(h, "/ui/"+action, "application/x-www-form-urlencoded", strings.NewReader(""),
 				"Authorization", token)
 			if passed := w.Code != http.StatusForbidden; passed != allowed {

@@ -13,29 +13,17 @@ type Gateway struct {
 	Port string // of this peer's own gateway, on the host name of the console
 }
 
-// content returns the link to a CID. The browser saves the file under name, which may be empty.
-func (g Gateway) content(r *http.Request, cid, name string) string {
+// links returns the links that open and download a CID. The browser saves it under name.
+func (g Gateway) links(r *http.Request, cid, name string, folder bool) (open, download string) {
 	at := g.root(r) + "/ipfs/" + url.PathEscape(cid)
-	if name != "" {
-		at += "?" + url.Values{"filename": {name}}.Encode()
+	if folder {
+		return at + "/", withQuery(at, url.Values{"format": {"tar"}, "filename": {name + ".tar"},
+			"download": {"true"}})
 	}
-	return at
-}
-
-// archive returns the link that downloads a folder as a TAR archive.
-func (g Gateway) archive(r *http.Request, cid, name string) string {
-	return g.root(r) + "/ipfs/" + url.PathEscape(cid) + "?" +
-		url.Values{"format": {"tar"}, "filename": {name + ".tar"}, "download": {"true"}}.Encode()
-}
-
-// below returns the link to an entry of a folder.
-func (g Gateway) below(r *http.Request, cid, name string) string {
-	return g.root(r) + "/ipfs/" + url.PathEscape(cid) + "/" + url.PathEscape(name)
-}
-
-// named returns the link to a path below an IPNS name.
-func (g Gateway) named(r *http.Request, name, below string) string {
-	return g.root(r) + (&url.URL{Path: "/ipns/" + name + below + "/"}).EscapedPath()
+	if name != "" {
+		at = withQuery(at, url.Values{"filename": {name}})
+	}
+	return at, withQuery(at, url.Values{"download": {"true"}})
 }
 
 // root returns the URL of the gateway.

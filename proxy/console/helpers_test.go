@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,6 +29,7 @@ type fake struct {
 	err      error
 	pins     *pins
 
+	names    names
 	adder    adder
 	commands commands
 	api      http.Handler
@@ -74,13 +76,14 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 		f.api = http.NotFoundHandler()
 	}
 	c, err := console.New(console.Options{
-		Overview: f, Pins: f.pins, Contents: f.pins, Unfinished: f.pins,
+		Overview: f, Pins: f.pins, Contents: f.pins, Unfinished: f.pins, Names: &f.names,
 		Adder: &f.adder, Commands: &f.commands, API: f.api,
 		Links: answers[wire.Links]{f.links, f.err}, Hours: answers[history.Hour]{f.hours,
 			f.err}, Events: f, Outages: answers[[]wire.Outage]{f.outages, f.err},
-		Settings: func() ([]console.Setting, error) { return f.settings, nil },
-		Sessions: &access.Guard{},
-		Gateway:  console.Gateway{Port: "8080"}, Version: "1.2.3", Logger: slog.New(slog.DiscardHandler),
+		Settings:    func() ([]console.Setting, error) { return f.settings, nil },
+		AccountName: func(id string) string { return strings.TrimPrefix(id, "user ") },
+		Sessions:    &access.Guard{},
+		Gateway:     console.Gateway{Port: "8080"}, Version: "1.2.3", Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -19,6 +18,8 @@ const (
 	// historyLines is how many lines a page has, and historyEvents how many events it reads.
 	historyLines  = 100
 	historyEvents = 100_000
+	// historyChanges is how many of the latest changes of names it reads.
+	historyChanges = 5000
 )
 
 // Outages collects the outages that each member has recorded.
@@ -48,9 +49,9 @@ type historyDay struct {
 	Lines []historyLine
 }
 
-// history shows the changes of the pinset, who made them, and outages.
+// history shows the changes of names and pins, who made them, and outages.
 func (c *Console) history(w http.ResponseWriter, r *http.Request) error {
-	o, err := c.o.Overview.Overview(r.Context())
+	ctx, o, err := c.reading(r.Context())
 	if err != nil {
 		return err
 	}
@@ -68,13 +69,22 @@ func (c *Console) history(w http.ResponseWriter, r *http.Request) error {
 	} else if shown.until.IsZero() {
 		d.Live = shown.Path
 	}
-	s := &summary{from: shown.from, until: shown.until, now: now, names: c.tokenNames(r, o)}
+	s := &summary{from: shown.from, until: shown.until, now: now, who: c.who,
+		versions: make(map[string]bool)}
+	changes, err := c.o.Names.History(ctx, "", historyChanges)
+	if err != nil {
+		return err
+	}
+	for _, change := range changes {
+		s.versions[change.Cid] = true
+	}
 	if s.until.IsZero() {
 		s.until = now.Add(time.Minute) // the leader's clock may be ahead
 	}
 	if err := c.o.Events.EventsBefore(r.Context(), s.until, s.add); err != nil {
 		return err
 	}
+	s.addChanges(c.nameLines(r, changes, now))
 	if s.more {
 		query.Set("until", strconv.FormatInt(s.oldest.UnixMicro(), 10))
 		d.Earlier = historyRoot + "?" + query.Encode()
@@ -131,21 +141,12 @@ func zoneOf(r *http.Request) *time.Location {
 	return time.FixedZone(name, minutes*60)
 }
 
-// tokenNames returns the names of tokens, by their IDs in events. It is empty if the user may not
-// list tokens.
-func (c *Console) tokenNames(r *http.Request, o wire.Overview) map[string]string {
-	names := make(map[string]string)
-	if o.Leader == "" || !can(r, tokensRoute, access.Admin) {
-		return names
+// who returns the name of an account, for people.
+func (c *Console) who(account string) string {
+	if account == "" {
+		return "Operator"
 	}
-	var tokens []wire.Grant
-	if err := c.callAPI(r.Context(), http.MethodGet, tokensRoute, nil, &tokens); err != nil {
-		return names // the page shows the IDs instead
-	}
-	for _, t := range tokens {
-		names["token "+t.ID] = t.Name
-	}
-	return names
+	return c.o.AccountName(account)
 }
 
 // mergeOutages merges the outages that the members have recorded. Members notice the same outage at

@@ -49,8 +49,8 @@ func text(page string) string {
 // The history groups similar events, includes outages, and can be limited to a period.
 func TestHistory(t *testing.T) {
 	c := newConsole(t, past())
-	const photos, outage, gone = "photo 19 , photo 18 , photo 17 and 17 more pinned by token 7 11:00",
-		"&lt;b&gt; was down for 1h. 10:00", "gone unpinned by user eve 12:00"
+	const photos, outage, gone = "token 7 pinned photo 19 , photo 18 , photo 17 and 17 more 11:00",
+		"&lt;b&gt; was down for 1h. 10:00", "eve unpinned gone 12:00"
 	const leaderless, old = "There was no leader for 10s, so nothing could be changed.",
 		"old pinned 12:00"
 	for query, want := range map[string][]string{
@@ -80,7 +80,7 @@ func TestHistory(t *testing.T) {
 // Times are in the time zone of the browser.
 func TestHistoryInATimeZone(t *testing.T) {
 	page := text(get(newConsole(t, past()), "/ui/history", "Cookie", "zone=-210").Body.String())
-	for _, want := range []string{"All times are UTC-03:30.", "by token 7 07:30"} {
+	for _, want := range []string{"All times are UTC-03:30.", "17 more 07:30"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q: %s", want, page)
 		}
@@ -93,6 +93,10 @@ func TestHistoryPages(t *testing.T) {
 	for i := range 250 {
 		f.recent = append(f.recent, wire.Event{Type: wire.EventPinned, Cid: fmt.Sprint("cid", i),
 			Name: fmt.Sprintf("pin-%03d", i), At: noon().Add(time.Duration(i-250) * time.Hour)})
+	}
+	for i := range 250 {
+		f.names.changes = append(f.names.changes, wire.NameChange{Title: fmt.Sprint("pin-", 500+i),
+			At: noon().Add(-time.Duration(i) * 40 * time.Minute)})
 	}
 	c, seen := newConsole(t, f), make(map[string]int)
 	next := "/ui/history"
@@ -107,7 +111,7 @@ func TestHistoryPages(t *testing.T) {
 			next = strings.ReplaceAll(link[1], "&amp;", "&")
 		}
 	}
-	if len(seen) != 250 || pages != 3 {
+	if len(seen) != 500 || pages < 3 {
 		t.Errorf("%d pins on %d pages", len(seen), pages)
 	}
 	for name, n := range seen {

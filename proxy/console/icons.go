@@ -37,6 +37,7 @@ func icons() map[string]string {
 		"download": "M12 4v11M7 10.5l5 5 5-5M4 20h16",
 		"upload":   "M12 16V5M7 9.5l5-5 5 5M4 20h16",
 		"remove":   "M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13",
+		"rename":   "M4 20l1-4.5L16.5 4 20 7.5 8.5 19zM14 6.5l3.5 3.5",
 		"retry":    "M20 12a8 8 0 1 1-2.3-5.7L20 8.5M20 4v4.5h-4.5",
 		"undo":     "M4 9h10a5.5 5.5 0 0 1 0 11H8M8 5L4 9l4 4",
 

@@ -2,8 +2,10 @@ package console
 
 import (
 	"path"
+	"slices"
 	"strings"
 
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/contents"
 )
 
@@ -32,7 +34,18 @@ func kindOf(name, root string) string {
 	return root
 }
 
-// hasPicture reports whether the console can show an image of the content.
-func hasPicture(kind string, about contents.About) bool {
-	return kind == "image" && about.Bytes <= maxImage
+func isFolder(kind string) bool { return kind == "folder" || kind == "website" }
+
+// sizeOf returns the size of content in words. It is empty if the root block does not have it.
+func sizeOf(about contents.About) string {
+	if about.Kind == "" || about.Kind == "data" {
+		return ""
+	}
+	return human.Size(about.Bytes)
+}
+
+// hasPicture reports whether the console can decode a file as an image.
+func hasPicture(name string, about contents.About) bool {
+	return about.Kind == "file" && about.Bytes <= maxImage &&
+		slices.Contains([]string{".jpg", ".jpeg", ".png", ".gif"}, strings.ToLower(path.Ext(name)))
 }

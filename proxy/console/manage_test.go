@@ -189,7 +189,7 @@ func TestPhotosStandUpright(t *testing.T) {
 	}
 }
 
-// A new version gets the options and the IPNS names of the old one.
+// A new version gets the options of the old one.
 func TestPinIsReplaced(t *testing.T) {
 	f := &fake{pins: somePins(1)}
 	old := f.pins.all[0].Cid
@@ -208,7 +208,7 @@ func TestPinIsReplaced(t *testing.T) {
 		o.Get("replication-max") != "3" || o.Get("raw-leaves") != "true" {
 		t.Errorf("it was added with %v", o)
 	}
-	if want := fmt.Sprintf("remove %s in removal1 for %s", old, exampleCID); !slices.Contains(f.pins.asked, want) {
+	if want := fmt.Sprintf("remove %s in removal1", old); !slices.Contains(f.pins.asked, want) {
 		t.Errorf("it did %q", f.pins.asked)
 	}
 	f.pins.asked, f.adder.added = nil, nil

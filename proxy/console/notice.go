@@ -38,8 +38,8 @@ func noticeOf(r *http.Request) notice {
 	case "replaced":
 		return notice{Text: "New version uploaded. You can undo this to restore the old one.",
 			Undo: q.Get("undo")}
-	case "named":
-		return notice{Text: "Permanent link created. It always leads to the latest version."}
+	case "deleted":
+		return notice{Text: "Deleted, with all its versions."}
 	case "mended":
 		return notice{Text: "Missing content uploaded. The other peers are fetching it."}
 	case "address":

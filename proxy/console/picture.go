@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -35,14 +37,14 @@ type pictures struct {
 	small map[string][]byte // by CID
 }
 
-// picture serves a pinned image in the size for the list or, with ?large, for the pin's page. The
+// picture serves an image in the size for the list or, with ?large, for its own page. The
 // response is always a JPEG that this peer has encoded, never the original file.
 func (c *Console) picture(w http.ResponseWriter, r *http.Request) error {
-	pin, _, err := c.pinOf(r.Context(), r)
+	file, err := cid.Decode(r.PathValue("cid"))
 	if err != nil {
-		return err
+		return badRequest("%q is not a CID", r.PathValue("cid"))
 	}
-	made, err := c.pictures.of(r.Context(), pin.Cid.String(), r.URL.Query().Has("large"), c.content)
+	made, err := c.pictures.of(r.Context(), file.String(), r.URL.Query().Has("large"), c.content)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/marks"
@@ -26,10 +27,10 @@ type pinData struct {
 	Stale                                  bool // without a leader, the page may be out of date
 	State                                  pinState
 	Mode, Replication, Size, Expires, From string
-	Kind, Owner                            string
+	Owner                                  string
 	Created, CreatedAt                     string
 	Preview                                preview
-	Addresses                              []string // permanent links: IPNS names that lead to it
+	Names                                  []place // that have it as a version
 	Holders, Origins                       []string
 	Metadata                               []metaItem
 	Peers                                  []pinPeer
@@ -43,7 +44,7 @@ type pinData struct {
 
 // Replaceable reports whether the user can upload a new version.
 func (d pinData) Replaceable() bool {
-	return d.CanAdd && d.Whole && !d.Stuck && d.Mode == "recursive"
+	return d.CanAdd && d.Whole && !d.Stuck && d.Mode == "recursive" && len(d.Names) == 0
 }
 
 // Title returns the heading of the page.
@@ -77,6 +78,13 @@ func (c *Console) showPin(w http.ResponseWriter, r *http.Request, status int, in
 	if err != nil {
 		return err
 	}
+	r = r.WithContext(ctx)
+	if p, err := pathParam(r, "/"); err != nil {
+		return err
+	} else if p != "/" {
+		pl := c.pinPlace(nameOr(pin.Name, pin.Cid), pin.Cid.String())
+		return c.showItem(w, r, status, pl, p, formData{})
+	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	found, err := c.o.Pins.StatusOf(ctx, []api.Pin{pin}, api.TrackerStatusUndefined)
@@ -90,8 +98,10 @@ func (c *Console) showPin(w http.ResponseWriter, r *http.Request, status int, in
 	d := newPinData(pin, s, o.At)
 	d.Done, d.Stale = noticeOf(r), consensus.IsStale(ctx)
 	d.CanPin, d.CanAdd = can(r, d.Path, access.Pin), can(r, d.Path+"/replace", access.Add|access.Pin)
-	d.Owner = c.ownersOf(ctx, pin.Cid)
-	c.describe(ctx, r, &d, pin)
+	d.Owner = c.ownersOf(r.Context(), pin.Cid)
+	if err := c.describe(r, &d, pin); err != nil {
+		return err
+	}
 	d.Change = changeOf(pin, revision, d.Peers, copiesOptions(o))
 	if input != nil {
 		d.Change.restore(input)
@@ -105,33 +115,34 @@ func (c *Console) showPin(w http.ResponseWriter, r *http.Request, status int, in
 }
 
 // describe adds the size, links and preview of the content. Live updates of the page omit the
-// preview.
-func (c *Console) describe(ctx context.Context, r *http.Request, d *pinData, pin api.Pin) {
-	about, known := c.o.Contents.Look(ctx, []api.Cid{pin.Cid})[pin.Cid]
-	d.Kind = kindOf(pin.Name, about.Kind)
-	d.Link = c.o.Gateway.content(r, d.CID, "")
-	switch about.Kind {
-	case "file":
-		d.Link = c.o.Gateway.content(r, d.CID, pin.Name)
-	case "folder", "website":
-		d.Link += "/"
+// preview and the names.
+func (c *Console) describe(r *http.Request, d *pinData, pin api.Pin) (err error) {
+	about := c.look(r.Context(), d.CID)[d.CID]
+	for i := range d.Peers {
+		d.Peers[i].Percent = percent(d.Peers[i].fetched, about.Bytes)
 	}
-	if known {
-		d.Size = human.Size(about.Bytes)
-		for i := range d.Peers {
-			d.Peers[i].Percent = percent(d.Peers[i].fetched, about.Bytes)
+	if d.Size = sizeOf(about); r.Header.Get("HX-Request") != "" {
+		return nil
+	}
+	d.Link, _ = c.o.Gateway.links(r, d.CID, pin.Name, isFolder(about.Kind))
+	if at := (located{entry{Hash: d.CID}, c.pinPlace(d.Title(), d.CID), "/"}); !d.Stuck {
+		d.Preview = c.previewOf(r, at, c.rows(r, at)[0])
+	}
+	d.Names, err = c.namesOf(r, pin.Cid)
+	return err
+}
+
+// namesOf returns the names that have a CID as a version.
+func (c *Console) namesOf(r *http.Request, pinned api.Cid) (found []place, err error) {
+	all, err := c.o.Names.List(r.Context())
+	for _, n := range all {
+		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool {
+			return v.Cid == pinned.String()
+		}) {
+			found = append(found, c.namePlace(n))
 		}
 	}
-	if known && r.Header.Get("HX-Request") == "" {
-		d.Preview = c.previewOf(r, d.CID, pin.Name, about)
-	}
-	names, err := c.o.Pins.NamesOf(ctx, pin.Cid)
-	if err != nil {
-		c.o.Logger.Debug("cannot read the names of a pin", "cid", pin.Cid, "error", err)
-	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		d.Addresses = append(d.Addresses, c.o.Gateway.named(r, name, names[name]))
-	}
+	return found, err
 }
 
 // percent returns how much of a transfer is done. It is 1 to 99 once the transfer has begun.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/go-cid"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -32,8 +33,6 @@ type Pins interface {
 		[]*pinstatus.Status, error)
 	// Claims returns the claims on a pin that the user may see.
 	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
-	// NamesOf returns the IPNS names of the cluster that lead to a CID, each with the path below it.
-	NamesOf(ctx context.Context, c api.Cid) (map[string]string, error)
 	// Now returns the time at which pins end, by the clocks of all members.
 	Now() time.Time
 	PinChanges
@@ -53,6 +52,10 @@ type PinChanges interface {
 	// RepinAt replaces the options of a pin. It fails with consensus.ErrConflict if the pin has
 	// another revision.
 	RepinAt(ctx context.Context, c api.Cid, o api.PinOptions, revision uint64) (api.Pin, error)
+	// Graft stores a copy of a folder with child at a path, or nothing there if child is undefined.
+	// The copy lasts until release is called.
+	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),
+		err error)
 }
 
 // Removals removes pins and can restore them for a week. Pins that are removed together are
@@ -61,8 +64,6 @@ type Removals interface {
 	BeginRemoval(ctx context.Context, title string, pins int) (id string, err error)
 	// Remove removes a pin with this revision, or with any revision if it is 0.
 	Remove(ctx context.Context, removal string, c api.Cid, revision uint64) error
-	// Replace is Remove for a pin that has a new version, to which its IPNS names lead from then on.
-	Replace(ctx context.Context, removal string, c api.Cid, revision uint64, next api.Cid) error
 	Removals(ctx context.Context, limit int) ([]removal.Removal, error)
 	UndoRemoval(ctx context.Context, id string) (pins int, err error)
 }
@@ -85,10 +86,13 @@ type pinsData struct {
 	Left           wire.PinVitals
 	Found          int // matches of the search; 0: unknown
 	Notes          []string
+	Top            bool // the first page of the whole list
+	Names          []nameRow
+	Pager          pager // of the names
+	Files          []row // in folders, found by the search
 	Rows           []pinRow
 	Projects       projects
 	Removed        []removalData
-	Owners         bool // a listed pin belongs to a credential, not to the cluster
 	Self           string
 	First          string // URL of the first page, if this is another one
 	Earlier, Later string
@@ -98,15 +102,14 @@ type pinsData struct {
 }
 
 // Live reports whether the list reloads itself. Searches do not, because they cost too much.
-func (d pinsData) Live() bool { return d.Fault == "" && !d.needsSort() }
+func (d pinsData) Live() bool { return d.Fault == "" && !d.needsSort() && d.Pager.First <= 1 }
 
 // pinRow is a row of the list.
 type pinRow struct {
-	CID, Path, Name     string
-	Changed, ChangedAt  string
-	Size, Kind, Picture string
-	Project, Owner      string
-	State               pinState
+	row
+	Changed, ChangedAt string
+	Project, Owner     string
+	State              pinState
 }
 
 // reading returns the overview and the context for the reads of a page. Without a leader, these
@@ -153,6 +156,11 @@ func (c *Console) showPins(w http.ResponseWriter, r *http.Request, status int, d
 	if d.Done.Text == "" {
 		d.Done = noticeOf(r)
 	}
+	if r = r.WithContext(ctx); d.Missing == "" && d.State == "" {
+		if err := c.addNames(r, &d); err != nil {
+			return err
+		}
+	}
 	if d.Missing == "" {
 		l, err := c.listPins(ctx, d.pinSearch)
 		if err != nil && fault.Status(err) != http.StatusBadRequest {
@@ -161,10 +169,10 @@ func (c *Console) showPins(w http.ResponseWriter, r *http.Request, status int, d
 		if err != nil {
 			d.Fault, status = err.Error(), http.StatusBadRequest
 		}
-		c.fill(ctx, &d, l)
+		c.fill(r, &d, l)
 	}
 	// Only the first page of the whole list shows projects and removals. They do not reload.
-	if !d.Searches() && d.After == "" && d.Before == "" && r.Header.Get("HX-Request") == "" {
+	if d.Top && r.Header.Get("HX-Request") == "" {
 		var err error
 		if d.Projects, err = c.projects.get(ctx); err != nil {
 			return err
@@ -203,43 +211,27 @@ func notPinned(c api.Cid, err error) error {
 }
 
 // fill adds a page of pins to the template's input.
-func (c *Console) fill(ctx context.Context, d *pinsData, l pinList) {
-	now, cids := c.o.Pins.Now(), make([]api.Cid, len(l.pins))
+func (c *Console) fill(r *http.Request, d *pinsData, l pinList) {
+	now, tops := c.o.Pins.Now(), make([]located, len(l.pins))
 	for i, p := range l.pins {
-		cids[i] = p.Cid
+		tops[i] = located{entry{Hash: p.Cid.String()}, c.pinPlace(p.Name, p.Cid.String()), "/"}
 	}
-	about := c.o.Contents.Look(ctx, cids)
-	for _, p := range l.pins {
-		row := newPinRow(p, about[p.Cid], now)
-		row.Owner = c.ownersOf(ctx, p.Cid)
-		d.Owners = d.Owners || row.Owner != ""
+	for i, shown := range c.rows(r, tops...) {
+		p := l.pins[i]
+		row := pinRow{row: shown, State: p.State, Changed: human.Ago(p.Timestamp, now),
+			Project: p.Metadata[projectKey], Owner: c.ownersOf(r.Context(), p.Cid)}
+		if !p.Timestamp.IsZero() {
+			row.ChangedAt = p.Timestamp.UTC().Format(time.DateTime + " UTC")
+		}
 		d.Rows = append(d.Rows, row)
 	}
-	d.Notes, d.Found, d.Earlier, d.Later = l.notes, l.found, l.earlier, l.later
+	d.Notes, d.Found, d.Earlier, d.Later = append(d.Notes, l.notes...), l.found, l.earlier, l.later
 	if l.behind {
 		d.First = d.at("", "")
 	}
 }
 
-func newPinRow(p listedPin, about contents.About, now time.Time) pinRow {
-	row := pinRow{
-		CID: p.Cid.String(), Path: pinPath(p.Cid), Name: p.Name, State: p.State,
-		Changed: human.Ago(p.Timestamp, now), Kind: kindOf(p.Name, about.Kind),
-		Project: p.Metadata[projectKey],
-	}
-	if !p.Timestamp.IsZero() {
-		row.ChangedAt = p.Timestamp.UTC().Format(time.DateTime + " UTC")
-	}
-	if about.Kind != "" && about.Kind != "data" {
-		row.Size = human.Size(about.Bytes)
-	}
-	if hasPicture(row.Kind, about) {
-		row.Picture = row.Path + "/picture"
-	}
-	return row
-}
-
-// ownersOf names the credentials that own claims on a pin. It omits the cluster itself.
+// ownersOf names the accounts that own claims on a pin. It omits the cluster itself.
 func (c *Console) ownersOf(ctx context.Context, pinned api.Cid) string {
 	claims, err := c.o.Pins.Claims(consensus.WithStale(ctx), pinned)
 	if err != nil {
@@ -247,8 +239,8 @@ func (c *Console) ownersOf(ctx context.Context, pinned api.Cid) string {
 	}
 	var names []string
 	for _, claim := range claims {
-		if claim.Owner != "" {
-			names = append(names, claim.Owner)
+		if claim.Owner != "" && isOwnClaim(claim) {
+			names = append(names, c.who(claim.Owner))
 		}
 	}
 	return strings.Join(names, ", ")

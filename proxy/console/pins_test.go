@@ -36,8 +36,7 @@ type pins struct {
 	mu        sync.Mutex                    // guards asked during parallel changes
 	asked     []string
 	scanned   int
-	owner     string            // of all pins
-	names     map[string]string // of all pins
+	owner     string // of all pins
 }
 
 // scanKey returns the position of a pin in the order of a query.
@@ -134,10 +133,13 @@ func (f *pins) Claims(context.Context, api.Cid) ([]consensus.Claim, error) {
 	return []consensus.Claim{{Owner: f.owner}}, nil
 }
 
-// NamesOf implements console.Pins.
+// Now implements console.Pins.
 func (*pins) Now() time.Time { return time.Now() }
 
-func (f *pins) NamesOf(context.Context, api.Cid) (map[string]string, error) { return f.names, nil }
+// Graft implements console.Pins. The browser tests change published folders.
+func (*pins) Graft(context.Context, cid.Cid, string, cid.Cid) (cid.Cid, func(), error) {
+	return cid.Undef, nil, http.ErrNotSupported
+}
 
 // List implements console.Unfinished.
 func (f *pins) List(_ context.Context, q unfinished.Query) (l unfinished.List, err error) {
@@ -200,12 +202,6 @@ func (f *pins) Remove(_ context.Context, id string, c api.Cid, revision uint64) 
 	defer f.mu.Unlock()
 	f.asked = append(f.asked, "remove "+c.String()+" in "+id)
 	return f.fails
-}
-
-// Replace implements console.Pins.
-func (f *pins) Replace(ctx context.Context, id string, c api.Cid, revision uint64,
-	next api.Cid) error {
-	return f.Remove(ctx, id+" for "+next.String(), c, revision)
 }
 
 // Removals implements console.Pins.

@@ -25,7 +25,8 @@ type pinSearch struct {
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
-	pinned uint64 // pins in the pinset
+	pinned uint64           // pins in the pinset
+	hidden map[api.Cid]bool // versions of names
 }
 
 // projectKey is the metadata key that groups pins into projects.
@@ -75,8 +76,7 @@ func readSearch(q url.Values) pinSearch {
 
 // Searches reports whether the search excludes any pins.
 func (s pinSearch) Searches() bool {
-	s.Sort, s.After, s.Before, s.pinned = "", "", "", 0
-	return s != pinSearch{}
+	return s.Text+s.Project+s.State+s.CID+s.Name+s.Meta != ""
 }
 
 // needsSort reports whether the console has to collect and sort all matches for the first page.
@@ -86,7 +86,7 @@ func (s pinSearch) needsSort() bool {
 
 // matches reports whether a pin matches the search. It ignores the state.
 func (s pinSearch) matches(p api.Pin) bool {
-	if key, value, _ := s.meta(); !hasMeta(p, key, value) ||
+	if key, value, _ := s.meta(); s.hidden[p.Cid] || !hasMeta(p, key, value) ||
 		s.Project != "" && p.Metadata[projectKey] != s.Project {
 		return false
 	}

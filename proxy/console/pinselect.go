@@ -68,11 +68,7 @@ func (c *Console) changeSelected(w http.ResponseWriter, r *http.Request) error {
 	if r.PostForm.Get("do") == "remove" && r.PostForm.Has("all") {
 		to = pinsRoot // the search has no results any more
 	}
-	separator := "?"
-	if strings.Contains(to, "?") {
-		separator = "&"
-	}
-	http.Redirect(w, r, to+separator+result.Encode(), http.StatusSeeOther)
+	http.Redirect(w, r, withQuery(to, result), http.StatusSeeOther)
 	return nil
 }
 
@@ -128,6 +124,13 @@ func (c *Console) allPins(ctx context.Context, s pinSearch) (cids []api.Cid, err
 	}
 	if filter.Value == storedFilter {
 		return nil, badRequest("select these pins one by one, because their state can change")
+	}
+	if s.State == "" { // as in the list
+		names, err := c.o.Names.List(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.hidden = c.versionPins(ctx, names)
 	}
 	scan, err := c.scanFor(s)
 	for from := ""; err == nil; {

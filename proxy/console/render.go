@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"html/template"
@@ -42,7 +43,7 @@ func loadPages(a *assets) (map[string]*template.Template, error) {
 	return pages, nil
 }
 
-// link is an entry of the navigation.
+// link is a link to a page.
 type link struct{ Path, Icon, Title string }
 
 // navigation lists the pages of the main menu.
@@ -50,7 +51,6 @@ func navigation() []link {
 	return []link{
 		{Root, "overview", "Overview"},
 		{pinsRoot, "content", "Content"},
-		{Root + "files", "files", "Files"},
 		{historyRoot, "history", "History"},
 		{Root + "health", "health", "Health"},
 		{adminRoot, "admin", "Admin"},
@@ -68,6 +68,9 @@ func navigationFor(r *http.Request) []link {
 func section(p string) string {
 	if p == Root+"events" {
 		return historyRoot
+	}
+	if strings.HasPrefix(p, filesRoot) || strings.HasPrefix(p, namesRoot) {
+		return pinsRoot
 	}
 	for _, l := range navigation() {
 		if l.Path != Root && strings.HasPrefix(p, l.Path+"/") {
@@ -117,6 +120,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, status int, name,
 
 // userText describes the user and their permissions in the footer.
 func userText(user access.Identity) string {
+	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes) // admin includes the others
 	switch user.Kind {
 	case access.KindAnybody, access.KindCertificate, "":
 		return "No sign-in required: you can do everything"
@@ -125,9 +129,9 @@ func userText(user access.Identity) string {
 	case access.KindKubo:
 		return "Signed in as " + user.String()
 	case access.KindOIDC:
-		return fmt.Sprintf("Signed in as %s (%s)", user.Name, user.Scopes)
+		return fmt.Sprintf("Signed in as %s (%s)", user.Name, scopes)
 	}
-	return fmt.Sprintf("Signed in as %s (%s)", user, user.Scopes)
+	return fmt.Sprintf("Signed in as %s (%s)", user, scopes)
 }
 
 // can reports whether the user may send a request to a path that requires these scopes. Pages offer

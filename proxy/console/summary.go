@@ -2,6 +2,8 @@ package console
 
 import (
 	"cmp"
+	"encoding/json"
+	"net/http"
 	"slices"
 	"time"
 
@@ -19,7 +21,7 @@ const (
 	distinctPins = 1000
 )
 
-// historyLine is an outage, or a group of similar events.
+// historyLine is an outage, a change of a name, or a group of similar events.
 type historyLine struct {
 	Icon, Class string
 	When        string
@@ -27,6 +29,7 @@ type historyLine struct {
 	More        int // further pins
 	What        string
 	Who         string
+	Was, Undo   string // of a name: its earlier title, and the request that undoes the change
 	from, to    time.Time
 	cids        map[string]bool
 }
@@ -37,7 +40,8 @@ type namedPin struct{ CID, Path, Name string }
 // summary groups events into lines. It takes them from the latest to the earliest.
 type summary struct {
 	from, until, now time.Time
-	names            map[string]string // of tokens, by their IDs in events
+	who              func(account string) string
+	versions         map[string]bool // CIDs whose events the changes of names explain
 
 	lines    []*historyLine
 	latest   map[string]*historyLine // by event type and user
@@ -55,6 +59,12 @@ func (s *summary) add(e wire.Event) bool {
 	if s.latest == nil {
 		s.latest, s.nameless = make(map[string]*historyLine), make(map[string][]*namedPin)
 	}
+	if e.Name == uploadPin {
+		s.forget(e)
+	}
+	if e.Name == uploadPin || s.versions[e.Cid] {
+		return true
+	}
 	key := e.Type + " " + e.By
 	line := s.latest[key]
 	begins := line == nil || line.from.Sub(e.At) > groupWithin
@@ -63,8 +73,10 @@ func (s *summary) add(e wire.Event) bool {
 		return false
 	}
 	if begins {
-		line = &historyLine{Icon: "add", What: "pinned", Who: cmp.Or(s.names[e.By], e.By), to: e.At,
-			cids: make(map[string]bool)}
+		line = &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
+		if e.By != "" { // else it is unknown
+			line.Who = s.who(e.By)
+		}
 		switch {
 		case e.Type == wire.EventUnpinned:
 			line.Icon, line.What = "remove", "unpinned"
@@ -103,6 +115,51 @@ func (s *summary) name(line *historyLine, e wire.Event) {
 	if e.Name == "" {
 		s.nameless[e.Cid] = append(s.nameless[e.Cid], pin)
 	}
+}
+
+// forget removes the end of a temporary pin from its line. Only its first event has its name.
+func (s *summary) forget(e wire.Event) {
+	for _, line := range s.lines {
+		if i := slices.IndexFunc(line.Pins, func(p *namedPin) bool { return p.CID == e.Cid }); i >= 0 {
+			line.Pins = slices.Delete(line.Pins, i, i+1)
+		} else if line.cids[e.Cid] {
+			line.More--
+		}
+	}
+}
+
+// addChanges adds the changes of names during the time of the page, until the page is full.
+func (s *summary) addChanges(lines []*historyLine) {
+	lines = slices.DeleteFunc(lines, func(l *historyLine) bool {
+		return l.to.Before(s.from) || !l.to.Before(s.until) || s.more && l.to.Before(s.oldest)
+	})
+	if len(lines) > historyLines {
+		s.more, s.oldest = true, lines[historyLines-1].to
+	}
+	s.lines = slices.DeleteFunc(append(s.lines, lines...), func(l *historyLine) bool {
+		return len(l.Pins)+l.More == 0 || s.more && l.to.Before(s.oldest)
+	})
+}
+
+// nameLines puts changes of names into words. The latest change of each name can be undone.
+func (c *Console) nameLines(r *http.Request, changes []wire.NameChange,
+	now time.Time) (lines []*historyLine) {
+	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
+		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
+		wire.DidHandOver: "user", wire.DidTakeDown: "bad", wire.DidRestore: "good",
+		wire.DidRemove: "remove"}
+	seen := make(map[string]bool)
+	for _, did := range changes {
+		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: c.who(did.By), What: did.Did,
+			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}}, Was: did.Was,
+			When: human.Ago(did.At, now), from: did.At, to: did.At}
+		if did.Undo != nil && !seen[did.IPNS] && mayManage(r, did.Account) {
+			undo, _ := json.Marshal(did.Undo) // never fails
+			line.Undo = string(undo)
+		}
+		lines, seen[did.IPNS] = append(lines, line), true
+	}
+	return lines
 }
 
 // addOutages adds the outages during the time of the page.

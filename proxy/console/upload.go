@@ -32,6 +32,8 @@ type upload struct {
 	fields url.Values
 	// onTop is called with the name of each top-level file or folder. Its error ends the upload.
 	onTop func(name string) error
+	// folder is put before the path of each file. It is empty, or ends with a slash.
+	folder string
 
 	parts   *multipart.Reader
 	next    *multipart.Part // the first file
@@ -173,7 +175,7 @@ func (u *upload) copyTo(form *multipart.Writer) error {
 				}
 			}
 			last = top
-			if err := copyFile(form, name, part); err != nil {
+			if err := copyFile(form, u.folder+name, part); err != nil {
 				return err
 			}
 		}

@@ -154,13 +154,20 @@ func (b *Tab) Goto(url string, width int64, scheme string) {
 	b.mu.Lock()
 	b.requests, b.responses, b.blocked, b.errors, b.bytes = nil, nil, nil, nil, 0
 	b.mu.Unlock()
+	b.Emulate(width, scheme)
+	b.Do(chromedp.Navigate(url))
+}
+
+// Emulate changes the width and the colour scheme of the window.
+func (b *Tab) Emulate(width int64, scheme string) {
+	b.T.Helper()
 	b.Do(chromedp.EmulateViewport(width, 800),
 		chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 			_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 				Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 			})
 			return err
-		}), chromedp.Navigate(url))
+		}))
 }
 
 // Weight returns how many bytes the page has loaded over the network.

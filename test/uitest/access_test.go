@@ -26,7 +26,7 @@ func TestCredentials(t *testing.T) {
 	}
 	url := c.Peers[1].API + "/ui/"
 
-	b.Goto(url+"health", 1280, "light")
+	b.Goto(url+"health", wide, "light")
 	b.Shoot("console-sign-in")
 	for wrong, fault := range map[string]string{"a wrong password": "rong user or password",
 		"ul_" + strings.Repeat("0", 64): "token is unknown"} {
@@ -42,7 +42,7 @@ func TestCredentials(t *testing.T) {
 	b.Click("#sign-out")
 	says(b, live, "h1", "Sign in")
 	b.SignIn("anybody", token)
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	says(b, live, "#summary", "3 of 3 peers answer")
 	says(b, live, ".foot", "Signed in as token "+id+" (read)")
 	c.Kill(c.Peers[2])
@@ -69,7 +69,7 @@ func endsWithCredential(b *browser.Tab, c *itest.Cluster) {
 		b.T.Fatal(err)
 	}
 	b.SignIn("anybody", token)
-	b.Goto(c.Peers[1].API+"/ui/events", 1280, "light")
+	b.Goto(c.Peers[1].API+"/ui/events", wide, "light")
 	says(b, live, "#stream", "New events appear here as they happen.")
 	if _, err := c.Peers[0].Do(http.MethodDelete, "/access/tokens/"+id); err != nil {
 		b.T.Fatal(err)

@@ -76,7 +76,7 @@ func addsDropped(b *browser.Tab, c *itest.Cluster, page, script string) {
 		"photos/empty.txt":             {}, "photos/in ner/+x.html": []byte("<b>x</b>"),
 	}
 	dir := writeTree(b.T, tree)
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Drop("form.upload", filepath.Join(dir, "large.bin"),
 		filepath.Join(dir, `a "quoted" 100%25 ü.txt`), filepath.Join(dir, "photos"))
 	says(b, live, ".chosen", "Selected: 5 files, 24.0 MiB")
@@ -143,7 +143,7 @@ func servesTree(b *browser.Tab, c *itest.Cluster, cid string, tree map[string][]
 func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 	dir := writeTree(b.T, map[string][]byte{"one.txt": []byte("one, by keyboard"),
 		"d/two.txt": []byte("two"), "d/deep/er/three.txt": []byte("three")})
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.TabTo("#upload-files")
 	b.Choose("#upload-files", filepath.Join(dir, "one.txt"))
 	b.TabTo("#upload-folder")
@@ -184,7 +184,7 @@ func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	const name = `a "b" ü 100%.txt`
 	dir := writeTree(b.T, map[string][]byte{name: []byte("without scripts"), "d/é/f": []byte("f")})
 	b.NoScripts()
-	b.Goto(page, 400, "light")
+	b.Goto(page, narrow, "light")
 	b.Choose("#upload-files", filepath.Join(dir, name))
 	b.Choose("#upload-folder", filepath.Join(dir, "d"))
 	b.Click("#options summary")
@@ -214,7 +214,7 @@ func sparse(t testing.TB, size int64) string {
 }
 
 func cancelsAdd(b *browser.Tab, page string) {
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Choose("#upload-files", sparse(b.T, 4<<30))
 	b.Click("form.upload button.main")
 	says(b, live, ".sent", " of 4.0 GiB, file 1 of 1: large")
@@ -228,7 +228,7 @@ func cancelsAdd(b *browser.Tab, page string) {
 
 // refusesAdd checks the errors of refused uploads, including one in the middle of a large file.
 func refusesAdd(b *browser.Tab, page string) {
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Click("form.upload button.main")
 	says(b, live, "#outcome", "Choose a file or a folder first.")
 	browser.Evaluate[string](b, "document.querySelector('#copies').innerHTML = '<option value=99>'")
@@ -248,7 +248,7 @@ func addsWithoutLeader(b *browser.Tab, c *itest.Cluster, page string) {
 	leader, others := leaderOf(b.T, c)
 	rest := slices.DeleteFunc(append(others, leader),
 		func(p *itest.Peer) bool { return p == c.Peers[0] })
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	for _, p := range rest {
 		c.Kill(p)
 	}
@@ -261,12 +261,12 @@ func addsWithoutLeader(b *browser.Tab, c *itest.Cluster, page string) {
 	})
 	b.Choose("#upload-files", sparse(b.T, 30<<20))
 	b.Click("form.upload button.main")
-	says(b, 2*live, "#outcome", "The cluster has no leader")
+	says(b, live, "#outcome", "The cluster has no leader")
 	b.Shoot("console-add-no-leader")
 	begin := time.Now()
-	b.Goto(strings.Replace(page, "/add", "/files", 1), 1280, "light")
+	b.Goto(strings.Replace(page, "/add", "/files", 1), wide, "light")
 	says(b, live, "main", "The cluster has no leader")
-	if took := time.Since(begin); took > 2*live {
+	if took := time.Since(begin); took > 2*promptly {
 		b.T.Errorf("the page with the files took %s", took)
 	}
 	for _, p := range rest {

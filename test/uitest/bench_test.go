@@ -70,7 +70,7 @@ func measure(tab *browser.Tab, name, url string, rounds int) {
 	var first, shown []float64
 	bytes := 0.
 	for range rounds {
-		tab.Goto(url, 1280, "light")
+		tab.Goto(url, wide, "light")
 		var got []float64
 		itest.Eventually(tab.T, time.Minute, func() error {
 			if got = browser.Evaluate[[]float64](tab, timings); len(got) == 0 {
@@ -90,7 +90,7 @@ func median(values []float64) string {
 
 // awaitCalm waits until all pins are stored.
 func awaitCalm(tab *browser.Tab, p *itest.Peer) {
-	tab.Goto(p.API+"/ui/pins", 1280, "light")
+	tab.Goto(p.API+"/ui/pins", wide, "light")
 	itest.Eventually(tab.T, 20*time.Minute, func() error {
 		text := browser.Evaluate[string](tab, "document.querySelector('#counts').innerText")
 		if strings.Contains(text, "waiting") || strings.Contains(text, "fetching") {

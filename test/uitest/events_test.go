@@ -27,7 +27,7 @@ func TestEvents(t *testing.T) {
 	url := balancer.API + "/ui/events"
 	want := []string{pin(t, c.Peers[0], "before")}
 
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	says(b, live, "#events", want[0]) // rendered by the server, or from the stream
 	says(b, live, "#stream", "New events appear here as they happen.")
 	for i, p := range c.Peers {
@@ -35,7 +35,7 @@ func TestEvents(t *testing.T) {
 		says(b, soon, "#events tbody", want[i+1])
 	}
 	says(b, live, "#events tbody", c.Peers[2].Name) // each peer reports its status
-	says(b, 3*live, "#rate", "in the last 10 seconds")
+	says(b, live, "#rate", "in the last 10 seconds")
 	t.Run("filter", func(t *testing.T) { filters(b.In(t)) })
 	t.Run("pause", func(t *testing.T) { want = append(want, pauses(b.In(t), c)) })
 	t.Run("a peer is killed", func(t *testing.T) { want = goesOn(b.In(t), c, want) })

@@ -69,11 +69,15 @@ func listed(t testing.TB, p *itest.Peer, dir string, want ...string) {
 }
 
 func makesFolder(b *browser.Tab, c *itest.Cluster, page string) {
-	b.Goto(page, 1280, "light")
+	b.Goto(c.Peers[0].API+"/ui/pins", wide, "light")
+	b.Shoot("console-content-empty")
+	b.Click("#files a")
 	says(b, live, "main", "This folder is empty.")
+	b.Click("#folder summary")
 	b.Type("#new-folder", odd+"\r")
 	says(b, live, "#entries", odd)
 	listed(b.T, c.Peers[1], "/", odd)
+	b.Click("#folder summary")
 	b.Type("#new-folder", odd+"\r")
 	says(b, live, "#new-folder-fault", "already")
 	itest.Eventually(b.T, live, func() error {
@@ -92,7 +96,7 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 		"one.txt": []byte("one"), odd: []byte("odd"), "photos/in ner/two.txt": []byte("two"),
 		"photos/nothing/": nil, "photos/empty": {},
 	})
-	b.Goto(pageOf(page, "/"+odd), 1280, "light")
+	b.Goto(pageOf(page, "/"+odd), wide, "light")
 	b.Choose("#upload-files", filepath.Join(dir, "one.txt"), filepath.Join(dir, odd))
 	says(b, time.Minute, "#entries", "one.txt")
 	b.Drop("main", filepath.Join(dir, "photos"))
@@ -124,7 +128,7 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 // replacesFile uploads a new version of a file. The name stays the same.
 func replacesFile(b *browser.Tab, c *itest.Cluster, page string) {
 	dir := writeTree(b.T, map[string][]byte{"another name": []byte("one, second version")})
-	b.Goto(pageOf(page, "/"+odd+"/one.txt"), 1280, "light")
+	b.Goto(pageOf(page, "/"+odd+"/one.txt"), wide, "light")
 	b.Choose("#replace-file", filepath.Join(dir, "another name"))
 	says(b, time.Minute, "#about", "19 B")
 	itest.Eventually(b.T, time.Minute, func() error {
@@ -139,7 +143,7 @@ func replacesFile(b *browser.Tab, c *itest.Cluster, page string) {
 
 // renamesByKeyboard renames and moves a file without a mouse. The first attempt fails.
 func renamesByKeyboard(b *browser.Tab, c *itest.Cluster, page, script string) {
-	b.Goto(pageOf(page, "/"+odd), 1280, "light")
+	b.Goto(pageOf(page, "/"+odd), wide, "light")
 	b.TabTo(`#entries a.pin[href*="one.txt"]`)
 	b.Press("\r")
 	b.TabTo("#rename summary")
@@ -166,7 +170,7 @@ func renamesByKeyboard(b *browser.Tab, c *itest.Cluster, page, script string) {
 }
 
 func removes(b *browser.Tab, c *itest.Cluster, page string) {
-	b.Goto(pageOf(page, "/"+odd+"/photos"), 1280, "light")
+	b.Goto(pageOf(page, "/"+odd+"/photos"), wide, "light")
 	b.Click("#remove summary")
 	says(b, live, "#remove", "all 3 entries in it")
 	b.Shoot("console-files-remove")
@@ -184,9 +188,9 @@ func removes(b *browser.Tab, c *itest.Cluster, page string) {
 func changesWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	dir := writeTree(b.T, map[string][]byte{"plain ü.txt": []byte("plain")})
 	b.NoScripts()
-	b.Goto(pageOf(page, "/"+odd), 400, "light")
+	b.Goto(pageOf(page, "/"+odd), narrow, "light")
 	b.Choose("#upload-files", filepath.Join(dir, "plain ü.txt"))
-	b.Click("form.upload button[type=submit]")
+	b.Click("#upload button[type=submit]")
 	says(b, live, "#entries", "plain ü.txt")
 	listed(b.T, c.Peers[1], "/"+odd, "plain ü.txt")
 	b.Click("#entries a.pin")
@@ -217,7 +221,7 @@ func looksAtLargeFolder(b *browser.Tab, c *itest.Cluster, page, script string) {
 	}
 	for _, again := range []string{"first", "again"} {
 		began := time.Now()
-		b.Goto(pageOf(page, "/large"), 1280, "light")
+		b.Goto(pageOf(page, "/large"), wide, "light")
 		b.T.Logf("the page of %d entries, %s: %s, %d bytes", n, again,
 			time.Since(began).Round(time.Millisecond), b.Weight())
 	}
@@ -250,7 +254,7 @@ func TestWhoMayChangeFiles(t *testing.T) {
 		b := b.In(t)
 		b.SignIn("anybody", token)
 		for _, path := range []string{"add", "files", "files?path=/f"} {
-			b.Goto(page+path, 1280, "light")
+			b.Goto(page+path, wide, "light")
 			if n := browser.Evaluate[int64](b,
 				"document.querySelectorAll('form, summary, input').length"); n > 0 {
 				t.Errorf("%s has %d forms and inputs", path, n)
@@ -262,7 +266,7 @@ func TestWhoMayChangeFiles(t *testing.T) {
 	t.Run("quota", func(t *testing.T) {
 		b := browser.Open(t) // not signed in yet
 		b.SignIn("anybody", limitedToken(t, c.Peers[0], admin))
-		b.Goto(page+"add", 1280, "light")
+		b.Goto(page+"add", wide, "light")
 		b.Choose("#upload-files", sparse(t, 5<<20))
 		b.Click("form.upload button.main")
 		says(b, time.Minute, "#outcome", "Upload failed")

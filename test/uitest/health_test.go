@@ -21,8 +21,8 @@ func TestHealth(t *testing.T) {
 		}
 	}
 	url := c.Peers[0].API + "/ui/health"
-	b.Goto(url, 1280, "light")
-	says(b, 3*live, "#connected", "All 3 peers and their IPFS nodes are connected.")
+	b.Goto(url, wide, "light")
+	says(b, live, "#connected", "All 3 peers and their IPFS nodes are connected.")
 	counts(b, live, 3, ".graph .vertex.peer.good")
 	counts(b, live, 3, ".graph .vertex.node.good")
 	counts(b, live, 9, ".graph .link.good")
@@ -38,7 +38,7 @@ func TestHealth(t *testing.T) {
 	}
 	shot{"health", url, "are connected", script}.check(t, b)
 
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	isDrawn(b, "memory")
 	browser.Evaluate[bool](b, "document.querySelector('#figure-memory canvas').kept = true")
 	c.Kill(c.Peers[2])
@@ -52,7 +52,7 @@ func TestHealth(t *testing.T) {
 	}
 	shot{"health-killed", url, "does not answer", script}.check(t, b)
 	c.Restart(c.Peers[2])
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	counts(b, time.Minute, 9, ".graph .link.good")
 
 	c.Pause(c.Peers[1])

@@ -20,7 +20,7 @@ func TestContentTasks(t *testing.T) {
 	c := itest.Start(t)
 	page := c.Peers[0].API + "/ui/pins"
 
-	t.Run("publish and share", func(t *testing.T) { publishes(b.In(t), c, page) })
+	t.Run("upload and share", func(t *testing.T) { uploadsIntoProject(b.In(t), page) })
 	t.Run("replace a website", func(t *testing.T) { replacesWebsite(b.In(t), c, page) })
 	t.Run("add again", func(t *testing.T) { addsAgain(b.In(t), c, page) })
 	fillCluster(t, b.In(t), page)
@@ -33,19 +33,18 @@ func TestContentTasks(t *testing.T) {
 	t.Run("change many", func(t *testing.T) { changesMany(b.In(t), c, page) })
 }
 
-// publishes drops a folder on the list and copies its link, with one click.
-func publishes(b *browser.Tab, c *itest.Cluster, page string) {
+// uploadsIntoProject drops a folder on a project and copies its link, with one click.
+func uploadsIntoProject(b *browser.Tab, page string) {
 	dir := writeTree(b.T, website(b.T, "first edition"))
-	b.Goto(page, 1280, "light")
+	b.Goto(page+"?project=Festival", wide, "light")
 	b.Drop("main", filepath.Join(dir, "harbour-festival"))
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	link := attribute(b, "#outcome a.open", "href")
 	b.Click("#outcome .copy")
 	says(b, live, "#outcome .copy", "Copied")
-	within(b, "publish a folder and copy its link", 1)
+	within(b, "upload a folder and copy its link", 1)
 	b.Shoot("console-published")
-	says(b, live, "#pins", "harbour-festival")
-	b.Goto(link, 1280, "light")
+	b.Goto(link, wide, "light")
 	says(b, live, "h1", "Harbour festival, first edition")
 }
 
@@ -66,26 +65,19 @@ func pinNamed(t testing.TB, c *itest.Cluster, name string) string {
 	return found
 }
 
-// replacesWebsite uploads a new version of a website. It keeps the name, the labels, the number of
-// copies and the permanent link.
+// replacesWebsite uploads a new version of a website. It keeps the name, the labels and the number
+// of copies. Then it gets a published name.
 func replacesWebsite(b *browser.Tab, c *itest.Cluster, page string) {
 	old := pinNamed(b.T, c, "harbour-festival")
 	if _, err := c.Peers[0].Do(http.MethodPost, "/pins/"+old+"?name=harbour-festival&"+
 		"meta-project=Festival&replication-min=2&replication-max=2"); err != nil {
 		b.T.Fatal(err)
 	}
-	b.Goto(page+"/"+old, 1280, "light")
-	b.Click("#permanent")
-	says(b, live, "#done", "Permanent link created.")
-	address := attribute(b, "a.permanent", "href")
-	b.Shoot("console-permanent")
-	within(b, "create a permanent link for a website", 1)
-
 	dir := writeTree(b.T, website(b.T, "second edition"))
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Click("#pins a.pin")
-	says(b, live, "#replace", "Upload a new version")
-	b.Choose("#replace-folder", filepath.Join(dir, "harbour-festival"))
+	says(b, live, "#replace", "Replace")
+	b.Choose("#replace-file", filepath.Join(dir, "harbour-festival"))
 	says(b, time.Minute, "#done", "New version uploaded.")
 	within(b, "replace a website", 2)
 	next := pinNamed(b.T, c, "harbour-festival")
@@ -97,7 +89,9 @@ func replacesWebsite(b *browser.Tab, c *itest.Cluster, page string) {
 	if _, err := c.Peers[2].Allocation(old); err == nil {
 		b.T.Error("the old version is still pinned")
 	}
-	b.Goto(address, 1280, "light")
+	b.Click("#publish")
+	says(b, time.Minute, "#done", "published harbour-festival")
+	b.Goto(attribute(b, "#open", "href"), wide, "light")
 	says(b, live, "h1", "Harbour festival, second edition")
 	c.Acked(next)
 }
@@ -110,7 +104,7 @@ func addsAgain(b *browser.Tab, c *itest.Cluster, page string) {
 		b.T.Fatal(err)
 	}
 	dir := writeTree(b.T, website(b.T, "second edition"))
-	b.Goto(page, 1280, "light")
+	b.Goto(page+"?project=Festival", wide, "light")
 	b.Drop("main", filepath.Join(dir, "harbour-festival"))
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	pin, err := c.Peers[1].Allocation(cid)
@@ -128,7 +122,7 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 		files = append(files, filepath.Join(dir, name))
 	}
 	add := strings.Replace(page, "/pins", "/add", 1)
-	b.Goto(add, 1280, "light")
+	b.Goto(add, wide, "light")
 	b.Click("#options summary")
 	b.Type("#project", "Festival photos")
 	b.Choose("#upload-files", files...)
@@ -137,7 +131,7 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	b.Shoot("console-add-options")
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
-	b.Goto(page, 1280, "light")
+	b.Goto(page+"?project=Tides", wide, "light")
 	b.Drop("main", filepath.Join(writeTree(t, dataset(6)), "tide-gauges"))
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 }
@@ -154,7 +148,7 @@ func isCompact(b *browser.Tab, c *itest.Cluster, page string) {
 	if err != nil {
 		b.T.Fatal(err)
 	}
-	b.Goto(page+"?project=Minutes", 400, "light")
+	b.Goto(page+"?project=Minutes", narrow, "light")
 	b.Shoot("console-content-fifty")
 	rows, height := browser.Evaluate[int64](b, "document.querySelectorAll('#pins li').length"),
 		browser.Evaluate[int64](b, "document.documentElement.scrollHeight")
@@ -168,18 +162,23 @@ func isCompact(b *browser.Tab, c *itest.Cluster, page string) {
 func searches(b *browser.Tab, c *itest.Cluster, page string) {
 	cid := pinNamed(b.T, c, "tide-gauges")
 	for _, text := range []string{"GAUGE", cid[:12] + "…" + cid[len(cid)-5:]} {
-		b.Goto(page, 1280, "light")
+		b.Goto(page, wide, "light")
 		b.Type("#search", text+"\r")
 		says(b, live, "#counts", "1 found")
 		says(b, live, "#pins", "tide-gauges")
 	}
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Type("#search", "project=Festival photos\r")
 	says(b, live, "#counts", "12 found")
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Type("#search", "https://gateway.example/ipfs/"+cid+"/README.md\r")
 	says(b, live, "h1", "tide-gauges")
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
+	b.Type("#search", "2026-03\r")
+	says(b, live, "#inside", "in tide-gauges")
+	b.Click("#inside a.pin")
+	says(b, live, "pre.preview", "2026-03-01")
+	b.Goto(page, wide, "light")
 	b.Type("#search", "no such thing\r")
 	says(b, live, ".empty", "No matching content.")
 	b.NoFaults()
@@ -197,11 +196,11 @@ func fixesStuckPin(t *testing.T, b *browser.Tab, c *itest.Cluster, page, script 
 		b.T.Fatal(err)
 	}
 	shot{"stuck", page + "/" + cid, "No peer has the complete content", script}.check(t, b)
-	b.Goto(page+"/"+cid, 1280, "light")
+	b.Goto(page+"/"+cid, wide, "light")
 	b.Choose("#upload-files", filepath.Join(dir, "other.log"))
 	says(b, live, "#outcome", "has other content")
 	b.Clicks()
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	says(b, live, "#pins", "pilot.log")
 	b.Click("#pins a.pin")
 	says(b, live, "#repair", "No peer has the complete content")
@@ -216,7 +215,7 @@ func fixesStuckPin(t *testing.T, b *browser.Tab, c *itest.Cluster, page, script 
 // removesProject removes all photos, and then restores them.
 func removesProject(b *browser.Tab, c *itest.Cluster, page string) {
 	cid := pinNamed(b.T, c, "IMG_2041.jpg")
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Click(fmt.Sprintf(".projects a[href=%q]", "/ui/pins?"+url.Values{
 		"project": {"Festival photos"}}.Encode()))
 	says(b, live, "h1", "Festival photos")
@@ -239,7 +238,7 @@ func removesProject(b *browser.Tab, c *itest.Cluster, page string) {
 // changesMany changes the project and the number of copies of selected pins.
 func changesMany(b *browser.Tab, c *itest.Cluster, page string) {
 	cid := pinNamed(b.T, c, "IMG_2041.jpg")
-	b.Goto(page+"?project=Festival+photos", 1280, "light")
+	b.Goto(page+"?project=Festival+photos", wide, "light")
 	b.Click("#every")
 	says(b, live, "#selected", "12 selected")
 	b.Shoot("console-selected")
@@ -247,7 +246,7 @@ func changesMany(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Type("#chosen input[name=project]", "Archive")
 	b.Click("#chosen button[value=project]")
 	says(b, live, "#done", "12 pins changed")
-	b.Goto(page+"?project=Archive", 1280, "light")
+	b.Goto(page+"?project=Archive", wide, "light")
 	b.Click("#pin-" + cid + " input")
 	b.Click("#chosen .menu:nth-of-type(4) summary")
 	browser.Evaluate[string](b, "document.querySelector('#chosen select[name=copies]').value = '2'")

@@ -40,7 +40,7 @@ func TestPagesOfOtherSites(t *testing.T) {
 	}
 	c.As(admin)
 	b.SignIn("anybody", admin)
-	b.Goto(p.API+"/ui/", 1280, "light")
+	b.Goto(p.API+"/ui/", wide, "light")
 	if status := b.StatusOf("/ui/"); status != http.StatusOK {
 		t.Fatalf("the administrator gets %d", status)
 	}
@@ -51,7 +51,7 @@ func tryFromAnotherSite(b *browser.Tab, p *itest.Peer, site, kept string) {
 	t := b.T
 	before := stateOf(t, p)
 	fresh := itest.InlineCID("of another site")
-	b.Goto(site, 400, "light")
+	b.Goto(site, narrow, "light")
 	for _, path := range []string{
 		"/pins/" + fresh, "/api/v0/pin/add?arg=" + fresh, "/api/v0/pin/rm?arg=" + kept,
 		"/api/v0/files/mkdir?arg=/evil", "/api/v0/key/gen?arg=evil",
@@ -138,7 +138,7 @@ func TestHostileNames(t *testing.T) {
 		"pins/" + name, "add", "files", "files?path=/" + name, "files?path=/" + name + "/" + name,
 		"health", "events", name,
 	} {
-		b.Goto(p.API+"/ui/"+page, 1280, "light")
+		b.Goto(p.API+"/ui/"+page, wide, "light")
 		if page == "events" {
 			if _, err := p.Do(http.MethodPost, p.API+"/pins/"+itest.InlineCID("later")+"?name="+
 				name); err != nil {

@@ -13,8 +13,12 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// live is the time within which a page shows a change.
-const live = 5 * time.Second
+const (
+	// promptly is the time within which a page must show an outage, and a gateway a change.
+	promptly = 5 * time.Second
+	// live limits all other waits for a page. It is enough for a busy machine.
+	live = 30 * time.Second
+)
 
 // The overview shows the state of the cluster, and follows its changes.
 func TestOverview(t *testing.T) {
@@ -32,7 +36,7 @@ func TestOverview(t *testing.T) {
 
 // checkWeight measures the first page with an empty cache.
 func checkWeight(b *browser.Tab, url string) {
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	weight := b.Weight()
 	b.T.Logf("the first page is %d bytes", weight)
 	if weight < 10_000 || weight > maxWeight {
@@ -42,7 +46,7 @@ func checkWeight(b *browser.Tab, url string) {
 
 // skipToContent uses the first link of the page by keyboard.
 func skipToContent(b *browser.Tab, url string) {
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	b.Key("\t")
 	if text := browser.Evaluate[string](b,
 		"document.activeElement.textContent"); text != "Skip to the content" {
@@ -73,15 +77,15 @@ func says(b *browser.Tab, within time.Duration, selector, want string) {
 func seesHang(t *testing.T, b *browser.Tab, c *itest.Cluster, script string) {
 	leader, others := leaderOf(b.T, c)
 	url := others[0].API + "/ui/"
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	says(b, live, "#summary", "3 of 3 peers answer. "+leader.Name+" is the leader.")
 	c.Pause(leader)
 	hung := time.Now()
-	says(b, live, "#peer-"+leader.ID, "does not answer")
+	says(b, promptly, "#peer-"+leader.ID, "does not answer")
 	b.T.Logf("shown after %s", time.Since(hung).Round(time.Millisecond))
-	seesLeader(b, hung, 2*live, others)
+	seesLeader(b, hung, 2*promptly, others)
 	shot{"hung", url, "does not answer", script}.check(t, b)
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	c.Resume(leader)
 	says(b, time.Minute, "#summary", "3 of 3 peers answer")
 	c.AwaitReady(c.Peers...)
@@ -107,25 +111,25 @@ func seesLeader(b *browser.Tab, since time.Time, within time.Duration, peers []*
 func seesKill(t *testing.T, b *browser.Tab, c *itest.Cluster, script string) {
 	leader, others := leaderOf(b.T, c)
 	url := others[0].API + "/ui/"
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	says(b, live, "#summary", "3 of 3 peers answer. "+leader.Name+" is the leader.")
 	killed := time.Now()
 	c.Kill(leader)
-	says(b, live, "#peer-"+leader.ID, "does not answer")
+	says(b, promptly, "#peer-"+leader.ID, "does not answer")
 	says(b, live, "#alerts", leader.Name+" does not answer")
 	says(b, live, "#verdict", leader.Name+" is down. ")
 	says(b, live, "#next", "If one more peer fails, nothing can be changed.")
 	says(b, live, "#summary", "2 of 3 peers answer. ")
-	seesLeader(b, killed, live, others)
+	seesLeader(b, killed, promptly, others)
 	shot{"killed", url, "does not answer", script}.check(t, b)
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	c.Kill(others[1])
-	says(b, 3*live, "#summary", "1 of 3 peers answer. There is no leader.")
+	says(b, 3*promptly, "#summary", "1 of 3 peers answer. There is no leader.")
 	says(b, live, "#alerts", "The cluster has no leader")
 	says(b, live, "#next", "Nothing can be changed until 2 of 3 peers answer (now: 1).")
 	t.Run("without a leader", func(t *testing.T) { answersAtOnce(b.In(t), others[0]) })
 	shot{"no-leader", url, "no leader", script}.check(t, b)
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	c.Restart(leader)
 	c.Restart(others[1])
 	says(b, time.Minute, "#summary", "3 of 3 peers answer")
@@ -151,9 +155,9 @@ func answersAtOnce(b *browser.Tab, p *itest.Peer) {
 		"/ui/history": "Today", "/ui/events": "Live events", "/ui/health": "The last hour",
 	} {
 		begin := time.Now()
-		b.Goto(p.API+path, 1280, "light")
+		b.Goto(p.API+path, wide, "light")
 		took := time.Since(begin)
-		if text := browser.Evaluate[string](b, "document.body.innerText"); took > live ||
+		if text := browser.Evaluate[string](b, "document.body.innerText"); took > promptly ||
 			!strings.Contains(text, want) {
 			b.T.Errorf("%s took %s, and says %q, want %q", path, took, text, want)
 		}

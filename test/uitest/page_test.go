@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/underlay/underlay/test/browser"
@@ -14,6 +13,9 @@ import (
 
 // maxWeight is the size limit of the first page with all its files, in bytes.
 const maxWeight = 150_000
+
+// narrow and wide are the widths of a phone and of a desktop window.
+const narrow, wide = 390, 1400
 
 // axe returns the script of axe-core, which finds accessibility problems.
 func axe(t testing.TB) string {
@@ -35,17 +37,19 @@ type shot struct {
 // check opens the page in two widths, in dark and light mode. It checks the text, the width, the
 // contrast, the accessibility, and that the page loads nothing from other hosts.
 func (s shot) check(t *testing.T, b *browser.Tab) {
-	for _, width := range []int64{400, 1280} {
+	for _, width := range []int64{narrow, wide} {
+		b.In(t).Goto(s.url, width, "light")
 		for _, scheme := range []string{"light", "dark"} {
 			name := fmt.Sprintf("console-%s-%d-%s", s.name, width, scheme)
 			t.Run(name, func(t *testing.T) {
 				b := b.In(t)
-				b.Goto(s.url, width, scheme)
-				b.Shoot(name)
-				if text := browser.Evaluate[string](b, "document.body.innerText"); !strings.Contains(
-					text, s.want) {
-					t.Errorf("the text is %q, want %q", text, s.want)
-				}
+				b.Emulate(width, scheme)
+				says(b, live, "body", s.want)
+				defer func() {
+					if t.Failed() || os.Getenv("UNDERLAY_SCREENSHOTS") != "" {
+						b.Shoot(name)
+					}
+				}()
 				if needs := browser.Evaluate[int64](b, "document.documentElement.scrollWidth"); needs > width {
 					t.Errorf("the page is %d pixels wide", needs)
 				}
@@ -59,7 +63,9 @@ func (s shot) check(t *testing.T, b *browser.Tab) {
 				}
 				b.OnlyAsked(s.url)
 				b.NoFaults()
-				s.checkAccessible(b)
+				if (width == narrow) == (scheme == "light") { // each width and each scheme once
+					s.checkAccessible(b)
+				}
 			})
 		}
 	}

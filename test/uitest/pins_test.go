@@ -56,7 +56,7 @@ func showsInTime(t *testing.T, b *browser.Tab, page string) {
 			t.Errorf("%q took %s, want at most %s", query, took, most)
 		}
 	}
-	b.Goto(page, 400, "light")
+	b.Goto(page, narrow, "light")
 	t.Logf("%d pixels high at 400",
 		browser.Evaluate[int64](b, "document.documentElement.scrollHeight"))
 	b.Type("#search", "PIN 004711\r")
@@ -122,7 +122,7 @@ const rows = "[...document.querySelectorAll('#pins li')].map(r => r.id).join(' '
 
 // pagesByLinks clicks some pages forward and back.
 func pagesByLinks(b *browser.Tab, page string) {
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	seen := []string{browser.Evaluate[string](b, rows)}
 	follow := func(link string) string {
 		before := browser.Evaluate[string](b, "location.href")
@@ -170,10 +170,10 @@ func TestPin(t *testing.T) {
 
 	t.Run("progress", func(t *testing.T) {
 		b := b.In(t)
-		b.Goto(c.Peers[2].API+"/ui/pins?state=fetching", 1280, "light")
+		b.Goto(c.Peers[2].API+"/ui/pins?state=fetching", wide, "light")
 		says(b, live, "#pins", "late")
 		shot{"pin-fetching", page, "0 of 3 peers", script}.check(t, b)
-		b.Goto(page, 1280, "light")
+		b.Goto(page, wide, "light")
 		says(b, live, "#summary", "fetching")
 		says(b, live, "#holders", "0 blocks")
 		b.Click("#recover")
@@ -200,7 +200,7 @@ func fill(b *browser.Tab, selector, text string) {
 // repins changes the name, copies and label of the pin without JavaScript.
 func repins(b *browser.Tab, c *itest.Cluster, page, cid string) {
 	b.NoScripts()
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	fill(b, "#name", "moved")
 	fill(b, "#expires", "2001-01-01T00:00")
 	b.Click("#change button.main")
@@ -221,7 +221,7 @@ func repins(b *browser.Tab, c *itest.Cluster, page, cid string) {
 
 // keepsOthersChange sends an outdated form, which must not overwrite the change of another user.
 func keepsOthersChange(b *browser.Tab, c *itest.Cluster, page, cid string) {
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	if _, err := c.Peers[0].Do(http.MethodPost, "/pins/"+cid+"?name=by+another"); err != nil {
 		b.T.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func keepsOthersChange(b *browser.Tab, c *itest.Cluster, page, cid string) {
 // unpins removes the pin, and then restores it.
 func unpins(t *testing.T, b *browser.Tab, c *itest.Cluster, page, cid, script string) {
 	shot{"unpin", page + "/unpin", "Do you want to remove", script}.check(t, b)
-	b.Goto(page, 1280, "light")
+	b.Goto(page, wide, "light")
 	b.Click("#unpin")
 	says(b, live, ".notice.fine", "Removed 1 pin.")
 	for _, p := range c.Peers {
@@ -295,7 +295,7 @@ func TestPinsForReaders(t *testing.T) {
 		t.Run(who.name, func(t *testing.T) {
 			b := browser.Open(t) // a browser remembers its credential
 			b.SignIn("anybody", who.token)
-			b.Goto(page, 1280, "light")
+			b.Goto(page, wide, "light")
 			text := browser.Evaluate[string](b, "document.body.innerText")
 			if sees := strings.Contains(text, cid); sees != (who.token != "wrong") {
 				t.Errorf("the page says %q", text)

@@ -35,7 +35,7 @@ func TestReboundPages(t *testing.T) {
 			listener, path, _ := strings.Cut(rest, " ")
 			at := strings.Replace(map[string]string{"API": p.API, "REST": p.REST, "PSA": p.PSA}[listener],
 				"127.0.0.1", host, 1)
-			b.Goto(at+"/healthz", 400, "light")
+			b.Goto(at+"/healthz", narrow, "light")
 			got := browser.Evaluate[int64](b,
 				fmt.Sprintf(`fetch(%q, {method: %q, referrerPolicy: "no-referrer", headers: {
 				"X-Forwarded-For": "192.0.2.1", "Forwarded": "for=192.0.2.1", "X-Real-IP": "192.0.2.1", "User-Agent": "curl/8"}}).then(r => r.status)`, path, method))

@@ -44,7 +44,7 @@ func TestOperator(t *testing.T) {
 	}
 	t.Run("is all well", func(t *testing.T) {
 		b := b.In(t)
-		b.Goto(url, 1280, "light")
+		b.Goto(url, wide, "light")
 		says(b, live, "#verdict", "Everything is available.")
 		says(b, live, "#next", "One peer can fail without an interruption.")
 		within(b, "find out whether all is well", 0)
@@ -60,7 +60,7 @@ func retriesStuck(b *browser.Tab, c *itest.Cluster, url, script string) {
 	if _, err := c.Peers[0].Do(http.MethodPost, "/pins/"+nowhere+"?name=lost.mov"); err != nil {
 		b.T.Fatal(err)
 	}
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	says(b, live, "[aria-labelledby=fetching]", "lost.mov")
 	says(b, live, "#verdict", "except 1 pin without a complete copy yet.")
 	shot{"fetching", url, "lost.mov", script}.check(b.T.(*testing.T), b)
@@ -72,10 +72,10 @@ func retriesStuck(b *browser.Tab, c *itest.Cluster, url, script string) {
 
 // heals kills a peer, and waits until the others have made new copies of its content.
 func heals(b *browser.Tab, c *itest.Cluster, url, script string) {
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	lost := c.Peers[2]
 	c.Kill(lost)
-	says(b, 2*live, "#verdict", lost.Name+" is down. All content is still available.")
+	says(b, live, "#verdict", lost.Name+" is down. All content is still available.")
 	says(b, live, "#next", "only one reachable copy")
 	itest.Eventually(b.T, time.Minute, func() error {
 		if next := browser.Evaluate[string](b, "document.querySelector('#next').innerText"); next !=
@@ -87,14 +87,14 @@ func heals(b *browser.Tab, c *itest.Cluster, url, script string) {
 	c.Restart(lost)
 	c.AwaitReady(c.Peers...)
 	says(b, time.Minute, "#verdict", "Everything is available.")
-	b.Goto(url+"history", 1280, "light")
+	b.Goto(url+"history", wide, "light")
 	says(b, live, "#live", lost.Name+" was down for ")
 	says(b, live, "#live", "moved to other peers")
 	if cookies := browser.Evaluate[string](b, "document.cookie"); !strings.Contains(cookies, "zone=") {
 		b.T.Errorf("the browser does not send its time zone: %q", cookies)
 	}
 	says(b, live, "#live", "more pinned")
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	b.Clicks()
 	b.Click(`.top a[href="/ui/history"]`)
 	b.Click(`.tabs a[href$="yesterday"]`)
@@ -108,7 +108,7 @@ func heals(b *browser.Tab, c *itest.Cluster, url, script string) {
 func makesToken(b *browser.Tab, c *itest.Cluster, url, script string) {
 	t := b.T.(*testing.T)
 	shot{"admin-open", url + "admin", "Anyone who can open this page", script}.check(t, b)
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	b.Clicks()
 	b.Click(`.top a[href="/ui/admin"]`)
 	b.Type("#user-name", "ada")
@@ -123,7 +123,7 @@ func makesToken(b *browser.Tab, c *itest.Cluster, url, script string) {
 	says(b, live, "#made", "export UNDERLAY_TOKEN=ul_")
 	c.As(browser.Evaluate[string](b, "document.querySelector('#secret').textContent"))
 
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	b.Clicks()
 	b.Click(`.top a[href="/ui/admin"]`)
 	b.Type("#token-name", "ci")
@@ -138,7 +138,7 @@ func makesToken(b *browser.Tab, c *itest.Cluster, url, script string) {
 		t.Errorf("a request with the token: status %d, %v", status, err)
 	}
 
-	b.Goto(url, 1280, "light")
+	b.Goto(url, wide, "light")
 	b.Click(`.top a[href="/ui/admin"]`)
 	says(b, live, "#back-up", "Back up")
 	saved := browser.Evaluate[string](b,

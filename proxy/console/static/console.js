@@ -48,3 +48,17 @@ document.addEventListener('click', async event => {
   label.data = copied ? 'Copied' : 'Selected'
   setTimeout(() => { label.data = before }, 2000)
 })
+
+// A click on a menu selects its text field. A click elsewhere or the escape key closes the menu.
+document.addEventListener('click', ({ target }) => {
+  for (const menu of document.querySelectorAll('.menu[open]')) menu.open = menu.contains(target)
+})
+document.addEventListener('toggle', ({ target }) => {
+  if (target.matches('.menu[open]')) target.querySelector('input[type=text]')?.select()
+}, true)
+document.addEventListener('keydown', ({ key, target }) => {
+  const menu = target.closest('.menu[open]')
+  if (key !== 'Escape' || !menu) return
+  menu.open = false
+  menu.querySelector('summary').focus()
+})

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"path"
+	"slices"
+	"sync"
+)
+
+// maxListed is how many entries of folders are cached.
+const maxListed = 100_000
+
+// entry is a file or folder, as in the output of the command ls.
+type entry struct {
+	Name, Hash string
+	Type       int
+}
+
+const folderType = 1
+
+func (e entry) isFolder() bool { return e.Type == folderType }
+
+// listings caches the entries of folders by CID, so they never go out of date.
+type listings struct {
+	mu      sync.Mutex
+	folders map[string][]entry
+	entries int
+}
+
+// list returns the entries of a folder: folders first, then files, both by name. It reads only from
+// the cluster. The caller must not change the result.
+func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
+	l := &c.listings
+	l.mu.Lock()
+	entries, cached := l.folders[cid]
+	l.mu.Unlock()
+	if cached {
+		return entries, nil
+	}
+	var listed struct{ Objects [1]struct{ Links []entry } }
+	err := c.queryCommand(ctx, "ls", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}, &listed)
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return nil, err
+	}
+	entries = listed.Objects[0].Links
+	slices.SortFunc(entries, func(a, b entry) int {
+		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.folders == nil || l.entries > maxListed {
+		l.folders, l.entries = make(map[string][]entry), 0
+	}
+	l.folders[cid], l.entries = entries, l.entries+len(entries)+1
+	return entries, nil
+}
+
+// located is an entry at a path of a place.
+type located struct {
+	entry
+	place place
+	path  string
+}
+
+func hashes(all []located) (cids []string) {
+	for _, at := range all {
+		cids = append(cids, at.Hash)
+	}
+	return cids
+}
+
+// findFiles returns up to a page of the entries below some folders whose names contain a text. It
+// searches breadth first. complete is false if it has reached a limit or an unreadable folder.
+func (c *Console) findFiles(ctx context.Context, queue []located,
+	text string) (found []located, complete bool) {
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
+	defer cancel()
+	for complete = true; len(queue) > 0; queue = queue[1:] {
+		entries, err := c.list(ctx, queue[0].Hash)
+		complete = complete && err == nil
+		if ctx.Err() != nil || len(queue) > maxListed {
+			return found, false
+		}
+		for _, e := range entries {
+			if checkName(e.Name) != nil {
+				continue
+			}
+			at := located{e, queue[0].place, path.Join(queue[0].path, e.Name)}
+			if containsFold(e.Name, text) {
+				if len(found) == entriesShown {
+					return found, false
+				}
+				found = append(found, at)
+			}
+			if e.isFolder() {
+				queue = append(queue, at)
+			}
+		}
+	}
+	return found, complete
+}

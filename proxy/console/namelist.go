@@ -1,0 +1,159 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/contents"
+)
+
+// searchedPins is how many of the latest pins the search opens, if they are folders.
+const searchedPins = 200
+
+// nameRow is a name in the list of content.
+type nameRow struct {
+	row
+	Label, Who, When string
+	Versions         int
+	State            pinState
+}
+
+// addNames adds the matching names to the first page of the list, and the files that a search
+// finds. It hides pins that only hold versions.
+func (c *Console) addNames(r *http.Request, d *pinsData) error {
+	ctx := r.Context()
+	all, err := c.o.Names.List(ctx)
+	if err != nil {
+		return err
+	}
+	d.hidden = c.versionPins(ctx, all)
+	d.Total -= min(d.Total, uint64(len(d.hidden)))
+	if d.After+d.Before+d.Project+d.Name+d.Meta != "" {
+		return nil
+	}
+	c.sortNames(ctx, all, d.Sort)
+	if d.Top = !d.Searches(); d.Text != "" {
+		found, complete := c.findFiles(ctx, c.searched(r, all, d.hidden), d.Text)
+		if d.Files = c.rows(r, found...); !complete {
+			d.Notes = append(d.Notes, "The search has not seen all folders, so there may be more files.")
+		}
+	}
+	all, d.Pager = pageOf(r, slices.DeleteFunc(all, func(n wire.Name) bool {
+		return !containsFold(n.Title+"\n"+n.Label+"\n"+n.Current().File+"\n"+
+			strings.Join(n.Hosts, "\n"), d.Text)
+	}), d.url())
+	states := c.nameStates(ctx, all...)
+	for i, shown := range c.rows(r, c.tops(all)...) {
+		v := all[i].Current()
+		d.Names = append(d.Names, nameRow{shown, all[i].Label, c.who(v.By),
+			human.Ago(v.At, c.o.Pins.Now()), len(all[i].Versions), states[i]})
+	}
+	return nil
+}
+
+// tops returns the current versions of names. A version that is a path has no CID here.
+func (c *Console) tops(names []wire.Name) (tops []located) {
+	for _, n := range names {
+		top := located{place: c.namePlace(n), path: "/"}
+		if v := n.Current(); v.Path == "" {
+			top.Name, top.Hash = v.File, v.Cid
+		}
+		tops = append(tops, top)
+	}
+	return tops
+}
+
+// versionPins returns the CIDs that are pinned only as versions of names.
+func (c *Console) versionPins(ctx context.Context, names []wire.Name) map[api.Cid]bool {
+	only := make(map[api.Cid]bool)
+	for _, n := range names {
+		for _, v := range n.Versions {
+			cid, err := api.DecodeCid(v.Cid)
+			if err != nil || n.Plain {
+				continue
+			}
+			claims, err := c.o.Pins.Claims(consensus.WithStale(ctx), cid)
+			if err == nil && !slices.ContainsFunc(claims, isOwnClaim) {
+				only[cid] = true
+			}
+		}
+	}
+	return only
+}
+
+func isOwnClaim(c consensus.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
+
+// sortNames sorts names in one of the orders of pinSorts.
+func (c *Console) sortNames(ctx context.Context, names []wire.Name, sort string) {
+	var known map[string]contents.About
+	if sort == bySize {
+		known = c.look(ctx, hashes(c.tops(names))...)
+	}
+	slices.SortStableFunc(names, func(a, b wire.Name) int {
+		if sort == byName {
+			return cmp.Compare(strings.ToLower(a.Called()), strings.ToLower(b.Called()))
+		}
+		v, w := a.Current(), b.Current()
+		return cmp.Or(cmp.Compare(known[w.Cid].Bytes, known[v.Cid].Bytes), w.At.Compare(v.At))
+	})
+}
+
+// searched returns the folders that a search opens, as far as they can be read.
+func (c *Console) searched(r *http.Request, names []wire.Name, hidden map[api.Cid]bool) []located {
+	ctx, tops := r.Context(), c.tops(names)
+	_, _ = c.o.Pins.ScanPins(ctx, consensus.Query{ByDate: true, Backward: true,
+		Limit: searchedPins + len(hidden)}, func(p api.Pin) error {
+		if cid := p.Cid.String(); !hidden[p.Cid] {
+			tops = append(tops, located{entry{Hash: cid}, c.pinPlace(nameOr(p.Name, p.Cid), cid), "/"})
+		}
+		return nil
+	})
+	known := c.look(ctx, hashes(tops)...)
+	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
+	if files := c.filesPlace(); !consensus.IsStale(ctx) && can(r, filesRoot, access.Read) {
+		if root, err := files.stat(ctx, "/"); err == nil {
+			tops = append(tops, located{root, files, "/"})
+		}
+	}
+	return tops
+}
+
+// nameStates returns the states of names, with the copies of their current versions.
+func (c *Console) nameStates(ctx context.Context, names ...wire.Name) []pinState {
+	var pins []api.Pin
+	for _, n := range names {
+		if cid, err := api.DecodeCid(n.Current().Cid); err == nil {
+			if pin, _, err := c.o.Pins.PinRevision(consensus.WithStale(ctx), cid); err == nil {
+				pins = append(pins, pin)
+			}
+		}
+	}
+	listed, _ := c.withStates(ctx, pins) // the copies are only a detail
+	states := make([]pinState, len(names))
+	for i, n := range names {
+		s := &states[i]
+		for _, p := range listed {
+			if p.Cid.String() == n.Current().Cid {
+				*s = p.State
+			}
+		}
+		switch {
+		case n.Gone != nil:
+			s.state = state{"bad", "taken down"}
+		case n.Current().Target() == "":
+			s.state = state{"warn", "only a preview"}
+		case s.settled || s.Text == "":
+			s.state = state{"good", "online"}
+		}
+	}
+	return states
+}

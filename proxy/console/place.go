@@ -1,0 +1,131 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+const filesRoot = Root + "files"
+
+// place is an entry of Content whose folders open in the console: a published name, a pin, or the
+// tree of `ipfs files`.
+type place struct {
+	Title, Base string     // Base is the path of its page, and the start of those of its actions
+	name        *wire.Name // nil: it is no name
+	tree
+}
+
+// tree reads and changes the files of a place. Paths start with a slash.
+type tree interface {
+	// stat returns the entry at a path. Its error has the status 404 if nothing is there.
+	stat(ctx context.Context, p string) (entry, error)
+	mkdir(ctx context.Context, p string) error
+	move(ctx context.Context, from, to string, moved entry) error
+	remove(ctx context.Context, p string, folder bool) error
+	// addInto stores an upload in a folder; swap stores it in the place of p.
+	addInto(ctx context.Context, folder string, form *upload) error
+	swap(ctx context.Context, p string, form *upload) error
+}
+
+func (c *Console) filesPlace() place { return place{"Files", filesRoot, nil, filesTree{c}} }
+
+func (c *Console) namePlace(n wire.Name) place {
+	return place{n.Called(), namePath(n.IPNS), &n, version{c, n.Current(), n}}
+}
+
+// pinPlace returns the place of a pin. No route changes its files.
+func (c *Console) pinPlace(title, cid string) place {
+	return place{title, pinsRoot + "/" + cid, nil, version{c: c, at: wire.Version{Cid: cid}}}
+}
+
+// placeOf returns the name in the path of a request, or else the tree of `ipfs files`.
+func (c *Console) placeOf(r *http.Request) (place, error) {
+	if r.PathValue("name") == "" {
+		return c.filesPlace(), nil
+	}
+	n, err := c.o.Names.Get(r.Context(), r.PathValue("name"))
+	return c.namePlace(n), err
+}
+
+// page returns the URL of the page for a path.
+func (pl place) page(p string) string {
+	if p == "/" {
+		return pl.Base
+	}
+	return withQuery(pl.Base, url.Values{"path": {p}})
+}
+
+// withQuery adds parameters to a URL.
+func withQuery(to string, q url.Values) string {
+	if strings.Contains(to, "?") {
+		return to + "&" + q.Encode()
+	}
+	return to + "?" + q.Encode()
+}
+
+// called returns the name of the file or folder at a path.
+func (pl place) called(p string) string {
+	if p == "/" {
+		return pl.Title
+	}
+	return path.Base(p)
+}
+
+// crumbs returns the pages above a path, from Content down.
+func (pl place) crumbs(p string) (above []link) {
+	for p != "/" {
+		p = path.Dir(p)
+		above = append(above, link{Title: pl.called(p), Path: pl.page(p)})
+	}
+	above = append(above, link{Title: "Content", Path: pinsRoot})
+	slices.Reverse(above)
+	return above
+}
+
+// checkFree returns an error if a path exists, or is not in a folder.
+func (pl place) checkFree(ctx context.Context, p string) error {
+	if _, err := pl.stat(ctx, p); err == nil {
+		return fault.With(http.StatusConflict, fmt.Errorf("%s already exists", p))
+	} else if fault.Status(err) != http.StatusNotFound {
+		return err
+	}
+	above, err := pl.stat(ctx, path.Dir(p))
+	if err == nil && !above.isFolder() {
+		return badRequest("%s is not a folder", pl.called(path.Dir(p)))
+	}
+	return err
+}
+
+func noSuchPath(p string) error {
+	return fault.With(http.StatusNotFound, fmt.Errorf("%s does not exist", p))
+}
+
+// pathParam returns the parameter "path" of a request, or a default.
+func pathParam(r *http.Request, standard string) (string, error) {
+	if err := fault.CheckURL(r); err != nil {
+		return "", err
+	}
+	return cleanPath(cmp.Or(r.URL.Query().Get("path"), standard))
+}
+
+// cleanPath rejects paths that are not absolute or not in their shortest form.
+func cleanPath(p string) (string, error) {
+	if !strings.HasPrefix(p, "/") || path.Clean(p) != p {
+		return "", badRequest("%q is not a valid path", p)
+	}
+	for name := range strings.SplitSeq(p[1:], "/") {
+		if err := checkName(name); err != nil && p != "/" {
+			return "", err
+		}
+	}
+	return p, nil
+}

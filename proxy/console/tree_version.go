@@ -1,0 +1,128 @@
+package console
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+const (
+	// noEntries is an empty folder. The CID contains its block.
+	noEntries = "bafyaabakaieac"
+	// uploadPin is the name of the pin that holds an upload until a version contains it.
+	uploadPin = "Upload into a published folder"
+)
+
+// version is the tree of a name's version. Each change publishes a new one, unless somebody else
+// has done so meanwhile.
+type version struct {
+	c    *Console
+	at   wire.Version
+	name wire.Name
+}
+
+func (v version) stat(ctx context.Context, p string) (entry, error) {
+	e := entry{Name: v.at.File, Hash: v.at.Cid}
+	if isFolder(v.c.look(ctx, e.Hash)[e.Hash].Kind) {
+		e.Type = folderType
+	}
+	for name := range strings.FieldsFuncSeq(v.below()+p, func(r rune) bool { return r == '/' }) {
+		if !e.isFolder() {
+			return entry{}, noSuchPath(p)
+		}
+		entries, err := v.c.list(ctx, e.Hash)
+		if err != nil {
+			return entry{}, err
+		}
+		i := slices.IndexFunc(entries, func(e entry) bool { return e.Name == name })
+		if i < 0 {
+			return entry{}, noSuchPath(p)
+		}
+		e = entries[i]
+	}
+	return e, nil
+}
+
+// below returns the path below the CID, if `ipfs name publish` has published one.
+func (v version) below() string { return strings.TrimPrefix(v.at.Path, "/ipfs/"+v.at.Cid) }
+
+func (v version) mkdir(ctx context.Context, p string) error {
+	return v.publish(ctx, map[string]string{p: noEntries})
+}
+
+func (v version) move(ctx context.Context, from, to string, moved entry) error {
+	return v.publish(ctx, map[string]string{to: moved.Hash, from: ""})
+}
+
+func (v version) remove(ctx context.Context, p string, _ bool) error {
+	return v.publish(ctx, map[string]string{p: ""})
+}
+
+func (v version) addInto(ctx context.Context, folder string, form *upload) error {
+	return v.upload(ctx, form, func(top string) string { return path.Join(folder, top) })
+}
+
+func (v version) swap(ctx context.Context, p string, form *upload) error {
+	if p == "/" {
+		return v.c.replaceName(ctx, v.name, form)
+	}
+	form.onTop = onlyOne()
+	return v.upload(ctx, form, func(string) string { return p })
+}
+
+// upload publishes a version with the uploaded files and folders, each at the path that to returns.
+func (v version) upload(ctx context.Context, form *upload, to func(top string) string) error {
+	form.folder = rand.Text() + "/" // so that the temporary pin is no other pin of the user
+	options, edits, root := briefPin(), make(map[string]string), api.CidUndef
+	options.Set("name", uploadPin)
+	options.Set("wrap-with-directory", "true")
+	if err := v.c.feedAdder(ctx, form, options, func(o api.AddedOutput) {
+		root = o.Cid // it comes last
+		if top, ok := strings.CutPrefix(o.Name, form.folder); ok && !strings.Contains(top, "/") {
+			edits[to(top)] = o.Cid.String()
+		}
+	}); err != nil {
+		return err
+	}
+	err := v.publish(ctx, edits)
+	_ = v.c.callAPI(ctx, http.MethodDelete, "/pins/"+root.String(), nil, nil) // else it expires
+	return err
+}
+
+// publish publishes a version with other CIDs at some paths. An empty one removes its path.
+func (v version) publish(ctx context.Context, edits map[string]string) error {
+	if v.name.Gone != nil { // a new version would bring it back
+		return fault.With(http.StatusConflict, errors.New("it is taken down; bring it back first"))
+	}
+	top, err := v.stat(ctx, "/")
+	if err != nil {
+		return err
+	}
+	root, err := cid.Decode(top.Hash)
+	if err != nil {
+		return err
+	}
+	for p, hash := range edits {
+		child, _ := cid.Decode(hash) // undefined if empty
+		var release func()
+		if root, release, err = v.c.o.Pins.Graft(ctx, root, p, child); err != nil {
+			return err
+		}
+		defer release()
+	}
+	if root.String() == v.at.Cid {
+		return sameContent()
+	}
+	_, err = v.c.o.Names.Change(ctx, v.name.IPNS, wire.NameRequest{Cid: root.String(), Over: v.at.Cid})
+	return err
+}

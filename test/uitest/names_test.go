@@ -1,0 +1,116 @@
+package uitest
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+
+	"github.com/underlay/underlay/test/browser"
+)
+
+// previews uploads a version that visitors see only after it is published.
+func (o office) previews() {
+	o.open("harbour-festival")
+	o.Choose("#preview-file", filepath.Join(writeTree(o.T, website(o.T, "second edition")),
+		"harbour-festival"))
+	o.did("Anna previewed")
+	own := strings.TrimPrefix(attribute(o.Tab, "#versions a.open", "href"), o.c.Peers[0].Gateway)
+	o.visitorsGet(own, 200, "second edition")
+	o.visitorsGet("/ipns/harbour-festival/", 200, "first edition")
+	o.Click("#versions button")
+	o.did("Anna replaced")
+	o.visitorsGet("/ipns/harbour-festival/", 200, "second edition")
+}
+
+// changesFolder changes the files of a published folder. Each step is a version, and leaves no pin.
+func (o office) changesFolder() {
+	const moved = "/ipns/trade-fair/Plans/Hall.txt"
+	o.open("trade-fair")
+	o.Click("#folder summary")
+	o.Type("#new-folder", "Plans\r")
+	o.did("Anna replaced Trade fair")
+	o.Choose("#upload-files", o.file("Hall.txt", "Hall 4"), o.file(odd, "odd"))
+	o.sees("#entries", odd)
+	o.Click(`#entries a.pin[href$="Hall.txt"]`)
+	o.sees("h1", "Hall.txt")
+	o.Click("#move summary")
+	o.Shoot("console-move")
+	o.Click(`#move button[value="/Plans/"]`)
+	o.did("Anna replaced Trade fair")
+	o.visitorsGet(moved, 200, "Hall 4")
+	o.visitorsGet("/ipns/trade-fair/Hall.txt", 404, "")
+	o.Choose("#replace-file", o.file("other.txt", "Hall 7"))
+	o.sees("pre.preview", "Hall 7")
+	o.Click("#remove summary")
+	o.Click("#remove button")
+	o.sees(".empty", "This folder is empty.")
+	o.visitorsGet(moved, 404, "")
+	o.Click("#done button")
+	o.did("Anna rolled back")
+	o.visitorsGet(moved, 200, "Hall 7")
+	o.Click(`#entries a.pin[href$="2041.jpg"]`)
+	o.sees("h1", "IMG_2041.jpg")
+	o.picture("name-photo", "Move")
+	for _, page := range []string{"pins", "history"} {
+		o.Goto(o.ui+page, wide, "light")
+		text := browser.Evaluate[string](o.Tab, "document.body.innerText")
+		if strings.Contains(strings.ToLower(text), "pinned") {
+			o.T.Errorf("the page %s shows the pins of versions or uploads: %s", page, text)
+		}
+	}
+}
+
+// keepsEarlierLinks replaces the content of an IPNS name, as earlier consoles made for permanent
+// links. A page that is out of date replaces nothing.
+func (o office) keepsEarlierLinks() {
+	p := o.c.Peers[1]
+	var key struct{ ID string }
+	made, err := p.RPC("key/gen", "handbook")
+	if err != nil || json.Unmarshal([]byte(made), &key) != nil {
+		o.T.Fatalf("make a key: %s, %v", made, err)
+	}
+	publish := func(text string) string {
+		cid, err := p.Add([]byte(text), "pin-name=Handbook.txt")
+		if err == nil {
+			_, err = p.RPC("name/publish", "/ipfs/"+cid, "key=handbook", "allow-offline=true")
+		}
+		if err != nil {
+			o.T.Fatal(err)
+		}
+		return cid
+	}
+	o.Goto(o.ui+"pins/"+publish("first"), wide, "light")
+	o.Click("#share a.name")
+	o.sees("#open", key.ID)
+	o.loaded()
+	publish("second")
+	o.Choose("#replace-file", o.file("Handbook.txt", "third"))
+	o.sees("#outcome", "Error")
+	o.visitorsGet("/ipns/"+key.ID, 200, "second")
+	o.Goto(o.ui+"names/"+key.ID, wide, "light")
+	o.sees("#versions", "Website build")
+	o.Choose("#replace-file", o.file("Handbook.txt", "third"))
+	o.did("Anna replaced")
+	o.visitorsGet("/ipns/"+key.ID, 200, "third")
+}
+
+// deletes keeps fewer versions of one name, and deletes another.
+func (o office) deletes() {
+	o.picture("content-names", "Trade fair")
+	o.open("price-list")
+	o.Click("#keep summary")
+	o.Type("#days", "30")
+	o.Type("#kept", "1\r")
+	o.sees("#versions li:only-child", "current")
+	o.begin()
+	o.open("price-list-2")
+	o.Click("#delete summary")
+	o.Click("#delete button")
+	o.did("Deleted")
+	o.visitorsGet("/ipns/price-list-2", 404, "")
+	for page, want := range map[string]string{"account": "Anna", "admin/audit": "Anna",
+		"admin/accounts": "Ben", "sign-in": "Password", "nothing": "Not found"} {
+		o.Goto(o.ui+page, wide, "light")
+		o.picture(filepath.Base(page), want)
+	}
+}

@@ -1,0 +1,283 @@
+package uitest
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/dnstest"
+	"github.com/underlay/underlay/test/itest"
+)
+
+const password = "a long password"
+
+// office is a person at the console of a cluster. Each task begins on the page Content.
+type office struct {
+	*browser.Tab
+	c       *itest.Cluster
+	dns     *dnstest.Server
+	ui, axe string
+}
+
+// The eight tasks of an office person take few clicks, and visitors of all gateways see the result.
+func TestOffice(t *testing.T) {
+	o := office{Tab: browser.Open(t), dns: dnstest.Start(t), axe: axe(t)}
+	dir := writeTree(t, map[string][]byte{"settings.yaml": fmt.Appendf(nil,
+		"gateway: {dns_server: %q}\n", o.dns.Addr)})
+	o.c = itest.Start(t, "--config", filepath.Join(dir, "settings.yaml"))
+	o.ui = o.c.Peers[0].API + "/ui/"
+	o.closeCluster()
+	for _, task := range []struct {
+		name string
+		do   func(office)
+	}{
+		{"publish", office.publishes}, {"find", office.finds}, {"rename", office.renames},
+		{"new version", office.replaces}, {"take back", office.takesBack},
+		{"colleague", office.invites}, {"who changed what", office.readsHistory},
+		{"own domain", office.addsDomain},
+		{"preview", office.previews}, {"change a folder", office.changesFolder},
+		{"earlier links", office.keepsEarlierLinks}, {"delete", office.deletes},
+	} {
+		t.Run(task.name, func(t *testing.T) {
+			o := o
+			o.Tab = o.In(t)
+			o.begin()
+			task.do(o)
+			o.NoFaults()
+		})
+	}
+}
+
+// closeCluster makes Anna the first user, and gives the test a token.
+func (o office) closeCluster() {
+	o.Goto(o.ui+"admin", wide, "light")
+	o.Type("#user-name", "Anna")
+	o.Type("#user-password", password+"\r")
+	o.sees(".notice.fine", "Anna can sign in now.")
+	o.Type("#token-may", "do everything")
+	o.Type("#token-name", "Website build\r")
+	o.sees("#secret", "ul_")
+	o.c.As(browser.Evaluate[string](o.Tab, "document.querySelector('#secret').textContent"))
+}
+
+func (o office) begin() {
+	o.Goto(o.ui+"pins", wide, "light")
+	o.Clicks()
+}
+
+func (o office) sees(selector, text string) {
+	o.T.Helper()
+	says(o.Tab, time.Minute, selector, text)
+}
+
+// open clicks on a name in the list.
+func (o office) open(label string) {
+	o.T.Helper()
+	o.Click("#name-" + label + " a.pin")
+	o.sees("#versions", "current")
+	o.loaded()
+}
+
+// loaded waits for the scripts of the page.
+func (o office) loaded() {
+	browser.Evaluate[bool](o.Tab, `document.readyState === 'complete' ||
+		new Promise(done => addEventListener('load', () => done(true)))`)
+}
+
+// did waits for the notice of a change.
+func (o office) did(text string) {
+	o.T.Helper()
+	o.sees("#done", text)
+	o.loaded()
+}
+
+// picture checks the current page in all sizes and colours.
+func (o office) picture(name, want string) {
+	url := browser.Evaluate[string](o.Tab, "location.href")
+	shot{name, url, want, o.axe}.check(o.T.(*testing.T), o.Tab)
+}
+
+// visitorsGet checks the answer of every gateway at a path, or at HOST/PATH.
+func (o office) visitorsGet(address string, status int, text string) {
+	o.T.Helper()
+	host, path, _ := strings.Cut(address, "/")
+	for _, p := range o.c.Peers {
+		itest.Eventually(o.T, promptly, func() error {
+			req, err := http.NewRequest(http.MethodGet, p.Gateway+"/"+path, nil)
+			if err != nil {
+				return err
+			}
+			req.Host = host
+			resp, err := http.DefaultTransport.RoundTrip(req)
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			body, err := io.ReadAll(resp.Body)
+			if resp.StatusCode != status || !strings.Contains(string(body), text) {
+				return fmt.Errorf("%s on %s: %s %.200q, want %d %q", address, p.Name, resp.Status, body,
+					status, text)
+			}
+			return err
+		})
+	}
+}
+
+// file writes a file, and returns its path.
+func (o office) file(name, content string) string {
+	return filepath.Join(writeTree(o.T, map[string][]byte{name: []byte(content)}), name)
+}
+
+func (o office) publishes() {
+	tree := map[string][]byte{"Spring fair/Offers/Offer Miller.txt": []byte("Two stands, 400 euros"),
+		"Spring fair/Guests.csv": []byte("name,company\n")}
+	for name, content := range photos(o.T, 3) {
+		tree["Spring fair/"+name] = content
+	}
+	o.Choose("#upload-folder", filepath.Join(writeTree(o.T, tree), "Spring fair"))
+	o.did("Anna published Spring fair")
+	o.Click("#share .copy")
+	o.sees("#share .copy", "Copied")
+	within(o.Tab, "publish a folder and send the link", 3)
+	o.sees("#open", o.c.Peers[0].Gateway+"/ipns/spring-fair/")
+	o.visitorsGet("/ipns/spring-fair/Offers/Offer%20Miller.txt", 200, "Two stands")
+	o.picture("name-folder", "Guests.csv")
+}
+
+func (o office) finds() {
+	o.Click("#search")
+	o.Key("miller\r")
+	o.sees("#inside", "in Spring fair/Offers")
+	within(o.Tab, "find a file in a folder", 1)
+	o.picture("search", "Offer Miller.txt")
+	o.Click("#inside a.pin")
+	o.sees("pre.preview", "Two stands")
+	o.sees("#open", "/ipns/spring-fair/Offers/Offer%20Miller.txt")
+}
+
+func (o office) renames() {
+	o.open("spring-fair")
+	o.Click("#rename summary")
+	o.sees("#rename:has(#to:focus)", "New name")
+	o.Shoot("console-rename")
+	o.Key("Trade fair\r")
+	o.did("Anna renamed Spring fair to Trade fair")
+	within(o.Tab, "rename", 2)
+	o.visitorsGet("/ipns/trade-fair/Guests.csv", 200, "company")
+	o.visitorsGet("/ipns/spring-fair/Guests.csv", 200, "company")
+}
+
+func (o office) replaces() {
+	o.Drop("main", o.file("Price list.txt", "Apples 3.00"))
+	o.did("Anna published Price list")
+	o.begin()
+	o.open("price-list")
+	o.Choose("#replace-file", o.file("Prices in May.txt", "Apples 3.50"))
+	o.did("Anna replaced Price list")
+	within(o.Tab, "put a new version behind the same link", 2)
+	o.visitorsGet("/ipns/price-list", 200, "3.50")
+	o.Click("#done button")
+	o.did("Anna rolled back Price list")
+	o.visitorsGet("/ipns/price-list", 200, "3.00")
+	o.Click("#versions button")
+	o.sees("pre.preview", "3.50")
+	o.visitorsGet("/ipns/price-list", 200, "3.50")
+	o.picture("name-file", "Prices in May.txt")
+
+	o.begin() // the same title again replaces nothing
+	o.Drop("main", o.file("Price list.txt", "Pears 2.00"))
+	o.sees("#open", "/ipns/price-list-2")
+	o.visitorsGet("/ipns/price-list", 200, "3.50")
+}
+
+func (o office) takesBack() {
+	o.open("price-list")
+	direct := strings.TrimPrefix(attribute(o.Tab, "#versions a.open", "href"), o.c.Peers[0].Gateway)
+	o.Click("#down")
+	o.sees("#gone", "Copies that others have made stay")
+	within(o.Tab, "take a link back", 2)
+	o.visitorsGet("/ipns/price-list", 410, "")
+	o.picture("name-down", "Taken down")
+	o.Click("#deny")
+	o.sees("#gone", "are blocked too")
+	o.visitorsGet(direct, 410, "")
+	o.Click("#up")
+	o.did("Anna brought back Price list")
+	o.visitorsGet("/ipns/price-list", 200, "3.50")
+	o.visitorsGet(direct, 200, "3.50")
+}
+
+// invites gives Ben access and one name. He can change that one, and no other.
+func (o office) invites() {
+	o.Click(`.top a[href="/ui/admin"]`)
+	o.sees("#new-user", "New user")
+	o.Click("#new-user summary")
+	o.Type("#user-name", "Ben")
+	o.Type("#user-password", password)
+	fill(o.Tab, "#user-may", "add,pin")
+	o.Click("#new-user button")
+	o.sees(".notice.fine", "Ben can sign in now.")
+	within(o.Tab, "give a colleague access", 3)
+	o.begin()
+	o.open("price-list")
+	o.Click("#hand-over summary")
+	o.Type("#heir", "Ben\r")
+	o.sees("#owner", "Ben")
+
+	o.SignIn("Ben", password)
+	defer o.SignIn("Anna", password)
+	o.begin()
+	o.open("price-list")
+	o.Choose("#replace-file", o.file("Price list.txt", "Apples 35.00"))
+	o.did("Ben replaced Price list")
+	o.begin()
+	o.open("trade-fair")
+	if browser.Evaluate[bool](o.Tab, "!!document.querySelector('#down, #replace, .undo')") {
+		o.T.Error("the page offers Ben to change Anna's folder")
+	}
+	for _, action := range []string{"", "/remove"} {
+		if status := browser.Evaluate[int](o.Tab, `fetch(location.pathname + '`+action+`', {
+			method: 'POST', body: new URLSearchParams('do=down&path=/Guests.csv')
+		}).then(r => r.status)`); status != http.StatusForbidden {
+			o.T.Errorf("Ben's POST %q to Anna's folder: status %d", action, status)
+		}
+	}
+}
+
+func (o office) readsHistory() {
+	o.Click(`.top a[href="/ui/history"]`)
+	o.sees(".history li", "Ben replaced Price list")
+	o.sees("#live", "Anna took down Price list")
+	within(o.Tab, "see who changed what", 1)
+	o.picture("history-names", "Anna published Spring fair")
+	o.Click(".history li:first-child button")
+	o.did("Anna rolled back Price list")
+	o.visitorsGet("/ipns/price-list", 200, "3.50")
+}
+
+func (o office) addsDomain() {
+	const host = "festival.example.org"
+	site := website(o.T, "first edition")
+	site["harbour-festival/_redirects"] = []byte("/plan /programme.html 301\n/tickets\n")
+	o.Choose("#upload-folder", filepath.Join(writeTree(o.T, site), "harbour-festival"))
+	o.did("Anna published harbour-festival")
+	o.sees("#warnings", "_redirects, line 2")
+	o.Click("#host")
+	o.Key("https://Festival.example.org/")
+	o.Click("#add-domain")
+	o.sees(".record", host)
+	o.Click(".record dd:last-child .copy")
+	within(o.Tab, "publish a website under an own domain", 5)
+	o.picture("name-website", "Value")
+	record := browser.Evaluate[[]string](o.Tab,
+		"[...document.querySelectorAll('.record code')].map(field => field.textContent)")
+	o.dns.Set(record[1] + " " + record[0] + " " + record[2])
+	o.sees(".domain.works", host)
+	o.Shoot("console-domain-works")
+	o.visitorsGet(host+"/", 200, "first edition")
+}
