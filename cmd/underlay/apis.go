@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/health"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/moves"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/console"
@@ -29,6 +30,7 @@ type apis struct {
 	pinning *psa.Service
 	console *console.Console
 	surveys surveys
+	moves   *moves.Moves
 	ready   func() error // the reason why this peer wants no requests
 	// unfinished and contents answer other members, for their console.
 	unfinished http.Handler
@@ -52,6 +54,8 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 	}
 	cluster, pinning := restOptions(ctx, ready, p, denied, asked, logger), psaOptions(p, logger)
 	cluster.HTTPHeaders, pinning.HTTPHeaders = node.API.HTTPHeaders, node.API.HTTPHeaders
+	moving := p.NewMoves()
+	cluster.Moves = moving
 	if err := access.Check(slices.Concat(rest.Routes(), console.Routes(),
 		psa.Routes(), rpc.Commands())); err != nil {
 		return apis{}, err
@@ -71,7 +75,7 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 		return apis{}, err
 	}
 	return apis{
-		rpc: api, rest: clusterAPI, pinning: psa.New(pinning),
+		rpc: api, rest: clusterAPI, moves: moving, pinning: psa.New(pinning),
 		console: pages, surveys: asked, unfinished: left.Handler(),
 		contents: about.Handler(), ready: ready,
 	}, nil

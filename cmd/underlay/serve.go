@@ -72,7 +72,7 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 		func(ctx context.Context) error {
 			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private)...)
 		},
-		private.surveys.copies.Serve,
+		private.surveys.copies.Serve, private.moves.Serve,
 		proxy.NewServer(p.Calls(), nil, env.requests("members", false, logger, members),
 			conf.ShutdownTimeout/4, logger).Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },

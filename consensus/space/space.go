@@ -35,6 +35,7 @@ const (
 	Files     = "files"      // the roots of `ipfs files`
 	IPNS      = "ipns"       // IPNS records that the cluster has published
 	Key       = "key"        // private keys, by name
+	Move      = "move"       // adoptions and exports
 	Name      = "name"       // published names with their versions
 	NameLog   = "name-log"   // the history of published names
 	NameOwner = "name-owner" // the owners of IPNS names
@@ -60,6 +61,7 @@ func All() []Space {
 		{Name: Files},
 		{Name: IPNS},
 		{Name: Key, Sealed: true},
+		{Name: Move, Usual: true, Unsaved: true, Sealed: true},
 		{Name: Name},
 		{Name: NameLog, Usual: true},
 		{Name: NameOwner},

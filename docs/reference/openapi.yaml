@@ -306,6 +306,81 @@ paths:
             application/json: { schema: { type: array, items: { $ref: "#/components/schemas/NameChange" } } }
         "400": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /moves:
+    get:
+      operationId: moves
+      summary: List the adoptions and exports of all members, latest first.
+      responses:
+        "200":
+          description: The moves.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/MoveStatus" } } }
+    post:
+      operationId: startMove
+      summary: Start an adoption or an export on this peer.
+      description: The body has one of from, list and to. If the same request still runs, the answer is that move.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                from: { type: string, description: "An absolute path, a URL, s3://BUCKET/PREFIX, or a service of `ipfs pin remote`." }
+                list: { type: string, description: The text of a list. }
+                to: { type: string, description: "Exports to an absolute path or s3://BUCKET/PREFIX." }
+                kind: { type: string, enum: [kubo, cluster, service, file, folder, filebase, export] }
+                dry_run: { type: boolean }
+                patience: { type: string, default: 2m }
+                gateways: { type: array, items: { type: string } }
+                nodes: { type: array, items: { type: string } }
+                token: { type: string, description: Of the service or cluster. }
+                s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
+                blocks_only: { type: boolean }
+                release: { type: boolean }
+                name: { type: string }
+                label: { type: string }
+                account: { type: string }
+      responses:
+        "200":
+          description: The move.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/MoveStatus" } }
+        "400": { $ref: "#/components/responses/Error" }
+  /moves/{id}:
+    parameters:
+      - { name: id, in: path, required: true, schema: { type: string } }
+    get:
+      operationId: move
+      summary: Show the progress of a move.
+      responses:
+        "200":
+          description: The move.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/MoveStatus" } }
+        "404": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: stopMove
+      summary: Stop a move. Everything that has come stays.
+      responses:
+        "200":
+          description: The move.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/MoveStatus" } }
+        "404": { $ref: "#/components/responses/Error" }
+  /moves/{id}/problems:
+    parameters:
+      - { name: id, in: path, required: true, schema: { type: string } }
+    get:
+      operationId: moveProblems
+      summary: List everything that a move has left behind.
+      responses:
+        "200":
+          description: A problem a line.
+          content:
+            application/x-ndjson: { schema: { $ref: "#/components/schemas/MoveProblem" } }
+        "404": { $ref: "#/components/responses/Error" }
   /secret:
     post:
       operationId: rotateSecret
@@ -715,6 +790,42 @@ components:
           properties:
             at: { type: string, format: date-time }
             by: { type: string }
+    MoveStatus:
+      type: object
+      required: [id, kind, place, peer, state]
+      additionalProperties: false
+      properties:
+        id: { type: string }
+        kind: { type: string }
+        place: { type: string, description: "The source or target, without credentials." }
+        peer: { type: string }
+        peer_name: { type: string }
+        dry_run: { type: boolean }
+        release: { type: boolean }
+        state: { type: string, enum: [waiting, reading, securing, releasing, done, stopped, failed] }
+        error: { type: string }
+        started: { type: string, format: date-time }
+        updated: { type: string, format: date-time }
+        pins: { type: integer }
+        files: { type: integer }
+        keys: { type: integer }
+        names: { type: integer }
+        settings: { type: integer }
+        known: { type: integer, description: Those of the five above that were there already. }
+        pending: { type: integer, description: Pins whose holders still need blocks. }
+        bytes: { type: integer }
+        incomplete: { type: integer }
+        refused: { type: integer }
+        problems: { type: array, maxItems: 10, items: { $ref: "#/components/schemas/MoveProblem" } }
+        notes: { type: array, items: { type: string } }
+    MoveProblem:
+      type: object
+      required: [what, reason]
+      properties:
+        what: { type: string }
+        name: { type: string }
+        incomplete: { type: boolean, description: Only blocks are missing. }
+        reason: { type: string }
     Version:
       type: object
       required: [cid, at]

@@ -58,6 +58,9 @@ func Open(ctx context.Context) (*Cloud, error) {
 	return c, nil
 }
 
+// Account returns the credentials and the region, for clients of the SDK.
+func (c *Cloud) Account() (aws.CredentialsProvider, string) { return c.credentials, c.region }
+
 // Tagged returns the private addresses of the running machines that have all the tags. It needs
 // ec2:DescribeInstances.
 func (c *Cloud) Tagged(ctx context.Context, tags map[string]string) ([]string, error) {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"syscall"
 
 	"github.com/libp2p/go-libp2p/p2p/transport/websocket"
 	ma "github.com/multiformats/go-multiaddr"
@@ -35,7 +36,7 @@ type Rule struct{ networks []netip.Prefix }
 func Networks(also []netip.Prefix) Rule { return Rule{slices.Clone(also)} }
 
 // refused reports an address that the rule does not allow.
-type refused struct{ addr ma.Multiaddr }
+type refused struct{ addr fmt.Stringer }
 
 // Error implements error.
 func (r refused) Error() string {
@@ -131,6 +132,15 @@ func (r Rule) Allows(ip netip.Addr) bool {
 	}
 	addr, err := manet.FromIP(ip.AsSlice())
 	return err == nil && manet.IsPublicAddr(addr)
+}
+
+// Control applies the rule to the connections of a net.Dialer.
+func (r Rule) Control(_, address string, _ syscall.RawConn) error {
+	at, err := netip.ParseAddrPort(address)
+	if err == nil && !r.Allows(at.Addr()) {
+		return refused{at.Addr()}
+	}
+	return err
 }
 
 // translated returns the IPv4 address into which a gateway translates an IPv6 address (RFC 3056,

@@ -10,10 +10,29 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // SpareAlso protects further blocks from collections.
 func (p *Pins) SpareAlso(more Keys) { p.spares = more }
+
+// SpareNew protects the blocks that are stored or used from now on, until release is called. Unlike
+// the pin lock, it lets collections run.
+func (p *Pins) SpareNew(ctx context.Context) (release func()) {
+	lock, resume := p.node.Blockstore.PinLock(ctx), func() {}
+	if own, ok := lock.(*generationLock); ok {
+		resume = own.Pause(ctx)
+	}
+	return func() { resume(); lock.Unlock(ctx) }
+}
+
+// Adopted returns the node's adopted repositories, or nil if it uses another store.
+func (p *Pins) Adopted() *blocks.Adopted {
+	if p.store == nil {
+		return nil
+	}
+	return p.store.Adopted
+}
 
 // SyncBlocks syncs all stored blocks to the disk.
 func (p *Pins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }

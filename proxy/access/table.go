@@ -166,6 +166,13 @@ func routeTable() []rows {
 		{Row{Needs: Admin, On: "pins"}, `
 			POST /pins/rebalance
 			GET /backup`},
+		{Row{Needs: Admin, On: "the cluster", Does: calls + ", reads and writes files of its machine"},
+			`POST /moves`},
+		{Row{Needs: Admin, On: "the cluster"}, `
+			GET /moves
+			GET /moves/{id}
+			GET /moves/{id}/problems
+			DELETE /moves/{id}`},
 		{Row{Needs: Admin, On: "content"}, `
 			POST /ipfs/gc
 			POST /ipfs/verify`},

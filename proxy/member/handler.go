@@ -8,6 +8,7 @@ func Handler(rpc, rest http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(ConsensusPath, rest)
 	mux.Handle(VerifyPath, rest)
+	mux.Handle("GET /moves/{id}/problems", rest)
 	mux.Handle("/", rpc)
 	return mux
 }

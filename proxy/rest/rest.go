@@ -29,6 +29,7 @@ type Options struct {
 	Events   Events
 	Ending   context.Context // ends the streams of events; may be nil
 	Overview Overview
+	Moves    Moves
 	Links    Links
 	Denylist Denylist
 	Names    Names
@@ -142,6 +143,11 @@ func (a *handlers) routes() []route {
 		{"POST", byPath, a.pinPath},
 		{"DELETE", "/pins/{hash}", a.unpin},
 		{"DELETE", byPath, a.unpinPath},
+		{"GET", "/moves", a.moves},
+		{"POST", "/moves", a.startMove},
+		{"GET", "/moves/{id}", a.move},
+		{"DELETE", "/moves/{id}", a.stopMove},
+		{"GET", "/moves/{id}/problems", a.moveProblems},
 		{"GET", "/backup", a.backup},
 		{"POST", "/restore", a.restore},
 		{"POST", "/ipfs/gc", a.repoGC},

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"errors"
-	"net"
 	"net/http"
 	"slices"
 
@@ -13,12 +12,11 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// checkDials refuses commands that would connect to an address which the rule forbids. Local
-// programs without a credential may use any address, because they could connect there themselves.
+// checkDials refuses commands that would connect to an address which the rule forbids.
 func checkDials(rule reach.Rule, resolver reach.Resolver, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		command := commandOf(r)
-		if !traitsOf(command).dials || isLocal(r) {
+		if !traitsOf(command).dials || access.DialsAnywhere(r.Context()) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -32,11 +30,6 @@ func checkDials(rule reach.Rule, resolver reach.Resolver, next http.Handler) htt
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-func isLocal(r *http.Request) bool {
-	at, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	return ok && at.IP.IsLoopback() && access.IdentityOf(r.Context()).Kind == access.KindAnybody
 }
 
 // resolveArguments replaces the names in addresses by allowed IP addresses, so that kubo cannot

@@ -7,16 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pasted"
-	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/internal/pinlist"
 )
 
 // change is a line of a bulk request.
@@ -37,11 +36,17 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 		return UsageError{err}
 	}
 	body, writer := io.Pipe()
-	// Ends when body is closed.
-	go func() { writer.CloseWithError(writeChanges(writer, s.in, template)) }()
+	var faults []client.BulkResult
+	read := make(chan error, 1)
+	go func() { // ends when body is closed
+		defer writer.Close()
+		var err error
+		faults, err = writeChanges(writer, s.in, template)
+		read <- err
+	}()
 	defer body.Close()
 	done, failed := 0, 0
-	err := s.api.Bulk(ctx, body, func(result client.BulkResult) error {
+	show := func(result client.BulkResult) error {
 		done++
 		s.bar.show(op+"ning", uint64(done), 0, human.Plural(done, "CID"))
 		if result.Error != "" {
@@ -57,41 +62,40 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 			s.printf("%s", result.Cid)
 		}
 		return nil
-	})
+	}
+	if err := s.api.Bulk(ctx, body, show); err != nil {
+		return err
+	}
+	_ = body.Close() // never fails
+	err := <-read
+	for _, fault := range faults {
+		err = errors.Join(err, show(fault))
+	}
 	if err == nil && failed > 0 {
 		err = fmt.Errorf("%d of %s failed", failed, human.Plural(done, "line"))
 	}
 	return err
 }
 
-// writeChanges writes a change for each line: a CID, or a pin from "pin ls --json".
-func writeChanges(w io.Writer, in io.Reader, template change) error {
-	buffered := bufio.NewWriter(w)
+// writeChanges writes a change for each entry of a list, on the line with the entry's number. It
+// returns the entries that it cannot read in faults.
+func writeChanges(w io.Writer, in io.Reader, template change) (faults []client.BulkResult,
+	err error) {
+	buffered, written := bufio.NewWriter(w), 0
 	out := json.NewEncoder(buffered)
-	for lines := textfile.Lines(in); ; {
-		if !lines.Scan() {
-			return errors.Join(lines.Err(), buffered.Flush())
+	err = pinlist.Read(in, template.PinOptions, func(e pinlist.Entry) error {
+		if e.Err != nil {
+			faults = append(faults,
+				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})
+			return nil
 		}
-		line := strings.TrimSpace(lines.Text())
-		if line == "" { // the peer counts lines
-			if err := buffered.WriteByte('\n'); err != nil {
-				return err
-			}
-			continue
+		if c, err := pasted.CID(e.Cid); err == nil { // else the peer reports the error
+			e.Cid = c.String()
 		}
-		next := template
-		next.Metadata = maps.Clone(template.Metadata) // Unmarshal would change the shared map
-		if next.Cid = line; line[0] == '{' {
-			if err := json.Unmarshal([]byte(line), &next); err != nil {
-				return fmt.Errorf("read a pin from standard input: %w: %s", err, line)
-			}
-			next.Op = template.Op
+		for written++; written < e.Number; written++ {
+			_ = buffered.WriteByte('\n') // the next write returns the error
 		}
-		if c, err := pasted.CID(next.Cid); err == nil { // else the peer reports the error
-			next.Cid = c.String()
-		}
-		if err := out.Encode(next); err != nil {
-			return err
-		}
-	}
+		return out.Encode(change{template.Op, e.Cid, e.PinOptions})
+	})
+	return faults, errors.Join(err, buffered.Flush())
 }

@@ -6,5 +6,6 @@
 // is needed it removes cached blocks, oldest first. A block is cached if only contexts of
 // ForVisitor have used it.
 //
-// Start reading at store.go. space.go has the limits, and older.go the earlier formats.
+// Start reading at store.go. space.go has the limits, older.go the earlier formats, and adopted.go
+// the repositories of kubo.
 package blocks

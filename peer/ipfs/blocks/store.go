@@ -31,10 +31,11 @@ type Options struct {
 // goroutine.
 type Store struct {
 	*packs.Store
-	Relief Relief // for writers of kept blocks
-	space  *space
-	note   func(context.Context, error) error
-	older  *older // nil when everything is in packs
+	Adopted *Adopted
+	Relief  Relief // for writers of kept blocks
+	space   *space
+	note    func(context.Context, error) error
+	older   *older // nil when everything is in packs
 }
 
 var (
@@ -57,11 +58,14 @@ func Open(o Options) (*Store, error) {
 	if s.older, err = openOlder(o, s.Store); err != nil {
 		return nil, errors.Join(err, s.Store.Close())
 	}
+	s.Adopted = openAdopted(o, s.Store)
 	return s, nil
 }
 
 // Close syncs and closes the store. It may be called twice.
-func (s *Store) Close() error { return errors.Join(s.older.close(), s.Store.Close()) }
+func (s *Store) Close() error {
+	return errors.Join(s.older.close(), s.Adopted.close(), s.Store.Close())
+}
 
 func hashOf(key datastore.Key) (multihash.Multihash, error) {
 	raw, err := dshelp.BinaryFromDsKey(key)
@@ -83,7 +87,7 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	}
 	return look(s, hash, func() ([]byte, error) {
 		return s.Store.Get(classOf(ctx), hash)
-	}, s.older.get)
+	}, s.older.get, s.Adopted.get)
 }
 
 // GetSize returns the block's size, or datastore.ErrNotFound.
@@ -92,16 +96,22 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	return look(s, hash, func() (int, error) { return s.Size(classOf(ctx), hash) }, s.older.size)
+	return look(s, hash, func() (int, error) { return s.Size(classOf(ctx), hash) }, s.older.size,
+		s.Adopted.size)
 }
 
-// look asks the packs, then the earlier formats, then the packs again, because the block may move
-// meanwhile.
+// look asks the packs, then the earlier formats and adopted repositories. After each it asks the
+// packs again, because the block may move meanwhile.
 func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
-	older func(multihash.Multihash) (T, error)) (T, error) {
+	older, adopted func(multihash.Multihash) (T, error)) (T, error) {
 	v, err := packed()
 	if errors.Is(err, packs.ErrNotFound) && s.older.any() {
 		if v, err = older(hash); errors.Is(err, datastore.ErrNotFound) || !s.older.any() {
+			v, err = packed()
+		}
+	}
+	if errors.Is(err, packs.ErrNotFound) && s.Adopted.used.Load() {
+		if v, err = adopted(hash); err != nil {
 			v, err = packed()
 		}
 	}
@@ -153,6 +163,9 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 func (s *Store) Delete(_ context.Context, key datastore.Key) error {
 	hash, err := hashOf(key)
 	if err != nil {
+		return err
+	}
+	if err := s.Adopted.refuseDelete(hash); err != nil {
 		return err
 	}
 	return s.older.remove(hash, s.Store.Delete)

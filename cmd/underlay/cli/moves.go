@@ -1,0 +1,250 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/pinlist"
+	"github.com/underlay/underlay/internal/textfile"
+)
+
+func adoptCommand(g *globals) *cobra.Command {
+	var r wire.MoveRequest
+	cmd := &cobra.Command{
+		Use:   "adopt SOURCE...",
+		Short: "Move in from kubo, IPFS Cluster, CAR files or a service",
+		Long: "Take over a kubo repository, an IPFS Cluster, CAR files, a list of CIDs (- is standard " +
+			"input), a bucket or a pinning service. The peer reads folders and CAR files on its own " +
+			"machine. The token of a service comes from UNDERLAY_SOURCE_TOKEN, and access to a bucket from " +
+			"the usual AWS variables. Repeating the command continues it.",
+		Example: "  underlay adopt --dry-run ~/.ipfs\n  underlay adopt http://127.0.0.1:9094\n" +
+			"  underlay adopt pins.csv --gateway https://gateway.example.org",
+		Args: cobra.MinimumNArgs(1),
+	}
+	f := cmd.Flags()
+	f.StringVar(&r.Kind, "kind", "", "`kind` of the source: cluster, service, file or filebase")
+	f.StringArrayVar(&r.Gateways, "gateway", nil, "`URL` of a trustless gateway with the content")
+	f.StringArrayVar(&r.Nodes, "node", nil, "`multiaddress` of an IPFS node with the content")
+	f.BoolVar(&r.BlocksOnly, "blocks-only", false, "only serve the blocks of a repository")
+	f.BoolVar(&r.Release, "release", false, "copy the blocks of an adopted repository, so that you "+
+		"can delete it")
+	return g.moving(cmd, &r, func(s *session, args []string) error {
+		r.Token = variable(g.env.Lookup, "UNDERLAY_SOURCE_TOKEN")
+		return setSource(&r, s.in, args)
+	})
+}
+
+func exportCommand(g *globals) *cobra.Command {
+	var r wire.MoveRequest
+	cmd := &cobra.Command{
+		Use:   "export FOLDER",
+		Short: "Write pins and names as CAR files with a list",
+		Long: "Write pins, published names and the files as CAR files with a list, to a folder on the " +
+			"peer's machine or to s3://BUCKET/PREFIX. Repeating the command writes only missing files.",
+		Args: cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringVar(&r.Name, "name", "", "only pins whose name has this `prefix`")
+	cmd.Flags().StringVar(&r.Label, "label", "", "only the published name with this `label`, or "+
+		"pins with the metadata KEY=VALUE")
+	cmd.Flags().StringVar(&r.Account, "account", "", "only those of the account with this `ID`")
+	return g.moving(cmd, &r, func(_ *session, args []string) error {
+		r.To = absolute(args[0])
+		return nil
+	})
+}
+
+// absolute returns a URL as it is, and a path as an absolute one.
+func absolute(place string) string {
+	if path, err := filepath.Abs(place); err == nil && place != "" && !strings.Contains(place, "://") {
+		return path
+	}
+	return place
+}
+
+// setSource sends a list itself, so that it need not be on the peer's machine.
+func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
+	if len(args) > 1 {
+		if slices.ContainsFunc(args, func(arg string) bool { return !pinlist.IsCAR(arg) }) {
+			return usagef("only CAR files can be adopted together; name other sources one at a time")
+		}
+		for i := range args {
+			args[i] = absolute(args[i])
+		}
+		r.List = strings.Join(args, "\n")
+		return nil
+	}
+	if args[0] == "-" {
+		var err error
+		r.List, err = readList(in)
+		return err
+	}
+	file, err := os.Open(args[0])
+	if r.From = args[0]; err == nil || strings.ContainsAny(r.From, "/.") { // else a service
+		r.From = absolute(r.From)
+	}
+	if err != nil {
+		return nil // the peer may have it
+	}
+	defer file.Close()
+	if pinlist.IsCAR(r.From) {
+		return nil
+	}
+	if list, err := readList(file); err == nil && !namesNeighbours(list) {
+		r.From, r.List = "", list
+	}
+	return nil
+}
+
+func readList(in io.Reader) (string, error) {
+	raw, err := io.ReadAll(io.LimitReader(in, wire.MoveListBytes+1))
+	if err == nil && (len(raw) == 0 || len(raw) > wire.MoveListBytes) {
+		err = usagef("the list is empty or larger than %s; name a larger one by its path",
+			human.Size(wire.MoveListBytes))
+	}
+	if err == nil {
+		raw, err = textfile.Decode(raw)
+	}
+	return string(raw), err
+}
+
+// namesNeighbours reports whether a list names files by relative paths.
+func namesNeighbours(list string) (found bool) {
+	_ = pinlist.Read(strings.NewReader(list), api.PinOptions{}, func(e pinlist.Entry) error {
+		found = found || absolute(e.CAR) != e.CAR
+		return nil
+	}) // the peer reports faults
+	return found
+}
+
+// moving makes cmd a command that starts the move r, after prepare has completed it.
+func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
+	prepare func(*session, []string) error) *cobra.Command {
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would happen")
+	cmd.Flags().StringVar(&r.Patience, "patience", "", "list missing content after this `time` "+
+		"without progress (default 2m)")
+	detach := cmd.Flags().Bool("no-wait", false, "return at once; \"underlay moves\" shows the progress")
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		if err := prepare(s, args); err != nil {
+			return err
+		}
+		if strings.HasPrefix(r.From+r.To, "s3://") {
+			env := func(name string) string { return variable(g.env.Lookup, "AWS_"+name) }
+			r.S3 = wire.S3Access{Endpoint: cmp.Or(env("ENDPOINT_URL_S3"), env("ENDPOINT_URL")),
+				Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")), Key: env("ACCESS_KEY_ID"),
+				Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}
+		}
+		m, err := s.api.StartMove(ctx, *r)
+		if err != nil {
+			return err
+		}
+		if *detach {
+			return s.result(m, m.ID, fmt.Sprintf("move %s runs on %s", m.ID, m.PeerName))
+		}
+		return followMove(ctx, s, m.ID)
+	})
+}
+
+// followMove shows the progress of a move until its end.
+func followMove(ctx context.Context, s *session, id string) error {
+	for last := ""; ; pause.For(ctx, 200*time.Millisecond) {
+		m, err := s.api.Move(ctx, id)
+		if err != nil {
+			if last != "" {
+				s.note("the peer continues; \"underlay moves --stop %s\" stops it", id)
+			}
+			return err
+		}
+		if m.Ended() {
+			return showMove(ctx, s, m)
+		}
+		text := human.Move(m)
+		if s.bar.show(m.State, 0, 0, text); s.json && m.State+text != last {
+			if err := s.object(m); err != nil {
+				return err
+			}
+		}
+		last = m.State + text
+	}
+}
+
+// showMove prints the result with all problems, and returns an error unless everything has moved.
+func showMove(ctx context.Context, s *session, m wire.MoveStatus) error {
+	left := m.Incomplete + m.Refused
+	if left > len(m.Problems) {
+		m.Problems = nil
+		if err := s.api.MoveProblems(ctx, m.ID, func(p wire.MoveProblem) error {
+			m.Problems = append(m.Problems, p)
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	var lines, items []string
+	for _, p := range m.Problems {
+		lines = append(lines, printable(joined(p.Kind()+":", p.What, p.Name)+": "+p.Reason))
+		items = append(items, printable(p.What))
+	}
+	lines = append(lines, m.Title()+": "+human.Move(m))
+	err := s.result(m, strings.Join(items, "\n"), strings.Join(lines, "\n"))
+	for _, note := range m.Notes {
+		s.note("%s", printable(note))
+	}
+	switch {
+	case m.State == wire.MoveFailed:
+		return errors.New(printable(m.Error))
+	case m.State == wire.MoveStopped:
+		return errors.New("the move was stopped; repeating its command continues it")
+	case left > 0:
+		return fmt.Errorf("%s incomplete or refused", human.Plural(left, "item"))
+	}
+	return err
+}
+
+func movesCommand(g *globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "moves [ID]",
+		Short: "List adoptions and exports, or follow or stop one",
+		Args:  cobra.MaximumNArgs(1),
+	}
+	stop := cmd.Flags().Bool("stop", false, "stop the move; everything that has come stays")
+	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {
+		switch {
+		case *stop && len(args) == 0:
+			return usagef("--stop needs the ID of a move")
+		case *stop:
+			m, err := s.api.StopMove(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return s.result(m, m.ID, m.Title()+": "+m.State)
+		case len(args) == 1:
+			return followMove(ctx, s, args[0])
+		}
+		all, err := s.api.Moves(ctx)
+		if err != nil {
+			return err
+		}
+		l := s.list("ID", "PEER", "STATE", "UPDATED", "MOVE", "PROGRESS")
+		for _, m := range all {
+			if err := l.add(m, m.ID, m.ID, m.PeerName, m.State, human.Ago(m.Updated, time.Now()), m.Title(),
+				human.Move(m)); err != nil {
+				return err
+			}
+		}
+		return l.end()
+	})
+}

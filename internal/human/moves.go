@@ -1,0 +1,36 @@
+package human
+
+import (
+	"fmt"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Move formats the numbers of a move.
+func Move(m wire.MoveStatus) string {
+	var parts []string
+	add := func(n int, text string) {
+		if n > 0 {
+			parts = append(parts, text)
+		}
+	}
+	add(m.Pins, Plural(m.Pins, "pin"))
+	add(m.Files, Plural(m.Files, "item")+" of the files")
+	add(m.Keys, Plural(m.Keys, "key"))
+	add(m.Names, Plural(m.Names, "name"))
+	add(m.Settings, Plural(m.Settings, "setting"))
+	add(m.Known, fmt.Sprintf("%d of them there already", m.Known))
+	if m.DryRun {
+		add(int(min(m.Bytes, 1)), Size(m.Bytes)+" to copy")
+	} else {
+		add(int(min(m.Bytes, 1)), Size(m.Bytes)+" copied")
+	}
+	add(m.Pending, fmt.Sprintf("%d to fetch", m.Pending))
+	add(m.Incomplete, fmt.Sprintf("%d incomplete", m.Incomplete))
+	add(m.Refused, fmt.Sprintf("%d refused", m.Refused))
+	if parts == nil {
+		return "no pins"
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,250 @@
+// Package pinlist reads lists of pins as people and services write them: a CID on each line, JSON
+// lines, a JSON array, or a table with a header. Lines that begin with # are comments.
+package pinlist
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"github.com/underlay/underlay/internal/textfile"
+)
+
+// Entry is an item of a list. Its JSON is a line that Read understands.
+type Entry struct {
+	Number int   `json:"-"` // of the line, or in the array; from 1
+	Err    error `json:"-"` // the item cannot be read
+
+	Cid string `json:"cid"` // as written
+	api.PinOptions
+	Timestamp   time.Time  `json:"timestamp,omitzero"`
+	Allocations []string   `json:"allocations,omitempty"`
+	CAR         string     `json:"car,omitempty"` // path or URL of a file with the blocks
+	Published   *Published `json:"published,omitempty"`
+	Shard       bool       `json:"-"` // a part of another pin of IPFS Cluster
+}
+
+// Published is the name under which an entry is published.
+type Published struct {
+	Label string `json:"label"`
+	Title string `json:"title,omitempty"`
+	File  string `json:"file,omitempty"`
+}
+
+// Read calls f for each entry until f fails. Entries have the default options unless they name
+// their own. A faulty entry does not end the list.
+func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
+	in := bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	if isArray(in) {
+		return readArray(in, defaults, f)
+	}
+	var columns *table
+	lines, first := textfile.Lines(in), true
+	for number := 1; lines.Scan(); number++ {
+		line := strings.TrimSpace(lines.Text())
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		if first {
+			if first, columns = false, header(lines.Text()); columns != nil {
+				continue
+			}
+		}
+		e := Entry{Number: number, PinOptions: defaults}
+		switch {
+		case columns != nil:
+			e.Err = columns.read(&e, lines.Text())
+		case line[0] == '{':
+			e.Err = e.decode([]byte(line))
+		default:
+			e.readPlain(line)
+		}
+		if err := f(e); err != nil {
+			return err
+		}
+	}
+	return lines.Err()
+}
+
+func isArray(in *bufio.Reader) bool {
+	for n := 1; ; n++ {
+		start, err := in.Peek(n)
+		if start = bytes.TrimSpace(start); err != nil || len(start) > 0 {
+			return string(start) == "["
+		}
+	}
+}
+
+func readArray(in io.Reader, defaults api.PinOptions, f func(Entry) error) error {
+	items := json.NewDecoder(in)
+	if _, err := items.Token(); err != nil {
+		return fmt.Errorf("read the array: %w", err)
+	}
+	for number := 1; items.More(); number++ {
+		var raw json.RawMessage
+		if err := items.Decode(&raw); err != nil {
+			return fmt.Errorf("read item %d of the array: %w", number, err)
+		}
+		e := Entry{Number: number, PinOptions: defaults}
+		if json.Unmarshal(raw, &e.Cid) != nil {
+			e.Err = e.decode(raw)
+		}
+		if err := f(e); err != nil {
+			return err
+		}
+	}
+	if _, err := items.Token(); err != nil || items.More() {
+		return errors.New("the list does not end with the bracket of its array")
+	}
+	return nil
+}
+
+// readPlain reads a CID, the place of a CAR file, or a line of `ipfs pin ls --names`.
+func (e *Entry) readPlain(line string) {
+	if f := strings.SplitN(line+" ", " ", 3); f[1] == "recursive" || f[1] == "direct" {
+		e.Cid, e.Mode = f[0], api.PinModeFromString(f[1])
+		e.Name = cmp.Or(strings.TrimSpace(f[2]), e.Name)
+		return
+	}
+	line, _, _ = strings.Cut(strings.ReplaceAll(line, "\t#", " #"), " #")
+	line = strings.TrimSpace(line)
+	if file, _, _ := strings.Cut(line, "?"); IsCAR(file) {
+		e.CAR = line
+	} else {
+		e.Cid = line
+	}
+}
+
+// IsCAR reports whether a name is that of a CAR file.
+func IsCAR(name string) bool { return strings.HasSuffix(strings.ToLower(name), ".car") }
+
+// link is a CID as a string, or as {"/": CID}.
+type link string
+
+func (l *link) UnmarshalJSON(raw []byte) error {
+	if raw[0] != '{' {
+		return json.Unmarshal(raw, (*string)(l))
+	}
+	var object map[string]string
+	err := json.Unmarshal(raw, &object)
+	*l = link(object["/"])
+	return err
+}
+
+// decode reads an object of IPFS Cluster, of the pinning service API, or of a provider's listing.
+func (e *Entry) decode(raw []byte) error {
+	o := struct {
+		*Entry
+		Cid                  link           `json:"cid"`
+		PinHash              link           `json:"ipfs_pin_hash"`
+		Mode                 string         `json:"mode"`
+		Metadata             map[string]any `json:"metadata"`
+		Root, Hash, IpfsHash link
+		Meta                 map[string]any
+		Type                 any
+		Pin                  json.RawMessage
+	}{Entry: e}
+	e.Origins, e.UserAllocations = slices.Clone(e.Origins), slices.Clone(e.UserAllocations)
+	if err := json.Unmarshal(raw, &o); err != nil {
+		return err
+	}
+	e.Cid = string(cmp.Or(o.Cid, o.PinHash, o.IpfsHash, o.Root, o.Hash))
+	if e.Cid == "" && o.Pin != nil {
+		return e.decode(o.Pin)
+	}
+	if o.PinHash != "" { // Pinata
+		name, _ := o.Metadata["name"].(string)
+		e.Name = cmp.Or(name, e.Name)
+		o.Metadata, _ = o.Metadata["keyvalues"].(map[string]any)
+	}
+	e.AddMetadata(o.Metadata)
+	e.AddMetadata(o.Meta)
+	e.Shard = o.Type == api.ShardType.String() || o.Type == api.ClusterDAGType.String()
+	switch {
+	case o.Type == api.MetaType.String(): // the root of shards
+		e.Mode = api.PinModeRecursive
+	case o.Mode == "recursive", o.Mode == "direct":
+		e.Mode = api.PinModeFromString(o.Mode)
+	case o.Mode != "":
+		return fmt.Errorf("the mode %q is neither recursive nor direct", o.Mode)
+	}
+	return nil
+}
+
+// AddMetadata adds decoded JSON values. Those that are not strings become their JSON.
+func (e *Entry) AddMetadata(more map[string]any) {
+	if len(more) == 0 {
+		return
+	}
+	e.Metadata = maps.Collect(maps.All(e.Metadata)) // the defaults are shared
+	for key, value := range more {
+		text, ok := value.(string)
+		if !ok {
+			raw, _ := json.Marshal(value) // it came from JSON
+			text = string(raw)
+		}
+		e.Metadata[key] = text
+	}
+}
+
+// table has the separator and the columns of a CSV file; -1: none.
+type table struct {
+	comma     rune
+	cid, name int
+}
+
+// header returns nil unless a line names a column of CIDs.
+func header(line string) *table {
+	plain := strings.NewReplacer("_", "", " ", "")
+	for _, comma := range ",;\t" {
+		t := &table{comma: comma}
+		cells, _ := t.cells(plain.Replace(strings.ToLower(line))) // then it is no header
+		column := func(names ...string) int {
+			for _, name := range names {
+				if i := slices.Index(cells, name); i >= 0 {
+					return i
+				}
+			}
+			return -1
+		}
+		t.cid = column("cid", "ipfspinhash", "ipfshash", "rootcid", "root", "hash")
+		if t.name = column("name", "filename", "title"); t.cid >= 0 {
+			return t
+		}
+	}
+	return nil
+}
+
+func (t *table) cells(line string) ([]string, error) {
+	r := csv.NewReader(strings.NewReader(line))
+	r.Comma, r.TrimLeadingSpace = t.comma, t.comma != '\t'
+	cells, err := r.Read()
+	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
+		return nil, parse.Err // its line number is always 1
+	}
+	return cells, err
+}
+
+func (t *table) read(e *Entry, line string) error {
+	cells, err := t.cells(line)
+	if t.cid < len(cells) {
+		e.Cid = strings.TrimSpace(cells[t.cid])
+	}
+	if 0 <= t.name && t.name < len(cells) {
+		e.Name = cmp.Or(cells[t.name], e.Name)
+	}
+	return err
+}

@@ -1,0 +1,217 @@
+package blocks
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// adoptedFile has a JSON array with the directories of the adopted repositories.
+const adoptedFile = "adopted.json"
+
+// Adopted is the read-only tier below the packs: repositories of kubo. Their blocks take none of
+// the store's space, and are neither listed nor collected. Only one goroutine at a time may call
+// Add and Release, or use a repository.
+type Adopted struct {
+	file string
+	to   *packs.Store
+	log  *slog.Logger
+
+	used    atomic.Bool // there has been a repository since the start
+	lost    atomic.Bool // blocks of pins may have gone with one
+	damaged sync.Map    // has blocks, as keys of the type copyIn
+
+	mu    sync.RWMutex
+	repos map[string]*kuborepo.Repo // by directory; nil: it could not be opened
+}
+
+// copyIn is the copy of a block in one repository.
+type copyIn struct{ dir, hash string }
+
+// openAdopted goes on without repositories that it cannot open. Other members have their pins.
+func openAdopted(o Options, to *packs.Store) *Adopted {
+	a := &Adopted{file: filepath.Join(o.Repo, adoptedFile), to: to, log: o.Logger,
+		repos: make(map[string]*kuborepo.Repo)}
+	var dirs []string
+	raw, err := os.ReadFile(a.file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return a
+	}
+	if err == nil {
+		err = json.Unmarshal(raw, &dirs)
+	}
+	for _, dir := range dirs {
+		repo, failed := kuborepo.Open(dir)
+		a.repos[dir], err = repo, errors.Join(err, failed)
+	}
+	a.used.Store(len(dirs) > 0)
+	if err != nil {
+		a.lost.Store(true)
+		a.log.Error("an adopted repository is unreadable; adopt it again, or release it", "list", a.file,
+			"error", err)
+	}
+	return a
+}
+
+func (a *Adopted) close() (err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, repo := range a.repos {
+		if repo != nil {
+			err = errors.Join(err, repo.Close())
+		}
+	}
+	clear(a.repos)
+	return err
+}
+
+// Repo reports whether a directory is adopted, and returns its repository if that is open.
+func (a *Adopted) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	repo, adopted = a.repos[dir]
+	return repo, adopted
+}
+
+// Add serves the blocks of a repository, also after a restart. Then the store owns it.
+func (a *Adopted) Add(repo *kuborepo.Repo) error {
+	a.used.Store(true)
+	return a.change(func(repos map[string]*kuborepo.Repo) { repos[repo.Dir] = repo })
+}
+
+func (a *Adopted) change(edit func(map[string]*kuborepo.Repo)) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	next := maps.Clone(a.repos)
+	edit(next)
+	raw, _ := json.Marshal(slices.Sorted(maps.Keys(next))) // strings never fail
+	if err := privatefile.Write(a.file, raw); err != nil {
+		return fmt.Errorf("save the list of adopted repositories: %w", err)
+	}
+	a.repos = next
+	return nil
+}
+
+// Release copies the blocks of a repository into packs, and then stops using it. It calls copied
+// with the size of each block, and damaged for those that it leaves out. A second call continues
+// the first. A repository that is gone is only forgotten.
+func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int),
+	damaged func(multihash.Multihash)) error {
+	repo, _ := a.Repo(dir)
+	if repo == nil || !kuborepo.Is(dir) {
+		defer a.lost.Store(true)
+	} else if err := repo.Each(ctx, func(hash multihash.Multihash) error {
+		if _, err := a.to.Size(packs.Kept, hash); !errors.Is(err, packs.ErrNotFound) {
+			return err
+		}
+		data, err := a.read(repo, hash)
+		if errors.Is(err, datastore.ErrNotFound) {
+			damaged(hash)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		copied(len(data))
+		return a.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
+	}); err != nil {
+		return fmt.Errorf("copy the blocks of %s: %w", dir, err)
+	}
+	if err := a.to.Sync(); err != nil {
+		return err
+	}
+	err := a.change(func(repos map[string]*kuborepo.Repo) { delete(repos, dir) })
+	if err != nil || repo == nil {
+		return err
+	}
+	return repo.Close()
+}
+
+// read returns a block after checking its hash. A damaged one is recorded as missing.
+func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, error) {
+	data, err := repo.Get(hash)
+	if err != nil || check(hash, data) == nil {
+		return data, err
+	}
+	a.damaged.Store(copyIn{repo.Dir, string(hash)}, true)
+	a.log.Warn("an adopted block is damaged", "repository", repo.Dir, "block", hash.B58String())
+	if err := a.to.Miss(cid.Raw, hash); err != nil {
+		return nil, err
+	}
+	return nil, datastore.ErrNotFound
+}
+
+func (a *Adopted) get(hash multihash.Multihash) ([]byte, error) { return inAny(a, hash, a.read) }
+
+func (a *Adopted) size(hash multihash.Multihash) (int, error) {
+	return inAny(a, hash, (*kuborepo.Repo).Size)
+}
+
+// inAny asks one repository after the other. An unreadable block counts as absent, so that another
+// member can send it.
+func inAny[T any](a *Adopted, hash multihash.Multihash,
+	ask func(*kuborepo.Repo, multihash.Multihash) (T, error)) (none T, _ error) {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	for dir, repo := range a.repos {
+		if _, bad := a.damaged.Load(copyIn{dir, string(hash)}); bad || repo == nil {
+			continue
+		}
+		v, err := ask(repo, hash)
+		if err == nil {
+			return v, nil
+		}
+		if !errors.Is(err, datastore.ErrNotFound) {
+			a.log.Warn("cannot read an adopted block", "repository", dir, "error", err)
+		}
+	}
+	return none, datastore.ErrNotFound
+}
+
+// refuseDelete returns an error for a block that only an adopted repository has.
+func (a *Adopted) refuseDelete(hash multihash.Multihash) error {
+	if _, err := a.size(hash); err != nil {
+		return nil
+	}
+	if _, err := a.to.Size(packs.Cached, hash); err == nil {
+		return nil
+	}
+	return errors.New("the block is in an adopted repository; release that, or deny the content")
+}
+
+// Stored is that of the packs, but it trusts adopted blocks until they are read.
+func (s *Store) Stored(hash multihash.Multihash) (int, error) {
+	if size, err := s.Store.Stored(hash); err == nil || !s.Adopted.used.Load() {
+		return size, err
+	}
+	return s.Adopted.size(hash)
+}
+
+// Doubtful reports whether blocks may have been lost without a record, until Trust is called.
+func (s *Store) Doubtful() (bool, error) {
+	doubtful, err := s.Store.Doubtful()
+	return doubtful || s.Adopted.lost.Load(), err
+}
+
+// Trust notes that all lost blocks are recorded as missing.
+func (s *Store) Trust() error {
+	s.Adopted.lost.Store(false)
+	return s.Store.Trust()
+}

@@ -1,0 +1,214 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/verifcid"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/ipld/go-car/v2"
+	"github.com/ipld/go-ipld-prime"
+	cidlink "github.com/ipld/go-ipld-prime/linking/cid"
+	"github.com/ipld/go-ipld-prime/multicodec"
+	"github.com/ipld/go-ipld-prime/traversal"
+	"github.com/multiformats/go-multihash"
+)
+
+// walk calls visit once for each block of a pin, depth first. visit returns the block's links.
+func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, error)) error {
+	seen := cid.NewSet()
+	for next := []cid.Cid{pin.Cid.Cid}; len(next) > 0 && ctx.Err() == nil; {
+		c := next[len(next)-1]
+		if next = next[:len(next)-1]; !seen.Visit(c) {
+			continue
+		}
+		links, err := visit(c)
+		if err != nil || pin.MaxDepth == 0 {
+			return err
+		}
+		for _, link := range slices.Backward(links) {
+			next = append(next, link)
+		}
+	}
+	return ctx.Err()
+}
+
+func linksOf(b blocks.Block) (links []cid.Cid, err error) {
+	switch b.Cid().Type() {
+	case cid.Raw:
+		return nil, nil
+	case cid.DagProtobuf:
+		node, err := merkledag.DecodeProtobufBlock(b)
+		if err != nil {
+			return nil, err
+		}
+		for _, link := range node.Links() {
+			links = append(links, link.Cid)
+		}
+		return links, nil
+	}
+	decoder, err := multicodec.LookupDecoder(b.Cid().Type())
+	if err != nil {
+		return nil, err
+	}
+	node, err := ipld.Decode(b.RawData(), decoder)
+	if err != nil {
+		return nil, err
+	}
+	found, err := traversal.SelectLinks(node)
+	for _, link := range found {
+		links = append(links, link.(cidlink.Link).Cid)
+	}
+	return links, err
+}
+
+func isInline(c cid.Cid) bool { return c.Prefix().MhType == multihash.IDENTITY }
+
+// block returns a block of this peer. A dry run also looks into the repository, which is not part
+// of the store.
+func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if r.dry && r.repo != nil {
+		if data, err := r.repo.Get(c.Hash()); err == nil {
+			if sum, err := c.Prefix().Sum(data); err == nil && sum.Equals(c) {
+				return blocks.NewBlockWithCid(data, c)
+			}
+		}
+	}
+	return r.o.Node.Blockstore.Get(ctx, c)
+}
+
+// links returns the links of a block that this peer has, or would have after a dry run.
+func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+	if links, ok := r.sketch.Load(string(c.Hash())); ok {
+		return links.([]cid.Cid), nil
+	}
+	if c.Type() == cid.Raw {
+		if here, err := r.o.Node.Blockstore.Has(ctx, c); here || err != nil {
+			return nil, err
+		}
+	}
+	b, err := r.block(ctx, c)
+	if err != nil {
+		return nil, missing{fmt.Errorf("block %s is missing or damaged", c)}
+	}
+	return linksOf(b)
+}
+
+// whole returns nil if this peer has all blocks of a pin.
+func (r *run) whole(ctx context.Context, pin api.Pin) error {
+	if held, err := r.o.Local.Has(ctx, pin); held || err != nil {
+		return err
+	}
+	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) { return r.links(ctx, c) })
+}
+
+// store stores a block, unless it is here.
+func (r *run) store(ctx context.Context, b blocks.Block) error {
+	if err := verifcid.ValidateCid(verifcid.DefaultAllowlist, b.Cid()); err != nil {
+		return fmt.Errorf("block %s: %w", b.Cid(), err)
+	}
+	if here, err := r.o.Node.Blockstore.Has(ctx, b.Cid()); here || err != nil {
+		return err
+	}
+	if r.dry {
+		links, err := linksOf(b)
+		if _, again := r.sketch.LoadOrStore(string(b.Cid().Hash()), links); again || err != nil {
+			return err
+		}
+	} else if err := r.o.Node.Blocks.AddBlock(ctx, b); err != nil {
+		return fatal{fmt.Errorf("store block %s: %w", b.Cid(), err)}
+	}
+	r.copied(len(b.RawData()))
+	return nil
+}
+
+// openCAR reads the header of a CAR file. The reader checks the hash of every block.
+func openCAR(file io.Reader) (*car.BlockReader, error) {
+	in, err := car.NewBlockReader(file)
+	if err != nil {
+		return nil, fmt.Errorf("it is not a CAR file: %w", err)
+	}
+	return in, nil
+}
+
+func eachBlock(ctx context.Context, in *car.BlockReader, f func(blocks.Block) error) error {
+	for n := 1; ctx.Err() == nil; n++ {
+		b, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("read block %d: %w", n, err)
+		}
+		if err := f(b); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// download asks the gateways for a pin that no member holds, and reports whether it is here then.
+func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
+	if r.whole(ctx, pin) == nil {
+		return true, nil
+	}
+	if old, err := r.o.State.Local().Get(ctx, pin.Cid); err == nil && old.Mode == pin.Mode {
+		if s, err := r.o.Pinset.Standings(ctx, []api.Cid{pin.Cid}); err == nil && s[0].Held() > 0 {
+			return false, nil
+		}
+	}
+	for _, gateway := range r.request.Gateways {
+		if err = r.downloadFrom(ctx, gateway, pin); err == nil || errors.As(err, new(fatal)) {
+			return err == nil, err
+		}
+	}
+	r.note("no gateway has sent %s: %v", pin.Cid, err)
+	return false, ctx.Err()
+}
+
+// downloadFrom accepts only blocks that an earlier one links to.
+func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) error {
+	url := strings.TrimSuffix(strings.TrimSuffix(gateway, "/"), "/ipfs") + "/ipfs/" +
+		pin.Cid.String() + "?format=car"
+	if pin.MaxDepth == 0 {
+		url += "&dag-scope=block"
+	}
+	body, err := r.get(ctx, url, "", "application/vnd.ipld.car; version=1; order=dfs; dups=n")
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	in, err := openCAR(body)
+	if err != nil {
+		return err
+	}
+	linked := make(map[string]bool)
+	var expect func(...cid.Cid)
+	expect = func(cids ...cid.Cid) {
+		for _, c := range cids {
+			if linked[string(c.Hash())] = true; isInline(c) { // gateways leave these out
+				below, _ := r.links(ctx, c) // whole reports the error
+				expect(below...)
+			}
+		}
+	}
+	expect(pin.Cid.Cid)
+	if err := eachBlock(ctx, in, func(b blocks.Block) error {
+		if !linked[string(b.Cid().Hash())] {
+			return fmt.Errorf("block %s is not a part of it", b.Cid())
+		}
+		links, err := linksOf(b)
+		expect(links...)
+		return errors.Join(err, r.store(ctx, b))
+	}); err != nil {
+		return err
+	}
+	return r.whole(ctx, pin)
+}

@@ -1,0 +1,197 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/go-cid"
+	"github.com/ipld/go-car/v2"
+	"github.com/ipld/go-car/v2/storage"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/internal/pinlist"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// listPattern matches the lists of exports. Each selection has its own, so they can share a folder.
+const listPattern = "pins*.ndjson"
+
+// export writes a CAR file for each root that has none yet, and then the list.
+func (r *run) export(ctx context.Context) error {
+	to, err := r.openFolder(ctx, r.request.To)
+	if err != nil {
+		return err
+	}
+	had, err := to.list(ctx)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("list %s: %w", r.request.To, err)
+	}
+	slices.Sort(had)
+	entries, err := r.selected(ctx)
+	if err != nil {
+		return err
+	}
+	byFile := make(map[string][]*pinlist.Entry)
+	for _, e := range entries {
+		name := e.Cid + ".car"
+		if e.Mode == api.PinModeDirect {
+			name = e.Cid + ".block.car"
+		}
+		byFile[name] = append(byFile[name], e)
+	}
+	if err := r.together(ctx, func(ctx context.Context) error {
+		for name, users := range byFile {
+			_, known := slices.BinarySearch(had, name)
+			r.work.Go(func() error { return r.exportFile(ctx, to, name, known, users) })
+			if ctx.Err() != nil {
+				break
+			}
+		}
+		return ctx.Err()
+	}); err != nil || r.dry {
+		return err
+	}
+	suffix := ""
+	if q := r.request; q.Name+q.Label+q.Account != "" {
+		suffix = "-" + digest(q.Name, q.Label, q.Account)
+	}
+	return to.create(ctx, strings.Replace(listPattern, "*", suffix, 1), func(w io.Writer) error {
+		for _, e := range entries {
+			if err := json.NewEncoder(w).Encode(e); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// exportFile writes the file of some entries, and enters it there if it is complete.
+func (r *run) exportFile(ctx context.Context, to folder, name string, known bool,
+	users []*pinlist.Entry) error {
+	c, err := cid.Decode(users[0].Cid)
+	write := func(w io.Writer) error { return r.writeCAR(ctx, w, pinOf(c, *users[0])) }
+	switch {
+	case err != nil || known:
+	case r.dry:
+		err = write(io.Discard)
+	default:
+		err = to.create(ctx, name, write)
+	}
+	if lacks, ok := errors.AsType[missing](err); ok {
+		return r.report(ctx, users[0].Cid, users[0].Name, lacks)
+	}
+	if err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	for _, e := range users {
+		if e.CAR = name; e.Published != nil {
+			r.count(&r.now.Names, known)
+		} else {
+			r.count(&r.now.Pins, known)
+		}
+	}
+	return nil
+}
+
+// writeCAR fetches blocks that other members hold. This peer only caches them.
+func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin) error {
+	out, err := storage.NewWritable(w, []cid.Cid{pin.Cid.Cid}, car.WriteAsCarV1(true),
+		car.UseWholeCIDs(true))
+	if err != nil {
+		return err
+	}
+	ctx, end := context.WithCancel(blocks.ForVisitor(ctx))
+	defer end()
+	session := blockservice.NewSession(ctx, r.o.Node.Blocks)
+	return walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
+		limited, cancel := context.WithTimeout(ctx, r.patience)
+		defer cancel()
+		b, err := session.GetBlock(limited, c)
+		if err != nil {
+			return nil, missing{fmt.Errorf("no peer has sent block %s: %w", c, err)}
+		}
+		links, err := linksOf(b)
+		if err != nil && pin.MaxDepth != 0 {
+			return nil, missing{fmt.Errorf("decode block %s: %w", c, err)}
+		}
+		r.copied(len(b.RawData()))
+		return links, out.Put(ctx, c.KeyString(), b.RawData())
+	})
+}
+
+// selected returns the pins and names that the request selects. Without a selection the files are
+// one more pin.
+func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error) {
+	q := r.request
+	if q.Label == "" || q.Name != "" || strings.Contains(q.Label, "=") {
+		if entries, err = r.selectedPins(ctx); err != nil {
+			return nil, err
+		}
+	}
+	names, err := r.o.Published.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range names {
+		v := n.Current()
+		if (q.Name+q.Label == "" || q.Label == n.Label) && r.selects(n.Account) && !n.Plain &&
+			n.Gone == nil && v.Cid != "" {
+			entries = append(entries, &pinlist.Entry{Cid: v.Cid, PinOptions: api.PinOptions{Name: n.Label},
+				Published: &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File}})
+		}
+	}
+	if q.Name+q.Label+q.Account != "" {
+		if len(entries) == 0 {
+			err = errors.New("no pin or published name matches the selection")
+		}
+		return entries, err
+	}
+	root, err := r.o.Files.Root()
+	if err != nil {
+		return nil, err
+	}
+	if links, err := r.links(ctx, root); err != nil || len(links) > 0 {
+		entries = append(entries,
+			&pinlist.Entry{Cid: root.String(), PinOptions: api.PinOptions{Name: "files"}})
+	}
+	return entries, nil
+}
+
+func (r *run) selects(account string) bool {
+	return r.request.Account == "" || r.request.Account == cmp.Or(account, consensus.ByCluster)
+}
+
+// selectedPins returns an entry for each selected claim, except for the versions of names.
+func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err error) {
+	key, value, labelled := strings.Cut(r.request.Label, "=")
+	err = r.o.Pinset.EachSaved(ctx, func(saved backup.Pin) error {
+		if saved.Type != api.DataType && saved.Type != api.MetaType {
+			return nil
+		}
+		for _, claim := range saved.Claims {
+			pin := cmp.Or(claim.Pin, &saved.Pin)
+			if saved.Type == api.MetaType {
+				pin.Mode = api.PinModeRecursive
+			}
+			if r.selects(consensus.AccountOf(consensus.Claim{Owner: claim.Owner, Account: claim.Account})) &&
+				strings.HasPrefix(pin.Name, r.request.Name) && (!labelled || pin.Metadata[key] == value) &&
+				!strings.HasPrefix(claim.Owner, consensus.ForName) {
+				entries = append(entries, &pinlist.Entry{Cid: saved.Cid.String(), Timestamp: pin.Timestamp,
+					PinOptions: api.PinOptions{Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata,
+						ExpireAt: pin.ExpireAt}})
+			}
+		}
+		return nil
+	})
+	return entries, err
+}

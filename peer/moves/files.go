@@ -1,0 +1,116 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange/offline"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	uio "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/boxo/mfs"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+)
+
+// filesTogether is the number of entries in one change of the files.
+const filesTogether = 256
+
+// withRepo is a blockstore that reads with run.block.
+type withRepo struct {
+	blockstore.Blockstore
+	r *run
+}
+
+func (s withRepo) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	return s.r.block(ctx, c)
+}
+
+// takeFiles links the entries of a repository's top folder into the cluster's.
+func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
+	store := withRepo{r.o.Node.Blockstore, r}
+	dag := merkledag.NewDAGService(blockservice.New(store, offline.Exchange(store)))
+	entries, err := topFolder(ctx, dag, state)
+	if err != nil {
+		return r.report(ctx, "the files", "", err)
+	}
+	for some := range slices.Chunk(entries, filesTogether) {
+		var results []error
+		if err := r.retry(ctx, func() (err error) {
+			results, err = r.link(ctx, dag, some)
+			return err
+		}); err != nil {
+			return fmt.Errorf("adopt the files; repeating continues: %w", err)
+		}
+		for i, e := range some {
+			err := results[i]
+			if known := errors.Is(err, os.ErrExist); known || err == nil {
+				r.count(&r.now.Files, known)
+				err = r.whole(ctx, api.PinCid(api.NewCid(e.Cid)))
+			}
+			if err := r.report(ctx, e.Cid.String(), "/"+e.Name, err); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func topFolder(ctx context.Context, dag ipld.DAGService, s *kuborepo.State) ([]*ipld.Link, error) {
+	root, err := s.Files(ctx)
+	if err != nil || !root.Defined() {
+		return nil, err
+	}
+	node, err := dag.Get(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := uio.NewDirectoryFromNode(dag, node)
+	if err != nil {
+		return nil, err
+	}
+	return dir.Links(ctx)
+}
+
+// link makes one change of the files, and returns the result of linkOne for each entry.
+func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
+	results []error, err error) {
+	root, end, err := r.o.Files.Begin(ctx, true)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		results = append(results, r.linkOne(ctx, dag, root.GetDirectory(), e))
+	}
+	return results, end()(ctx)
+}
+
+// linkOne returns os.ErrExist if the folder has the same entry.
+func (r *run) linkOne(ctx context.Context, dag ipld.DAGService, top *mfs.Directory,
+	e *ipld.Link) error {
+	old, err := top.Child(e.Name)
+	if err == nil {
+		if node, err := old.GetNode(); err != nil || node.Cid() == e.Cid {
+			return cmp.Or(err, os.ErrExist)
+		}
+		return errors.New("the cluster's files have other content there; give this another name with " +
+			"\"ipfs files cp /ipfs/CID /NAME\"")
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	node, err := dag.Get(ctx, e.Cid)
+	if err != nil || r.dry {
+		return err
+	}
+	return top.AddChild(e.Name, node)
+}

@@ -1,0 +1,214 @@
+package moves
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/ipfs/go-cid"
+
+	cloud "github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/internal/privatefile"
+)
+
+// folder is a directory, or a prefix in a bucket.
+type folder interface {
+	// list returns the files at any depth.
+	list(ctx context.Context) ([]string, error)
+	open(ctx context.Context, name string) (io.ReadCloser, error)
+	// create makes a file that appears whole or not at all.
+	create(ctx context.Context, name string, write func(io.Writer) error) error
+}
+
+func (r *run) openFolder(ctx context.Context, place string) (folder, error) {
+	if !isBucket(place) {
+		return directory(place), nil
+	}
+	access := r.request.S3
+	o := s3.Options{HTTPClient: r.web, Region: cmp.Or(access.Region, "us-east-1")}
+	if access.Endpoint != "" {
+		o.BaseEndpoint, o.UsePathStyle = &access.Endpoint, true
+	}
+	if access.Key != "" {
+		o.Credentials = credentials.NewStaticCredentialsProvider(access.Key, access.Secret,
+			access.Session)
+	} else if access.Endpoint == "" { // the peer's own credentials go only to AWS
+		own, err := cloud.Open(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("no key was given for %s, and the peer has none: %w", place, err)
+		}
+		o.Credentials, o.Region = own.Account()
+		o.Region = cmp.Or(access.Region, o.Region)
+	}
+	name, prefix, _ := strings.Cut(strings.TrimSuffix(place[len("s3://"):], "/")+"/", "/")
+	return &bucket{s3.New(o), &name, prefix}, nil
+}
+
+type directory string
+
+func (d directory) list(ctx context.Context) (names []string, err error) {
+	err = fs.WalkDir(os.DirFS(string(d)), ".", func(name string, e fs.DirEntry, err error) error {
+		if name == "lost+found" {
+			return fs.SkipDir
+		}
+		if err == nil && !e.IsDir() {
+			names = append(names, name)
+		}
+		return cmp.Or(err, ctx.Err())
+	})
+	return names, err
+}
+
+func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
+	return openRegular(filepath.Join(string(d), name))
+}
+
+// openRegular refuses pipes and devices, which may block for ever.
+func openRegular(name string) (io.ReadCloser, error) {
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file", name)
+	}
+	return os.Open(name)
+}
+
+func (d directory) create(_ context.Context, name string, write func(io.Writer) error) error {
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return err
+	}
+	name = filepath.Join(string(d), name)
+	// After a crash, the next attempt uses the same file.
+	file, err := os.OpenFile(name+".part", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	buffered := bufio.NewWriterSize(file, 64<<10)
+	if err := cmp.Or(write(buffered), buffered.Flush(), file.Sync(), file.Close()); err != nil {
+		return errors.Join(err, os.Remove(file.Name()))
+	}
+	return cmp.Or(os.Rename(file.Name(), name), privatefile.SyncDir(string(d)))
+}
+
+type bucket struct {
+	s3     *s3.Client
+	name   *string
+	prefix string // empty, or ends with a slash
+}
+
+func (b *bucket) key(name string) *string { return aws.String(b.prefix + name) }
+
+func (b *bucket) list(ctx context.Context) (names []string, err error) {
+	pages := s3.NewListObjectsV2Paginator(b.s3,
+		&s3.ListObjectsV2Input{Bucket: b.name, Prefix: &b.prefix})
+	for pages.HasMorePages() {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, object := range page.Contents {
+			if key := aws.ToString(object.Key); !strings.HasSuffix(key, "/") {
+				names = append(names, strings.TrimPrefix(key, b.prefix))
+			}
+		}
+	}
+	return names, nil
+}
+
+func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
+	object, err := b.s3.GetObject(ctx, &s3.GetObjectInput{Bucket: b.name, Key: b.key(name)})
+	if err != nil {
+		return nil, err
+	}
+	return object.Body, nil
+}
+
+// describe returns the CID in the metadata of an object, and the other metadata.
+func (b *bucket) describe(ctx context.Context, name string) (cid.Cid, map[string]string, error) {
+	object, err := b.s3.HeadObject(ctx, &s3.HeadObjectInput{Bucket: b.name, Key: b.key(name)})
+	if err != nil {
+		return cid.Undef, nil, err
+	}
+	c, err := cid.Decode(object.Metadata["cid"])
+	if err != nil {
+		return c, nil, errors.New("the object has no CID in x-amz-meta-cid")
+	}
+	delete(object.Metadata, "cid")
+	return c, object.Metadata, nil
+}
+
+func (b *bucket) create(ctx context.Context, name string, write func(io.Writer) error) error {
+	u := &upload{bucket: b, ctx: ctx, object: b.key(name)}
+	err := write(u)
+	if err == nil {
+		err = u.finish()
+	}
+	if err != nil && u.id != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectLimit)
+		defer cancel()
+		_, _ = b.s3.AbortMultipartUpload(ctx, // the first error says more
+			&s3.AbortMultipartUploadInput{Bucket: b.name, Key: u.object, UploadId: u.id})
+	}
+	return err
+}
+
+// partBytes is the size of the first parts. It doubles with every 1,000, because S3 allows 10,000.
+const partBytes = 8 << 20
+
+// upload writes an object of unknown size. The SDK's uploader needs the size to choose its parts.
+type upload struct {
+	*bucket
+	ctx        context.Context
+	object, id *string
+	parts      []types.CompletedPart
+	rest       []byte
+}
+
+func (u *upload) Write(p []byte) (int, error) {
+	if len(u.rest) >= partBytes<<(len(u.parts)/1000) {
+		if err := u.sendPart(); err != nil {
+			return 0, err
+		}
+	}
+	u.rest = append(u.rest, p...)
+	return len(p), nil
+}
+
+func (u *upload) sendPart() error {
+	if u.id == nil {
+		made, err := u.s3.CreateMultipartUpload(u.ctx,
+			&s3.CreateMultipartUploadInput{Bucket: u.name, Key: u.object})
+		if err != nil {
+			return err
+		}
+		u.id = made.UploadId
+	}
+	number := aws.Int32(int32(len(u.parts) + 1))
+	sent, err := u.s3.UploadPart(u.ctx, &s3.UploadPartInput{Bucket: u.name, Key: u.object,
+		UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.rest)})
+	if err == nil {
+		u.parts, u.rest = append(u.parts, types.CompletedPart{ETag: sent.ETag, PartNumber: number}), nil
+	}
+	return err
+}
+
+func (u *upload) finish() (err error) {
+	if u.id == nil {
+		_, err = u.s3.PutObject(u.ctx,
+			&s3.PutObjectInput{Bucket: u.name, Key: u.object, Body: bytes.NewReader(u.rest)})
+	} else if err = u.sendPart(); err == nil {
+		_, err = u.s3.CompleteMultipartUpload(u.ctx, &s3.CompleteMultipartUploadInput{Bucket: u.name,
+			Key: u.object, UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts}})
+	}
+	return err
+}

@@ -1,0 +1,248 @@
+// Package moves brings content into the cluster and out of it. A move reads a source, commits its
+// pins in batches, and waits until their holders have the blocks.
+//
+// Promise: every step leaves alone what the cluster has already. So a move keeps no position: after
+// a stop or a crash it begins again, and skips what is done. Its record is replicated, so every
+// peer shows and stops it. Missing content is waited for only while blocks arrive.
+//
+// Not promised: that another member continues a move. Its paths are those of one machine.
+//
+// Start reading at run.go. The sources are in kubo.go, lists.go and services.go; export.go is the
+// way out.
+package moves
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/files"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/keys"
+	"github.com/underlay/underlay/peer/names"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/published"
+	"github.com/underlay/underlay/peer/settings"
+)
+
+// Options are the parts of a peer that moves use. All are required.
+type Options struct {
+	ID     peer.ID
+	Name   string
+	Dir    string // for lists and problems; created when it is needed
+	Public bool   // the node is in the public network
+	Dials  reach.Rule
+
+	State     *consensus.Consensus
+	Sealer    records.Sealer
+	Node      *core.IpfsNode
+	Local     *ipfs.Pins
+	Pinset    *pins.Pinset
+	Keys      *keys.Keys
+	Names     *names.Names
+	Published *published.Published
+	Files     *files.Files
+	Settings  *settings.Settings
+	Logger    *slog.Logger
+	// Recover makes the holders of a pin try again at once.
+	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
+}
+
+// Moves are the moves of a cluster. Any goroutine may use them, for administrators only.
+type Moves struct {
+	o     Options
+	table records.Table[move]
+	// tidying is held while a list has no record yet, and while files without one are removed.
+	tidying sync.Mutex
+}
+
+// move is the replicated record of a move.
+type move struct {
+	wire.MoveStatus
+	Request  wire.MoveRequest `json:"request"` // without the list; empty after the end
+	Owner    consensus.Owner  `json:"owner"`
+	Anywhere bool             `json:"anywhere,omitempty"` // it may connect to any address
+	Nodes    []string         `json:"nodes,omitempty"`    // all members connect to them
+	Identity string           `json:"identity,omitempty"` // of the node whose repository it adopts
+}
+
+// end sets a final state, and forgets the credentials.
+func (m *move) end(state string) { m.State, m.Request, m.Nodes = state, wire.MoveRequest{}, nil }
+
+// kept is the number of moves from which on the oldest finished ones are forgotten.
+const kept = 50
+
+// New returns the moves. They run in Serve.
+func New(o Options) *Moves {
+	return &Moves{o: o, table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
+		Codec: records.JSON[move](1), Sealer: o.Sealer}}
+}
+
+// refusal is an error with the status of the APIs' answer.
+type refusal struct {
+	error
+	status int
+}
+
+// HTTPStatus is the status of the APIs' answer.
+func (r refusal) HTTPStatus() int { return r.status }
+
+// Start begins a move on this peer, for the owner of ctx. If the same request still runs, Start
+// returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
+func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
+	anywhere bool) (wire.MoveStatus, error) {
+	if err := m.o.Settings.Sync(ctx); err != nil {
+		return wire.MoveStatus{}, err
+	}
+	if err := m.complete(&r); err != nil {
+		return wire.MoveStatus{}, refusal{err, http.StatusBadRequest}
+	}
+	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
+	next := move{Request: r, Owner: who, Anywhere: anywhere, MoveStatus: wire.MoveStatus{
+		ID: digest(r, who.Name, m.o.ID), Kind: r.Kind, Place: placeOf(r), Peer: m.o.ID.String(),
+		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: wire.MoveWaiting,
+		Started: now, Updated: now}}
+	next.Request.List = ""
+	m.tidying.Lock()
+	defer m.tidying.Unlock()
+	err := os.MkdirAll(m.o.Dir, 0o700)
+	if err == nil && r.List != "" {
+		err = privatefile.Write(m.file(next.ID, "list"), []byte(r.List))
+	}
+	if err != nil {
+		return wire.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
+	}
+	return m.change(ctx, next.ID, func(old *move) error {
+		if old.ID == "" || old.Ended() {
+			*old = next
+		}
+		return nil
+	})
+}
+
+// digest returns a short name for some values.
+func digest(values ...any) string {
+	sum := sha256.New()
+	_ = json.NewEncoder(sum).Encode(values) // plain data
+	return hex.EncodeToString(sum.Sum(nil)[:6])
+}
+
+func (m *Moves) file(id, kind string) string { return filepath.Join(m.o.Dir, id+"."+kind) }
+
+// change edits the record of a move, which is zero if there is none.
+func (m *Moves) change(ctx context.Context, id string,
+	edit func(*move) error) (wire.MoveStatus, error) {
+	var r records.Record[move]
+	_, err := m.o.State.Transact(ctx, func(ctx context.Context) (_ []consensus.Op, err error) {
+		if r, err = m.table.Get(ctx, id); err != nil {
+			return nil, err
+		}
+		if err := edit(&r.Value); err != nil {
+			return nil, err
+		}
+		op, err := m.table.Set(r)
+		return []consensus.Op{op}, err
+	})
+	return r.Value.MoveStatus, err
+}
+
+// all returns the moves that this program can read, latest first.
+func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
+	all, _, err := m.table.All(ctx)
+	slices.SortFunc(all, func(a, b records.Record[move]) int {
+		return b.Value.Started.Compare(a.Value.Started)
+	})
+	return all, err
+}
+
+// List returns the moves of all members, latest first.
+func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
+	all, err := m.all(ctx)
+	list := make([]wire.MoveStatus, len(all))
+	for i, r := range all {
+		list[i] = r.Value.MoveStatus
+	}
+	return list, err
+}
+
+func noMove(id string) error {
+	return refusal{fmt.Errorf("there is no move %.40q", id), http.StatusNotFound}
+}
+
+// Get returns a move of any member.
+func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
+	r, err := m.table.Get(ctx, id)
+	if err == nil && r.Revision == 0 {
+		err = noMove(id)
+	}
+	return r.Value.MoveStatus, err
+}
+
+// Stop ends a move of any member within seconds. Everything that has come stays.
+func (m *Moves) Stop(ctx context.Context, id string) (wire.MoveStatus, error) {
+	return m.change(ctx, id, func(old *move) error {
+		if old.ID == "" {
+			return noMove(id)
+		}
+		if !old.Ended() {
+			old.end(wire.MoveStopped)
+		}
+		return nil
+	})
+}
+
+// Problems returns all problems of a move of this peer, as JSON lines.
+func (m *Moves) Problems(of wire.MoveStatus) (io.ReadCloser, error) {
+	file, err := os.Open(m.file(of.ID, "problems"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return http.NoBody, nil
+	}
+	return file, err
+}
+
+// tidy forgets old moves, and removes this peer's files of forgotten ones.
+func (m *Moves) tidy(ctx context.Context) error {
+	m.tidying.Lock()
+	defer m.tidying.Unlock()
+	all, err := m.all(ctx)
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(m.o.Dir)
+	for _, r := range all[min(kept, len(all)):] {
+		if r.Value.Ended() {
+			err = errors.Join(err, records.Commit(ctx, m.o.State, m.table.Delete(r)))
+		}
+	}
+	for _, entry := range entries {
+		id, kind, _ := strings.Cut(entry.Name(), ".")
+		i := slices.IndexFunc(all, func(r records.Record[move]) bool { return r.ID == id })
+		if i < 0 || kind == "list" && all[i].Value.Ended() {
+			err = errors.Join(err, os.Remove(m.file(id, kind)))
+		}
+	}
+	return err
+}

@@ -1,0 +1,185 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+const (
+	// batchPins and batchBytes bound one commit, and pinBytes one pin.
+	batchPins  = 512
+	batchBytes = 1 << 20
+	pinBytes   = 70 << 10
+	// askPins is the number of pins whose holders are asked together.
+	askPins = 4096
+)
+
+// pinLocal pins content whose blocks the source has brought. This peer becomes a holder.
+func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
+	pin.Allocations = []peer.ID{r.o.ID}
+	added, err := r.pin(ctx, pin)
+	if err != nil || !added || !r.dry {
+		return err
+	}
+	return r.report(ctx, pin.Cid.String(), pin.Name, r.whole(ctx, pin))
+}
+
+// pinRemote is fetchAndPin, in the background if it may take long.
+func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
+	if len(r.request.Gateways) == 0 {
+		return r.fetchAndPin(ctx, pin)
+	}
+	r.work.Go(func() error { return r.fetchAndPin(ctx, pin) })
+	return ctx.Err()
+}
+
+// fetchAndPin pins content that a gateway sends, or that the holders fetch from other nodes.
+func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
+	if !r.dry && len(r.request.Gateways) > 0 {
+		here, err := r.download(ctx, pin)
+		if err != nil {
+			return err
+		}
+		if here {
+			return r.pinLocal(ctx, pin)
+		}
+	}
+	added, err := r.pin(ctx, pin)
+	if added && r.dry && r.whole(ctx, pin) != nil {
+		r.count(&r.now.Pending, false)
+	}
+	return err
+}
+
+// pin commits a pin with the next batch, unless the source has had it before.
+func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
+	raw, err := pin.ProtoMarshal()
+	if len(raw) > pinBytes {
+		err = errors.New("its name and metadata are too large")
+	}
+	if err != nil {
+		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
+	}
+	r.pinning.Lock()
+	defer r.pinning.Unlock()
+	recursive, again := r.seen[pin.Cid]
+	if again && (recursive || pin.MaxDepth == 0) {
+		return false, ctx.Err()
+	}
+	if again || len(r.batch) == batchPins || r.weight > batchBytes ||
+		time.Since(r.flushed) > saveEvery {
+		if err := r.flush(ctx); err != nil {
+			return false, err
+		}
+	}
+	r.seen[pin.Cid] = pin.MaxDepth != 0
+	r.batch, r.weight = append(r.batch, pin), r.weight+len(raw)
+	return true, ctx.Err()
+}
+
+// flush commits the batch. The caller holds r.pinning, or all work has ended.
+func (r *run) flush(ctx context.Context) error {
+	if len(r.batch) == 0 {
+		return nil
+	}
+	var refused []error
+	if err := r.retry(ctx, func() (err error) {
+		refused, err = r.o.Pinset.Adopt(ctx, r.batch, r.dry)
+		return err
+	}); err != nil {
+		return fatal{fmt.Errorf("commit %d pins: %w", len(r.batch), err)}
+	}
+	for i, pin := range r.batch {
+		if known := errors.Is(refused[i], pins.ErrPinned); known || refused[i] == nil {
+			r.count(&r.now.Pins, known)
+			r.pending = append(r.pending, pin.Cid)
+		} else if err := r.report(ctx, pin.Cid.String(), pin.Name, refused[i]); err != nil {
+			return err
+		}
+	}
+	r.batch, r.weight, r.flushed = r.batch[:0], 0, time.Now()
+	return nil
+}
+
+// secure waits until the holders have all pins. When none has advanced for the patience of the
+// move, it lists the rest. They stay pinned, so the holders keep trying.
+func (r *run) secure(ctx context.Context) error {
+	best := make(map[api.Cid]uint64) // a new attempt counts from zero, which is no progress
+	woken := make(map[api.Cid]bool)
+	for advanced := time.Now(); !r.dry && len(r.pending) > 0; {
+		r.update(func(m *move) { m.State, m.Pending = wire.MoveSecuring, len(r.pending) })
+		began, before := time.Now(), len(r.pending)
+		if err := r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Standing) error {
+			if s.Any(api.TrackerStatusPinError) && !woken[c] { // its pauses may have grown long
+				woken[c] = true
+				_, _ = r.o.Recover(ctx, c) // the next round shows the result
+			}
+			reached := uint64(s.Held()) << 48
+			for _, h := range s.Holders {
+				reached += uint64(h.Nodes)
+			}
+			if reached > best[c] {
+				best[c], advanced = reached, time.Now()
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+		if len(r.pending) < before {
+			advanced = time.Now()
+		}
+		if len(r.pending) == 0 || time.Since(advanced) > r.patience {
+			r.update(func(m *move) { m.Pending = 0 })
+			return r.listUnsafe(ctx)
+		}
+		if !pause.For(ctx, max(100*time.Millisecond, 3*time.Since(began))) {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// eachUnsafe removes the pins that have their holders from r.pending, and calls f for the others.
+func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Standing) error) error {
+	left := r.pending[:0]
+	for some := range slices.Chunk(r.pending, askPins) {
+		standings, err := r.o.Pinset.Standings(ctx, some)
+		if err != nil { // the next round asks again
+			standings = slices.Repeat([]pinstatus.Standing{{Wanted: true, Need: 1, Away: 1}}, len(some))
+		}
+		for i, s := range standings {
+			if s.Wanted && !s.Safe() {
+				left = append(left, some[i])
+				if err := f(some[i], s); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	r.pending = left
+	return ctx.Err()
+}
+
+func (r *run) listUnsafe(ctx context.Context) error {
+	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Standing) error {
+		pin, _ := r.o.State.Local().Get(ctx, c) // only for its name
+		why := fmt.Sprintf("no block has arrived for %s", r.patience)
+		for _, h := range s.Holders {
+			why = cmp.Or(h.Error, why)
+		}
+		return r.report(ctx, c.String(), pin.Name,
+			missing{fmt.Errorf("%d of %d peers hold it: %s", s.Held(), len(s.Holders)+s.Away, why)})
+	})
+}

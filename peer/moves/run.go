@@ -1,0 +1,192 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"golang.org/x/sync/errgroup"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+)
+
+const (
+	workers = 8 // files or requests at a time
+	// The record of a move has this many problems and notes, with texts of at most textBytes.
+	listed    = 10
+	textBytes = 250
+)
+
+// run is one attempt at a move.
+type run struct {
+	*Moves
+	id       string
+	request  wire.MoveRequest
+	dry      bool
+	resumed  bool // an earlier attempt had begun
+	anywhere bool
+	patience time.Duration
+	web      *http.Client
+	work     *errgroup.Group // during together
+	repo     *kuborepo.Repo  // the source, if it is one
+	sketch   sync.Map        // a dry run keeps the links of blocks here, by hash
+
+	mu       sync.Mutex
+	now      move
+	problems *json.Encoder
+	unlisted error                         // why problems are missing in the file
+	late     []func(context.Context) error // steps that need all files
+
+	pinning sync.Mutex
+	batch   []api.Pin
+	weight  int // of the batch, in bytes
+	flushed time.Time
+	seen    map[api.Cid]bool // true: as a recursive pin
+	pending []api.Cid        // committed pins
+}
+
+func newRun(m *Moves, of move) *run {
+	resumed := of.State != wire.MoveWaiting
+	of.MoveStatus = wire.MoveStatus{ID: of.ID, Kind: of.Kind, Place: of.Place, Peer: of.Peer,
+		PeerName: of.PeerName, DryRun: of.DryRun, Release: of.Release, State: wire.MoveReading,
+		Started: of.Started}
+	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, anywhere: of.Anywhere,
+		now: of, resumed: resumed, flushed: time.Now(), seen: make(map[api.Cid]bool)}
+	r.patience, _ = patienceOf(of.Request) // Start has checked it
+	r.web = r.newClient()
+	return r
+}
+
+// do runs the move. Problems with single items are no error.
+func (r *run) do(ctx context.Context) (err error) {
+	ctx = consensus.WithOwner(ctx, r.now.Owner)
+	defer r.web.CloseIdleConnections()
+	file, err := os.Create(r.file(r.id, "problems"))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.unlisted, file.Close()) }()
+	r.problems = json.NewEncoder(file)
+	for _, node := range r.request.Nodes {
+		if err := r.meet(ctx, node); err != nil {
+			return err
+		}
+	}
+	source := r.readFolder
+	switch r.request.Kind {
+	case wire.MoveExport:
+		return r.export(ctx)
+	case wire.MoveRepo:
+		return r.adoptRepo(ctx)
+	case wire.MoveCluster:
+		source = r.readCluster
+	case wire.MoveService:
+		source = r.readService
+	case wire.MoveFile:
+		source = r.readFile
+	}
+	defer r.o.Local.SpareNew(ctx)() // blocks come before their pins
+	if err := r.pinAll(ctx, source); err != nil {
+		return err
+	}
+	return r.secure(ctx)
+}
+
+// pinAll reads a source and commits its pins, even if it breaks off.
+func (r *run) pinAll(ctx context.Context, source func(context.Context) error) error {
+	err := r.together(ctx, source)
+	for i := 0; err == nil && i < len(r.late); i++ {
+		err = r.late[i](ctx)
+	}
+	err = cmp.Or(err, r.flush(ctx))
+	return cmp.Or(err, r.catchUp(ctx))
+}
+
+// catchUp waits until this peer has applied all commits, those of the move included.
+func (r *run) catchUp(ctx context.Context) error {
+	return r.retry(ctx, func() error { return r.o.State.Barrier(ctx) })
+}
+
+// together calls f, and waits for the work that it has started in r.work.
+func (r *run) together(ctx context.Context, f func(context.Context) error) error {
+	r.work, ctx = errgroup.WithContext(ctx)
+	r.work.SetLimit(workers + 1)
+	r.work.Go(func() error { return f(ctx) })
+	return r.work.Wait()
+}
+
+// afterwards puts a step off until the whole source is read.
+func (r *run) afterwards(step func(context.Context) error) {
+	r.update(func(*move) { r.late = append(r.late, step) })
+}
+
+func (r *run) update(f func(*move)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f(&r.now)
+}
+
+// count counts an item in a field of r.now.
+func (r *run) count(field *int, known bool) {
+	r.update(func(m *move) {
+		if *field++; known {
+			m.Known++
+		}
+	})
+}
+
+func (r *run) copied(bytes int) { r.update(func(m *move) { m.Bytes += uint64(bytes) }) }
+
+func (r *run) note(format string, args ...any) {
+	r.update(func(m *move) {
+		if len(m.Notes) < listed {
+			m.Notes = append(m.Notes, cut(fmt.Sprintf(format, args...), 2*textBytes))
+		}
+	})
+}
+
+// missing reports content that lacks blocks.
+type missing struct{ error }
+
+// fatal is an error that would hit every further item too.
+type fatal struct{ error }
+
+// report lists an item if err is not nil. It returns an error if the move must end instead.
+func (r *run) report(ctx context.Context, what, name string, err error) error {
+	if err == nil || ctx.Err() != nil || errors.As(err, new(fatal)) {
+		return cmp.Or(ctx.Err(), err)
+	}
+	p := wire.MoveProblem{What: what, Name: name, Reason: err.Error(),
+		Incomplete: errors.As(err, new(missing))}
+	r.update(func(m *move) {
+		r.unlisted = cmp.Or(r.unlisted, r.problems.Encode(p))
+		if p.Incomplete {
+			m.Incomplete++
+		} else {
+			m.Refused++
+		}
+		if len(m.Problems) < listed {
+			p.What, p.Name = cut(what, textBytes), cut(name, textBytes/2)
+			p.Reason = cut(p.Reason, textBytes)
+			m.Problems = append(m.Problems, p)
+		}
+	})
+	return nil
+}
+
+func cut(text string, bytes int) string {
+	if len(text) <= bytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:bytes], "") + "…"
+}

@@ -1,0 +1,198 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/pinlist"
+)
+
+// ask sends a request to the API of the source.
+func (r *run) ask(ctx context.Context, path string) (io.ReadCloser, error) {
+	base := strings.TrimSuffix(strings.TrimSuffix(r.request.From, "/"), "/pins")
+	return r.get(ctx, base+path, r.request.Token, "application/json")
+}
+
+// readCluster reads the pins of an IPFS Cluster. A member that has adopted the repository of an old
+// holder is preferred as a new one.
+func (r *run) readCluster(ctx context.Context) error {
+	heirs, err := r.meetCluster(ctx)
+	if err != nil {
+		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
+	}
+	body, err := r.ask(ctx, "/allocations?filter=all")
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	return pinlist.Read(body, api.PinOptions{}, func(e pinlist.Entry) error {
+		c, err := cid.Decode(e.Cid)
+		if err = cmp.Or(e.Err, err); err != nil || e.Shard {
+			return r.report(ctx, fmt.Sprintf("pin %d", e.Number), e.Name, err)
+		}
+		pin := pinOf(c, e)
+		for _, old := range e.Allocations {
+			if heir := heirs[old]; heir != "" {
+				pin.Allocations = append(pin.Allocations, heir)
+			}
+		}
+		return r.pinRemote(ctx, pin)
+	})
+}
+
+// meetCluster meets the nodes of an IPFS Cluster. It returns for its peers the members that have
+// adopted their repositories.
+func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
+	earlier, err := r.all(ctx)
+	if err != nil {
+		return nil, err
+	}
+	body, err := r.ask(ctx, "/peers")
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	heirs := make(map[string]peer.ID)
+	for peers := json.NewDecoder(body); peers.More(); {
+		var old struct {
+			ID, Peername string
+			IPFS         struct {
+				ID        string
+				Addresses []string
+			}
+		}
+		if err := peers.Decode(&old); err != nil {
+			return nil, err
+		}
+		for _, m := range earlier {
+			if old.IPFS.ID != "" && m.Value.Identity == old.IPFS.ID {
+				heirs[old.ID], _ = peer.Decode(m.Value.Peer) // this program has written it
+			}
+		}
+		met, why := false, errors.New("it has no TCP address")
+		for _, addr := range old.IPFS.Addresses {
+			if strings.Contains(addr, "/tcp/") { // a node has dozens of others
+				why = r.meet(ctx, addr)
+				met = met || why == nil
+			}
+		}
+		if !met {
+			r.note("no blocks come from the node of %s: %v", cmp.Or(old.Peername, old.ID), why)
+		}
+	}
+	return heirs, nil
+}
+
+// servicePage is an answer of a pinning service to GET /pins, latest first.
+type servicePage struct {
+	Count   *int
+	Results []serviceRequest
+}
+
+type serviceRequest struct {
+	RequestID, Status string
+	Created           time.Time
+	Delegates         []string
+	Pin               struct {
+		Cid, Name string
+		Meta      map[string]any
+	}
+}
+
+// readService reads the pins of a pinning service, and meets the nodes that hold them.
+func (r *run) readService(ctx context.Context) error {
+	met := make(map[string]bool)
+	unseen, err := eachRequest(func(before time.Time) (servicePage, error) {
+		return r.askPage(ctx, before)
+	}, func(s serviceRequest) error {
+		for _, addr := range s.Delegates {
+			if !met[addr] {
+				met[addr] = true
+				_ = r.meet(ctx, addr) // services name their private addresses too
+			}
+		}
+		c, err := cid.Decode(s.Pin.Cid)
+		if err != nil {
+			return r.report(ctx, "request "+s.RequestID, s.Pin.Name, err)
+		}
+		if r.dry && s.Status != "pinned" {
+			err = missing{fmt.Errorf("its status at the service is %s", s.Status)}
+		}
+		e := pinlist.Entry{PinOptions: api.PinOptions{Name: s.Pin.Name}, Timestamp: s.Created}
+		e.AddMetadata(s.Pin.Meta)
+		return cmp.Or(r.report(ctx, s.Pin.Cid, e.Name, err), r.pinRemote(ctx, pinOf(c, e)))
+	})
+	if err != nil || unseen <= 0 {
+		return err
+	}
+	return r.report(ctx, fmt.Sprintf("%d pins", unseen), "", errors.New("the service counts them, "+
+		"but no page has them; adopt the list that its website offers"))
+}
+
+func (r *run) askPage(ctx context.Context, before time.Time) (page servicePage, err error) {
+	path := "/pins?limit=1000&status=queued,pinning,pinned,failed"
+	if !before.IsZero() {
+		path += "&before=" + url.QueryEscape(before.UTC().Format(time.RFC3339Nano))
+	}
+	body, err := r.ask(ctx, path)
+	if err != nil {
+		return page, err
+	}
+	defer body.Close()
+	if err = json.NewDecoder(io.LimitReader(body, 128<<20)).Decode(&page); err != nil {
+		return page, fmt.Errorf("read the answer of the pinning service: %w", err)
+	}
+	if page.Count == nil {
+		err = fmt.Errorf("%s does not answer like a pinning service", shown(r.request.From))
+	}
+	return page, err
+}
+
+// eachRequest calls f once for each request of a service. Pages are selected by time alone, and
+// requests with one time may lie on both sides of an edge. So each page repeats the last time of
+// the one before. If more than a page have one time, the others are counted in unseen.
+func eachRequest(ask func(before time.Time) (servicePage, error),
+	f func(serviceRequest) error) (unseen int, err error) {
+	seen, total := make(map[string]bool), 0
+	tick := time.Second // the precision of the service's times, as far as they have shown it
+	for before := (time.Time{}); ; {
+		page, err := ask(before)
+		if err != nil {
+			return 0, err
+		}
+		known, oldest := len(seen), before
+		for _, s := range page.Results {
+			if oldest.IsZero() || s.Created.Before(oldest) {
+				oldest = s.Created
+			}
+			for s.Created.Nanosecond()%int(tick) != 0 {
+				tick /= 1000
+			}
+			if id := s.RequestID + " " + s.Pin.Cid; !seen[id] {
+				seen[id] = true
+				if err := f(s); err != nil {
+					return 0, err
+				}
+			}
+		}
+		switch total = max(total, *page.Count); {
+		case len(seen) > known:
+			before = oldest.Add(tick)
+		case oldest.Before(before):
+			before = oldest
+		default:
+			return total - len(seen), nil
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package moves
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	ma "github.com/multiformats/go-multiaddr"
+
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+// mostNodes bounds the addresses of nodes in the record of a move.
+const mostNodes = 64
+
+// newClient returns a client that connects only to allowed addresses, also after a redirect, and
+// leaves servers that fall silent.
+func (r *run) newClient() *http.Client {
+	dialer := &net.Dialer{Timeout: connectLimit}
+	if !r.anywhere {
+		dialer.Control = r.o.Dials.Control
+	}
+	return &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: workers,
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := dialer.DialContext(ctx, network, addr)
+			if err != nil {
+				return nil, err
+			}
+			return impatient{conn, max(r.patience, connectLimit)}, nil
+		}}}
+}
+
+// impatient is a connection that fails when no byte moves in either direction.
+type impatient struct {
+	net.Conn
+	patience time.Duration
+}
+
+func (c impatient) Read(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.patience)) // Read reports a closed connection
+	return c.Conn.Read(p)
+}
+
+func (c impatient) Write(p []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(c.patience)) // so does Write
+	return c.Conn.Write(p)
+}
+
+// get returns the body at a URL. It waits for a server that limits its rate.
+func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadCloser, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, weburl.Hide(err)
+	}
+	if req.Header.Set("Accept", accept); token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	err = r.retry(ctx, func() error {
+		resp, err := r.web.Do(req)
+		if err != nil {
+			return weburl.Hide(err)
+		}
+		if body = (trailed{resp.Body, resp}); resp.StatusCode < http.StatusMultipleChoices {
+			return nil
+		}
+		defer body.Close()
+		return refusal{fmt.Errorf("%s answers %s", shown(url), resp.Status), resp.StatusCode}
+	})
+	return body, err
+}
+
+// trailed is a body that fails if IPFS Cluster reports an error after it.
+type trailed struct {
+	io.ReadCloser
+	of *http.Response
+}
+
+func (b trailed) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err == io.EOF {
+		if text := b.of.Trailer.Get("X-Stream-Error"); text != "" {
+			err = fmt.Errorf("the server broke off: %s", text)
+		}
+	}
+	return n, err
+}
+
+// meet lets all members connect to a node, if its address is allowed.
+func (r *run) meet(ctx context.Context, address string) error {
+	addr, err := ma.NewMultiaddr(address)
+	allowed := []ma.Multiaddr{addr}
+	if err == nil && !r.anywhere {
+		allowed, err = r.o.Dials.Resolve(ctx, r.o.Node.DNSResolver, addr)
+	}
+	if err != nil || r.dry {
+		return err
+	}
+	r.update(func(m *move) {
+		for _, a := range allowed {
+			text := a.String()
+			if len(m.Nodes) < mostNodes && len(text) < textBytes && !slices.Contains(m.Nodes, text) {
+				m.Nodes = append(m.Nodes, text)
+			}
+		}
+	})
+	return nil
+}

@@ -1,0 +1,55 @@
+package pins
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// ErrPinned reports a pin that its owner has already.
+var ErrPinned = errors.New("pinned already")
+
+// Adopt commits pins of different CIDs in one step, with their dates. Their allocations are the
+// preferred holders. It leaves out each pin that has an error in refused. Existing claims stay as
+// they are, with ErrPinned, unless they become recursive. A dry run commits nothing.
+func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
+	who := consensus.OwnerOf(ctx).Name
+	decide := func(ctx context.Context) (ops []consensus.Op, _ error) {
+		refused = make([]error, len(pins))
+		for i, pin := range pins {
+			entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
+			if err != nil {
+				return nil, err
+			}
+			if old := entry.Of(who); old.Defined() && (old.MaxDepth != 0 || pin.MaxDepth == 0) {
+				refused[i] = ErrPinned
+				continue
+			}
+			entry, refused[i] = p.Claim(ctx, entry, who, pin)
+			if errors.As(refused[i], new(tooFewPeers)) { // no fault of this pin
+				return nil, refused[i]
+			}
+			if refused[i] != nil {
+				continue
+			}
+			if !pin.Timestamp.IsZero() {
+				claim := entry.Claims[slices.IndexFunc(entry.Claims,
+					func(c consensus.Claim) bool { return c.Owner == who })]
+				claim.Pin.Timestamp = pin.Timestamp
+				entry = entry.With(claim)
+			}
+			ops = append(ops, entry.Op())
+		}
+		return ops, nil
+	}
+	if dry {
+		_, err = decide(ctx)
+	} else {
+		_, err = p.o.Consensus.Transact(ctx, decide)
+	}
+	return refused, err
+}

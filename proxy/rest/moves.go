@@ -1,0 +1,70 @@
+package rest
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"github.com/gorilla/mux"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/member"
+)
+
+// Moves are the cluster's adoptions and exports. Its errors have an HTTP status.
+type Moves interface {
+	// Start begins a move on this peer. With anywhere it may connect to any address.
+	Start(ctx context.Context, r wire.MoveRequest, anywhere bool) (wire.MoveStatus, error)
+	List(ctx context.Context) ([]wire.MoveStatus, error)
+	Get(ctx context.Context, id string) (wire.MoveStatus, error)
+	Stop(ctx context.Context, id string) (wire.MoveStatus, error)
+	// Problems returns JSON lines, for a move of this peer.
+	Problems(of wire.MoveStatus) (io.ReadCloser, error)
+}
+
+func (a *handlers) startMove(w http.ResponseWriter, r *http.Request) error {
+	var body wire.MoveRequest
+	if err := fault.ReadJSON(w, r, 2*wire.MoveListBytes, &body); err != nil {
+		return err
+	}
+	m, err := a.Moves.Start(r.Context(), body, access.DialsAnywhere(r.Context()))
+	return reply(w, m, err)
+}
+
+func (a *handlers) moves(w http.ResponseWriter, r *http.Request) error {
+	all, err := a.Moves.List(r.Context())
+	return reply(w, all, err)
+}
+
+func (a *handlers) move(w http.ResponseWriter, r *http.Request) error {
+	m, err := a.Moves.Get(r.Context(), mux.Vars(r)["id"])
+	return reply(w, m, err)
+}
+
+func (a *handlers) stopMove(w http.ResponseWriter, r *http.Request) error {
+	m, err := a.Moves.Stop(r.Context(), mux.Vars(r)["id"])
+	return reply(w, m, err)
+}
+
+// moveProblems is answered by the peer of the move.
+func (a *handlers) moveProblems(w http.ResponseWriter, r *http.Request) error {
+	m, err := a.Moves.Get(r.Context(), mux.Vars(r)["id"])
+	if err != nil {
+		return err
+	}
+	r.Header.Set(member.Header, m.Peer)
+	return a.addressed(func(w http.ResponseWriter, _ *http.Request) error {
+		lines, err := a.Moves.Problems(m)
+		if err != nil {
+			return err
+		}
+		defer lines.Close()
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		if _, err := io.Copy(w, lines); err != nil {
+			panic(http.ErrAbortHandler) // lines are missing
+		}
+		return nil
+	})(w, r)
+}

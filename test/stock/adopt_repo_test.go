@@ -1,0 +1,255 @@
+package stock
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/datastore/dshelp"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	pin "github.com/ipfs/boxo/pinning/pinner"
+	"github.com/ipfs/boxo/pinning/pinner/dspinner"
+	"github.com/ipfs/go-cid"
+	levelds "github.com/ipfs/go-ds-leveldb"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/itest"
+)
+
+// repo is the repository of a kubo that is never online. ADOPT_KUBO may name another version's
+// program.
+type repo struct {
+	t   *testing.T
+	dir string
+}
+
+func newRepo(t *testing.T, store string) repo {
+	t.Helper()
+	r := repo{t, filepath.Join(t.TempDir(), "ipfs")}
+	r.ipfs("", "init", "--profile=test,"+store)
+	return r
+}
+
+func (r repo) ipfs(input string, args ...string) string {
+	r.t.Helper()
+	cmd := exec.Command(cmp.Or(os.Getenv("ADOPT_KUBO"), itest.Kubo(r.t)),
+		append([]string{"--offline"}, args...)...)
+	var notes strings.Builder
+	cmd.Env = []string{"IPFS_PATH=" + r.dir, "IPFS_TELEMETRY=off", "HOME=" + filepath.Dir(r.dir)}
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &notes
+	out, err := cmd.Output()
+	if err != nil {
+		r.t.Fatalf("ipfs %v: %v: %s", args, err, &notes)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (r repo) blockFile(c cid.Cid) string {
+	name := dshelp.MultihashToDsKey(c.Hash()).String()[1:]
+	return filepath.Join(r.dir, "blocks", name[len(name)-3:len(name)-1], name+".data")
+}
+
+// fill adds named pins with kubo's own pinner. Its command would take a process for each.
+func (r repo) fill(pins, blocksEach, blockBytes int) (roots []string) {
+	t, ctx := r.t, r.t.Context()
+	db, err := levelds.NewDatastore(filepath.Join(r.dir, "datastore"), &levelds.Options{NoSync: true})
+	check(t, err)
+	defer db.Close()
+	pinner, err := dspinner.New(ctx, db, nil)
+	check(t, err)
+	pinner.SetAutosync(false)
+	put := func(node ipld.Node) ipld.Node {
+		check(t, os.MkdirAll(filepath.Dir(r.blockFile(node.Cid())), 0o700))
+		check(t, os.WriteFile(r.blockFile(node.Cid()), node.RawData(), 0o600))
+		return node
+	}
+	for i := range pins {
+		dir := unixfs.EmptyDirNode()
+		for j := 1; j < blocksEach; j++ {
+			data := make([]byte, blockBytes)
+			copy(data, fmt.Sprint(i, j))
+			check(t, dir.AddNodeLink(fmt.Sprint(j), put(merkledag.NewRawNode(data))))
+		}
+		check(t, pinner.PinWithMode(ctx, put(dir).Cid(), pin.Recursive, fmt.Sprint("folder ", i)))
+		roots = append(roots, dir.Cid().String())
+	}
+	check(t, pinner.Flush(ctx))
+	return roots
+}
+
+// state describes every file, so that any write shows.
+func (r repo) state() string {
+	var all strings.Builder
+	check(r.t, filepath.Walk(r.dir, func(name string, info fs.FileInfo, err error) error {
+		if err == nil {
+			fmt.Fprintln(&all, name, info.Size(), info.ModTime())
+		}
+		return err
+	}))
+	return all.String()
+}
+
+// answers returns the sorted output of the commands that must not notice an adoption.
+func answers(ipfs func(args ...string) string, name string) (all []string) {
+	for _, command := range []string{"pin ls --names -t recursive", "pin ls --names -t direct",
+		"files ls -l /", "files read /docs/a.txt", "key list -l", "name resolve " + name,
+		"config Ipns.RecordLifetime"} {
+		for line := range strings.Lines(ipfs(strings.Fields(command)...)) {
+			all = append(all, command+": "+strings.TrimSpace(line))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// ADOPT_PINS, ADOPT_BLOCKS (of each pin), ADOPT_BYTES (of each block) and ADOPT_PEERS set the size.
+func TestAdoptRepository(t *testing.T) {
+	old := newRepo(t, "flatfs")
+	roots := old.fill(knob("ADOPT_PINS", 20), knob("ADOPT_BLOCKS", 20), knob("ADOPT_BYTES", 100))
+	old.ipfs("", "pin", "add", "-r=false", "--name=one block", old.ipfs("direct", "block", "put"))
+	old.ipfs("in the files", "files", "write", "--create", "--parents", "/docs/a.txt")
+	old.ipfs("", "config", "Ipns.RecordLifetime", "72h")
+	name := old.ipfs("", "key", "gen", "site")
+	old.ipfs("", "name", "publish", "--allow-offline", "--key=site", roots[0])
+	before := answers(func(args ...string) string { return old.ipfs("", args...) }, name)
+	identity, untouched := old.ipfs("", "config", "Identity.PeerID"), old.state()
+
+	c := itest.Start(t, "--peers", fmt.Sprint(knob("ADOPT_PEERS", 2)))
+	p, last := c.Peers[0], c.Peers[len(c.Peers)-1]
+	op := operator{t: t, on: p}
+	pins := strings.Count(strings.Join(before, "\n"), "pin ls")
+	all := fmt.Sprintf("%d pins, 1 item of the files, 2 keys, 1 name, 1 setting", pins)
+	measure(t, p, "dry run", func() { op.move(all, "adopt", "--dry-run", old.dir) })
+	op.move("no pins", "adopt", "--blocks-only", old.dir)
+	stop := keepReading(t, c.Peers, roots)
+	measure(t, p, "adoption", func() { op.move(all, "adopt", old.dir) })
+	after := answers(func(args ...string) string {
+		return itest.IPFS(t, append([]string{"--api", itest.Multiaddr(last.API)}, args...)...)
+	}, name)
+	if !slices.Equal(before, after) {
+		t.Errorf("kubo answered\n%.5000s\nand the cluster answers\n%.5000s", strings.Join(before, "\n"),
+			strings.Join(after, "\n"))
+	}
+	op.move(fmt.Sprintf("%s, %d of them there already", all, pins+5), "adopt", old.dir)
+	op.must("gc")
+	if packed, err := p.NodeRPC("refs/local"); err != nil || strings.Count(packed, "\n") > 9 {
+		t.Errorf("blocks were copied: %v %.500s", err, packed)
+	}
+	measure(t, p, "release", func() { op.move("no pins", "adopt", "--release", old.dir) })
+	stop()
+	if old.state() != untouched {
+		t.Error("the repository has changed")
+	}
+	check(t, os.RemoveAll(old.dir))
+	c.KillAll(c.Peers...)
+	c.RestartReady(c.Peers...)
+	expectWhole(t, p, roots)
+	if id, err := p.NodeRPC("id"); err != nil || strings.Contains(id, "/p2p/"+identity) {
+		t.Errorf("the node has the identity of the old one: %v %s", err, id)
+	}
+}
+
+// expectWhole checks that a peer itself has all blocks.
+func expectWhole(t *testing.T, p *itest.Peer, roots []string) {
+	t.Helper()
+	for some := range slices.Chunk(roots, 100) {
+		refs, err := p.NodeRPC("refs", append(some, "offline=true", "recursive=true")...)
+		if err != nil || strings.Contains(refs, "could not find") {
+			t.Fatalf("blocks are missing: %v %.500s", err, refs)
+		}
+	}
+}
+
+func TestAdoptEveryDatastore(t *testing.T) {
+	c := itest.Start(t, "--peers", "1")
+	op := operator{t: t, on: c.Peers[0]}
+	for _, store := range []string{"pebbleds", "badgerds", "levelds", "flatfs"} {
+		old := newRepo(t, strings.Replace(store, "levelds", "flatfs", 1))
+		if store == "levelds" { // it has no profile
+			old.ipfs("", "config", "--json", "Datastore.Spec", `{"type":"levelds","path":"all"}`)
+			writeFile(t, old.dir, "datastore_spec", []byte(`{"path":"all","type":"levelds"}`))
+		}
+		root := old.ipfs("stored in "+store, "add", "-Q", "--chunker=size-4")
+		untouched := old.state()
+		m := op.move("", "adopt", old.dir)
+		if renamed := strings.Contains(m.Notes[0], "called self-"); len(m.Problems) > 0 || m.Keys != 1 ||
+			renamed != (store != "pebbleds") {
+			t.Errorf("%s: got %+v; only the first key may become self", store, m)
+		}
+		check(t, op.on.PinnedOn(root, 1))
+		op.move("no pins", "adopt", "--release", old.dir)
+		if got, err := op.on.RPC("cat", root); got != "stored in "+store || old.state() != untouched {
+			t.Errorf("%s: got %q, %v, or the repository has changed", store, got, err)
+		}
+	}
+
+	old := newRepo(t, "flatfs")
+	roots := old.fill(3, 2, 20)
+	check(t, os.Remove(old.blockFile(cid.MustParse(roots[0]))))
+	other, err := os.ReadFile(old.blockFile(cid.MustParse(roots[2])))
+	check(t, err)
+	check(t, os.WriteFile(old.blockFile(cid.MustParse(roots[1])), other, 0o600))
+	for _, how := range []string{"--dry-run", "--patience=5s"} {
+		if m := op.move("", "adopt", how, old.dir); m.Incomplete != 2 || m.Refused != 0 {
+			t.Errorf("%s with a missing and a damaged block: got %+v", how, m)
+		}
+	}
+	c.Kill(op.on)
+	check(t, os.Rename(old.dir, old.dir+".moved"))
+	c.RestartReady(op.on)
+	op.move("no pins", "adopt", "--release", old.dir)
+	writeFile(t, old.dir+".moved", "version", []byte("12\n"))
+	op.fails("migrate it", "adopt", old.dir+".moved")
+}
+
+// The peer is killed at ADOPT_KILLS moments of an adoption and as many of a release.
+func TestAdoptionSurvivesKills(t *testing.T) {
+	kills, old := knob("ADOPT_KILLS", 1), newRepo(t, "flatfs")
+	roots := old.fill(1500*kills, 2, 100)
+	c := itest.Start(t, "--peers", "1")
+	op := operator{t: t, on: c.Peers[0]}
+	api, err := client.New(client.Options{URL: op.on.API})
+	check(t, err)
+	defer api.Close()
+	for _, release := range []bool{false, true} {
+		m, err := api.StartMove(t.Context(), wire.MoveRequest{From: old.dir, Release: release})
+		check(t, err)
+		for n := range kills {
+			done, command := 0, []string{"pin/ls", "type=recursive", "stream=true"}
+			if release {
+				command = []string{"refs/local"}
+			}
+			itest.Eventually(t, 2*time.Minute, func() error {
+				lines, err := op.on.NodeRPC(command[0], command[1:]...)
+				if done = strings.Count(lines, "\n"); done < 10+n*len(roots)/(2*kills) {
+					return fmt.Errorf("%s has %d lines: %v", command[0], done, err)
+				}
+				return nil
+			})
+			c.Kill(op.on)
+			t.Logf("killed when %s had %d lines", command[0], done)
+			c.RestartReady(op.on)
+		}
+		m = op.move("", "moves", m.ID)
+		t.Logf("the last attempt found %d items done, and copied %d bytes", m.Known, m.Bytes)
+	}
+	check(t, os.RemoveAll(old.dir))
+	names, err := op.on.RPC("pin/ls", "names=true", "type=recursive")
+	if n := strings.Count(names, `"folder `); err != nil || n != len(roots) {
+		t.Errorf("got %d pins, want %d: %v", n, len(roots), err)
+	}
+	if keys, err := op.on.RPC("key/list"); err != nil || strings.Count(keys, `"Name"`) != 1 {
+		t.Errorf("got the keys %s, want only self: %v", keys, err)
+	}
+	expectWhole(t, op.on, roots)
+}
