@@ -31,6 +31,7 @@ import (
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/files"
+	"github.com/underlay/underlay/peer/found"
 	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -126,6 +127,7 @@ type Peer struct {
 	reconciler *reconcile.Reconciler
 	calls      *link.Calls
 	files      *files.Files
+	found      *found.Found
 	ahead      *ahead.Ahead
 	status     *holdings.Holdings
 	pinset     *pins.Pinset
@@ -186,7 +188,7 @@ func open(ctx context.Context, o Options) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
 		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
-		p.openPlacement, p.answerOthers,
+		p.openPlacement, p.answerOthers, p.openFound,
 		p.openCalls, p.openAhead, p.openFiles, p.openClusterCalls, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {

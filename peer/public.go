@@ -7,9 +7,11 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/peer/found"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/placement"
 	"github.com/underlay/underlay/peer/publicnet"
@@ -24,12 +26,37 @@ const (
 	rememberPublic = time.Hour
 )
 
+func (p *Peer) openFound(context.Context) error {
+	p.found = found.New(found.Options{Public: p.opts.Public, Node: p.node, Pins: p.pins,
+		Mine: p.announces, Name: p.published.Get, Logger: p.logger})
+	return nil
+}
+
+// Found shows whether the public network finds content. It belongs to the peer.
+func (p *Peer) Found() *found.Found { return p.found }
+
+// selectAnnounced tells the node what to announce, as soon as this peer knows the members, the
+// pins and the files.
+func (p *Peer) selectAnnounced(ctx context.Context) error {
+	select {
+	case <-p.consensus.Ready(ctx):
+		_ = p.files.CatchUp(ctx) // then the rest of the files comes in the next round
+	case <-ctx.Done():
+	}
+	if ctx.Err() == nil {
+		ipfs.Announce(p.node, ipfs.Announced{Files: p.files.Each, Mine: p.announces})
+	}
+	return nil
+}
+
 // servePublic keeps the node in the public network, and announces new pins there, until ctx ends.
 func (p *Peer) servePublic(ctx context.Context) error {
 	if !p.opts.Public {
-		return nil
+		return p.selectAnnounced(ctx) // the operator may have a DHT of their own
 	}
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return p.selectAnnounced(ctx) })
+	g.Go(func() error { return p.found.Serve(ctx) })
 	g.Go(func() error {
 		return publicnet.Serve(ctx, publicnet.Options{
 			ID: p.ID(), Node: p.node, Values: p.consensus, Logger: logging.Named(p.logger, logging.Blocks),
@@ -53,6 +80,9 @@ func (p *Peer) servePublic(ctx context.Context) error {
 // announces reports whether this member announces a pin or a block of the files. All members
 // compute the same result without a call.
 func (p *Peer) announces(c cid.Cid) bool {
+	if c.Prefix().MhType == multihash.IDENTITY { // the CID contains the content
+		return false
+	}
 	ctx := context.Background() // the call reads local state only
 	holders, err := p.consensus.Peers(ctx)
 	if err != nil {

@@ -6,12 +6,16 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/peer/files"
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/remotepin"
 )
 
 // Files returns this peer's part in the cluster's mutable file system. It belongs to the peer.
 func (p *Peer) Files() *files.Files { return p.files }
+
+// RemotePinning returns the duty that follows Policies.MFS of remote pinning services.
+func (p *Peer) RemotePinning() duty.Duty { return remotepin.Duty(p.node, p.keys, p.files.Root) }
 
 func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
@@ -27,6 +31,5 @@ func (p *Peer) openFiles(context.Context) (err error) {
 	}
 	p.onClose("files", p.files.Close)
 	p.pins.SpareAlso(p.files.Spare)
-	ipfs.Announce(p.node, ipfs.Announced{Files: p.files.Each, Mine: p.announces})
 	return nil
 }

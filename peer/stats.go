@@ -31,8 +31,9 @@ type Stats struct {
 // PublicCount is the node's state in the public IPFS network: whether it should join, and how many
 // nodes it can ask.
 type PublicCount struct {
-	Joins bool
-	Known int
+	Joins   bool
+	Known   int
+	Overdue int64 // pins that it has failed to announce in time
 }
 
 // DiskSpace is the space of the data directory's file system, in bytes.
@@ -60,7 +61,7 @@ func (p *Peer) Stats() Stats {
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
 	}
 	s.Space, _ = p.keeper.Space()
-	s.Public.Joins = p.opts.Public
+	s.Public.Joins, s.Public.Overdue = p.opts.Public, p.found.Overdue()
 	s.Public.Known, _ = ipfs.PublicPeers(p.node, 0)
 	if repo, err := p.connector.RepoStat(ctx); err == nil {
 		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax // not negative

@@ -12,7 +12,8 @@ import (
 // duties lists everything that only the leader does for the cluster, besides what consensus does by
 // itself with its members.
 func duties(p *peer.Peer, denied *denials, private apis) []duty.Duty {
-	return append(p.Duties(), denied.list.Purging(), private.pinning.Settling())
+	return append(p.Duties(), denied.list.Purging(), p.RemotePinning(),
+		private.pinning.Settling())
 }
 
 // belongings lists the kinds of things that accounts own. A published name belongs to the owner of

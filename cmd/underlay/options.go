@@ -198,6 +198,7 @@ func restOptions(ctx context.Context, ready func() error, p *peer.Peer, denied *
 		Denylist:  denied.list,
 		Names:     p.Published(),
 		Audit:     p.Audit(),
+		Found:     p.Found(),
 		Verify:    p.Verify,
 		Ending:    ctx,
 		Consensus: p.Consensus,

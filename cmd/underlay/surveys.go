@@ -12,12 +12,14 @@ import (
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/overview"
+	"github.com/underlay/underlay/proxy/rest"
 )
 
 // surveys collect the state of all members, for the console and the overview.
 type surveys struct {
 	overview *overview.Collector
 	copies   *overview.Counter
+	found    rest.Found
 	links    *member.Survey[wire.Links]
 	hours    *member.Survey[history.Hour]
 	outages  *member.Survey[[]wire.Outage]
@@ -29,6 +31,7 @@ func newSurveys(p *peer.Peer, gateway string, m *meter.Meter, logger *slog.Logge
 	return surveys{
 		overview: overview.New(self{p, gateway}, p, copies, logger),
 		copies:   copies,
+		found:    p.Found(),
 		links:    member.NewSurvey(p, "/links", time.Second, p.Links, logger),
 		hours:    member.NewSurvey(p, "/hour", history.Interval/2, hour, logger),
 		outages:  member.NewSurvey(p, "/outages", time.Second, p.Outages, logger),
@@ -51,6 +54,7 @@ func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
 // serve adds the routes for the other members.
 func (s surveys) serve(mux *http.ServeMux) {
 	mux.Handle(overview.Path, s.overview.Handler())
+	mux.Handle(rest.Announced(s.found))
 	mux.Handle(s.links.Path(), s.links.Handler())
 	mux.Handle(s.hours.Path(), s.hours.Handler())
 	mux.Handle(s.outages.Path(), s.outages.Handler())

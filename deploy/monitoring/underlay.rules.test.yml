@@ -250,6 +250,19 @@ tests:
             exp_annotations:
               summary: "No backup of cluster prod was taken for six hours."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#no-backup
+  - name: UnderlayAnnouncingBehind
+    interval: 1m
+    input_series:
+      - {series: 'underlay_announce_overdue_pins{cluster="prod", instance="one"}', values: '7x70'}
+      - {series: 'underlay_announce_overdue_pins{cluster="prod", instance="two"}', values: '7x30 0x40'}
+    alert_rule_test:
+      - alertname: UnderlayAnnouncingBehind
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "one has not announced 7 pins in time."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#announcing-falls-behind
   - name: UnderlayPublicNetworkLost
     interval: 1m
     input_series:

@@ -122,6 +122,14 @@ groups:
         annotations:
           summary: "No backup of cluster {{ $labels.cluster }} was taken for six hours."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#no-backup
+      - alert: UnderlayAnnouncingBehind
+        expr: |
+          underlay_announce_overdue_pins > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not announced {{ $value }} pins in time."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#announcing-falls-behind
       - alert: UnderlayPublicNetworkLost
         expr: |
           underlay_public_nodes == 0 and underlay_public_network == 1

@@ -306,6 +306,55 @@ paths:
             application/json: { schema: { type: array, items: { $ref: "#/components/schemas/NameChange" } } }
         "400": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
+  /pins/{hash}/announcements:
+    get:
+      operationId: announcements
+      summary: Show when members have announced the root of a pin to the public network.
+      parameters:
+        - { name: hash, in: path, required: true, schema: { type: string } }
+      responses:
+        "200":
+          description: The members that have announced it, should do so, or do not answer.
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    peer: { type: string }
+                    peer_name: { type: string }
+                    at: { type: string, format: date-time, description: "Absent: not yet." }
+                    until: { type: string, format: date-time }
+                    error: { type: string }
+        "404": { $ref: "#/components/responses/Error" }
+  /check:
+    get:
+      operationId: check
+      summary: Look for content as a stranger would. Each step may take 20 seconds.
+      parameters:
+        - { name: name, in: query, required: true, description: A CID or a name., schema: { type: string } }
+      responses:
+        "200":
+          description: The steps of the search.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [found, steps]
+                properties:
+                  cid: { type: string }
+                  found: { type: boolean, description: A member has sent the root block. }
+                  steps:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        step: { type: string, enum: [network, name, announced, address, relay, port, block] }
+                        node: { type: string }
+                        ok: { type: boolean }
+                        text: { type: string }
+        "400": { $ref: "#/components/responses/Error" }
   /moves:
     get:
       operationId: moves

@@ -2,7 +2,7 @@ package ipfs
 
 import (
 	"context"
-	"sync/atomic"
+	"sync"
 
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/boxo/provider"
@@ -25,13 +25,37 @@ type Announced struct {
 	Mine  func(cid.Cid) bool // reports whether this node announces a pin or a block of the files
 }
 
-// announcing is the node's selection, once it is known.
-type announcing struct{ atomic.Pointer[Announced] }
+// announcing is the node's selection.
+type announcing struct {
+	once  sync.Once
+	known chan struct{} // closed when what is set
+	what  *Announced    // nil: the node has closed before
+}
 
-// Announce sets the selection of a node. Before that the node announces all its pins.
+func newAnnouncing() *announcing { return &announcing{known: make(chan struct{})} }
+
+func (a *announcing) set(what *Announced) { a.once.Do(func() { a.what = what; close(a.known) }) }
+
+// whenKnown makes keys wait for the selection. Kubo asks at its start and then once a day, and each
+// answer replaces all keys that it has stored.
+func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
+	return func(ctx context.Context) (<-chan cid.Cid, error) {
+		select {
+		case <-a.known:
+			if a.what != nil {
+				return keys(context.WithValue(ctx, announcedKey{}, a.what))
+			}
+		case <-ctx.Done():
+		}
+		return nil, context.Canceled
+	}
+}
+
+// Announce sets the selection of a node, once. Until then the node announces what it did before its
+// start.
 func Announce(node *core.IpfsNode, what Announced) {
 	if own, ok := node.Repo.(nodeRepo); ok {
-		own.announcing.Store(&what)
+		own.announcing.set(&what)
 	}
 }
 
@@ -63,13 +87,11 @@ func replaceAnnounced(kubos announced) (provider.KeyChanFunc, error) {
 		return nil, err
 	}
 	strategy := conf.Provide.Strategy.WithDefault(kuboconfig.DefaultProvideStrategy)
-	pins := func(ctx context.Context) (<-chan cid.Cid, error) {
-		return kubos.Keys(context.WithValue(ctx, announcedKey{}, own.announcing.Load()))
+	keys := kubos.Keys
+	if kuboconfig.MustParseProvideStrategy(strategy)&kuboconfig.ProvideStrategyMFS != 0 {
+		keys = provider.NewPrioritizedProvider(keys, own.announcing.files)
 	}
-	if kuboconfig.MustParseProvideStrategy(strategy)&kuboconfig.ProvideStrategyMFS == 0 {
-		return pins, nil
-	}
-	return provider.NewPrioritizedProvider(pins, own.announcing.files), nil
+	return own.announcing.whenKnown(keys), nil
 }
 
 type announcedKey struct{}
@@ -83,9 +105,6 @@ func toAnnounce(ctx context.Context) (*Announced, bool) {
 // ofMine removes the pins that other members announce.
 func (what *Announced) ofMine(ctx context.Context,
 	all <-chan pin.StreamedPin) <-chan pin.StreamedPin {
-	if what == nil { // the node is starting
-		return all
-	}
 	out := make(chan pin.StreamedPin)
 	go func() {
 		defer close(out)
@@ -106,13 +125,9 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 	out := make(chan cid.Cid)
 	go func() {
 		defer close(out)
-		what := a.Load()
-		if what == nil {
-			return // the node is starting
-		}
 		// Unreadable ones are announced in the next round.
-		_ = what.Files(ctx, func(c cid.Cid) error {
-			if !what.Mine(c) {
+		_ = a.what.Files(ctx, func(c cid.Cid) error {
+			if !a.what.Mine(c) {
 				return nil
 			}
 			return deliver.To(ctx, out, c)

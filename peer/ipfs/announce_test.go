@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ipfs/boxo/provider"
 	"github.com/ipfs/go-cid"
@@ -40,13 +41,18 @@ func TestFilesAreAnnounced(t *testing.T) {
 	})
 	for strategy, want := range map[string][]cid.Cid{"mfs": {pinned, file},
 		"pinned+mfs": {pinned, file}, "pinned": {pinned}, "all": {pinned}} {
-		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announcing: new(announcing),
+		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announcing: newAnnouncing(),
 			alone: new(atomic.Bool)}
 		all, err := replaceAnnounced(announced{Keys: kubos, Repo: own})
 		if err != nil {
 			t.Fatal(err)
 		}
-		own.announcing.Store(&Announced{
+		early, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		if _, err := all(early); err == nil {
+			t.Errorf("%s answers before the selection is known", strategy)
+		}
+		cancel()
+		own.announcing.set(&Announced{
 			Files: func(_ context.Context, f func(cid.Cid) error) error {
 				return errors.Join(f(others), f(file))
 			},

@@ -139,15 +139,15 @@ func Join(ctx context.Context, node *core.IpfsNode, other peer.AddrInfo) error {
 func routingOption(conf *kuboconfig.Config) (libp2p.RoutingOption, error) {
 	switch kind := conf.Routing.Type.WithDefault(kuboconfig.DefaultRoutingType); kind {
 	case "auto", "default", "":
-		return libp2p.ConstructDefaultRouting(conf, libp2p.DHTOption), nil
+		return libp2p.ConstructDefaultRouting(conf, notingSent(libp2p.DHTOption)), nil
 	case "autoclient":
-		return libp2p.ConstructDefaultRouting(conf, libp2p.DHTClientOption), nil
+		return libp2p.ConstructDefaultRouting(conf, notingSent(libp2p.DHTClientOption)), nil
 	case "dhtclient":
-		return libp2p.DHTClientOption, nil
+		return notingSent(libp2p.DHTClientOption), nil
 	case "dht":
-		return libp2p.DHTOption, nil
+		return notingSent(libp2p.DHTOption), nil
 	case "dhtserver":
-		return libp2p.DHTServerOption, nil
+		return notingSent(libp2p.DHTServerOption), nil
 	case "none":
 		return libp2p.NilRouterOption, nil
 	case "delegated":

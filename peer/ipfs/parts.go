@@ -38,13 +38,13 @@ type nodeRepo struct {
 
 func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nodeRepo {
 	if store == nil {
-		return nodeRepo{r, pins, nil, r.Datastore(), new(announcing), new(atomic.Bool)}
+		return nodeRepo{r, pins, nil, r.Datastore(), newAnnouncing(), new(atomic.Bool)}
 	}
 	all := mount.New([]mount.Mount{
 		{Prefix: blockstore.BlockPrefix, Datastore: store},
 		{Prefix: datastore.NewKey("/"), Datastore: r.Datastore()},
 	})
-	return nodeRepo{r, pins, store, all, new(announcing), new(atomic.Bool)}
+	return nodeRepo{r, pins, store, all, newAnnouncing(), new(atomic.Bool)}
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of the start.
@@ -61,6 +61,7 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 
 // Close implements repo.Repo.
 func (r nodeRepo) Close() error {
+	r.announcing.set(nil)
 	var err error
 	if r.blocks != nil {
 		err = r.blocks.Close()

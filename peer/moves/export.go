@@ -129,8 +129,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin) error {
 	})
 }
 
-// selected returns the pins and names that the request selects. Without a selection the files are
-// one more pin.
+// selected returns the pins, names and files that the request selects.
 func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error) {
 	q := r.request
 	if q.Label == "" || q.Name != "" || strings.Contains(q.Label, "=") {
@@ -150,21 +149,32 @@ func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error
 				Published: &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File}})
 		}
 	}
-	if q.Name+q.Label+q.Account != "" {
-		if len(entries) == 0 {
-			err = errors.New("no pin or published name matches the selection")
-		}
-		return entries, err
+	if q.Name+q.Label == "" {
+		entries, err = r.withFiles(ctx, entries)
 	}
-	root, err := r.o.Files.Root()
+	if err == nil && len(entries) == 0 && q.Name+q.Label+q.Account != "" {
+		err = errors.New("no pin or published name matches the selection")
+	}
+	return entries, err
+}
+
+// withFiles adds the files of the selected tenant, or those of the cluster, unless they are empty.
+func (r *run) withFiles(ctx context.Context, entries []*pinlist.Entry) ([]*pinlist.Entry, error) {
+	if !r.selects("") {
+		ctx = consensus.WithOwner(ctx,
+			consensus.Owner{Name: r.request.Account, Confined: true, Apart: true})
+	}
+	tree, release, err := r.o.Files.Read(ctx, false)
 	if err != nil {
 		return nil, err
 	}
-	if links, err := r.links(ctx, root); err != nil || len(links) > 0 {
-		entries = append(entries,
-			&pinlist.Entry{Cid: root.String(), PinOptions: api.PinOptions{Name: "files"}})
+	defer release()
+	root, err := tree.GetDirectory().GetNode()
+	if err != nil || len(root.Links()) == 0 {
+		return entries, err
 	}
-	return entries, nil
+	return append(entries,
+		&pinlist.Entry{Cid: root.Cid().String(), PinOptions: api.PinOptions{Name: "files"}}), nil
 }
 
 func (r *run) selects(account string) bool {

@@ -126,7 +126,7 @@ func (r *run) readRepo(ctx context.Context) error {
 		return err
 	}
 	return r.report(ctx, fmt.Sprintf("%d blocks", external), "",
-		errors.New("\"ipfs add --nocopy\" has left them outside of the repository; add their files again"))
+		errors.New("\"ipfs add --nocopy\" has left them outside; add their files again"))
 }
 
 func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
@@ -172,7 +172,7 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 		return err
 	}
 	if r.count(&r.now.Keys, known); called != k.Name {
-		r.note("the key %s is called %s here, because the cluster has another of that name", k.Name, called)
+		r.note("the key %s is called %s here, because its name is taken", k.Name, called)
 	}
 	record, err := state.Record(ctx, id)
 	if record == nil {

@@ -122,6 +122,7 @@ func routeTable() []rows {
 			GET /allocations/{hash}
 			GET /pins
 			GET /pins/{hash}
+			GET /pins/{hash}/announcements
 			GET /pins/{hash}/claims
 			GET /events
 			GET /psa/pins
@@ -166,6 +167,7 @@ func routeTable() []rows {
 		{Row{Needs: Admin, On: "pins"}, `
 			POST /pins/rebalance
 			GET /backup`},
+		{Row{Needs: Read, On: "the IPFS network", Does: looks}, `GET /check`},
 		{Row{Needs: Admin, On: "the cluster", Does: calls + ", reads and writes files of its machine"},
 			`POST /moves`},
 		{Row{Needs: Admin, On: "the cluster"}, `

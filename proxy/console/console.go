@@ -129,6 +129,7 @@ func (c *Console) routes() []route {
 		{"POST", pinsRoot + "/selected", c.changeSelected},
 		{"POST", pinsRoot + "/undo", c.undo},
 		{"GET", pinsRoot + "/{cid}", c.pinPage},
+		{"GET", pinsRoot + "/{cid}/found", c.found},
 		{"GET", pinsRoot + "/{cid}/picture", c.picture},
 		{"POST", pinsRoot + "/{cid}/replace", c.replacePin},
 		{"POST", pinsRoot + "/{cid}/mend", c.uploadMissing},
@@ -160,6 +161,9 @@ func (c *Console) routes() []route {
 		{"POST", adminRoot + "/users", c.createUser},
 		{"POST", adminRoot + "/revoke", c.revoke},
 		{"POST", adminRoot + "/members", c.removeMember},
+		{"GET", movesRoot, c.withLeader(c.moves)},
+		{"POST", movesRoot, c.startMove},
+		{"POST", movesRoot + "/{id}/stop", c.stopMove},
 		{"POST", adminRoot + "/collect", c.collect},
 	}...)
 }

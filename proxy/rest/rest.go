@@ -29,6 +29,7 @@ type Options struct {
 	Events   Events
 	Ending   context.Context // ends the streams of events; may be nil
 	Overview Overview
+	Found    Found
 	Moves    Moves
 	Links    Links
 	Denylist Denylist
@@ -139,6 +140,8 @@ func (a *handlers) routes() []route {
 		{"POST", "/pins/rebalance", a.rebalance},
 		{"GET", "/pins/{hash}", a.status},
 		{"GET", "/pins/{hash}/claims", a.claims},
+		{"GET", "/pins/{hash}/announcements", a.announcements},
+		{"GET", "/check", a.checkFound},
 		{"POST", "/pins/{hash}", a.pin},
 		{"POST", byPath, a.pinPath},
 		{"DELETE", "/pins/{hash}", a.unpin},

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -50,6 +51,7 @@ func TestMovesBetweenClusters(t *testing.T) {
 	}{
 		{"export", exportStory}, {"CAR files", carStory}, {"list", listStory}, {"bucket", bucketStory},
 		{"service", serviceStory}, {"stop", stopStory}, {"long list", longListStory},
+		{"policy", policyStory},
 	} {
 		t.Run(story.name, func(t *testing.T) {
 			story.tell(t, operator{t: t, on: from.Peers[0]}, operator{t: t, on: to.Peers[0]})
@@ -83,8 +85,8 @@ func exportStory(t *testing.T, from, to operator) {
 	from.move("1 pin, 1 of them there already", "export", "--label=year=2026", dir)
 	from.move("1 name", "export", "--label=prices", dir)
 	from.fails("matches", "export", "--account=user nobody", dir)
-	from.move("1 pin, 1 name, 2 of them there already", "export", "--account=cluster", dir)
-	from.move("2 pins, 1 name, 2 of them there already", "export", dir)
+	from.move("2 pins, 1 name, 2 of them there already", "export", "--account=cluster", dir)
+	from.move("2 pins, 1 name, 3 of them there already", "export", dir)
 	newRepo(t, "flatfs").ipfs("", "dag", "import", filepath.Join(dir, report+".car"))
 
 	to.move("2 pins, 1 name", "adopt", filepath.Join(dir, "pins.ndjson"))
@@ -194,4 +196,26 @@ func longListStory(t *testing.T, _, to operator) {
 	check(t, os.WriteFile(file, list.Bytes(), 0o600))
 	want := fmt.Sprint(pins, " pins")
 	measure(t, to.on, want, func() { to.move(want, "adopt", file) })
+}
+
+// Policies.MFS keeps one pin of the current files at a service.
+func policyStory(t *testing.T, service, ours operator) {
+	_, err := ours.on.RPC("pin/remote/service/add", "backup", service.on.PSA, "any")
+	check(t, err)
+	_, err = ours.on.RPC("config", "Pinning.RemoteServices.backup.Policies.MFS",
+		`{"Enable":true,"RepinInterval":"1s"}`, "json=true")
+	check(t, err)
+	for _, name := range []string{"/first", "/second"} {
+		check(t, ours.on.WriteFile(name, []byte(name)))
+		root, err := ours.on.FilesRoot()
+		check(t, err)
+		itest.Eventually(t, 2*time.Minute, func() error {
+			got, err := service.on.Do(http.MethodGet,
+				service.on.PSA+"/pins?name=policy/&match=partial&status=queued,pinning,pinned,failed")
+			if bytes.Count(got, []byte("/mfs")) != 1 || !bytes.Contains(got, []byte(root)) {
+				return fmt.Errorf("the service has %s, want one pin of %s: %v", got, root, err)
+			}
+			return nil
+		})
+	}
 }

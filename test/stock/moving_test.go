@@ -98,7 +98,8 @@ func keepReading(t *testing.T, peers []*itest.Peer, cids []string) (stop func())
 		tick := time.NewTicker(50 * time.Millisecond)
 		defer tick.Stop()
 		for n := 0; n == 0 || !stopped.Load(); n++ {
-			if _, err := peers[n%len(peers)].Fetch("/ipfs/" + cids[n%len(cids)] + "?format=car"); err != nil {
+			_, err := peers[n%len(peers)].Fetch("/ipfs/" + cids[n%len(cids)] + "?format=car")
+			if err != nil {
 				t.Errorf("read %d failed: %v", n, err)
 				return
 			}

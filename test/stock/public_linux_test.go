@@ -163,6 +163,7 @@ func TestPublicNetworkWithoutBootstrapper(t *testing.T) {
 	if found := public[5].providers(visited); len(found) != 1 {
 		t.Errorf("got providers %v of content that a visitor has read, want only its owner", found)
 	}
+	expectFound(t, c, public[5], pins, visited)
 }
 
 // awaitPublic waits until a peer's node knows four nodes of the public network.

@@ -60,7 +60,8 @@ func Complete(root *cobra.Command, env Environment) {
 		root.AddCommand(cmd)
 	}
 	for _, cmd := range []*cobra.Command{backupCommand(g), restoreCommand(g), importCommand(g),
-		adoptCommand(g), exportCommand(g), movesCommand(g), verifyCommand(g), diagCommand(g)} {
+		adoptCommand(g), exportCommand(g), movesCommand(g),
+		checkCommand(g), verifyCommand(g), diagCommand(g)} {
 		cmd.GroupID = GroupMend
 		root.AddCommand(cmd)
 	}

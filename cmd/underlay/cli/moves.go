@@ -29,8 +29,8 @@ func adoptCommand(g *globals) *cobra.Command {
 		Short: "Move in from kubo, IPFS Cluster, CAR files or a service",
 		Long: "Take over a kubo repository, an IPFS Cluster, CAR files, a list of CIDs (- is standard " +
 			"input), a bucket or a pinning service. The peer reads folders and CAR files on its own " +
-			"machine. The token of a service comes from UNDERLAY_SOURCE_TOKEN, and access to a bucket from " +
-			"the usual AWS variables. Repeating the command continues it.",
+			"machine. The token of a service comes from UNDERLAY_SOURCE_TOKEN, and access to a bucket " +
+			"from the usual AWS variables. Repeating the command continues it.",
 		Example: "  underlay adopt --dry-run ~/.ipfs\n  underlay adopt http://127.0.0.1:9094\n" +
 			"  underlay adopt pins.csv --gateway https://gateway.example.org",
 		Args: cobra.MinimumNArgs(1),
@@ -136,7 +136,7 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would happen")
 	cmd.Flags().StringVar(&r.Patience, "patience", "", "list missing content after this `time` "+
 		"without progress (default 2m)")
-	detach := cmd.Flags().Bool("no-wait", false, "return at once; \"underlay moves\" shows the progress")
+	detach := cmd.Flags().Bool("no-wait", false, "return at once; see \"underlay moves\"")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		if err := prepare(s, args); err != nil {
 			return err

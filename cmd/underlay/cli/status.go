@@ -70,6 +70,7 @@ func showStatus(ctx context.Context, s *session, cid string) error {
 			return err
 		}
 	}
+	defer showAnnouncements(ctx, s, info.Cid)
 	return t.end()
 }
 

@@ -28,6 +28,8 @@ func machineSeries() []metrics.Series[stats] {
 			func(s stats) float64 {
 				return float64(s.Public.Known)
 			}),
+		gauge("underlay_announce_overdue_pins", "Pins that this peer has failed to announce in time.",
+			func(s stats) float64 { return float64(s.Public.Overdue) }),
 		gauge("underlay_blocks_bytes", "Size of the node's repository on disk.",
 			func(s stats) float64 { return float64(s.Blocks) }),
 		gauge("underlay_blocks_limit_bytes", "Largest allowed size of the repository.",

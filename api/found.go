@@ -1,0 +1,38 @@
+package api
+
+import "time"
+
+// Announcement says when a member has last told the public network that it has a pin's root.
+type Announcement struct {
+	Peer     string    `json:"peer"`
+	PeerName string    `json:"peer_name"`
+	At       time.Time `json:"at,omitzero"`     // zero: it is the member's task, and not done yet
+	Until    time.Time `json:"until,omitzero"`  // when the network forgets it
+	Error    string    `json:"error,omitempty"` // the member did not answer
+}
+
+// The steps by which a stranger finds content, in their order.
+const (
+	StepNetwork   = "network"   // public nodes answer
+	StepName      = "name"      // the name resolves
+	StepAnnounced = "announced" // a member is a provider
+	StepAddress   = "address"   // it has an address that others reach
+	StepRelay     = "relay"     // not only through a relay
+	StepPort      = "port"      // it accepts a connection
+	StepBlock     = "block"     // it sends the root
+)
+
+// Check is the result of a search for content by a node outside the cluster.
+type Check struct {
+	Cid   string      `json:"cid,omitempty"`
+	Found bool        `json:"found"` // a member has sent the root
+	Steps []CheckStep `json:"steps"`
+}
+
+// CheckStep is a step of a Check. Each provider has only the last one that it has reached.
+type CheckStep struct {
+	Step string `json:"step"`
+	Node string `json:"node,omitempty"` // the provider
+	OK   bool   `json:"ok"`
+	Text string `json:"text"`
+}

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/internal/human"
+)
+
+func checkCommand(g *globals) *cobra.Command {
+	return g.reading(&cobra.Command{
+		Use:   "check CID|NAME",
+		Short: "Look for content as a stranger would",
+		Long: "Look for content in the public IPFS network with a new node on the peer's machine, and " +
+			"show the step at which that fails.",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: g.completePins,
+	}, func(ctx context.Context, s *session, args []string) error {
+		s.bar.show("searching", 0, 0, args[0])
+		result, err := s.api.Check(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		var lines []string
+		for _, step := range result.Steps {
+			outcome := "FAILED "
+			if step.OK {
+				outcome = "ok     "
+			}
+			lines = append(lines, outcome+joined(step.Step, step.Node)+": "+printable(step.Text))
+		}
+		if !result.Found {
+			err = errors.New("strangers cannot fetch it from this cluster")
+		}
+		return cmp.Or(s.result(result, "", strings.Join(lines, "\n")), err)
+	})
+}
+
+// showAnnouncements prints nothing for a private cluster, or one of an earlier release.
+func showAnnouncements(ctx context.Context, s *session, cid string) {
+	all, _ := s.api.Announcements(ctx, cid)
+	for _, line := range human.Announcements(all, time.Now()) {
+		s.printf("%s", printable(line))
+	}
+}

@@ -1,0 +1,115 @@
+// Package found shows whether the public network finds the cluster's content.
+//
+// Promise: the time of an announcement is that of a record which has left for a public node. Pins
+// that kubo's provider has missed are announced again. Not promised: that the receivers keep a
+// record. Check tests that.
+//
+// Start reading at found.go; check.go is the stranger.
+package found
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p-kad-dht/amino"
+
+	kuboconfig "github.com/ipfs/kubo/config"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+const (
+	firstReview = time.Minute
+	reviewEvery = 30 * time.Minute
+	// dueAfter is the age at which an announcement is late. It leaves half a day to act.
+	dueAfter    = amino.DefaultProvideValidity - 12*time.Hour
+	forgetAfter = 7 * 24 * time.Hour
+)
+
+// Options are all required.
+type Options struct {
+	Public bool // the node joins the public network
+	Node   *core.IpfsNode
+	Pins   *ipfs.Pins
+	Mine   func(cid.Cid) bool // reports whether this member announces a pin
+	// Name returns the published name with a label or host name.
+	Name   func(ctx context.Context, address string) (wire.Name, error)
+	Logger *slog.Logger
+}
+
+// Found is one member's part. Any goroutine may use it.
+type Found struct {
+	o         Options
+	strangers chan struct{} // has a token for each running check
+	overdue   atomic.Int64
+}
+
+// New returns a Found, whose reviews run in Serve.
+func New(o Options) *Found { return &Found{o: o, strangers: make(chan struct{}, 2)} }
+
+// watched reports whether the node announces its pins regularly, in a way that it can observe.
+func (f *Found) watched() bool {
+	conf, err := f.o.Node.Repo.Config()
+	return err == nil && f.o.Public && conf.Provide.Enabled.WithDefault(true) &&
+		conf.Provide.DHT.Interval.WithDefault(time.Hour) > 0 &&
+		conf.Provide.Strategy.WithDefault("") != "mfs" && f.o.Node.DHT != nil &&
+		!conf.Routing.AcceleratedDHTClient.WithDefault(kuboconfig.DefaultAcceleratedDHTClient)
+}
+
+// Announcement returns this member's last announcement of a pin, or nil if there is none and that
+// is not its task.
+func (f *Found) Announcement(ctx context.Context, c cid.Cid) (*wire.Announcement, error) {
+	at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case !at.IsZero():
+		return &wire.Announcement{At: at, Until: at.Add(amino.DefaultProvideValidity)}, nil
+	case f.watched() && f.o.Mine(c):
+		return &wire.Announcement{}, nil
+	}
+	return nil, nil
+}
+
+// Overdue returns the number of pins whose announcement was late in the last two reviews.
+func (f *Found) Overdue() int64 { return f.overdue.Load() }
+
+// Serve reviews the announcements until ctx ends.
+func (f *Found) Serve(ctx context.Context) error {
+	late, forgotten := cid.NewSet(), time.Time{}
+	for wait := firstReview; f.watched() && pause.For(ctx, wait); wait = reviewEvery {
+		var err error
+		if late, err = f.review(ctx, late); err == nil && time.Since(forgotten) > dueAfter {
+			forgotten, err = time.Now(), ipfs.ForgetAnnounced(ctx, f.o.Node, time.Now().Add(-forgetAfter))
+		}
+		if err != nil && ctx.Err() == nil {
+			f.o.Logger.Warn("cannot review the announcements of pins", "error", err)
+		}
+	}
+	return nil
+}
+
+// review announces the late pins again, and returns them. They include pins of a burst, and those
+// that a removed member used to announce.
+func (f *Found) review(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
+	late, overdue := cid.NewSet(), int64(0)
+	err = f.o.Pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
+		at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
+		if err != nil || time.Since(at) < dueAfter || !f.o.Mine(c) {
+			return err
+		}
+		if late.Add(c); before.Has(c) {
+			overdue++
+		}
+		return f.o.Node.Provider.StartProviding(true, c.Hash())
+	})
+	f.overdue.Store(overdue)
+	return late, err
+}

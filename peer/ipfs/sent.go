@@ -1,0 +1,114 @@
+package ipfs
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ipfs/boxo/datastore/dshelp"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/go-datastore/query"
+	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/core/node/libp2p"
+	"github.com/libp2p/go-libp2p-kad-dht/amino"
+	dhtpb "github.com/libp2p/go-libp2p-kad-dht/pb"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/libp2p/go-libp2p/core/routing"
+	"google.golang.org/protobuf/proto"
+)
+
+// sentPrefix is followed by the hash of a block. The value is the Unix time of its last
+// announcement, as a varint.
+const sentPrefix = "/underlay/announced"
+
+func sentKey(hash []byte) datastore.Key {
+	return datastore.RawKey(sentPrefix).Child(dshelp.NewKeyFromBinary(hash))
+}
+
+func sentTime(value []byte) time.Time {
+	seconds, _ := binary.Varint(value)
+	return time.Unix(seconds, 0).UTC()
+}
+
+// notingSent makes a DHT note the provider records that it sends to public nodes. Kubo's provider
+// reports only totals, and takes no other message sender.
+func notingSent(dht libp2p.RoutingOption) libp2p.RoutingOption {
+	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
+		recent, err := lru.New[string, int64](1 << 14)
+		if err != nil {
+			return nil, err
+		}
+		args.Host = &notingHost{args.Host, args.Datastore, recent}
+		return dht(args)
+	}
+}
+
+type notingHost struct {
+	host.Host
+	store  datastore.Datastore
+	recent *lru.Cache[string, int64] // saves writes, because each record goes to 20 nodes
+}
+
+// NewStream implements host.Host.
+func (h *notingHost) NewStream(ctx context.Context, to peer.ID,
+	protocols ...protocol.ID) (network.Stream, error) {
+	s, err := h.Host.NewStream(ctx, to, protocols...)
+	if err != nil || !slices.Contains(protocols, amino.ProtocolID) {
+		return s, err
+	}
+	return notingStream{s, h}, nil
+}
+
+type notingStream struct {
+	network.Stream
+	of *notingHost
+}
+
+// Write gets a whole message with its length, unless that exceeds the DHT's buffer of 4 KiB.
+func (s notingStream) Write(p []byte) (int, error) {
+	n, err := s.Stream.Write(p)
+	var m dhtpb.Message
+	if _, skip := binary.Uvarint(p); err != nil || skip <= 0 || proto.Unmarshal(p[skip:], &m) != nil ||
+		m.GetType() != dhtpb.Message_ADD_PROVIDER {
+		return n, err
+	}
+	now := time.Now().Unix()
+	if last, _ := s.of.recent.Get(string(m.GetKey())); now-last > 60 {
+		s.of.recent.Add(string(m.GetKey()), now)
+		// After a failure the block counts as not announced.
+		_ = s.of.store.Put(context.Background(), sentKey(m.GetKey()), binary.AppendVarint(nil, now))
+	}
+	return n, nil
+}
+
+// LastAnnounced returns when the node has last announced a block to a public node, or zero.
+func LastAnnounced(ctx context.Context, node *core.IpfsNode, c cid.Cid) (time.Time, error) {
+	value, err := node.Repo.Datastore().Get(ctx, sentKey(c.Hash()))
+	if errors.Is(err, datastore.ErrNotFound) {
+		return time.Time{}, nil
+	}
+	return sentTime(value), err
+}
+
+// ForgetAnnounced removes the notes of announcements before a time.
+func ForgetAnnounced(ctx context.Context, node *core.IpfsNode, before time.Time) error {
+	store := node.Repo.Datastore()
+	notes, err := store.Query(ctx, query.Query{Prefix: sentPrefix})
+	if err != nil {
+		return err
+	}
+	defer notes.Close()
+	for note, more := notes.NextSync(); more && err == nil; note, more = notes.NextSync() {
+		if err = errors.Join(note.Error, ctx.Err()); err == nil && sentTime(note.Value).Before(before) {
+			err = store.Delete(ctx, datastore.RawKey(note.Key))
+		}
+	}
+	return err
+}

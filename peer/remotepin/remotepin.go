@@ -1,0 +1,121 @@
+// Package remotepin pins the root of the files at the services of `ipfs pin remote` whose
+// Policies.MFS asks for it. Kubo does that only in its own daemon.
+package remotepin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	remote "github.com/ipfs/boxo/pinning/remote/client"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/peer/keys"
+)
+
+const (
+	lookEvery    = 5 * time.Second
+	serviceLimit = 30 * time.Second
+	// confirmEvery is how often an unchanged root is looked up, in case its pin has failed.
+	confirmEvery = time.Hour
+)
+
+// policies remembers the last pin at each service. A changed setting makes it another service.
+type policies struct {
+	node *core.IpfsNode
+	keys *keys.Keys
+	root func() (cid.Cid, error)
+	last map[kuboconfig.RemotePinningService]pinned
+}
+
+type pinned struct {
+	root cid.Cid
+	at   time.Time
+}
+
+// Duty returns the leader's duty. root returns the root of the files.
+func Duty(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error)) duty.Duty {
+	p := &policies{node, keys, root, make(map[kuboconfig.RemotePinningService]pinned)}
+	return duty.Duty{Name: "pin the files at remote services", Every: lookEvery,
+		Begin: func() { clear(p.last) },
+		Do: func(ctx context.Context) (bool, error) {
+			conf, err := node.Repo.Config()
+			if err != nil {
+				return false, err
+			}
+			for name, service := range conf.Pinning.RemoteServices {
+				if failed := p.follow(ctx, service); failed != nil {
+					err = errors.Join(err, fmt.Errorf("service %s: %w", name, failed))
+				}
+			}
+			return false, err
+		}}
+}
+
+func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningService) error {
+	policy, last := service.Policies.MFS, p.last[service]
+	if !policy.Enable {
+		return nil
+	}
+	interval, err := time.ParseDuration(cmp.Or(policy.RepinInterval, "5m"))
+	if err != nil || time.Since(last.at) < interval {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, serviceLimit)
+	defer cancel()
+	ring, err := p.keys.Open(ctx) // also catches up, so that the root is current
+	if err != nil {
+		return err
+	}
+	root, err := p.root()
+	if err != nil || root == last.root && time.Since(last.at) < confirmEvery {
+		return err
+	}
+	self, err := peer.IDFromPrivateKey(ring.Self) // the same for every leader
+	if err == nil {
+		err = p.pin(ctx, service.API, cmp.Or(policy.PinName, "policy/"+self.String()+"/mfs"), root)
+	}
+	if err == nil {
+		p.last[service] = pinned{root, time.Now()}
+	}
+	return err
+}
+
+// pin makes the service's pin of a name lead to root.
+func (p *policies) pin(ctx context.Context, at kuboconfig.RemotePinningServiceAPI, name string,
+	root cid.Cid) error {
+	service := remote.NewClient(at.Endpoint, at.Key)
+	old, _, err := service.LsBatchSync(ctx, remote.PinOpts.FilterName(name),
+		remote.PinOpts.FilterStatus(remote.StatusQueued, remote.StatusPinning, remote.StatusPinned,
+			remote.StatusFailed))
+	old = slices.DeleteFunc(old, func(s remote.PinStatusGetter) bool {
+		return s.GetPin().GetName() != name // some services ignore the filter
+	})
+	if err != nil || slices.ContainsFunc(old, func(s remote.PinStatusGetter) bool {
+		return s.GetPin().GetCid() == root && s.GetStatus() != remote.StatusFailed
+	}) {
+		return err
+	}
+	origins, err := peer.AddrInfoToP2pAddrs(host.InfoFromHost(p.node.PeerHost))
+	if err != nil {
+		return err
+	}
+	const mostOrigins = 20 // by the API's specification
+	options := []remote.AddOption{remote.PinOpts.WithName(name),
+		remote.PinOpts.WithOrigins(origins[:min(len(origins), mostOrigins)]...)}
+	if len(old) == 0 {
+		_, err = service.Add(ctx, root, options...)
+	} else {
+		_, err = service.Replace(ctx, old[0].GetRequestId(), root, options...)
+	}
+	return err
+}

@@ -1,0 +1,34 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// foundData is the input of the template about a pin in the public network.
+type foundData struct {
+	CID       string
+	Announced []string
+	Check     *wire.Check
+}
+
+// found shows the announcements of a pin, and on request looks for it as a stranger would.
+func (c *Console) found(w http.ResponseWriter, r *http.Request) error {
+	d := foundData{CID: r.PathValue("cid")}
+	var all []wire.Announcement
+	err := c.callAPI(r.Context(), http.MethodGet, "/pins/"+url.PathEscape(d.CID)+"/announcements", nil,
+		&all)
+	if err == nil && r.URL.Query().Has("check") {
+		err = c.callAPI(r.Context(), http.MethodGet, "/check?name="+url.QueryEscape(d.CID), nil, &d.Check)
+	}
+	if err != nil {
+		return err
+	}
+	d.Announced = human.Announcements(all, time.Now())
+	c.show(w, r, http.StatusOK, "found", "In the public IPFS network", d)
+	return nil
+}

@@ -1,0 +1,38 @@
+package uitest
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/itest"
+)
+
+func TestMoveInAndOut(t *testing.T) {
+	b := browser.Open(t)
+	p, dir := itest.Start(t, "--peers", "1").Peers[0], t.TempDir()
+	url, list, cid := p.API+"/ui/admin/moves", filepath.Join(dir, "list"), itest.InlineCID("moved")
+	if err := os.WriteFile(list, []byte("cid,name\n"+cid+",report\nslip,x\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b.Goto(url, 1280, "light")
+	b.Click("#adopt")
+	says(b, time.Minute, "#fault", "choose a list")
+	b.Choose("#list", list)
+	b.Click("#adopt")
+	says(b, time.Minute, "#live", "1 pin, 1 refused")
+	b.Type("#to", dir)
+	b.Click("#export-dry")
+	says(b, time.Minute, "#live", "to copy")
+	b.Click("#export")
+	says(b, time.Minute, "#live", "copied")
+	shot{"moves", url, "refused: line 3", axe(t)}.check(t, b)
+
+	b.Goto(p.API+"/ui/pins/"+cid, 1280, "light")
+	b.Click("#found")
+	says(b, time.Minute, "#announced", "No member")
+	b.Click("#check")
+	says(b, time.Minute, "#verdict", "cannot fetch")
+}
