@@ -2,6 +2,7 @@ package ipfs
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"log/slog"
 	"os"
@@ -60,9 +61,13 @@ func (blockStore) Create(string) (repo.Datastore, error) {
 }
 
 // otherStore is kubo's datastore in Pebble, but it survives a full disk.
-type otherStore struct{}
+type otherStore struct{ path string }
 
-func otherStoreConfig(map[string]any) (fsrepo.DatastoreConfig, error) { return otherStore{}, nil }
+// otherStoreConfig gets a path when kubo opens further stores, for the keys that it announces.
+func otherStoreConfig(spec map[string]any) (fsrepo.DatastoreConfig, error) {
+	path, _ := spec["path"].(string)
+	return otherStore{cmp.Or(path, datastoreDir)}, nil
+}
 
 // DiskSpec implements fsrepo.DatastoreConfig. It is that of kubo's own, which has the same files.
 func (otherStore) DiskSpec() fsrepo.DiskSpec {
@@ -70,10 +75,10 @@ func (otherStore) DiskSpec() fsrepo.DiskSpec {
 }
 
 // Create implements fsrepo.DatastoreConfig.
-func (otherStore) Create(dir string) (repo.Datastore, error) {
+func (s otherStore) Create(dir string) (repo.Datastore, error) {
 	options := &pebble.Options{FormatMajorVersion: pebble.FormatNewest}
 	database.Guard(options, "datastore of the IPFS node", slog.Default(), nil)
-	return pebbleds.NewDatastore(filepath.Join(dir, datastoreDir), pebbleds.WithPebbleOpts(options))
+	return pebbleds.NewDatastore(filepath.Join(dir, s.path), pebbleds.WithPebbleOpts(options))
 }
 
 // flipped reports whether damaged is a damaged copy of text: only few bytes differ.
