@@ -69,6 +69,11 @@ func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
 // becomes a member too, and takes part once it runs. Then the result has the reason in its field
 // Error.
 func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
+	// Raft's own entry for a new member cannot carry one for the audit log.
+	consensus.Describe(ctx, "add the member %s", id)
+	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
+		return nil, err
+	}
 	if err := a.peer.others.Forget(ctx, id); err != nil {
 		return nil, err
 	}

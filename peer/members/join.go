@@ -132,6 +132,7 @@ func (p *Others) Forget(ctx context.Context, id peer.ID) error {
 
 // PeerRemove removes a member for an operator. The peer cannot join again by itself.
 func (p *Others) PeerRemove(ctx context.Context, id peer.ID) error {
+	consensus.Describe(ctx, "remove the member %s", id)
 	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
 		return err
 	}

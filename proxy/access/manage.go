@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -197,7 +198,6 @@ func checkChange(w wire.GrantRequest, below, id string) error {
 func (a accessAPI) changeTo(r *http.Request, below string,
 	w wire.GrantRequest) (changed *credential, err error) {
 	id := r.PathValue("id")
-	consensus.Describe(r.Context(), "change %s", &credential{key: below + id})
 	err = a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
 		old := b.byKey[below+id]
 		switch {
@@ -213,6 +213,8 @@ func (a accessAPI) changeTo(r *http.Request, below string,
 			return nil, err
 		}
 		changed = &next
+		consensus.Describe(r.Context(), "change %s %q: %s, for %s, new password: %t", old, old.Name,
+			next.Scopes, cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.Scopes.allows(Admin) {
 			if err := a.mayLose(b, old, r); err != nil {
 				return nil, err

@@ -5,6 +5,9 @@
 // a request needs it. An administrator can end the claims through another API. Then the requests
 // have the status failed, until somebody requests the CID again.
 //
+// The claim alone cannot be the request. Members of earlier releases find requests only by their
+// records, and may end a claim without one.
+//
 // Start reading at service.go. record.go has the stored form, change.go and claim.go create and end
 // requests, list.go lists them, and status.go finds their status.
 package psa

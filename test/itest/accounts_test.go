@@ -221,6 +221,8 @@ func expectAudit(t *testing.T, c *Cluster, ann, bob *tenant) {
 	}
 	_, _ = bob.send(http.MethodPost, bob.API+"/ui/sign-in", strings.NewReader("password="+bob.token),
 		"application/x-www-form-urlencoded") // the next page is not for tenants
+	c.must(c.Peers[0].post("/peers", fmt.Sprintf(`{"peer_id": %q}`, c.Peers[1].ID)))
+	c.must(c.Peers[0].RPC("config", "Gateway.RootRedirect", "/ipfs/private"))
 	var paged []byte
 	seen := make(map[wire.AuditEntry]bool)
 	for i, since := 0, "0"; ; i++ {
@@ -245,6 +247,8 @@ func expectAudit(t *testing.T, c *Cluster, ann, bob *tenant) {
 		{Account: bob.id, Via: bob.ID, What: "pin " + forwarded},
 		{Account: ann.id, Via: ann.ID, What: "key/gen site"},
 		{Account: bob.id, Via: bob.ID, What: "sign in"},
+		{Via: c.Peers[0].ID, What: "add the member " + c.Peers[1].ID},
+		{Via: c.Peers[0].ID, What: "config Gateway.RootRedirect"},
 		{Via: c.Peers[0].ID, What: "give all things of " + ann.id + " to " + bob.id},
 	} {
 		if e.From = "127.0.0.1"; !seen[e] {

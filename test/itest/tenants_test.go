@@ -79,3 +79,39 @@ func TestTenants(t *testing.T) {
 		}
 	}
 }
+
+// A leader of the previous release never writes a tenant's file into the shared tree. A peer that
+// goes back to that release can still show its history.
+func TestTenantsDuringAnUpgrade(t *testing.T) {
+	old := previousProgram(t)
+	c := newCluster(t)
+	for _, p := range c.prepareThree() {
+		p.program = old
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	for _, p := range c.Peers {
+		c.must(nil, p.get("/id", &struct{ ID *string }{&p.ID}))
+	}
+	admin := mustToken(t, c.Peers[0], `"admin"`)
+	c.As(admin)
+	run := func(p *Peer, program string) {
+		c.Stop(p)
+		p.program = program
+		c.RestartReady(p)
+	}
+	p := c.others(c.leader())[0]
+	run(p, "")
+	c.must(p.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on": true}`), ""))
+	c.As(mustToken(t, p, `"add", "pin"`))
+	c.add(p, []byte("a tenant's pin"), "")
+	if err := p.WriteFile("/private", []byte("a tenant's file")); err == nil {
+		t.Error("a tenant's file is acknowledged, although most peers would not keep it")
+	}
+	c.As(admin)
+	if text, err := p.ReadFile("/private"); err == nil {
+		t.Errorf("the shared tree has %q", text)
+	}
+	run(p, old)
+	c.must(p.Do(http.MethodGet, p.API+"/ui/history"))
+}
