@@ -16,9 +16,10 @@ type row struct {
 	allowed            map[string]bool // by scopes, as elements of a JSON list
 }
 
-// accessMatrix reads docs/reference/access-matrix.md.
-func accessMatrix(t *testing.T) (rows []row) {
+// accessMatrix reads docs/reference/access-matrix.md. Addresses in its requests are those of p.
+func accessMatrix(t *testing.T, p *Peer) (rows []row) {
 	t.Helper()
+	port := p.API[strings.LastIndex(p.API, ":")+1:]
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "access-matrix.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +36,7 @@ func accessMatrix(t *testing.T) (rows []row) {
 			r.method, r.path = method, fillIn(path)
 		} else {
 			r.path = "/api/v0/" + name + strings.NewReplacer("`", "", "nocopy", "nocopy=true", "to-files",
-				"to-files=/x", "/ip4/...", "arg=/ip4/192.0.2.1/tcp/1").
+				"to-files=/x", "/ip4/...", "arg=/ip4/127.0.0.1/tcp/"+port).
 				Replace(strings.Replace(strings.TrimSuffix(strings.TrimPrefix(r.name, "`"+name+"`"), "`"),
 					" with `", "?", 1))
 		}
@@ -89,11 +90,12 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	}
 	c.must(p.Do(http.MethodDelete, "/access/tokens/"+revoked))
 	callers["revoked"] = gone
-	rows, before, tried := accessMatrix(t), sharedState(t, p), 0
+	rows, before, tried := accessMatrix(t, p), sharedState(t, p), 0
 	client := &http.Client{Timeout: 20 * time.Second}
 	for _, r := range rows {
 		for scopes, token := range callers {
-			open := r.path == "/health" || r.path == "/healthz" || r.path == "/readyz"
+			open := r.path == "/health" || r.path == "/healthz" || r.path == "/readyz" ||
+				strings.HasPrefix(r.path, "/ui/sign-in") || strings.HasPrefix(r.path, "/ui/static/")
 			if r.allowed[scopes] || open {
 				continue
 			}
@@ -124,7 +126,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		t.Errorf("access-matrix.md: %d requests for %d rows, want 1000 for 200", tried, len(rows))
 	}
 	for _, path := range []string{"/node/api/v0/repo/stat", "/node/access/known", "/node/has",
-		"/node/settings", "/files/hold", "/ahead"} {
+		"/node/settings", "/files/hold", "/ahead", "/tenant/api/v0/files/ls"} {
 		for _, method := range []string{http.MethodGet, http.MethodPost} {
 			if status, err := p.Try(method, path, adminToken); err != nil || status != http.StatusNotFound &&
 				status != http.StatusMethodNotAllowed {
