@@ -146,7 +146,10 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	}
 	s.mu.Lock()
 	w := s.writer
-	if w != nil && w.failed == nil && w.commit == nil && now.revision > w.base.revision {
+	// An upload cannot be repeated after a conflict, so it must not begin on an obsolete tree. mark
+	// reports the loss of changes that are not flushed.
+	if w != nil && w.failed == nil && w.commit == nil && w.base.unflushed == "" &&
+		now.revision > w.base.revision {
 		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
 	}
 	if w != nil && w.failed == nil {
