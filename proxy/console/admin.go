@@ -52,6 +52,7 @@ func (c *Console) showAdmin(w http.ResponseWriter, r *http.Request, status int,
 		return err
 	}
 	d.Members, d.Rights = o.Peers, rights()
+	d.User.Rights = cmp.Or(d.User.Rights, "add,pin")
 	d.Backup = "underlay-" + o.At.UTC().Format("2006-01-02-1504") + ".backup"
 	for kind, route := range map[string]string{"token": tokensRoute, "user": usersRoute} {
 		var found []wire.Grant

@@ -58,7 +58,7 @@ type right struct{ Value, Title string }
 func rights() []right {
 	return []right{
 		{"add", "add content"},
-		{"add,pin", "add content, pin and unpin"},
+		{"add,pin", "publish, add and remove content"},
 		{"read", "read everything"},
 		{"admin", "do everything"},
 	}
