@@ -1,30 +1,28 @@
 package gateway
 
 import (
-	"context"
-	"errors"
 	"fmt"
 
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/exchange/offline"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/namesys"
-	"github.com/ipfs/boxo/path"
 	offlineroute "github.com/ipfs/boxo/routing/offline"
 	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/routing"
 
+	"github.com/underlay/underlay/gateway/content"
+	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
 )
 
-// newBackend returns the blocks and the backend for boxo's handler, without denied content. With
+// sources returns the content handler's sources of blocks and names, without denied content. With
 // Gateway.NoFetch, blocks, path resolution and names use only the node's own stores. With
 // Options.HeldOnly, blocks come only from the cluster, names from everywhere. The node's own path
 // resolvers cannot be used here, because they see denied blocks.
-func newBackend(o Options,
-	cfg *config.Config) (blockservice.BlockService, boxo.IPFSBackend, error) {
+func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
 	near := blockservice.New(store, offline.Exchange(store))
@@ -41,7 +39,7 @@ func newBackend(o Options,
 	records := offlineroute.NewOfflineRouter(n.Repo.Datastore(), n.RecordValidator)
 	names, err := localNames(n, cfg, records)
 	if err != nil {
-		return nil, nil, err
+		return c, err
 	}
 	if o.NamesOver != nil {
 		names = o.NamesOver(names)
@@ -69,38 +67,31 @@ func localNames(n *core.IpfsNode, cfg *config.Config,
 	return names, nil
 }
 
-// statusNames is a name system whose errors carry their HTTP status to boxo's handler.
-type statusNames struct{ namesys.NameSystem }
-
-// Resolve implements namesys.Resolver.
-func (t statusNames) Resolve(ctx context.Context, p path.Path,
-	o ...namesys.ResolveOption) (namesys.Result, error) {
-	result, err := t.NameSystem.Resolve(ctx, p, o...)
-	if known, ok := errors.AsType[interface {
-		error
-		HTTPStatus() int
-	}](err); ok {
-		err = boxo.NewErrorStatusCode(err, known.HTTPStatus())
-	}
-	return result, err
-}
-
-// readBlocks returns a backend that reads allowed content from blocks at a bounded cost. Blocks in
+// readBlocks returns sources that read allowed content from blocks at a bounded cost. Blocks in
 // near count as cached.
 func readBlocks(o Options, blocks, near blockservice.BlockService, records routing.ValueStore,
-	names namesys.NameSystem) (blockservice.BlockService, boxo.IPFSBackend, error) {
+	names namesys.NameSystem) (c content.Options, err error) {
 	opts := []boxo.BackendOption{boxo.WithValueStore(records),
-		boxo.WithNameSystem(o.Policy.Names(statusNames{names}))}
+		boxo.WithNameSystem(o.Policy.Names(names))}
 	allowed := o.Policy.Blocks(limits.Yielding(blocks))
 	all, err := boxo.NewBlocksBackend(allowed, opts...)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make gateway backend: %w", err)
+		return c, fmt.Errorf("make gateway backend: %w", err)
 	}
 	cached, err := boxo.NewBlocksBackend(o.Policy.Blocks(near), opts...)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make gateway backend of cached blocks: %w", err)
+		return c, fmt.Errorf("make gateway backend of cached blocks: %w", err)
 	}
-	bounded := limits.Backend(all, allowed, limits.BackendOptions{Entries: o.Limits.DirectoryEntries,
-		Depth: o.Limits.PathDepth})
-	return allowed, o.Policy.Backend(clusterCached{bounded, cached}), nil
+	return content.Options{Blocks: allowed, Near: cached, ForBlocks: o.ForBlocks,
+		Backend: limits.Backend(all, allowed, o.Limits.PathDepth)}, nil
+}
+
+// newCache returns the cache of popular files.
+func newCache(o Options, blocks blockservice.BlockService) (*hot.Cache, error) {
+	generation := o.Policy.Generation
+	if o.Removals != nil { // both numbers only grow
+		generation = func() uint64 { return o.Policy.Generation() + o.Removals() }
+	}
+	return hot.New(hot.Options{Blocks: blocks, Local: blocks.Blockstore(), Memory: o.CacheBytes,
+		Timeout: o.Limits.Retrieval, Generation: generation})
 }

@@ -80,7 +80,7 @@ func TestConditionsAndRanges(t *testing.T) {
 	for name, memory := range map[string]int64{"cold": -1, "from memory": 0} {
 		g := start(t, Options{Node: node, CacheBytes: memory})
 		for _, at := range []string{"/file.txt", "/site/", "/file.txt?format=raw", "/listed/",
-			"/listed?format=car", "/listed?format=tar"} {
+			"/listed?format=car", "/listed?format=tar", "/listed?download=zip"} {
 			t.Run(name+at, func(t *testing.T) {
 				url := g.url + tree.String() + at
 				whole := ask(t, "GET", url)
@@ -96,8 +96,11 @@ func TestConditionsAndRanges(t *testing.T) {
 					if err := followsRule(whole, got, want, rule.part); err != nil {
 						t.Errorf("%s: %v", rule.header, err)
 					}
-					if head := ask(t, "HEAD", url, header...); head.StatusCode != got.StatusCode ||
-						head.Header.Get("Content-Range") != got.Header.Get("Content-Range") {
+					if want == 206 || want == 416 { // only GET has ranges
+						want = 200
+					}
+					if head := ask(t, "HEAD", url, header...); head.StatusCode != want ||
+						head.Header.Get("Content-Range") != "" {
 						t.Errorf("%s: HEAD gets %s, %q", rule.header, head.Status, head.Header.Get("Content-Range"))
 					}
 				}

@@ -1,8 +1,8 @@
 // Package gateway serves IPFS content of one kubo node to the public over HTTP, on the paths /ipfs/
 // and /ipns/ and on content subdomains.
 //
-// It behaves like kubo's own gateway, because it uses the same handler from boxo with the node's
-// Gateway settings. It adds pages for people (package pages), and /healthz and /readyz for load
+// It behaves like kubo's own gateway, with the node's Gateway settings. It adds websites under
+// published names (package content), pages for people, and /healthz and /readyz for load
 // balancers. It follows the IPFS gateway specifications and HTTP, as package test/gatewayspec tests
 // them. It serves no API, metrics or profiles, so the listener may face the internet. Options.Hosts
 // define what each host name serves.

@@ -36,9 +36,9 @@ type Options struct {
 	// gateway has one only with Gateway.NoFetch. nil: no wrapper.
 	NamesOver func(namesys.NameSystem) namesys.NameSystem
 
-	// Published reports whether a host name or label leads to a name that people have published. If
-	// that is a single file, it also returns the file's name. nil: there are no such names.
-	Published publishedAt
+	// Published returns the published name at a label, a host name or a key. The node's name system
+	// must resolve the same addresses. nil: there are no such names.
+	Published func(ctx context.Context, address string) (Name, bool)
 
 	// Hosts define what each host name serves, in addition to the node's Gateway.PublicGateways. Names
 	// are in lower case and without ports. See OtherHosts for names with a star.
@@ -55,6 +55,8 @@ type Options struct {
 	Held exchange.Interface
 	// HeldOnly serves only content of this node and Held. All other content is 404 without a search.
 	HeldOnly bool
+	// ForBlocks marks the contexts with which blocks are fetched for visitors. nil: no mark.
+	ForBlocks func(context.Context) context.Context
 
 	// LandingPage is an HTML file for the path /. If it is empty, the path leads to RootRedirect, to
 	// the node's Gateway.RootRedirect, or to a built-in page.
@@ -173,6 +175,12 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Domains == nil {
 		o.Domains = func(h http.Handler) http.Handler { return h }
+	}
+	if o.ForBlocks == nil {
+		o.ForBlocks = func(ctx context.Context) context.Context { return ctx }
+	}
+	if o.Published == nil {
+		o.Published = func(context.Context, string) (Name, bool) { return Name{}, false }
 	}
 	if o.Observe == nil {
 		o.Observe = func(h http.Handler) http.Handler { return h }

@@ -5,68 +5,58 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-
-	boxo "github.com/ipfs/boxo/gateway"
 )
 
-// headers adds headers to every answer, including refusals and redirects: without CORS headers a
-// web page cannot tell a 429 from a broken network. So it comes before every step that can answer.
-func headers(configured map[string][]string) step {
+// Headers that pages of other sites may send and read, besides those that browsers always allow.
+const (
+	allowedHeaders = "Content-Type, Range, User-Agent, X-Requested-With"
+	exposedHeaders = "Accept-Ranges, Content-Disposition, Content-Encoding, Content-Length, " +
+		"Content-Location, Content-Range, Etag, Ipfs-Uri, Retry-After, X-Chunked-Output, " +
+		"X-Ipfs-Path, X-Ipfs-Roots, X-Request-Id, X-Stream-Output"
+)
+
+// canonical returns a copy of configured headers, with canonical names.
+func canonical(configured map[string][]string) http.Header {
 	all := make(http.Header)
 	for name, values := range configured {
 		all[http.CanonicalHeaderKey(name)] = slices.Clone(values)
 	}
-	all.Add("Access-Control-Expose-Headers", "Retry-After") // tells a page when to retry
-	all.Add("Vary", "Accept")                               // chooses the format
-	w := headerWriter{make(http.Header)}
-	nothing := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
-	boxo.NewHeaders(all).WithDeprecatedXIpfsPath().ApplyCors().Wrap(nothing).ServeHTTP(w, nil)
-	for name, values := range w.header {
-		// One line for each value would be most of a small answer.
+	return all
+}
+
+// headers adds headers to every answer, including refusals and redirects: without CORS headers a
+// web page cannot tell a 429 from a broken network. So it comes before every step that can answer.
+// It answers preflight requests itself, because browsers follow no redirect of those.
+func headers(configured map[string][]string) step {
+	all := http.Header{"Access-Control-Allow-Origin": {"*"},
+		"Access-Control-Allow-Methods": {"GET, HEAD, OPTIONS"}}
+	maps.Copy(all, canonical(configured))
+	if all.Get("Access-Control-Allow-Origin") == "*" && all["Cross-Origin-Resource-Policy"] == nil {
+		all.Set("Cross-Origin-Resource-Policy", "cross-origin")
+	}
+	all.Add("Access-Control-Allow-Headers", allowedHeaders)
+	all.Add("Access-Control-Expose-Headers", exposedHeaders)
+	all.Add("Vary", "Accept") // chooses the format
+	for name, values := range all {
 		if strings.HasPrefix(name, "Access-Control-") {
 			values = []string{strings.Join(values, ", ")}
 		}
-		w.header[name] = slices.Clip(values) // an Add to a response copies them
+		all[name] = slices.Clip(values) // an Add to a response copies them
 	}
 	return func(next http.Handler) http.Handler {
-		next = preflight(next)
-		return http.HandlerFunc(func(to http.ResponseWriter, r *http.Request) {
-			maps.Copy(to.Header(), w.header)
-			next.ServeHTTP(to, r)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			h := w.Header()
+			if r.Method == http.MethodOptions {
+				h.Set("Allow", "GET, HEAD, OPTIONS")
+				h.Set("Access-Control-Max-Age", "86400")
+			}
+			if maps.Copy(h, all); r.Method != http.MethodOptions {
+				next.ServeHTTP(w, r)
+			} else if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
+				// No header gives a request more rights here.
+				h.Set("Access-Control-Allow-Headers", h.Get("Access-Control-Allow-Headers")+", "+asked)
+				h.Add("Vary", "Access-Control-Request-Headers")
+			}
 		})
 	}
-}
-
-// headerWriter is a response that keeps only its header.
-type headerWriter struct{ header http.Header }
-
-func (w headerWriter) Header() http.Header       { return w.header }
-func (w headerWriter) Write([]byte) (int, error) { return 0, http.ErrBodyNotAllowed }
-func (w headerWriter) WriteHeader(int)           {}
-
-// preflight answers CORS preflight requests, and keeps CDNs from mixing formats.
-func preflight(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// Boxo would redirect it on some hosts, but browsers follow no redirect of a preflight.
-		if r.Method == http.MethodOptions {
-			w.Header()["Allow"] = []string{http.MethodGet, http.MethodHead, http.MethodOptions}
-			return
-		}
-		if hasOwnFormat(r) {
-			w.Header().Set("Cdn-Cache-Control", "no-store")
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// hasOwnFormat reports whether only the Accept header asks for a format such as CAR. Many CDNs
-// ignore Vary and would send the answer to everybody who requests the same address.
-func hasOwnFormat(r *http.Request) bool {
-	for _, accept := range r.Header["Accept"] {
-		if strings.Contains(accept, "application/vnd.ip") ||
-			strings.Contains(accept, "application/x-tar") {
-			return !r.URL.Query().Has("format")
-		}
-	}
-	return false
 }

@@ -138,6 +138,9 @@ func TestDeepDAG(t *testing.T) {
 	if status, _, err := try(t, url+"?format=tar", ""); err == nil {
 		t.Errorf("TAR: status %d, looks complete", status)
 	}
+	if status, _, err := try(t, url+"?download=zip", ""); err == nil && status != 410 {
+		t.Errorf("ZIP: status %d, looks complete", status)
+	}
 	if got := ask(t, "GET", url+strings.Repeat("/a", 2_000)); got.StatusCode != 400 ||
 		!strings.Contains(string(got.body), "256 parts") {
 		t.Errorf("path: status %d: %s", got.StatusCode, got.body)

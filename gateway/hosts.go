@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"net"
 	"net/http"
 	"net/netip"
@@ -9,6 +10,8 @@ import (
 	"unicode"
 
 	boxo "github.com/ipfs/boxo/gateway"
+
+	"github.com/underlay/underlay/gateway/content"
 )
 
 // Kind is the kind of content that a host serves.
@@ -93,48 +96,38 @@ func (h hostRules) of(host string) (*boxo.PublicGateway, bool) {
 	return rule, ok
 }
 
-// known answers from the cache before host names are translated, where the translation changes
-// nothing: for addresses, and for hosts that serve content by path. Other hosts may have their own
-// website.
-func (h hostRules) known(memory hotFiles) step {
-	return func(next http.Handler) http.Handler {
-		known := memory.Known(next)
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if h.servesPaths(r.Host) {
-				known.ServeHTTP(w, r)
-				return
-			}
-			next.ServeHTTP(w, r)
-		})
+// servesFiles reports whether /ipfs/CID on this host is always the file of that CID. Other hosts
+// may have a website, or serve less.
+func (h hostRules) servesFiles(host string) bool {
+	if rule, named := h.of(host); named {
+		return !rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, "/ipfs") &&
+			h.named[hostOnly(host)] == rule // a published name may have a host below a wildcard
 	}
+	return h.others && h.deserialise && isAddress(hostOnly(host))
 }
 
-// servesPaths reports whether /ipfs/CID on this host is always the content of that CID.
-func (h hostRules) servesPaths(host string) bool {
-	if rule, named := h.of(host); named {
-		return !rule.UseSubdomains && slices.ContainsFunc(rule.Paths, func(p string) bool {
-			return p == "/ipfs" || p == "/ipfs/"
-		})
-	}
-	_, err := netip.ParseAddr(strings.Trim(hostOnly(host), "[]"))
+func hasPath(rule *boxo.PublicGateway, path string) bool {
+	return slices.Contains(rule.Paths, path) || slices.Contains(rule.Paths, path+"/")
+}
+
+func isAddress(host string) bool {
+	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	return err == nil
 }
 
-// choose passes a request for content to the handler that its host allows. Boxo has already
-// translated the host name.
-func (h hostRules) choose(all, verifiable http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host, known := r.Context().Value(boxo.GatewayHostnameKey).(string)
-		rule, named := h.of(host)
-		switch {
-		case !known && !h.others:
-			http.NotFound(w, r)
-		case named && rule.DeserializedResponses, !named && (h.deserialise || !h.others):
-			all.ServeHTTP(w, r)
-		default:
-			verifiable.ServeHTTP(w, r)
-		}
-	})
+// origin describes the host of a request that boxo has translated, and reports whether it serves
+// content.
+func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {
+	host, known := ctx.Value(boxo.GatewayHostnameKey).(string)
+	if o.Subdomain = ctx.Value(boxo.SubdomainHostnameKey) != nil; o.Subdomain ||
+		ctx.Value(boxo.DNSLinkHostnameKey) != nil {
+		o.Own = host
+	}
+	o.Trustless = h.others && !h.deserialise
+	if rule, named := h.of(host); named {
+		o.Trustless = !rule.DeserializedResponses
+	}
+	return o, known || h.others
 }
 
 // onOneHost sets r.Host to the canonical name of the requested host. It removes a final dot,
@@ -147,10 +140,7 @@ func onOneHost(next http.Handler) http.Handler {
 			host = forwarded
 			r.Header.Del("X-Forwarded-Host")
 		}
-		if host = canonicalHost(host); host != r.Host {
-			r = r.WithContext(r.Context()) // a copy
-			r.Host = host
-		}
+		r.Host = canonicalHost(host)
 		next.ServeHTTP(w, r)
 	})
 }

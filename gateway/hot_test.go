@@ -121,7 +121,7 @@ func hotPair(t *testing.T) (cached, plain hotGateway) {
 	return startHot(t, node, 0), startHot(t, node, -1)
 }
 
-// Every answer from the cache equals that of boxo's handler: status, headers and bytes. Each
+// Every answer from the cache equals that without a cache: status, headers and bytes. Each
 // request comes three times, so that the cache gets its chance.
 func TestHotAnswersAreTheHandlers(t *testing.T) {
 	cached, plain := hotPair(t)

@@ -99,8 +99,7 @@ func (g *Gateway) connections(l Limits) httpserver.Bounds {
 		Each:  l.ClientConnections,
 		Key: func(a netip.Addr) (key netip.Addr, each, total bool) {
 			o := g.options.Load()
-			proxy := slices.ContainsFunc(o.Trust.Proxies, func(p netip.Prefix) bool { return p.Contains(a) })
-			return forwarded.Client{Addr: a}.Key(), !o.Limits.isUnlimited(a), !proxy
+			return forwarded.Client{Addr: a}.Key(), !o.Limits.isUnlimited(a), !o.Trust.IsProxy(a)
 		},
 	}
 }
@@ -119,10 +118,10 @@ func (l Limits) writeTimeout() time.Duration {
 }
 
 // clients returns the step that enforces the limits per client.
-func (l Limits) clients(refused func(limits.Kind)) step {
+func (l Limits) clients(trust Trust, refused func(limits.Kind)) step {
 	o := limits.ClientOptions{
 		Client: func(r *http.Request) (netip.Addr, bool) {
-			c := forwarded.From(r.Context())
+			c := trust.Client(r)
 			return c.Key(), !c.Proxy && !l.isUnlimited(c.Addr)
 		},
 		Rate:       float64(l.ClientRate),
@@ -139,9 +138,9 @@ func (l Limits) clients(refused func(limits.Kind)) step {
 
 // work returns the step that bounds the concurrent work of the content handler. When stop ends, no
 // request waits for content any more.
-func (l Limits) work(stop context.Context, refused func(limits.Kind)) step {
+func (l Limits) work(stop context.Context, trust Trust, refused func(limits.Kind)) step {
 	o := limits.WorkOptions{
-		Client:     func(r *http.Request) netip.Addr { return forwarded.From(r.Context()).Key() },
+		Client:     func(r *http.Request) netip.Addr { return trust.Client(r).Key() },
 		Concurrent: l.Concurrent,
 		Retrieval:  l.Retrieval,
 		Duration:   l.Duration,

@@ -102,6 +102,11 @@ func TestListingOfAShardedDirectory(t *testing.T) {
 			t.Fatalf("status %d: entry %d is missing or out of order", got.StatusCode, n)
 		}
 	}
+	short, at := start(t, Options{Node: node, Limits: Limits{DirectoryEntries: 3}}),
+		"127.0.0.1/ipfs/"+root.Cid().String()+"/"
+	short.expect(t, at, ">entry 0000<", ">entry 0001<", `"?after=entry%200002"`, "!entry 0003")
+	short.expect(t, at+"?after=entry%201996", "!>entry 1996<", ">entry 1997<",
+		">entry 1999<", "!?after")
 	if head := ask(t, "HEAD", g.url+"/ipfs/"+root.Cid().String()+"/"); head.Header.Get("Etag") == "" ||
 		head.Header.Get("Etag") != got.Header.Get("Etag") {
 		t.Errorf("tags %q and %q", head.Header.Get("Etag"), got.Header.Get("Etag"))

@@ -59,8 +59,8 @@ func siteOfShards(t *testing.T, node *core.IpfsNode) (site cid.Cid, shards []cid
 	return whole.Cid(), shards
 }
 
-// If a path cannot be resolved because a shard of its directory is missing, the client gets the
-// website's error page. It must not be cached, because the path exists.
+// If a path cannot be resolved because a shard of its directory is missing, the website's
+// rules do not apply. The error must not be cached, because the path exists.
 func TestErrorPageForUnknownPathIsNotCached(t *testing.T) {
 	node := newNode(t, false, nil)
 	site, shards := siteOfShards(t, node)
@@ -75,7 +75,7 @@ func TestErrorPageForUnknownPathIsNotCached(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := page("/large/page%207"); string(got.body) != "own 404" ||
+	if got := page("/large/page%207"); string(got.body) == "own 404" ||
 		got.Header.Get("Cache-Control") != "no-store" || got.Header.Get("Etag") != "" {
 		t.Errorf("without a shard: %s, %q, %v", got.Status, got.body, got.Header)
 	}

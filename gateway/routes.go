@@ -11,11 +11,10 @@ import (
 	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core/corehttp"
 
-	"github.com/underlay/underlay/gateway/conditional"
+	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
-	"github.com/underlay/underlay/gateway/mend"
-	"github.com/underlay/underlay/gateway/outcome"
 	"github.com/underlay/underlay/gateway/pages"
 )
 
@@ -33,67 +32,86 @@ func through(last http.Handler, steps ...step) http.Handler {
 
 // newHandler returns the handler for all public requests, and the cache that it uses. The cache's
 // metrics are not registered yet.
-func newHandler(o Options, ready *readiness) (http.Handler, hotFiles, error) {
+func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 	cfg, err := o.Node.Repo.Config()
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the node's settings: %w", err)
 	}
 	o.Limits = o.Limits.over(cfg.Gateway)
-	blocks, backend, err := newBackend(o, cfg)
-	if err != nil {
-		return nil, nil, err
-	}
-	conf := settings(cfg, o)
 	refused, err := countRefusals(o.Metrics, o.Policy)
 	if err != nil {
 		return nil, nil, err
 	}
-	hosts := newHostRules(&conf, o.Hosts)
-	memory, err := newHotFiles(o, hosts, blocks)
+	c, err := contentOptions(o, cfg)
 	if err != nil {
 		return nil, nil, err
 	}
-	backend = memory.Backend(backend)
-	own, err := pages.New(pageOptions(o, cfg, conf, newContent(blocks, backend)))
+	others, err := otherPaths(o, cfg, c.Pages)
 	if err != nil {
 		return nil, nil, err
 	}
-	others, err := otherPaths(o, cfg, own)
-	if err != nil {
-		return nil, nil, err
-	}
-	conf.DisableHTMLErrors = true // own has better ones
-	clients, work := o.Limits.clients(refused.count), o.Limits.work(ready.stopping, refused.count)
+	hosts := newHostRules(&c.Config, o.Hosts)
+	names := locator{c.Backend, hosts, c.Config, o.Published, others}
+	files := content.New(c)
+	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
-	return through(hosts.choose(contentHandler(conf, backend, own), verifiableHandler(conf, backend)),
-		// Web pages of other origins can read every answer, including refusals.
-		headers(cfg.Gateway.HTTPHeaders),
-		// Client, host and scheme are correct behind any proxy.
-		identifyClient(o.Trust),
-		onOneHost, // each host has one canonical name
-		// Balancers get an answer however busy the gateway is.
-		ready.answer,
-		own.Errors,                   // errors have the client's format
-		clients,                      // each client has limits
-		o.Domains,                    // certificate challenges, domain checks, redirects to HTTPS
-		hosts.known(memory),          // cached files skip the steps below
-		outcome.Handler,              // caches store no errors and no incomplete answers
-		onCleanPath,                  // paths are canonical before host names become a part of them
-		ownPages(own, conf, backend), // gateway hosts have built-in pages
-		mend.Redirects,               // redirects preserve the query
-		// Host names such as CID.ipfs.example.org, and those of published names, become content paths.
-		hostNames(conf, backend, o.Published),
-		contentPaths(others), // from here on, all requests are for content
-		o.Policy.Wrap,        // denied content is refused before any cache
-		memory.Wrap,          // popular files are cached
-		work,                 // concurrent requests are bounded
-		conditional.New,      // conditions and ranges follow RFC 9110
-	), memory, nil
+	return through(http.HandlerFunc(serve),
+		headers(cfg.Gateway.HTTPHeaders),         // pages of other origins can read every answer
+		identifyClient(o),                        // client, host and scheme are right behind any proxy
+		onOneHost,                                // each host has one canonical name
+		ready.answer,                             // balancers get an answer however busy the gateway is
+		c.Pages.Errors,                           // errors have the client's format, and are not cached
+		o.Limits.clients(o.Trust, refused.count), // each client has limits
+		o.Domains,                                // certificate challenges, domain checks, HTTPS
+		// Cached files skip the steps below, if the host needs no lookup.
+		unless(func(w http.ResponseWriter, r *http.Request) bool {
+			return hosts.servesFiles(r.Host) && files.Known(w, r, content.Origin{})
+		}),
+		onCleanPath,                        // before host names become a part of paths
+		ownPages(c.Pages, c.Config, names), // gateway hosts have built-in pages
+		protocolLinks,                      // ipfs:// links become paths
+		names.locate,                       // from here on, all requests have a content path
+		o.Policy.Wrap,                      // denied paths cost no work
+		// Cached files of the other hosts need no slot either.
+		unless(func(w http.ResponseWriter, r *http.Request) bool {
+			return !hosts.servesFiles(r.Host) && files.Known(w, r, originOf(r))
+		}),
+		o.Limits.work(ready.stopping, o.Trust, refused.count), // concurrent requests are bounded
+	), c.Cache, nil
+}
+
+// contentOptions returns the options of the content handler.
+func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
+	c, err := sources(o, cfg)
+	if err != nil {
+		return c, err
+	}
+	if c.Cache, err = newCache(o, c.Blocks); err != nil {
+		return c, err
+	}
+	c.Config, c.Policy, c.Published = settings(cfg, o), o.Policy, o.Published
+	c.Entries, c.Fixed = o.Limits.DirectoryEntries, canonical(cfg.Gateway.HTTPHeaders)
+	c.Pages, err = pages.New(pages.Options{Landing: o.LandingPage, Redirect: rootRedirect(o, cfg),
+		Robots: o.RobotsFile, PlainErrors: c.Config.DisableHTMLErrors,
+		Diagnostics: c.Config.DiagnosticServiceURL, Yield: limits.Yield, Logger: o.Logger})
+	c.Config.DisableHTMLErrors = true // the pages have better ones
+	return c, err
+}
+
+// unless passes on the requests that a function has not answered.
+func unless(answered func(http.ResponseWriter, *http.Request) bool) step {
+	return func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !answered(w, r) {
+				next.ServeHTTP(w, r)
+			}
+		})
+	}
 }
 
 // identifyClient determines the client of a request.
-func identifyClient(trusted Trust) step {
-	return func(next http.Handler) http.Handler { return forwarded.New(trusted, next) }
+func identifyClient(o Options) step {
+	return func(next http.Handler) http.Handler { return forwarded.New(o.Trust, o.Logger, next) }
 }
 
 // onCleanPath redirects to the path without empty parts and dots.
@@ -117,26 +135,6 @@ func ownPages(own *pages.Pages, conf boxo.Config, backend boxo.IPFSBackend) step
 	}
 }
 
-// hostNames translates the names of content hosts and websites into content paths.
-func hostNames(conf boxo.Config, backend boxo.IPFSBackend, published publishedAt) step {
-	return func(next http.Handler) http.Handler {
-		return published.before(boxo.NewHostnameHandler(conf, backend, next), next)
-	}
-}
-
-// contentPaths passes on requests for content paths, and sends all others to others.
-func contentPaths(others http.Handler) step {
-	return func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/ipfs/") || strings.HasPrefix(r.URL.Path, "/ipns/") {
-				next.ServeHTTP(w, r)
-				return
-			}
-			others.ServeHTTP(w, r)
-		})
-	}
-}
-
 // otherPaths serves the built-in pages, and /routing/v1 if the options or the node's settings ask
 // for it. kubo serves that by default, but a public listener should not let strangers use the
 // node's routing unless its operator allows it.
@@ -150,37 +148,6 @@ func otherPaths(o Options, cfg *config.Config, own http.Handler) (http.Handler, 
 		return nil, fmt.Errorf("expose the routing API: %w", err)
 	}
 	return mux, nil
-}
-
-// contentHandler returns boxo's handler for content paths with the built-in listings. It ignores
-// host names: see hostRules.
-func contentHandler(conf boxo.Config, backend boxo.IPFSBackend, own *pages.Pages) http.Handler {
-	conf.DeserializedResponses = true
-	conf.PublicGateways = nil
-	return own.Listings(mend.Handler(uncounted(conf), backend), mend.Handler(conf, backend))
-}
-
-// verifiableHandler returns boxo's handler for the formats that a client can verify.
-func verifiableHandler(conf boxo.Config, backend boxo.IPFSBackend) http.Handler {
-	conf.DeserializedResponses = false
-	conf.PublicGateways = nil
-	return mend.Handler(conf, backend)
-}
-
-// pageOptions returns the options of the built-in pages.
-func pageOptions(o Options, cfg *config.Config, conf boxo.Config, c pages.Content) pages.Options {
-	return pages.Options{
-		Content:        c,
-		Landing:        o.LandingPage,
-		Redirect:       rootRedirect(o, cfg),
-		Robots:         o.RobotsFile,
-		PlainErrors:    conf.DisableHTMLErrors,
-		Diagnostics:    conf.DiagnosticServiceURL,
-		Entries:        o.Limits.DirectoryEntries,
-		ListingTimeout: o.Limits.Retrieval,
-		Yield:          limits.Yield,
-		Logger:         o.Logger,
-	}
 }
 
 // rootRedirect returns the target of the path /. The options have precedence over the node's

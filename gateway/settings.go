@@ -3,7 +3,6 @@ package gateway
 import (
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/kubo/config"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // settings translates the node's Gateway section into boxo's settings, with kubo's defaults, and
@@ -59,11 +58,4 @@ func publicGateways(specs map[string]*config.GatewaySpec,
 		}
 	}
 	return hosts
-}
-
-// uncounted returns settings for a handler that runs within another one, which already has the
-// metrics.
-func uncounted(c boxo.Config) boxo.Config {
-	c.MetricsRegistry = prometheus.NewRegistry()
-	return c
 }

@@ -93,13 +93,6 @@ func (p *Peer) TLS() *tls.Config { return p.certs.TLS() }
 // Audit returns the cluster's audit log.
 func (p *Peer) Audit() *audit.Log { return audit.New(p.consensus) }
 
-// PublishedAt reports whether a label or host name leads to a published name, and the name of its
-// file if that is a single one.
-func (p *Peer) PublishedAt(ctx context.Context, address string) (file string, ok bool) {
-	n, ok := p.NameAt(ctx, address)
-	return n.Current().File, ok
-}
-
 // NameAt returns the published name at an address, see [names.Names.At].
 func (p *Peer) NameAt(ctx context.Context, address string) (wire.Name, bool) {
 	return p.names.At(ctx, address)

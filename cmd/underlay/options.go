@@ -72,8 +72,24 @@ func gatewayOptions(c config.Config, p *peer.Peer, denied *denials, env environm
 		c.Gateway.CodecConversion, c.Gateway.RoutingAPI
 	o.Policy, o.Metrics, o.BoxoMetrics = denied.policy, env.figures.Registerer(),
 		env.figures.BoxoRegisterer()
-	o.Published = p.PublishedAt
+	o.Published, o.ForBlocks = gatewayNames(p), peer.ForVisitor
 	return o
+}
+
+// gatewayNames returns the lookup of published names for the gateway.
+func gatewayNames(p *peer.Peer) func(context.Context, string) (gateway.Name, bool) {
+	return func(ctx context.Context, address string) (gateway.Name, bool) {
+		n, ok := p.NameAt(ctx, address)
+		if !ok {
+			return gateway.Name{}, false
+		}
+		files := make(map[string]string)
+		for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
+			files[v.Cid] = v.File
+		}
+		return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
+			Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true
+	}
 }
 
 // gatewayListenerOptions returns the options that the gateway needs before the peer is open.
@@ -86,16 +102,9 @@ func gatewayListenerOptions(c config.Config, env environment, logger *slog.Logge
 		ShutdownTimeout: c.ShutdownTimeout / 2,
 		Logger:          logging.Named(logger, logging.Gateway),
 		Observe: func(h http.Handler) http.Handler {
-			return env.figures.Gateway(env.requests("gateway", true, logger, asVisitor(h)))
+			return env.figures.Gateway(env.requests("gateway", true, logger, h))
 		},
 	}
-}
-
-// asVisitor marks gateway requests, so that the blocks fetched for them are only cached.
-func asVisitor(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h.ServeHTTP(w, r.WithContext(peer.ForVisitor(r.Context())))
-	})
 }
 
 func gatewayLimits(g config.Gateway) gateway.Limits {

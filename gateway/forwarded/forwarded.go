@@ -1,11 +1,12 @@
 package forwarded
 
 import (
-	"context"
+	"log/slog"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Headers that a proxy may be trusted with.
@@ -44,19 +45,17 @@ func (c Client) Key() netip.Addr {
 	return prefix.Addr()
 }
 
-type clientKey struct{}
-
-// From returns the client of this context's request, or the zero Client if the request did not pass
-// the handler of New.
-func From(ctx context.Context) Client {
-	c, _ := ctx.Value(clientKey{}).(Client)
-	return c
+// Client returns the client of a request that has passed the handler of New.
+func (o Options) Client(r *http.Request) Client {
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address is in no prefix
+	return Client{Addr: peer.Addr().Unmap(), Proxy: o.IsProxy(peer.Addr().Unmap())}
 }
 
-// New adds the client of each request to its context, for From, and sets RemoteAddr for log lines.
-// next sees only trustworthy forwarding headers, with one value each.
-func New(o Options, next http.Handler) http.Handler {
-	l := layer{proxies: o.Proxies, trusts: make(map[string]bool), next: next}
+// New sets the RemoteAddr of each request to its client. next sees only trustworthy forwarding
+// headers, with one value each. The first request that loses its Proto or Host is logged.
+func New(o Options, log *slog.Logger, next http.Handler) http.Handler {
+	l := layer{Options: o, trusts: make(map[string]bool), log: log, warned: new([2]sync.Once),
+		next: next}
 	for _, name := range o.Headers {
 		l.trusts[http.CanonicalHeaderKey(name)] = true
 	}
@@ -64,31 +63,49 @@ func New(o Options, next http.Handler) http.Handler {
 }
 
 type layer struct {
-	proxies []netip.Prefix
-	trusts  map[string]bool // by name of the header
-	next    http.Handler
+	Options
+	trusts map[string]bool // by name of the header
+	log    *slog.Logger
+	warned *[2]sync.Once // about each of the two settings
+	next   http.Handler
 }
 
 // ServeHTTP implements http.Handler.
 func (l layer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address is in no prefix
-	client := Client{Addr: peer.Addr().Unmap()}
 	taken := take(r.Header)
 	if r.TLS != nil { // later steps know the scheme only by this header
 		r.Header.Set(Proto, "https")
 	}
-	if l.isProxy(client.Addr) {
-		claim := l.read(taken)
-		client = l.origin(client.Addr, claim.hops)
-		if claim.host != "" {
-			r.Header.Set(Host, claim.host)
-		}
-		if claim.proto != "" {
-			r.Header.Set(Proto, claim.proto)
-		}
-		r.RemoteAddr = netip.AddrPortFrom(client.Addr, 0).String()
+	if taken != nil {
+		l.apply(r, taken)
 	}
-	l.next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), clientKey{}, client)))
+	l.next.ServeHTTP(w, r)
+}
+
+// apply applies the forwarding headers of a request as far as they are trusted.
+func (l layer) apply(r *http.Request, taken http.Header) {
+	sender := l.Client(r)
+	if !sender.Proxy {
+		if taken[Proto] != nil || taken[Host] != nil || taken[Standard] != nil {
+			l.warned[0].Do(func() {
+				l.log.Warn("ignoring X-Forwarded headers; if the sender is your balancer, add it to "+
+					"gateway.trusted_proxies", "sender", sender.Addr)
+			})
+		}
+		return
+	}
+	claim := l.read(taken)
+	for _, h := range [][2]string{{Host, claim.host}, {Proto, claim.proto}} {
+		if h[1] != "" {
+			r.Header.Set(h[0], h[1])
+		} else if taken[h[0]] != nil && !l.trusts[h[0]] && taken.Get(h[0]) != r.Host {
+			l.warned[1].Do(func() {
+				l.log.Warn("ignoring a header of a trusted proxy; if the proxy sets it itself, add it to "+
+					"gateway.trusted_headers", "header", h[0], "sender", sender.Addr)
+			})
+		}
+	}
+	r.RemoteAddr = netip.AddrPortFrom(l.origin(sender.Addr, claim.hops), 0).String()
 }
 
 // take removes and returns the forwarding headers, including those that other proxies use instead.
@@ -108,23 +125,24 @@ func take(h http.Header) http.Header {
 	return taken
 }
 
-func (l layer) isProxy(a netip.Addr) bool {
-	return slices.ContainsFunc(l.proxies, func(p netip.Prefix) bool { return p.Contains(a) })
+// IsProxy reports whether an address is that of a trusted proxy.
+func (o Options) IsProxy(a netip.Addr) bool {
+	return slices.ContainsFunc(o.Proxies, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // origin returns the first hop from the end that is no proxy. The proxy at addr has added the last
 // hop itself; hops before the first foreign one cannot be trusted. At an invalid hop it returns the
 // proxy that added that hop.
-func (l layer) origin(addr netip.Addr, hops []string) Client {
+func (l layer) origin(addr netip.Addr, hops []string) netip.Addr {
 	for _, hop := range slices.Backward(hops) {
 		next, ok := parseHop(hop)
 		if !ok {
 			break
 		}
 		addr = next
-		if !l.isProxy(addr) {
-			return Client{Addr: addr}
+		if !l.IsProxy(addr) {
+			break
 		}
 	}
-	return Client{Addr: addr, Proxy: true}
+	return addr
 }

@@ -1,6 +1,7 @@
 package forwarded
 
 import (
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -20,9 +21,10 @@ type seen struct {
 // pass sends a request with header lines through the layer.
 func pass(o Options, remote string, lines ...string) seen {
 	var got seen
-	h := New(o, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		got = seen{From(r.Context()), r.RemoteAddr, r.Header}
-	}))
+	h := New(o, slog.New(slog.DiscardHandler),
+		http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			got = seen{o.Client(r), r.RemoteAddr, r.Header}
+		}))
 	r := httptest.NewRequest("GET", "/ipfs/x", nil)
 	r.RemoteAddr = remote
 	for _, line := range lines {
@@ -178,4 +180,23 @@ func FuzzHeaders(f *testing.F) {
 			t.Errorf("host %q", h)
 		}
 	})
+}
+
+// The log names the setting that makes an ignored header count, once.
+func TestIgnoredHeadersAreLogged(t *testing.T) {
+	var log strings.Builder
+	h := New(Options{Proxies: prefixes("10.0.0.0/8"), Headers: []string{For}},
+		slog.New(slog.NewTextHandler(&log, nil)), http.NotFoundHandler())
+	for remote, setting := range map[string]string{"192.0.2.1:1": "gateway.trusted_proxies",
+		"10.0.0.1:1": "gateway.trusted_headers"} {
+		log.Reset()
+		for range 3 {
+			r := httptest.NewRequest("GET", "/", nil)
+			r.RemoteAddr, r.Header[Proto] = remote, []string{"https"}
+			h.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		if strings.Count(log.String(), setting) != 1 {
+			t.Errorf("from %s: %s", remote, log.String())
+		}
+	}
 }

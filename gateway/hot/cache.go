@@ -2,7 +2,6 @@ package hot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -11,7 +10,6 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/maypok86/otter/v2"
-	"golang.org/x/sync/singleflight"
 )
 
 const (
@@ -43,12 +41,10 @@ type Options struct {
 	Blocks Blocks      // all blocks that can be fetched
 	Local  LocalBlocks // the local ones of them
 
-	// Memory is the size of the cache in bytes; 0: DefaultMemory.
+	// Memory is the size of the cache in bytes; 0: DefaultMemory; negative: nothing is kept.
 	Memory int64
 	// Timeout bounds the wait for a block in the middle of an answer; 0: no limit of its own.
 	Timeout time.Duration
-	// KnownHost reports whether the handler has special rules for a host name; nil: it has none.
-	KnownHost func(host string) bool
 	// Generation changes whenever more content may be denied or removed; nil: never.
 	Generation func() uint64
 }
@@ -56,9 +52,10 @@ type Options struct {
 // Cache keeps popular files in memory. Any goroutine may call its methods.
 type Cache struct {
 	o        Options
-	nodes    *otter.Cache[cid.Cid, *node]
-	answers  *otter.Cache[key, *answer]
-	loading  singleflight.Group
+	off      bool
+	nodes    *otter.Cache[cid.Cid, *Node]
+	answers  *otter.Cache[Key, *Answer]
+	loading  sync.Map     // of *load, by CID
 	largest  int64        // largest file whose content is cached
 	ahead    atomic.Int64 // bytes being read ahead
 	maxAhead int64
@@ -70,25 +67,22 @@ type Cache struct {
 
 // New returns a cache. It needs no Close, because it has no goroutines outside of requests.
 func New(o Options) (*Cache, error) {
-	if o.Memory == 0 {
+	off := o.Memory < 0
+	if o.Memory <= 0 {
 		o.Memory = DefaultMemory()
 	}
 	o.Memory = max(o.Memory, leastMemory)
-	if o.KnownHost == nil {
-		o.KnownHost = func(string) bool { return false }
-	}
 	if o.Generation == nil {
 		o.Generation = func() uint64 { return 0 }
 	}
-	c := &Cache{o: o, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare}
+	c := &Cache{o: o, off: off, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare}
 	var err error
 	if c.nodes, err = newStore(o.Memory-o.Memory/answersShare,
-		func(_ cid.Cid, n *node) uint32 { return n.weight }, &c.figures.evictedNodes); err != nil {
+		func(_ cid.Cid, n *Node) uint32 { return n.weight }, &c.figures.evictedNodes); err != nil {
 		return nil, fmt.Errorf("make cache of nodes: %w", err)
 	}
-	if c.answers, err = newStore(o.Memory/answersShare, func(k key, a *answer) uint32 {
-		return k.weight() + a.weight
-	}, &c.figures.evictedAnswers); err != nil {
+	if c.answers, err = newStore(o.Memory/answersShare, weighAnswer,
+		&c.figures.evictedAnswers); err != nil {
 		return nil, fmt.Errorf("make cache of answers: %w", err)
 	}
 	return c, nil
@@ -109,15 +103,9 @@ func newStore[K comparable, V any](bytes int64, weigh func(K, V) uint32,
 	})
 }
 
-// Purge empties the cache. Running answers continue.
-func (c *Cache) Purge() {
-	c.answers.InvalidateAll()
-	c.nodes.InvalidateAll()
-}
-
-// current returns the current generation. It first empties the cache if that is of another
+// Generation returns the current generation. It first empties the cache if that is of another
 // generation, because the content may be denied or removed.
-func (c *Cache) current() uint64 {
+func (c *Cache) Generation() uint64 {
 	now := c.o.Generation()
 	if c.generation.Load() == now {
 		return now
@@ -125,18 +113,19 @@ func (c *Cache) current() uint64 {
 	c.purging.Lock()
 	defer c.purging.Unlock()
 	if c.generation.Load() != now {
-		c.Purge()
+		c.answers.InvalidateAll()
+		c.nodes.InvalidateAll()
 		c.generation.Store(now)
 	}
 	return now
 }
 
 // getNode returns a node. keep puts content into the cache; inner nodes are always cached.
-type getNode func(ctx context.Context, id cid.Cid, keep bool) (*node, error)
+type getNode func(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
 
 // inMemory returns a cached node.
-func (c *Cache) inMemory(id cid.Cid) (*node, bool) {
-	c.current()
+func (c *Cache) inMemory(id cid.Cid) (*Node, bool) {
+	c.Generation()
 	n, ok := c.nodes.GetIfPresent(id)
 	if ok {
 		c.figures.nodeHits.Add(1)
@@ -145,48 +134,69 @@ func (c *Cache) inMemory(id cid.Cid) (*node, bool) {
 }
 
 // local returns a node from memory or from the local disk.
-func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*node, error) {
+func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
 	if n, ok := c.inMemory(id); ok {
 		return n, nil
 	}
 	return c.load(ctx, id, keep, c.o.Local.Get)
 }
 
-// fetch returns a node from memory, from the disk or from another peer. Concurrent callers share a
-// successful load, but not a failure: the loading request may have been cancelled, and the lower
-// layers record missing blocks in the context of each request.
-func (c *Cache) fetch(ctx context.Context, id cid.Cid, keep bool) (*node, error) {
-	for {
+// Node returns a node from memory, from the disk or from another peer; see getNode for keep.
+// Concurrent callers share a load, but each one waits only as long as its own context lasts.
+func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
+	for ctx.Err() == nil {
 		if n, ok := c.inMemory(id); ok {
 			return n, nil
 		}
-		loaded, err, shared := c.loading.Do(id.KeyString(), func() (any, error) {
-			return c.load(ctx, id, keep, c.o.Blocks.GetBlock)
-		})
-		switch {
-		case err == nil:
-			return loaded.(*node), nil
-		case !shared, ctx.Err() != nil, errors.Is(err, errNotFile):
-			return nil, err
-		case !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded):
-			return c.load(ctx, id, keep, c.o.Blocks.GetBlock)
+		mine := &load{done: make(chan struct{})}
+		other, shared := c.loading.LoadOrStore(id, mine)
+		if !shared {
+			defer close(mine.done)
+			defer c.loading.Delete(id)
+			n, err := c.load(ctx, id, keep, c.o.Blocks.GetBlock)
+			if ctx.Err() == nil { // otherwise the others try for themselves
+				mine.node, mine.err = n, err
+			}
+			return n, err
+		}
+		select {
+		case <-other.(*load).done:
+			if l := other.(*load); l.node != nil || l.err != nil {
+				return l.node, l.err
+			}
+		case <-ctx.Done():
 		}
 	}
+	return nil, ctx.Err()
+}
+
+// load is a running read of a node.
+type load struct {
+	done chan struct{}
+	node *Node
+	err  error
+}
+
+// inTime is Node with the timeout, for answers that no other layer watches.
+func (c *Cache) inTime(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
+	if c.o.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.o.Timeout)
+		defer cancel()
+	}
+	return c.Node(ctx, id, keep)
 }
 
 func (c *Cache) load(ctx context.Context, id cid.Cid, keep bool,
-	from func(context.Context, cid.Cid) (blocks.Block, error)) (*node, error) {
+	from func(context.Context, cid.Cid) (blocks.Block, error)) (*Node, error) {
 	c.figures.nodeMisses.Add(1)
-	generation := c.current()
+	generation := c.Generation()
 	b, err := from(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	n, err := decode(b)
-	if err != nil {
-		return nil, err
-	}
-	if keep || len(n.children) > 0 {
+	n := decode(b)
+	if !c.off && (keep || len(n.data) == 0) {
 		c.nodes.Set(id, n)
 		if c.o.Generation() != generation { // the cache may have been emptied before the Set
 			c.nodes.Invalidate(id)

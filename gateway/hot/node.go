@@ -2,8 +2,6 @@ package hot
 
 import (
 	"errors"
-	"fmt"
-
 	"time"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -12,22 +10,34 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-var (
-	// errNotFile: a block is not part of a file that this package can read.
-	errNotFile = errors.New("not a file")
-	// errSizes: the sizes in a file's nodes contradict each other.
-	errSizes = errors.New("the sizes in the file's nodes are wrong")
-)
+// errSizes: the sizes in a file's nodes contradict each other.
+var errSizes = errors.New("the sizes in the file's nodes are wrong")
 
 // nodeOverhead is the memory of a node besides its content.
 const nodeOverhead = 256
 
-// node is a block of a file: its own content, followed by that of its children. It is immutable.
-type node struct {
+// Kind is the kind of a node.
+type Kind uint8
+
+// The kinds of nodes.
+const (
+	Other Kind = iota // structured data, or UnixFS that this package cannot read
+	File
+	Symlink // read like a file
+	Directory
+)
+
+// Node is a decoded block. That of a file has its own content, followed by that of its children. It
+// is immutable.
+type Node struct {
+	Kind    Kind
+	Size    int64 // of all content of a file
+	ModTime time.Time
+	Links   *merkledag.ProtoNode // of a directory
+	Fanout  uint64               // of a sharded directory, else 0
+
 	data     []byte
 	children []child
-	size     int64 // of all content
-	modTime  time.Time
 	weight   uint32
 }
 
@@ -39,43 +49,48 @@ type child struct {
 	end int64
 }
 
-// decode decodes a block. It returns errNotFile if the block is not part of a file.
-func decode(b blocks.Block) (*node, error) {
-	switch b.Cid().Type() {
-	case cid.Raw:
-		data := b.RawData()
-		return &node{data: data, size: int64(len(data)), weight: uint32(len(data) + nodeOverhead)}, nil
-	case cid.DagProtobuf:
-		return decodeUnixFS(b)
+// decode decodes a block.
+func decode(b blocks.Block) *Node {
+	raw, other := b.RawData(), &Node{weight: nodeOverhead}
+	if b.Cid().Type() == cid.Raw {
+		return &Node{Kind: File, data: raw, Size: int64(len(raw)),
+			weight: uint32(len(raw) + nodeOverhead)}
 	}
-	return nil, errNotFile
-}
-
-func decodeUnixFS(b blocks.Block) (*node, error) {
-	pb, err := merkledag.DecodeProtobuf(b.RawData())
+	decoded, err := merkledag.DecodeProtobufBlock(b)
 	if err != nil {
-		return nil, fmt.Errorf("decode block %s: %w", b.Cid(), errors.Join(errNotFile, err))
+		return other
 	}
+	pb := decoded.(*merkledag.ProtoNode)
 	fs, err := unixfs.FSNodeFromBytes(pb.Data())
-	if err != nil || fs.Type() != unixfs.TFile && fs.Type() != unixfs.TRaw {
-		return nil, errNotFile
+	if err != nil {
+		return other
 	}
 	links := pb.Links()
-	if fs.NumChildren() != len(links) {
-		return nil, fmt.Errorf("block %s: %w", b.Cid(), errors.Join(errNotFile, errSizes))
+	n := &Node{Kind: File, data: fs.Data(), Size: int64(len(fs.Data())), ModTime: fs.ModTime(),
+		weight: uint32(len(raw) + nodeOverhead + 64*len(links))}
+	switch kind := fs.Type(); {
+	case fs.IsDir():
+		n = &Node{Kind: Directory, Links: pb, ModTime: n.ModTime, weight: 4 * n.weight}
+		if kind == unixfs.THAMTShard {
+			n.Fanout = max(fs.Fanout(), 1)
+		}
+		return n
+	case kind == unixfs.TSymlink:
+		n.Kind = Symlink
+		return n
+	case kind != unixfs.TFile && kind != unixfs.TRaw, fs.NumChildren() != len(links):
+		return other
 	}
-	n := &node{data: fs.Data(), size: int64(len(fs.Data())), modTime: fs.ModTime(),
-		children: make([]child, len(links))}
+	n.children = make([]child, len(links))
 	for i, link := range links {
-		n.size += int64(fs.BlockSize(i))
-		n.children[i] = child{link.Cid, n.size}
-		if fs.BlockSize(i) > 1<<60 || n.size < 0 {
-			return nil, fmt.Errorf("block %s: %w", b.Cid(), errors.Join(errNotFile, errSizes))
+		n.Size += int64(fs.BlockSize(i))
+		n.children[i] = child{link.Cid, n.Size}
+		if fs.BlockSize(i) > 1<<60 || n.Size < 0 {
+			return other
 		}
 	}
-	if uint64(n.size) != fs.FileSize() {
-		return nil, fmt.Errorf("block %s: %w", b.Cid(), errors.Join(errNotFile, errSizes))
+	if uint64(n.Size) != fs.FileSize() {
+		return other
 	}
-	n.weight = uint32(len(n.data) + nodeOverhead + 100*len(links))
-	return n, nil
+	return n
 }

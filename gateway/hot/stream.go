@@ -21,6 +21,59 @@ const (
 	innerSize = 16 << 10
 )
 
+// Part is a range of a file.
+type Part struct {
+	Root               cid.Cid
+	Size, From, Length int64
+	Local              bool // fail unless the first bytes are on this peer
+}
+
+// Read passes a part of a file to a function, piece by piece, until that fails. The function must
+// not change the pieces. Read needs only the blocks of the part and those above them.
+func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
+	if data, ok := c.inOneNode(p); ok {
+		return to(data)
+	}
+	s := c.open(ctx, p.Root, p.Size, p.From, p.From+p.Length, c.Node)
+	defer s.Close()
+	if p.Local {
+		s.get, s.now = c.inTime, c.local
+	}
+	for left := p.Length; left > 0; s.now = s.get {
+		piece, err := s.next()
+		if err != nil {
+			return err
+		}
+		piece = piece[:min(int64(len(piece)), left)]
+		if err := to(piece); err != nil {
+			return err
+		}
+		left -= int64(len(piece))
+	}
+	return nil
+}
+
+// inOneNode returns a part without an allocation, if one node in memory has all of it.
+func (c *Cache) inOneNode(p Part) ([]byte, bool) {
+	for {
+		n, ok := c.inMemory(p.Root)
+		if !ok || n.Size != p.Size {
+			return nil, false
+		}
+		end := p.From + p.Length
+		if end <= int64(len(n.data)) {
+			return n.data[p.From:end], true
+		}
+		it := item{node: n,
+			next: sort.Search(len(n.children), func(i int) bool { return n.children[i].end >= end })}
+		last := it.child()
+		if last.from > p.From {
+			return nil, false
+		}
+		p.Root, p.Size, p.From = last.cid, last.to-last.from, p.From-last.from
+	}
+}
+
 // stream reads a file in order from any position. It reads ahead when content is not in memory.
 // Only one goroutine may use it.
 type stream struct {
@@ -42,7 +95,7 @@ type stream struct {
 // Children become parts only when they are needed, because a range needs few of them.
 type item struct {
 	part *part
-	node *node // its children follow, from next on; nil: the item is a part
+	node *Node // its children follow, from next on; nil: the item is a part
 	base int64 // position of the node in the file
 	next int
 }
@@ -52,7 +105,7 @@ type part struct {
 	cid      cid.Cid
 	from, to int64         // position in the file
 	done     chan struct{} // closed when node or err is set; nil: it is not read ahead
-	node     *node
+	node     *Node
 	err      error
 }
 
@@ -98,7 +151,7 @@ func (s *stream) next() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if n.size != p.to-p.from {
+		if n.Size != p.to-p.from {
 			return nil, errSizes
 		}
 		if s.queue = s.queue[1:]; len(n.children) > 0 {
@@ -138,7 +191,7 @@ func (it *item) child() *part {
 }
 
 // read returns the node of the first part.
-func (s *stream) read(p *part) (*node, error) {
+func (s *stream) read(p *part) (*Node, error) {
 	if p.done == nil {
 		if n, ok := s.cache.inMemory(p.cid); ok {
 			return n, nil
@@ -200,24 +253,4 @@ func (s *stream) readAhead(p *part) {
 			return err
 		})
 	})
-}
-
-// reader is a stream as an io.ReadCloser, for boxo's handler.
-type reader struct {
-	*stream
-	rest []byte
-}
-
-var _ io.ReadCloser = (*reader)(nil)
-
-// Read implements io.Reader.
-func (r *reader) Read(p []byte) (n int, err error) {
-	for len(r.rest) == 0 {
-		if r.rest, err = r.next(); err != nil {
-			return 0, err
-		}
-	}
-	n = copy(p, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -96,16 +95,16 @@ func read(t *testing.T, c *Cache, root cid.Cid, size, offset,
 	length int64) (got []byte, first time.Duration) {
 	t.Helper()
 	began := time.Now()
-	r := &reader{stream: c.open(t.Context(), root, size, offset, offset+length, c.fetch)}
-	defer r.Close()
-	got = make([]byte, length)
-	n, err := r.Read(got)
-	first = time.Since(began)
-	if err == nil {
-		_, err = io.ReadFull(r, got[n:])
-	}
+	err := c.Read(t.Context(), Part{Root: root, Size: size, From: offset, Length: length},
+		func(piece []byte) error {
+			if got == nil {
+				got, first = make([]byte, 0, length), time.Since(began)
+			}
+			got = append(got, piece...)
+			return nil
+		})
 	if err != nil {
-		t.Fatalf("read %d bytes from %d: %v", length, offset, err)
+		t.Errorf("read %d bytes from %d: %v", length, offset, err)
 	}
 	return got, first
 }
@@ -175,11 +174,9 @@ func TestStreamReadsWhatWasStored(t *testing.T) {
 				if offset < 0 || offset > size {
 					continue
 				}
-				if got,
-					err := io.ReadAll(&reader{stream: c.open(t.Context(), root, int64(size), int64(offset),
-					int64(size), c.fetch)}); err != nil ||
-					!bytes.Equal(got, content[offset:]) {
-					t.Errorf("%d bytes from %d on, raw %t: %d came, %v", size, offset, raw, len(got), err)
+				got, _ := read(t, c, root, int64(size), int64(offset), int64(size-offset))
+				if !bytes.Equal(got, content[offset:]) {
+					t.Errorf("%d bytes from %d on, raw %t: %d came", size, offset, raw, len(got))
 				}
 			}
 		}
@@ -198,11 +195,9 @@ func TestMemoryIsBounded(t *testing.T) {
 		root := file(t, store, content, i%2 == 0)
 		for range 4 {
 			readers.Go(func() {
-				got,
-					err := io.ReadAll(&reader{stream: c.open(t.Context(), root, int64(len(content)), 0,
-					int64(len(content)), c.fetch)})
-				if err != nil || !bytes.Equal(got, content) {
-					t.Errorf("file %d: %d bytes, %v", i, len(got), err)
+				got, _ := read(t, c, root, int64(len(content)), 0, int64(len(content)))
+				if !bytes.Equal(got, content) {
+					t.Errorf("file %d: %d bytes", i, len(got))
 				}
 				if used := c.nodes.WeightedSize() + c.answers.WeightedSize(); used > memory+2*largestBlock {
 					t.Errorf("%d bytes are in memory", used)
@@ -229,19 +224,23 @@ func TestFetchesAreShared(t *testing.T) {
 		first, leave := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		all.Go(func() {
-			if _, err := c.fetch(first, root, true); !errors.Is(err, context.Canceled) {
+			if _, err := c.Node(first, root, true); !errors.Is(err, context.Canceled) {
 				t.Errorf("the cancelled request gets %v", err)
 			}
 		})
 		synctest.Wait()
 		for range 10 {
 			all.Go(func() {
-				if n, err := c.fetch(t.Context(), root, true); err != nil || !bytes.Equal(n.data, content) {
+				if n, err := c.Node(t.Context(), root, true); err != nil || !bytes.Equal(n.data, content) {
 					t.Errorf("another request gets %v", err)
 				}
 			})
 		}
-		synctest.Wait()
+		hurried, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		if _, err := c.Node(hurried, root, true); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a request with a short timeout gets %v", err)
+		}
 		leave()
 		all.Wait()
 		if asked := source.asked.Load(); asked != 2 {
@@ -268,9 +267,8 @@ func TestContradictoryNodes(t *testing.T) {
 		pb.SetData(data)
 		return pb
 	}
-	if n, err := decode(lie(func(*unixfs.FSNode, *merkledag.ProtoNode) {})); err != nil ||
-		n.size != 4 {
-		t.Errorf("a correct node: %v", err)
+	if n := decode(lie(func(*unixfs.FSNode, *merkledag.ProtoNode) {})); n.Size != 4 {
+		t.Errorf("a correct node: %+v", n)
 	}
 	for what, b := range map[string]blocks.Block{
 		"more sizes than links": lie(func(fs *unixfs.FSNode, _ *merkledag.ProtoNode) {
@@ -286,8 +284,8 @@ func TestContradictoryNodes(t *testing.T) {
 		"a directory": merkledag.NodeWithData(unixfs.FolderPBData()),
 		"no UnixFS":   merkledag.NodeWithData([]byte("something")),
 	} {
-		if _, err := decode(b); !errors.Is(err, errNotFile) {
-			t.Errorf("%s: %v", what, err)
+		if decode(b).Kind == File {
+			t.Errorf("%s is a file", what)
 		}
 	}
 	// Here the size in the node contradicts that of its child.
@@ -302,14 +300,26 @@ func TestContradictoryNodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := newCache(t, store, 0)
-	s := c.open(t.Context(), long.Cid(), 1<<40, 0, 1<<40, c.fetch)
+	s := c.open(t.Context(), long.Cid(), 1<<40, 0, 1<<40, c.Node)
 	defer s.Close()
 	if piece, err := s.next(); !errors.Is(err, errSizes) {
 		t.Errorf("a child that is smaller than its node says: %q, %v", piece, err)
 	}
 }
 
-// rootOf returns the CID of a raw block.
-func rootOf(content []byte) cid.Cid {
-	return cid.NewCidV1(cid.Raw, blocks.NewBlock(content).Cid().Hash())
+// A local read begins only with blocks of this peer. Later ones may come from elsewhere.
+func TestLocalReads(t *testing.T) {
+	store := mdtest.Bserv()
+	const size = 20 * blockSize
+	root := file(t, store, noise(size, 6), true)
+	c := newCache(t, store, 0)
+	for _, want := range []int{0, size} {
+		got := 0
+		err := c.Read(t.Context(), Part{Root: root, Size: size, Length: size, Local: true},
+			func(piece []byte) error { got += len(piece); return nil })
+		if got != want || (err == nil) != (want == size) {
+			t.Errorf("%d bytes, %v, want %d", got, err, want)
+		}
+		read(t, c, root, size, 0, 1)
+	}
 }

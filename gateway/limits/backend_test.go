@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -17,7 +16,6 @@ import (
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
-	"github.com/ipfs/boxo/ipld/unixfs/hamt"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
@@ -36,7 +34,7 @@ type store struct {
 	*backend
 }
 
-func newStore(t testing.TB, o BackendOptions) *store {
+func newStore(t testing.TB, depth int) *store {
 	t.Helper()
 	blocks := blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
 	service := blockservice.New(blockstore.NewIdStore(blocks), offline.Exchange(blocks))
@@ -44,8 +42,8 @@ func newStore(t testing.TB, o BackendOptions) *store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := Backend(stock, service, o).(*backend)
-	return &store{t, b.dag, stock, b}
+	b := Backend(stock, service, depth).(*backend)
+	return &store{t, merkledag.NewDAGService(service), stock, b}
 }
 
 // put stores nodes and returns the last one.
@@ -114,7 +112,7 @@ func (s *store) car(from interface {
 
 // A CAR must have the same blocks as that of the stock handler, in the same order.
 func TestCARMatchesStockHandler(t *testing.T) {
-	s := newStore(t, BackendOptions{})
+	s := newStore(t, 0)
 	a, b := s.put(merkledag.NewRawNode([]byte("a"))), s.put(merkledag.NewRawNode([]byte("b")))
 	sum, err := multihash.Sum([]byte("inline"), multihash.IDENTITY, -1)
 	if err != nil {
@@ -158,7 +156,7 @@ func TestCARMatchesStockHandler(t *testing.T) {
 // The memory for a CAR of a deep DAG grows with its blocks. The stock handler takes 9 GB for this
 // one.
 func TestCARofADeepDAG(t *testing.T) {
-	s := newStore(t, BackendOptions{})
+	s := newStore(t, 0)
 	root := s.chain(10_000)
 	_, body, err := s.car(s.backend, "/ipfs/"+root.Cid().String(),
 		boxo.CarParams{Scope: boxo.DagScopeAll, Duplicates: boxo.DuplicateBlocksExcluded})
@@ -174,7 +172,7 @@ func TestCARofADeepDAG(t *testing.T) {
 }
 
 func TestCARBeyondTheBudget(t *testing.T) {
-	s := newStore(t, BackendOptions{})
+	s := newStore(t, 0)
 	s.cids = newBudget(100)
 	if _, _, err := s.car(s.backend, "/ipfs/"+s.chain(200).Cid().String(),
 		boxo.CarParams{Scope: boxo.DagScopeAll}); err == nil {
@@ -185,124 +183,8 @@ func TestCARBeyondTheBudget(t *testing.T) {
 	}
 }
 
-// list requests the listing of a directory.
-func (s *store) list(dir ipld.Node) (*http.Response, string) {
-	s.t.Helper()
-	h := boxo.NewHandler(boxo.Config{DeserializedResponses: true,
-		MetricsRegistry: prometheus.NewRegistry()}, s.backend)
-	w := httptest.NewRecorder()
-	h.ServeHTTP(w, httptest.NewRequest("GET", "/ipfs/"+dir.Cid().String()+"/", nil))
-	return w.Result(), w.Body.String()
-}
-
-// sharded stores a directory of n entries in separate blocks.
-func (s *store) sharded(n int) ipld.Node {
-	s.t.Helper()
-	leaf := s.put(merkledag.NewRawNode([]byte("leaf")))
-	shard, err := hamt.NewShard(s.dag, 256)
-	for i := range n {
-		err = errors.Join(err, shard.Set(s.t.Context(), fmt.Sprintf("entry-%d", i), leaf))
-	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	node, err := shard.Node()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return node
-}
-
-// countingReads counts the blocks read for directories.
-type countingReads struct {
-	ipld.DAGService
-	n *int
-}
-
-func (c countingReads) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
-	*c.n += len(cids)
-	return c.DAGService.GetMany(ctx, cids)
-}
-
-func TestListings(t *testing.T) {
-	const most = 300
-	s := newStore(t, BackendOptions{Entries: most})
-	leaf := s.put(merkledag.NewRawNode([]byte("leaf")))
-	entries := make([]ipld.Node, most+1)
-	for i := range entries {
-		entries[i] = leaf
-	}
-	for _, c := range []struct {
-		name string
-		dir  ipld.Node
-		want int
-	}{
-		{"as large as allowed", s.directory(entries[:most]...), 200},
-		{"one entry more", s.directory(entries...), 410},
-		{"sharded", s.sharded(most), 200},
-		{"sharded, one entry more", s.sharded(most + 1), 410},
-		{"empty", s.directory(), 200},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			got, body := s.list(c.dir)
-			if got.StatusCode != c.want || (c.want == 410) != strings.Contains(body,
-				"more than the 300 entries") {
-				t.Errorf("status %d: %.200s", got.StatusCode, body)
-			}
-		})
-	}
-	large, reads := s.sharded(20_000), 0
-	s.backend.dag = countingReads{s.dag, &reads}
-	if got, _ := s.list(large); got.StatusCode != 410 || reads > 64 {
-		t.Errorf("a large directory: status %d after %d blocks", got.StatusCode, reads)
-	}
-	s.entries = newBudget(100)
-	got, _ := s.list(s.sharded(200))
-	if got.StatusCode != 429 && got.StatusCode != 503 || got.Header.Get("Retry-After") == "" {
-		t.Errorf("more entries than all listings may hold: status %d, %v", got.StatusCode, got.Header)
-	}
-	if left := s.entries.left.Load(); left != 100 {
-		t.Errorf("%d of the budget are left", left)
-	}
-}
-
-// An answer for a path must equal that of the stock backend, whether the path leads to a file, a
-// directory or nothing.
-func TestGetMatchesStockBackend(t *testing.T) {
-	s := newStore(t, BackendOptions{Entries: 100, Depth: 16})
-	raw := s.put(merkledag.NewRawNode([]byte("a raw leaf")))
-	file := s.put(merkledag.NodeWithData(unixfs.FilePBData([]byte("a file"), 6)))
-	root := s.directory(raw, file, s.directory(file), s.cbor(map[string]any{"n": 1}))
-	for _, p := range []string{"", "/", "/0", "/1", "/2", "/2/", "/2/0", "/3", "/3/n", "/absent",
-		"/1/absent"} {
-		for _, target := range []string{p, p + "?format=tar", p + "?format=raw", p + "?format=dag-json"} {
-			var got [2]string
-			for i, b := range []boxo.IPFSBackend{s.stock, s.backend} {
-				h := boxo.NewHandler(boxo.Config{DeserializedResponses: true,
-					MetricsRegistry: prometheus.NewRegistry()}, b)
-				for _, ranges := range []string{"", "bytes=1-2"} {
-					r := httptest.NewRequest("GET", "/ipfs/"+root.Cid().String()+target, nil)
-					if ranges != "" {
-						r.Header.Set("Range", ranges)
-					}
-					w := httptest.NewRecorder()
-					h.ServeHTTP(w, r)
-					body := w.Body.String()
-					if strings.HasSuffix(target, "tar") { // it contains the time of its creation
-						body = fmt.Sprint(len(body), strings.Count(body, "a file"), strings.Count(body, "a raw leaf"))
-					}
-					got[i] += fmt.Sprintln(w.Code, w.Result().Header, body)
-				}
-			}
-			if got[0] != got[1] {
-				t.Errorf("%s: got\n%s\nwant\n%s", target, got[1], got[0])
-			}
-		}
-	}
-}
-
 func TestArchiveOfDeepDirectories(t *testing.T) {
-	s := newStore(t, BackendOptions{Depth: 16})
+	s := newStore(t, 16)
 	h := Work(WorkOptions{},
 		boxo.NewHandler(boxo.Config{DeserializedResponses: true,
 			MetricsRegistry: prometheus.NewRegistry()}, s.backend))

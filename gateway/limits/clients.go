@@ -21,16 +21,12 @@ type ClientOptions struct {
 	LeastPace float64       // bytes a second that a reader must take on average
 	Grace     time.Duration // how long a reader may pause; required with LeastPace
 
-	Refuse  Refuse     // nil: Plain
 	Refused func(Kind) // called for each refusal; nil: no call
 }
 
 // Clients passes requests to next while each client keeps to its limits. It refuses others with
 // 400, 414, or 429 and a time to retry. It disconnects readers below the least pace.
 func Clients(o ClientOptions, next http.Handler) http.Handler {
-	if o.Refuse == nil {
-		o.Refuse = Plain
-	}
 	if o.Refused == nil {
 		o.Refused = ignoreRefusal
 	}
@@ -49,13 +45,13 @@ type clients struct {
 func (c *clients) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	takeBody(w, r)
 	if refused := c.shape.check(r); refused != nil {
-		c.refuse(refused, w, r)
+		c.refuse(refused, w)
 		return
 	}
 	if key, counted := c.Client(r); counted {
 		v, refused := c.tally.enter(key, time.Now())
 		if refused != nil {
-			c.refuse(refused, w, r)
+			c.refuse(refused, w)
 			return
 		}
 		defer c.tally.leave(v)
@@ -68,7 +64,7 @@ func (c *clients) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.next.ServeHTTP(w, r)
 }
 
-func (c *clients) refuse(refused *refusal, w http.ResponseWriter, r *http.Request) {
+func (c *clients) refuse(refused *refusal, w http.ResponseWriter) {
 	c.Refused(refused.kind)
-	refused.tell(c.Refuse, w, r)
+	refused.tell(w)
 }

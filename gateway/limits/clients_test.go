@@ -45,24 +45,17 @@ func get(h http.Handler, target, from string, header ...string) *http.Response {
 func TestFormOfRequest(t *testing.T) {
 	h := Clients(roomy(), hello())
 	for _, c := range []struct {
-		name, target, accept string
-		want                 int
+		name, target string
+		want         int
 	}{
-		{"an ordinary one", "/ipfs/x/a", "text/html,*/*", 200},
-		{"long", "/ipfs/x?" + strings.Repeat("q", 1<<10), "", 414},
-		{"of the maximum length", "/" + strings.Repeat("q", 1<<10-1), "", 200},
-		{"deep", strings.Repeat("/a", 17), "", 400},
-		{"of the maximum depth", strings.Repeat("/a", 16), "", 200},
-		{"a format", "/", "application/vnd.ipld.car; version=1", 200},
-		{"an unknown format", "/", "application/vnd.ipld.x1", 400},
-		{"an unknown format after HTML", "/", "text/html, application/jsonfoo", 400},
-		{"only the first counts", "/", "application/vnd.ipld.raw, application/vnd.ipld.x1", 200},
-		{"a format of others", "/", "application/xml", 200},
-		{"the address counts first", "/ipfs/x?format=raw", "application/vnd.ipld.x1", 200},
-		{"a parameter of a page", "/ipfs/x?format=short", "text/html", 200},
+		{"an ordinary one", "/ipfs/x/a", 200},
+		{"long", "/ipfs/x?" + strings.Repeat("q", 1<<10), 414},
+		{"of the maximum length", "/" + strings.Repeat("q", 1<<10-1), 200},
+		{"deep", strings.Repeat("/a", 17), 400},
+		{"of the maximum depth", strings.Repeat("/a", 16), 200},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := get(h, c.target, "", "Accept", c.accept)
+			got := get(h, c.target, "")
 			if got.StatusCode != c.want {
 				t.Errorf("status %d, want %d", got.StatusCode, c.want)
 			}

@@ -20,21 +20,17 @@ type held struct {
 
 	status  int    // 0: none was set
 	body    []byte // the held part
-	failed  bool   // the handler reported an error after it had begun to answer
 	begun   atomic.Bool
 	sending atomic.Bool // a Write waits for the reader
 }
 
-// WriteHeader implements http.ResponseWriter. Boxo's handler recovers from panics and then sends a
-// 500, even after another status.
+// WriteHeader implements http.ResponseWriter.
 func (h *held) WriteHeader(status int) {
 	switch {
 	case status < http.StatusOK:
 		h.ResponseWriter.WriteHeader(status)
 	case h.status == 0 && len(h.body) == 0 && !h.begun.Load():
 		h.status = status
-	case status == http.StatusInternalServerError:
-		h.failed = true
 	}
 }
 
@@ -84,13 +80,8 @@ func (h *held) renewDeadline() {
 
 // lacks reports whether the handler gave up before the end of the answer.
 func (h *held) lacks(method string) bool {
-	switch {
-	case h.failed:
-		return true
-	case h.begun.Load(), h.status >= http.StatusMultipleChoices:
+	if h.begun.Load() {
 		return false
-	case h.Header().Get("X-Stream-Error") != "":
-		return true
 	}
 	length, err := strconv.Atoi(h.Header().Get("Content-Length"))
 	return method == http.MethodGet && err == nil && length != len(h.body)

@@ -1,27 +1,11 @@
 package limits
 
 import (
-	"io"
 	"math"
 	"net/http"
 	"strconv"
 	"time"
 )
-
-// Refuse answers a request with a status and a reason for people. The headers for caches are
-// already set.
-type Refuse func(w http.ResponseWriter, r *http.Request, status int, reason string)
-
-// Plain refuses in plain text.
-func Plain(w http.ResponseWriter, r *http.Request, status int, reason string) {
-	h := w.Header()
-	h.Set("Content-Type", "text/plain; charset=utf-8")
-	h.Set("X-Content-Type-Options", "nosniff")
-	w.WriteHeader(status)
-	if r.Method != http.MethodHead {
-		io.WriteString(w, reason+"\n") // an error means that the client has gone
-	}
-}
 
 // Kind is the kind of a refusal, for metrics.
 type Kind string
@@ -61,18 +45,14 @@ func (f *refusal) Error() string { return f.reason }
 func ignoreRefusal(Kind) {}
 
 // tell answers with the refusal. No cache may store the answer.
-func (f *refusal) tell(refuse Refuse, w http.ResponseWriter, r *http.Request) {
+func (f *refusal) tell(w http.ResponseWriter) {
 	h := w.Header()
-	for _, ofContent := range []string{
-		"Accept-Ranges", "Content-Length", "Content-Encoding", "Content-Disposition", "Content-Location",
-		"Content-Range", "Etag", "Last-Modified",
-		"X-Ipfs-Roots", "X-Stream-Error",
-	} {
+	for _, ofContent := range []string{"Content-Range", "Etag", "X-Ipfs-Roots"} {
 		h.Del(ofContent)
 	}
 	h.Set("Cache-Control", "no-store")
 	if f.retry > 0 {
 		h.Set("Retry-After", strconv.Itoa(int(math.Ceil(f.retry.Seconds()))))
 	}
-	refuse(w, r, f.status, f.reason)
+	http.Error(w, f.reason, f.status)
 }

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"mime"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 )
@@ -18,11 +16,6 @@ const (
 	unusedTimeout = 500 * time.Millisecond
 	unusedBytes   = 64 << 10
 )
-
-// formats are the values of ?format= that the content handler knows. It ignores others, because
-// they may be parameters of a page.
-var formats = [...]string{"raw", "car", "tar", "json", "cbor", "dag-json", "dag-cbor",
-	"ipns-record"}
 
 // shape has the limits on the form of a request.
 type shape struct{ pathLength, pathDepth int }
@@ -38,47 +31,8 @@ func (s shape) check(r *http.Request) *refusal {
 		return &refusal{kind: KindShape, status: http.StatusBadRequest,
 			reason: fmt.Sprintf("The path has more than the %d parts that this gateway follows.",
 				s.pathDepth)}
-	case reads(r) && unknownFormat(r) && !slices.Contains(formats[:], r.URL.Query().Get("format")):
-		return &refusal{kind: KindShape, status: http.StatusBadRequest,
-			reason: "The Accept header asks for a format that this gateway does not know."}
 	}
 	return nil
-}
-
-// unknownFormat reports whether a media type looks like a response format that does not exist. The
-// content handler would keep each such type for ever as a label of its metrics.
-func unknownFormat(r *http.Request) bool {
-	for _, header := range r.Header["Accept"] {
-		for value := range strings.SplitSeq(header, ",") {
-			value = strings.TrimSpace(value)
-			if !namesFormat(value) {
-				continue
-			}
-			name, _, err := mime.ParseMediaType(value)
-			return err == nil && !knownFormat(name)
-		}
-	}
-	return false
-}
-
-func namesFormat(accept string) bool {
-	for _, prefix := range []string{"application/vnd.ipld", "application/vnd.ipfs",
-		"application/x-tar", "application/json", "application/cbor"} {
-		if strings.HasPrefix(accept, prefix) {
-			return true
-		}
-	}
-	return false
-}
-
-func knownFormat(name string) bool {
-	switch name {
-	case "application/vnd.ipld.raw", "application/vnd.ipld.car", "application/vnd.ipld.dag-json",
-		"application/vnd.ipld.dag-cbor",
-		"application/vnd.ipfs.ipns-record", "application/x-tar", "application/json", "application/cbor":
-		return true
-	}
-	return false
 }
 
 // takeBody bounds the time for the body of a request. It reads and drops the body of a GET or HEAD:

@@ -41,7 +41,7 @@ func (e *shallowEntries) Next() bool {
 	if len(e.Name()) > e.dir.length || (isDir && e.dir.levels == 0) {
 		e.deep = fmt.Errorf("the directories are nested more deeply, or their paths are longer, than " +
 			"this gateway archives")
-		cut(e.dir.ctx, KindSize, http.StatusGone, e.deep)
+		Cut(e.dir.ctx, http.StatusGone, e.deep)
 		return false
 	}
 	return true

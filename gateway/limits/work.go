@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/retrieval"
-
-	"github.com/underlay/underlay/gateway/outcome"
 )
 
 // patience is how long a request may make no progress before another one may take its slot. Local
@@ -34,7 +32,6 @@ type WorkOptions struct {
 	// When Stop ends, requests that wait for content end with 503; nil: never.
 	Stop context.Context
 
-	Refuse  Refuse     // nil: Plain
 	Refused func(Kind) // called for each refusal; nil: no call
 }
 
@@ -42,9 +39,6 @@ type WorkOptions struct {
 // It answers 429 if all slots are taken, 503 to a request that had to give way, and 504 if no
 // content arrives. It cuts a response that has begun, so that no client considers it complete.
 func Work(o WorkOptions, next http.Handler) http.Handler {
-	if o.Refuse == nil {
-		o.Refuse = Plain
-	}
 	return newWork(o, patience, next)
 }
 
@@ -104,7 +98,7 @@ func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a := &answer{held: held{ResponseWriter: w, sendTimeout: k.Send}, work: k, ctx: ctx, end: end}
 	if a.slot = k.place(r, a); a.slot == nil {
 		k.Refused(k.full.kind)
-		k.full.tell(k.Refuse, w, r)
+		k.full.tell(w)
 		return
 	}
 	defer k.slots.give(a.slot)
@@ -154,10 +148,12 @@ func (k *work) finish(a *answer, w http.ResponseWriter, r *http.Request) {
 	k.Refused(ended.kind)
 	switch {
 	case a.begun.Load():
-		outcome.Cut(r.Context())
+		// Without the flush, a client may assume that the connection was closed before its request.
+		_ = http.NewResponseController(w).Flush()
+		panic(http.ErrAbortHandler) // makes the server cut the connection or its stream
 	default:
 		a.renewDeadline()
-		ended.tell(k.Refuse, w, r)
+		ended.tell(w)
 	}
 }
 
@@ -233,10 +229,13 @@ func (a *answer) Flush() {
 // Unwrap lets http.ResponseController reach the connection.
 func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// cut ends the request of ctx. If its answer has not begun, the client gets the status. Otherwise
-// the answer is cut, so that no client considers it complete. The content handler alone would end
-// it as if it were.
-func cut(ctx context.Context, kind Kind, status int, why error) {
+// Cut ends the request of ctx. If its answer has not begun, the client gets the status. Otherwise
+// the answer is cut, so that no client considers it complete.
+func Cut(ctx context.Context, status int, why error) {
+	kind := KindBroken
+	if status == http.StatusGone {
+		kind = KindSize
+	}
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
 		j.end(&refusal{kind: kind, status: status, reason: why.Error()})
 	}

@@ -145,7 +145,7 @@ func TestAnswerThatIsTooLong(t *testing.T) {
 	}
 }
 
-func places(n int) WorkOptions { return WorkOptions{Concurrent: n, Refuse: Plain} }
+func places(n int) WorkOptions { return WorkOptions{Concurrent: n} }
 
 func TestRequestsWithoutProgressGiveWay(t *testing.T) {
 	entered := make(chan struct{}, 1)
@@ -290,15 +290,15 @@ func (u *unreadWriter) SetWriteDeadline(time.Time) error {
 	return nil
 }
 
-// Boxo's handler sends a 500 when it has recovered from a panic, even after another status.
+// An answer that its handler cuts does not look complete.
 func TestHandlerThatFailsInTheMiddle(t *testing.T) {
 	for name, size := range map[string]int{"nothing was sent": 100,
 		"the beginning was sent": 2 * mostHeld} {
 		s := httptest.NewServer(newWork(places(1), time.Hour,
-			http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Etag", `"whole"`)
 				_, _ = w.Write(make([]byte, size))
-				w.WriteHeader(http.StatusInternalServerError)
+				Cut(r.Context(), http.StatusBadGateway, errors.New("broken"))
 			})))
 		res, _, err := ask(t, s.URL)
 		switch {

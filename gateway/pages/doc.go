@@ -6,9 +6,5 @@
 // entries it is smaller than 20 kB. Clients that do not accept HTML get errors as plain text or as
 // problem documents.
 //
-// The content handler decides about content and headers. This package only replaces the bodies of
-// its listings, previews and errors.
-//
-// Start reading at pages.go. problem.go has the texts of errors, and made.go selects the pages that
-// replace those of boxo.
+// Start reading at pages.go. problem.go has the texts of errors.
 package pages

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"html/template"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,14 +17,14 @@ const mostMessage = 4 << 10
 
 // Errors replaces the errors of next by explanations, as HTML, JSON or plain text. An error is an
 // answer with a status of 400 or more, and with plain text or no body, as http.Error writes it.
-// Other answers pass unchanged, such as a website's own page for a 404. Status and headers stay.
-// Without a Cache-Control header, no cache may store the error.
+// Other answers pass unchanged, such as a website's own page for a 404. No cache may store an
+// error.
 func (p *Pages) Errors(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		held := &holdErrors{ResponseWriter: w}
 		next.ServeHTTP(held, r)
 		if held.status != 0 {
-			p.answer(w, r, held.status, strings.TrimSpace(held.message.String()))
+			p.answer(w, r, held)
 		}
 	})
 }
@@ -36,6 +35,17 @@ type holdErrors struct {
 	begun   bool
 	status  int // of an error, else 0
 	message strings.Builder
+	cause   *Cause
+}
+
+// Explain attaches a cause to the error that a handler behind [Pages.Errors] is about to write.
+func Explain(w http.ResponseWriter, cause *Cause) {
+	switch w := w.(type) {
+	case *holdErrors:
+		w.cause = cause
+	case interface{ Unwrap() http.ResponseWriter }:
+		Explain(w.Unwrap(), cause)
+	}
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -65,15 +75,6 @@ func (h *holdErrors) Write(body []byte) (int, error) {
 	return len(body), nil
 }
 
-// ReadFrom implements io.ReaderFrom, so that the underlying writer can use its fastest copy.
-func (h *holdErrors) ReadFrom(r io.Reader) (int64, error) {
-	if h.status != 0 {
-		return io.Copy(struct{ io.Writer }{h}, r)
-	}
-	h.begun = true
-	return io.Copy(h.ResponseWriter, r)
-}
-
 // Flush implements http.Flusher.
 func (h *holdErrors) Flush() {
 	if h.status == 0 {
@@ -86,14 +87,15 @@ func (h *holdErrors) Flush() {
 func (h *holdErrors) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
 // answer writes an error.
-func (p *Pages) answer(w http.ResponseWriter, r *http.Request, status int, message string) {
-	h := w.Header()
+func (p *Pages) answer(w http.ResponseWriter, r *http.Request, held *holdErrors) {
+	h, status, message := w.Header(), held.status, strings.TrimSpace(held.message.String())
 	if wait := retryAfter(status); wait != "" && h.Get("Retry-After") == "" {
 		h.Set("Retry-After", wait)
 	}
-	kind := p.kindOf(r)
-	told := p.explain(r, h, status, message, kind != kindText)
-	if status >= 500 && status != http.StatusServiceUnavailable &&
+	told := p.explain(r, h, status, message)
+	if held.cause != nil && held.cause.status == status {
+		told = held.cause.problem
+	} else if status >= 500 && status != http.StatusServiceUnavailable &&
 		status != http.StatusGatewayTimeout && status != http.StatusNotImplemented {
 		if told.RequestID = request.ID(r.Context()); told.RequestID == "" {
 			told.RequestID = rand.Text()[:12]
@@ -102,12 +104,12 @@ func (p *Pages) answer(w http.ResponseWriter, r *http.Request, status int, messa
 			"path", r.RequestURI, "error", message)
 	}
 	for _, name := range []string{"Content-Length", "Content-Encoding", "Content-Disposition", "Etag",
-		"Last-Modified", "Accept-Ranges"} {
+		"Last-Modified", "Accept-Ranges", "Content-Location", "Expires", "Surrogate-Control",
+		"Cdn-Cache-Control"} {
 		h.Del(name)
 	}
-	if h.Get("Cache-Control") == "" {
-		h.Set("Cache-Control", "no-store")
-	}
+	h.Set("Cache-Control", "no-store")
+	told.Status, told.Detail = status, message
 	if !slices.Contains(h["Vary"], "Accept") {
 		h.Add("Vary", "Accept")
 	}
@@ -115,7 +117,7 @@ func (p *Pages) answer(w http.ResponseWriter, r *http.Request, status int, messa
 	if told.RequestID != "" {
 		h.Set("X-Request-Id", told.RequestID)
 	}
-	body := p.write(r.Context(), h, told, kind)
+	body := p.write(r.Context(), h, told, p.kindOf(r))
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client is gone if this fails
 }
@@ -140,7 +142,7 @@ func (p *Pages) write(ctx context.Context, h http.Header, told problem, kind int
 			problem
 		}{p.style, told})
 		if err == nil {
-			p.secure(h)
+			p.Secure(h)
 			return page
 		}
 		p.Logger.Error("could not make an error page", "error", err)

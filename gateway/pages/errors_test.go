@@ -23,20 +23,14 @@ func failing(status int, header ...string) http.Handler {
 }
 
 func TestErrorsAreExplained(t *testing.T) {
-	p := newPages(t, Options{Content: shelf{missing: "b & c", parts: 2},
-		Diagnostics: "https://check.example"})
+	p := newPages(t, Options{Diagnostics: "https://check.example"})
 	for _, c := range []struct {
 		name, path string
 		status     int
 		header     []string
 		want       []string
 	}{
-		{"part of a path", "/ipfs/" + directory + "/a/b%20&%20c/d", 404,
-			[]string{"X-Ipfs-Path", "/ipfs/" + directory + "/a/b & c/d"},
-			[]string{"There is no “b &amp; c” here", "/ipfs/" + directory + "/a",
-				`href="/ipfs/` + directory + `/a/"`}},
-		{"part of a path below a host name", "/a/b%20&%20c/d", 404,
-			[]string{"X-Ipfs-Path", "/ipfs/" + directory + "/a/b & c/d"}, []string{`href="/a/"`}},
+		{"a CID in lower case", "/ipfs/qm" + strings.Repeat("a", 44), 400, nil, []string{"capital"}},
 		{"no such page", "/nothing", 404, nil, []string{"nothing at this address", `href="/"`}},
 		{"not a CID", "/ipfs/nonsense", 400, nil, []string{"incomplete or incorrect"}},
 		{"not a format", "/ipfs/" + directory + "?format=car&dag-scope=x", 400, nil,
@@ -144,7 +138,7 @@ func TestFormOfErrors(t *testing.T) {
 	}
 }
 
-// Content passes unchanged whatever its status, and so does the Cache-Control header of errors.
+// Content passes unchanged whatever its status. Errors are never cached.
 func TestContentPasses(t *testing.T) {
 	p := newPages(t, Options{})
 	ownPage := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -168,7 +162,7 @@ func TestContentPasses(t *testing.T) {
 	}
 	short := failing(404, "Cache-Control", "public, max-age=5")
 	if got := ask(t, p.Errors(short), "GET", "/x", "Accept", browserAccepts); got.Header.Get(
-		"Cache-Control") != "public, max-age=5" {
+		"Cache-Control") != "no-store" {
 		t.Errorf("Cache-Control %q", got.Header.Get("Cache-Control"))
 	}
 	silent := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(500) })

@@ -1,62 +1,18 @@
 package pages
 
 import (
-	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"github.com/ipfs/boxo/gateway/assets"
-	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 )
 
 const directory = "bafybeibfqazdolesjwltptfvojxc5x5yqewhukf745pn4uz7xdz6joewhi"
 
-// shelf is a Content with one directory.
-type shelf struct {
-	links   []*ipld.Link
-	err     error // returned after the links
-	missing string
-	parts   int
-	node    *assets.ParsedNode
-}
-
-func (s shelf) Missing(context.Context, string) (string, int) { return s.missing, s.parts }
-
-func (s shelf) Links(_ context.Context, c cid.Cid, f func(*ipld.Link) error) error {
-	if c.String() != directory {
-		return fmt.Errorf("asked for %s", c)
-	}
-	for _, l := range s.links {
-		if err := f(l); err != nil {
-			return err
-		}
-	}
-	return s.err
-}
-
-func (s shelf) Node(_ context.Context, c cid.Cid) (*assets.ParsedNode, string, error) {
-	return s.node, "dag-cbor", s.err
-}
-
-func entries(names ...string) (links []*ipld.Link) {
-	for n, name := range names {
-		links = append(links, &ipld.Link{Name: name, Size: uint64(n) * 1500,
-			Cid: cid.MustParse(directory)})
-	}
-	return links
-}
-
 func newPages(t *testing.T, o Options) *Pages {
 	t.Helper()
-	if o.Content == nil {
-		o.Content = shelf{}
-	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -1,97 +1,135 @@
 package pages
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"html/template"
-	"net/http"
-	"net/url"
 	gopath "path"
 	"slices"
 	"strings"
 
-	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/gateway/assets"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/internal/human"
 )
 
-// mostEntries is the default limit for the entries of a listing, because longer ones cost much
-// memory.
-const mostEntries = 10_000
+const (
+	// MostEntries is the default limit for the entries of a page, because more cost much memory.
+	MostEntries = 10_000
+	// largestPicture is the size up to which a folder's page shows a picture.
+	largestPicture = 16 << 20
+)
 
-// listingData is the input of the template for listings.
+// Place is the content that a page shows, and its address.
+type Place struct {
+	Path    string   // content path
+	Root    string   // the client's path to the CID or name, without a final slash
+	Below   []string // the rest of the path
+	CID     cid.Cid
+	Host    string // of the subdomain gateway or website, if the content has a host of its own
+	Website bool   // Host serves no other content
+	Title   string // of a published name
+}
+
+// Gateway returns the prefix of links to other content.
+func (p Place) Gateway() string {
+	if p.Host == "" {
+		return ""
+	}
+	return "//" + p.Host
+}
+
+// Listing is one page of a directory.
+type Listing struct {
+	Place
+	After   string  // the last name on the previous page
+	Entries []Entry // by name
+	More    bool    // another page follows
+	Sample  bool    // the directory could not be read to its end
+}
+
+// Entry is an entry of a directory.
+type Entry struct {
+	Name, Type string
+	CID        cid.Cid
+	Size       uint64
+	Folder     bool
+}
+
+// Badge returns a short word for the kind of a file.
+func (e Entry) Badge() string {
+	if e.Folder {
+		return ""
+	}
+	if extension := gopath.Ext(e.Name); e.Type != "" && len(extension) <= 5 {
+		return strings.ToUpper(strings.TrimPrefix(extension, "."))
+	}
+	return "FILE"
+}
+
+// List returns the page of a directory. That of a published name is for people who know no CIDs.
+func (p *Pages) List(ctx context.Context, l Listing) ([]byte, error) {
+	data := &listingData{Listing: l, Style: p.style, Heading: l.Title, At: l.Root + "/",
+		Breadcrumbs: assets.Breadcrumbs(l.Path, l.Website)}
+	for _, name := range l.Below {
+		data.Above = append(data.Above, assets.Breadcrumb{Name: data.Heading, Path: data.At})
+		data.Heading, data.At = name, data.At+name+"/"
+	}
+	total := uint64(0)
+	for _, e := range l.Entries {
+		total, data.Last = total+e.Size, e.Name
+	}
+	if !l.More && !l.Sample && l.After == "" {
+		data.Summary = human.Plural(len(l.Entries), "item") + ", " + size(total)
+	}
+	if l.Title != "" {
+		return p.render(ctx, "folder.html", data)
+	}
+	return p.render(ctx, "listing.html", data)
+}
+
+// listingData is the input of the templates for directories.
 type listingData struct {
-	Style       template.CSS
-	Path        string // content path
-	Breadcrumbs []assets.Breadcrumb
-	Gateway     string // prefix of links to other content: //host, or empty for the same host
-	DNSLink     bool   // the host is a website, and may not serve other content
-	CID         string
-	Size        string
-	Up          string // parent directory; empty for the root
-	Entries     []entry
-	More        bool
+	Listing
+	Style              template.CSS
+	Breadcrumbs, Above []assets.Breadcrumb // in the content path, and in the published name
+	At                 string              // the client's path, with a final slash
+	Heading, Summary   string
+	Last               string // name of the last entry
 }
 
-type entry struct{ Name, Path, CID, Short, Size string }
-
-func (p *Pages) listing(r *http.Request, contentPath string, directory cid.Cid) ([]byte, error) {
-	asked, err := url.ParseRequestURI(r.RequestURI)
-	if err != nil {
-		return nil, fmt.Errorf("parse the request's path: %w", err)
+// Link returns the address of an entry. Tools that copy a site know a directory by its final slash.
+// On the subdomain of a CID, the conformance suite demands a link without one.
+func (d *listingData) Link(e Entry) string {
+	to := Escape(gopath.Join(d.At, e.Name))
+	if e.Folder && (d.Host == "" || !strings.HasPrefix(d.Path, "/ipfs/")) {
+		to += "/"
 	}
-	data := listingData{Style: p.style, Path: contentPath, CID: directory.String(),
-		Gateway: gatewayOf(r)}
-	data.DNSLink = assets.HasDNSLinkOrigin(data.Gateway, contentPath)
-	data.Breadcrumbs = assets.Breadcrumbs(contentPath, data.DNSLink)
-	if len(strings.Split(strings.Trim(contentPath, "/"), "/")) > 2 {
-		data.Up = asked.Path + ".."
-	}
-	total, err := p.entries(r.Context(), directory, asked.Path, &data)
-	if err != nil {
-		return nil, err
-	}
-	if !data.More {
-		data.Size = size(total)
-	}
-	return p.render(r.Context(), "listing.html", data)
+	return to
 }
 
-// gatewayOf returns //host of the gateway if the requested host serves only one content, or "".
-func gatewayOf(r *http.Request) string {
-	for _, key := range []boxo.RequestContextKey{boxo.SubdomainHostnameKey, boxo.DNSLinkHostnameKey} {
-		if host, ok := r.Context().Value(key).(string); ok {
-			return "//" + host
+// Save returns the link that downloads an entry.
+func (d *listingData) Save(e Entry) link {
+	if e.Folder {
+		return link{URL: d.Link(e) + "?download=zip", Name: e.Name}
+	}
+	return link{URL: d.Link(e) + "?download=true", Name: e.Name}
+}
+
+// Pictures returns the pictures that all browsers show, or the other entries with folders first.
+func (d *listingData) Pictures(wanted bool) []Entry {
+	var folders, files []Entry
+	for _, e := range d.Entries {
+		shown := !e.Folder && e.Size <= largestPicture && slices.Contains([]string{"image/png",
+			"image/jpeg", "image/gif", "image/webp", "image/avif", "image/svg+xml"}, e.Type)
+		if shown == wanted && e.Folder {
+			folders = append(folders, e)
+		} else if shown == wanted {
+			files = append(files, e)
 		}
 	}
-	return ""
-}
-
-var errEnough = errors.New("enough entries")
-
-func (p *Pages) entries(ctx context.Context, directory cid.Cid, at string,
-	data *listingData) (total uint64, err error) {
-	err = p.Content.Links(ctx, directory, func(l *ipld.Link) error {
-		if len(data.Entries) == cmp.Or(p.Entries, mostEntries) {
-			data.More = true
-			return errEnough
-		}
-		id := l.Cid.String()
-		data.Entries = append(data.Entries, entry{l.Name, gopath.Join(at, l.Name), id,
-			assets.ShortHash(id), size(l.Size)})
-		total += l.Size
-		return nil
-	})
-	if err != nil && !errors.Is(err, errEnough) {
-		return 0, fmt.Errorf("list directory %s: %w", directory, err)
-	}
-	slices.SortStableFunc(data.Entries, func(a, b entry) int {
-		return strings.Compare(a.Name, b.Name)
-	})
-	return total, nil
+	return append(folders, files...)
 }
 
 // size formats a number of bytes.

@@ -37,6 +37,15 @@ func (p *Pages) ownPages() (map[string]http.Handler, error) {
 	}, nil
 }
 
+// ContentRobots serves the robots.txt of content on a subdomain that has none.
+func (p *Pages) ContentRobots(w http.ResponseWriter, r *http.Request) {
+	page := p.own["/robots.txt"]
+	if p.Robots == "" {
+		page = fixed("text/plain; charset=utf-8", []byte("User-agent: *\nDisallow: /\n"))
+	}
+	page.ServeHTTP(w, r)
+}
+
 // Has reports whether there is a page at a path.
 func (p *Pages) Has(path string) bool {
 	_, ok := p.own[path]
@@ -74,7 +83,7 @@ func (p *Pages) landing() (http.Handler, error) {
 	}
 	ours := fixed("text/html; charset=utf-8", page)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p.secure(w.Header())
+		p.Secure(w.Header())
 		ours.ServeHTTP(w, r)
 	}), nil
 }

@@ -11,11 +11,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"time"
 
 	"github.com/ipfs/boxo/gateway/assets"
-	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/marks"
 	"github.com/underlay/underlay/internal/textfile"
@@ -24,32 +21,14 @@ import (
 //go:embed html
 var files embed.FS
 
-// Content gives pages information about the content that they show.
-type Content interface {
-	// Missing returns the first part of a content path that does not exist although its parent does,
-	// and the number of parts from there to the end. It returns 0 if it does not know.
-	Missing(ctx context.Context, path string) (name string, parts int)
-	// Links calls f for each entry of a directory, until f fails. An entry has a name, a CID and a
-	// size.
-	Links(ctx context.Context, directory cid.Cid, f func(*ipld.Link) error) error
-	// Node returns a node of structured data and the name of its codec. The node is nil if it cannot
-	// be decoded.
-	Node(ctx context.Context, c cid.Cid) (node *assets.ParsedNode, codec string, err error)
-}
-
-// Options configure the pages. Content and Logger are required.
+// Options configure the pages. Logger is required.
 type Options struct {
-	Content Content
-
 	Landing  string // HTML file for the path /; empty: a built-in page
 	Redirect string // path or URL to which / redirects; empty: it shows the landing page
 	Robots   string // file for /robots.txt; empty: it excludes crawlers from content
 
 	PlainErrors bool   // no HTML for errors
 	Diagnostics string // URL of a page that looks for the peers of ?cid=CID; empty: none
-
-	Entries        int           // maximum length of a listing; 0: 10,000
-	ListingTimeout time.Duration // for reading a directory; 0: none
 
 	Yield  func(ctx context.Context) // called regularly while a long page is made; nil: no call
 	Logger *slog.Logger              // for failures of the gateway itself
@@ -60,7 +39,7 @@ type Pages struct {
 	Options
 	templates *template.Template
 	style     template.CSS
-	edition   string // hash of the design of listings and previews, a part of their Etags
+	edition   string // hash of the design of listings and previews
 	policy    string
 	own       map[string]http.Handler
 }
@@ -75,44 +54,38 @@ func New(o Options) (*Pages, error) {
 		return nil, fmt.Errorf("read the pages' style: %w", err)
 	}
 	p := &Pages{Options: o, style: template.CSS(css)}
-	functions := template.FuncMap{"escape": escape, "name": marks.Show}
+	functions := template.FuncMap{"escape": Escape, "size": size, "short": assets.ShortHash,
+		"name": marks.Show}
 	p.templates, err = template.New("").Funcs(functions).ParseFS(files, "html/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("read the pages' templates: %w", err)
 	}
 	p.policy = contentPolicy(css)
-	if p.edition, err = edition(css); err != nil {
-		return nil, err
+	sum := sha256.New()
+	for _, name := range []string{"top", "more", "listing.html", "folder.html", "preview.html"} {
+		fmt.Fprint(sum, p.policy, p.templates.Lookup(name).Tree.Root)
 	}
+	p.edition = string(sum.Sum(nil))
 	if p.own, err = p.ownPages(); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-// contentPolicy returns a content security policy that allows only our style and icon.
+// contentPolicy returns a content security policy that allows only our style, and pictures.
 func contentPolicy(css []byte) string {
 	sum := sha256.Sum256(css)
 	return "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) +
-		"'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+		"'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }
 
-// edition returns a short hash of the templates of listings and previews.
-func edition(css []byte) (string, error) {
-	sum := sha256.New()
-	_, _ = sum.Write(css) // never fails
-	for _, name := range []string{"html/page.html", "html/listing.html", "html/preview.html"} {
-		page, err := files.ReadFile(name)
-		if err != nil {
-			return "", fmt.Errorf("read the template %s: %w", name, err)
-		}
-		_, _ = sum.Write(page)
-	}
-	return fmt.Sprintf("%x", sum.Sum(nil)[:6]), nil
+// Edition returns a short hash of the design of listings and previews and of a title, for Etags.
+func (p *Pages) Edition(title string) string {
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(p.edition+title)))
 }
 
-// secure sets the headers of our own HTML pages.
-func (p *Pages) secure(h http.Header) {
+// Secure sets the headers of our own HTML pages.
+func (p *Pages) Secure(h http.Header) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", p.policy)
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -147,8 +120,8 @@ func (b *yieldingBuffer) Write(p []byte) (int, error) {
 	return b.Buffer.Write(p)
 }
 
-// escape encodes a path for a URL, even with # or ? in a name.
-func escape(path string) string { return (&url.URL{Path: path}).String() }
+// Escape encodes a path for a URL, even with # or ? in a name.
+func Escape(path string) string { return (&url.URL{Path: path}).String() }
 
 // readNamed reads a file of the options.
 func readNamed(what, name string) ([]byte, error) {

@@ -1,23 +1,25 @@
 package pages
 
 import (
+	"bytes"
+	"context"
 	"html/template"
-	"net/http"
 
 	"github.com/ipfs/boxo/gateway/assets"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+	"github.com/ipld/go-ipld-prime/codec/dagcbor"
+	"github.com/ipld/go-ipld-prime/codec/dagjson"
+	"github.com/ipld/go-ipld-prime/node/basicnode"
+	"github.com/multiformats/go-multicodec"
 )
-
-// boxosPreviewTag is the start of the Etag of boxo's previews.
-const boxosPreviewTag = `"DagIndex-`
 
 // previewData is the input of the template for previews of structured data.
 type previewData struct {
 	Style   template.CSS
 	Path    string
 	CID     string
-	Codec   string // name of the codec; empty if it has none
-	Format  string // value of ?format= for the node in its own codec
+	Codec   string // also its value of ?format=
 	Fields  []field
 	More    bool
 	Decoded bool // the node could be decoded
@@ -32,23 +34,29 @@ type field struct {
 	Fields []field
 }
 
-func (p *Pages) preview(r *http.Request, contentPath string, c cid.Cid) ([]byte, error) {
-	node, codec, err := p.Content.Node(r.Context(), c)
-	if err != nil {
-		return nil, err
+// decode returns the fields of a block, or nil if it is invalid for its codec.
+func decode(block blocks.Block) *assets.ParsedNode {
+	decoder := dagcbor.Decode
+	if block.Cid().Type() == cid.DagJSON {
+		decoder = dagjson.Decode
 	}
-	data := previewData{Style: p.style, Path: contentPath, CID: c.String(), Codec: codec,
+	builder := basicnode.Prototype.Any.NewBuilder()
+	if decoder(builder, bytes.NewReader(block.RawData())) != nil {
+		return nil
+	}
+	node, _ := assets.ParseNode(builder.Build()) // nil after an error
+	return node
+}
+
+// Preview returns the page for a block of DAG-CBOR or DAG-JSON.
+func (p *Pages) Preview(ctx context.Context, at Place, block blocks.Block) ([]byte, error) {
+	node, codec := decode(block), multicodec.Code(at.CID.Type()).String()
+	data := previewData{Style: p.style, Path: at.Path, CID: at.CID.String(), Codec: codec,
 		Decoded: node != nil}
-	if codec == "dag-json" || codec == "dag-cbor" {
-		data.Format = codec
-	}
 	if node != nil {
-		left := mostEntries
-		gateway := gatewayOf(r)
-		if assets.HasDNSLinkOrigin(gateway, contentPath) {
+		left, gateway := MostEntries, at.Gateway()+"/ipfs/"
+		if at.Website {
 			gateway = "https://cid.ipfs.tech/#"
-		} else {
-			gateway += "/ipfs/"
 		}
 		root := fieldOf("", node, gateway, &left)
 		if data.Fields = root.Fields; len(root.Fields) == 0 {
@@ -56,7 +64,7 @@ func (p *Pages) preview(r *http.Request, contentPath string, c cid.Cid) ([]byte,
 		}
 		data.More = left == 0
 	}
-	return p.render(r.Context(), "preview.html", data)
+	return p.render(ctx, "preview.html", data)
 }
 
 // fieldOf returns a node with its children, of which at most left are shown.

@@ -1,19 +1,13 @@
 package pages
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/ipfs/go-cid"
 )
-
-// missingTimeout is the time limit for finding the missing part of a path. The blocks on the path
-// are usually cached.
-const missingTimeout = 2 * time.Second
 
 // problem explains an error to people. As JSON it is a problem document (RFC 9457).
 type problem struct {
@@ -61,21 +55,84 @@ func (p problem) text() string {
 	return b.String()
 }
 
-// explain returns the explanation of an error. If thorough is set, it looks for the missing part of
-// a path.
-func (p *Pages) explain(r *http.Request, h http.Header, status int, message string,
-	thorough bool) problem {
-	var out problem
+// Cause is an error that says more to a visitor than its status. It is no failure of the gateway.
+type Cause struct {
+	error
+	status  int
+	problem problem
+}
+
+// Unwrap returns the technical error.
+func (c *Cause) Unwrap() error { return c.error }
+
+// HTTPStatus returns the status of the answer.
+func (c *Cause) HTTPStatus() int { return c.status }
+
+// Missing explains that the directory at the path above has no entry with a name.
+func Missing(err error, name, above string) error {
+	out := explained("There is no “"+name+"” here", above+"/ exists, but has no entry with this name.",
+		"Check the spelling. Upper and lower case are different.")
+	out.Try = append(out.Try, step{Text: "Open",
+		Link: &link{URL: Escape(above + "/"), Name: "the existing part of the path"}})
+	return &Cause{err, http.StatusNotFound, out}
+}
+
+// WebsiteMistake explains a wrong line in the rules of a website.
+func WebsiteMistake(err error) error {
+	return &Cause{err, http.StatusInternalServerError, explained("This website has a mistake",
+		"The page does not exist, and the website's file _redirects is invalid.",
+		"If it is your website, correct the named line and publish it again.",
+		"Otherwise tell its owner. The gateway's operator cannot correct it.")}
+}
+
+// Unpublished explains that a name leads nowhere.
+func Unpublished(err error) error {
+	return &Cause{err, http.StatusNotFound, explained("Nothing is published at this address",
+		"The name does not exist, or was removed.", "Check the spelling.",
+		"Ask the person who sent you the link.")}
+}
+
+// TakenDown explains that a name was taken down.
+func TakenDown(err error) error {
+	return &Cause{err, http.StatusGone, explained("This is no longer shared",
+		"The content at this address was taken down.", "Ask the person who sent you the link.")}
+}
+
+// explain returns the explanation of a status.
+func (p *Pages) explain(r *http.Request, h http.Header, status int, message string) problem {
 	switch status {
+	case http.StatusBadRequest:
+		return explainAddress(r, message)
 	case http.StatusNotFound:
-		out = p.explainMissing(r, pathOf(h), thorough)
+		return explainMissing(r)
 	case http.StatusGatewayTimeout:
-		out = p.explainTimeout(r)
-	default:
-		out = explainStatus(r, h, status)
+		return p.explainTimeout(r)
 	}
-	out.Status, out.Detail = status, message
-	return out
+	return explainStatus(r, h, status)
+}
+
+// explainAddress explains a 400.
+func explainAddress(r *http.Request, message string) problem {
+	root := rootOf(r)
+	switch _, err := cid.Decode(root); {
+	case strings.Contains(message, "DNS label length"): // boxo's error has no type
+		return explained("This CID or name is too long for a host name",
+			"This gateway puts it into a host name, which allows 63 characters.",
+			"Use a gateway that serves content by path, such as this one under its IP address.",
+			"If it is your content, add it with the default hash function, or within a directory.")
+	case err == nil, root != "" && strings.HasPrefix(r.URL.Path, "/ipns/"):
+		return explained("The gateway does not understand this request",
+			"The address is valid, but another part of the request is not.")
+	case len(root) == 46 && strings.HasPrefix(root, "qm"):
+		return explained("This CID has lost its capital letters",
+			"A CID that begins with Qm needs them, but browsers write host names in lower case.",
+			"Put the original CID into the path, as in /ipfs/Qm…, and not into the host name.",
+			"Or convert the original to base32: ipfs cid base32 Qm…")
+	}
+	return explained("This address is incomplete or incorrect",
+		"It contains neither a valid CID nor a valid name.",
+		"Compare the address with the original. A CID with a single wrong or missing character is "+
+			"invalid.")
 }
 
 func explained(title, what string, try ...string) problem {
@@ -88,15 +145,6 @@ func explained(title, what string, try ...string) problem {
 
 func explainStatus(r *http.Request, h http.Header, status int) problem {
 	switch status {
-	case http.StatusBadRequest:
-		if _, err := cid.Decode(rootOf(r)); err == nil {
-			return explained("The gateway does not understand this request",
-				"The address is valid, but another part of the request is not.")
-		}
-		return explained("This address is incomplete or incorrect",
-			"It contains neither a valid CID nor a valid name.",
-			"Compare the address with the original. A CID with a single wrong or missing character is "+
-				"invalid.")
 	case http.StatusForbidden, http.StatusGone:
 		return explained("This gateway does not serve this content",
 			"Its operator has denied the content, or the content exceeds a limit.", mistake)
@@ -135,25 +183,13 @@ func explainStatus(r *http.Request, h http.Header, status int) problem {
 // mistake is the advice for denied content.
 const mistake = "If you think that this is a mistake, contact the operator of this gateway."
 
-// explainMissing explains a 404. If only the end of the path is missing, it names that part.
-func (p *Pages) explainMissing(r *http.Request, path string, thorough bool) problem {
-	if path == "" {
+// explainMissing explains a 404.
+func explainMissing(r *http.Request) problem {
+	if rootOf(r) == "" {
 		out := explained("There is nothing at this address",
 			"Content has addresses such as /ipfs/CID and /ipns/NAME.")
 		out.Try = []step{{Text: "See", Link: &link{URL: "/", Name: "what this gateway serves"}}}
 		return out
-	}
-	if thorough {
-		ctx, cancel := context.WithTimeout(r.Context(), missingTimeout)
-		defer cancel()
-		if name, parts := p.Content.Missing(ctx, path); parts > 0 {
-			out := explained("There is no “"+name+"” here",
-				within(path, parts)+" exists, but has no entry with this name.",
-				"Check the spelling. Upper and lower case are different.")
-			out.Try = append(out.Try, step{Text: "Open",
-				Link: &link{URL: above(r, parts), Name: "the existing part of the path"}})
-			return out
-		}
 	}
 	return explained("This content was not found",
 		"No peer of this gateway has it, or the path does not exist.", "Check the address.",
@@ -185,27 +221,6 @@ func after(h http.Header) string {
 	default:
 		return "in " + seconds + " seconds"
 	}
-}
-
-// within returns the existing part of a content path.
-func within(path string, missing int) string {
-	parts := strings.Split(strings.Trim(path, "/"), "/")
-	return "/" + strings.Join(parts[:max(0, len(parts)-missing)], "/")
-}
-
-// above returns the URL path of the directory without the missing entry. It uses the request's
-// path, because a part of the content path may be in the host name.
-func above(r *http.Request, missing int) string {
-	asked, err := url.ParseRequestURI(r.RequestURI)
-	if err != nil {
-		return "/"
-	}
-	parts := strings.Split(strings.Trim(asked.Path, "/"), "/")
-	kept := strings.Join(parts[:max(0, len(parts)-missing)], "/")
-	if kept == "" {
-		return "/"
-	}
-	return escape("/" + kept + "/")
 }
 
 // rootOf returns the CID or name in a request's path, or "".

@@ -8,9 +8,6 @@ import (
 	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
-
-	"github.com/underlay/underlay/gateway/outcome"
 )
 
 // Blocks returns a view of a block service in which reads of denied blocks fail with [Denied]. It
@@ -27,7 +24,13 @@ func (p *Policy) Blocks(of blockservice.BlockService) blockservice.BlockService 
 	return blockservice.New(allowedStore{of.Blockstore(), p}, wider, o...)
 }
 
-func (p *Policy) refuseBlock(c cid.Cid) error { return p.refuse(c.String(), p.Block(c)) }
+// CheckBlock returns an error with [Denied] if a block is denied.
+func (p *Policy) CheckBlock(c cid.Cid) error {
+	if v := p.Block(c); v.Denied {
+		return p.refuse(c.String(), v)
+	}
+	return nil
+}
 
 // allowedStore is a blockstore without the denied blocks.
 type allowedStore struct {
@@ -37,28 +40,23 @@ type allowedStore struct {
 
 // Has implements blockstore.Blockstore.
 func (s allowedStore) Has(ctx context.Context, c cid.Cid) (bool, error) {
-	if err := s.policy.refuseBlock(c); err != nil {
+	if err := s.policy.CheckBlock(c); err != nil {
 		return false, err
 	}
 	return s.Blockstore.Has(ctx, c)
 }
 
-// Get implements blockstore.Blockstore. A missing block is no failure yet, because the exchange may
-// have it.
+// Get implements blockstore.Blockstore.
 func (s allowedStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	if err := s.policy.refuseBlock(c); err != nil {
-		return nil, outcome.Lacks(ctx, err)
+	if err := s.policy.CheckBlock(c); err != nil {
+		return nil, err
 	}
-	block, err := s.Blockstore.Get(ctx, c)
-	if err != nil && !ipld.IsNotFound(err) {
-		return nil, outcome.Lacks(ctx, err)
-	}
-	return block, err
+	return s.Blockstore.Get(ctx, c)
 }
 
 // GetSize implements blockstore.Blockstore.
 func (s allowedStore) GetSize(ctx context.Context, c cid.Cid) (int, error) {
-	if err := s.policy.refuseBlock(c); err != nil {
+	if err := s.policy.CheckBlock(c); err != nil {
 		return -1, err
 	}
 	return s.Blockstore.GetSize(ctx, c)
@@ -66,7 +64,7 @@ func (s allowedStore) GetSize(ctx context.Context, c cid.Cid) (int, error) {
 
 // View implements blockstore.Viewer, also for stores that do not.
 func (s allowedStore) View(ctx context.Context, c cid.Cid, f func([]byte) error) error {
-	if err := s.policy.refuseBlock(c); err != nil {
+	if err := s.policy.CheckBlock(c); err != nil {
 		return err
 	}
 	if viewer, ok := s.Blockstore.(blockstore.Viewer); ok {
@@ -111,14 +109,10 @@ type allowedFetcher struct {
 
 // GetBlock implements exchange.Fetcher.
 func (f allowedFetcher) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	if err := f.policy.refuseBlock(c); err != nil {
-		return nil, outcome.Lacks(ctx, err)
+	if err := f.policy.CheckBlock(c); err != nil {
+		return nil, err
 	}
-	block, err := f.Fetcher.GetBlock(ctx, c)
-	if err != nil {
-		return nil, outcome.Lacks(ctx, err)
-	}
-	return block, nil
+	return f.Fetcher.GetBlock(ctx, c)
 }
 
 // GetBlocks implements exchange.Fetcher. Denied blocks are omitted, as if no peer had them.

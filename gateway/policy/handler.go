@@ -2,27 +2,25 @@ package policy
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/ipfs/boxo/path"
 )
 
-// Wrap refuses requests for denied paths before any work is done for them. It must come after the
-// translation of host names into content paths, and before every cache.
+// Wrap refuses requests for denied content paths before any work is done for them.
 func (p *Policy) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/ipfs/") || strings.HasPrefix(r.URL.Path, "/ipns/") {
-			if v := p.request(r.URL.Path); v.Denied {
-				p.refusals.Add(1)
-				p.log.Debug("a request was refused", "path", r.URL.Path, "list", v.List, "rule", v.Rule)
-				w.Header().Set("Cache-Control", "no-store")
-				http.Error(w, v.Message(), v.Status)
-				return
-			}
+		if v := p.request(r.URL.Path); v.Denied {
+			p.refusals.Add(1)
+			p.log.Debug("a request was refused", "path", r.URL.Path, "list", v.List, "rule", v.Rule)
+			http.Error(w, v.Message(), v.Status)
+			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
+
+// Check returns an error with [Denied] if a content path is denied. It does no lookups.
+func (p *Policy) Check(path string) error { return p.refuse(path, p.request(path)) }
 
 // request returns the verdict on the path of a request.
 func (p *Policy) request(text string) Verdict {

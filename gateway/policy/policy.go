@@ -206,7 +206,7 @@ func (p *Policy) Faults() (n int) {
 }
 
 // Path returns the verdict on a content path: /ipfs/CID or /ipns/NAME, with or without a path
-// below. It does no lookups, so it does not know the target of the path; see [Policy.Backend].
+// below. It does no lookups, so it does not know the target of the path; see [Policy.Names].
 func (p *Policy) Path(of path.Path) Verdict { return p.rules.Load().path(of) }
 
 // Block returns the verdict on a block, whichever path leads to it.

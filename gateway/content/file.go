@@ -1,0 +1,218 @@
+package content
+
+import (
+	"cmp"
+	"maps"
+	"mime/multipart"
+	"net/http"
+	"net/textproto"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/internal/httpserver"
+)
+
+// smallAnswer is the length up to which an answer is sent with one system call.
+const smallAnswer = 12 << 10
+
+// serveFile completes the header for a file or symbolic link, sends the answer and caches it.
+func (v *visit) serveFile(p place, h http.Header) error {
+	if err := v.checkSize(p.Size); err != nil {
+		return err
+	}
+	name, saved := v.file, cmp.Or(v.query.Get("filename"), v.file)
+	if all := append(v.root[2:len(v.root):len(v.root)], p.below...); len(all) > 0 {
+		name, saved = all[len(all)-1], v.query.Get("filename")
+	}
+	kind, certain, err := v.typeOf(p, cmp.Or(saved, name))
+	if err != nil {
+		return unreadable(err)
+	}
+	h.Set("Content-Type", kind)
+	h.Set("Content-Length", strconv.FormatInt(p.Size, 10))
+	h.Set("Accept-Ranges", "bytes")
+	if p.ModTime.Unix() > 0 {
+		h.Set("Last-Modified", p.ModTime.UTC().Format(http.TimeFormat))
+	}
+	if !v.path.Mutable() {
+		v.locate(h)
+		h.Set("Cache-Control", forEver)
+	}
+	switch download := v.query.Get("download") == "true"; {
+	case download && saved != "":
+		h.Set("Content-Disposition", disposition("attachment", saved))
+	case download:
+		h.Set("Content-Disposition", "attachment")
+	case saved != "":
+		h.Set("Content-Disposition", disposition("inline", saved))
+	}
+	maps.Copy(h, v.headers)
+	a := &hot.Answer{Root: p.cid(), Size: p.Size, Header: h}
+	if !certain {
+		h.Set("Cache-Control", "no-cache")
+	} else if !v.query.Has("go-get") { // which serves an index without the redirect
+		defer v.o.Cache.Keep(v.key(), a, v.generation)
+	}
+	return v.send(a, false)
+}
+
+func (v *visit) checkSize(size int64) error {
+	for _, most := range []int64{v.o.Config.MaxUnixFSDAGResponseSize,
+		v.o.Config.MaxDeserializedResponseSize} {
+		if most > 0 && size > most {
+			return refuse(http.StatusGone, "this gateway serves no content larger than %d bytes; "+
+				"fetch it with an IPFS node", most)
+		}
+	}
+	return nil
+}
+
+// unreadable returns the error for a file that exists but lacks a block.
+func unreadable(err error) error {
+	if status := statusOf(err); status != http.StatusNotFound &&
+		status != http.StatusInternalServerError {
+		return err
+	}
+	return refuse(http.StatusBadGateway, "a part of this content could not be read: %w", err)
+}
+
+// send sends a file by the rules of RFC 9110 for conditions and ranges. With local, its first bytes
+// must be on this peer. After an error nothing is written.
+func (v *visit) send(a *hot.Answer, local bool) error {
+	if done, err := v.conditions(a.Header); done {
+		return err
+	}
+	parts, ranged := v.ranges(a)
+	switch most := v.o.Config.MaxRangeRequestFileSize; {
+	case !ranged:
+		return v.sendPart(a, part{0, a.Size}, http.StatusOK, local)
+	case most > 0 && a.Size > most && a.Body == nil:
+		return refuse(http.StatusNotImplemented, "range requests not supported for files larger than "+
+			"%d bytes; request blocks with ?format=raw", most)
+	case len(parts) == 1:
+		return v.sendPart(a, parts[0], http.StatusPartialContent, local)
+	case local:
+		return http.ErrNotSupported // several ranges need the limits on work
+	case len(parts) == 0:
+		v.w.Header().Set("Content-Range", "bytes */"+strconv.FormatInt(a.Size, 10))
+		return refuse(http.StatusRequestedRangeNotSatisfiable, "invalid range: failed to overlap")
+	}
+	v.sendParts(a, parts)
+	return nil
+}
+
+// setHeader sets the header of a successful answer.
+func (v *visit) setHeader(of http.Header) http.Header {
+	h := v.w.Header()
+	if v.caching != "" {
+		h.Set("Cache-Control", v.caching)
+	}
+	maps.Copy(h, of)
+	return h
+}
+
+// sendPart sends one part of a file. The header waits for the first bytes. If later ones fail, the
+// server cuts the connection, because the announced length is not reached.
+func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
+	begun := false
+	write := func(piece []byte) error {
+		if !begun {
+			begun = true
+			if h := v.setHeader(a.Header); status == http.StatusPartialContent {
+				h["Content-Length"] = []string{strconv.FormatInt(p.length, 10)}
+				h["Content-Range"] = []string{p.contentRange(a.Size)}
+			}
+			if p.length <= smallAnswer && int64(len(piece)) == p.length {
+				httpserver.Gather(v.r)
+			}
+			v.w.WriteHeader(status)
+		}
+		_, err := v.w.Write(piece)
+		return err
+	}
+	if v.r.Method == http.MethodHead || p.length == 0 {
+		_ = write(nil) // an error means that the client has gone
+	} else if err := v.read(a, p, local, write); err != nil && !begun {
+		return unreadable(err)
+	}
+	return nil
+}
+
+func (v *visit) read(a *hot.Answer, p part, local bool, to func([]byte) error) error {
+	if a.Body != nil {
+		return to(a.Body[p.first:][:p.length])
+	}
+	return v.o.Cache.Read(v.ctx,
+		hot.Part{Root: a.Root, Size: a.Size, From: p.first, Length: p.length, Local: local}, to)
+}
+
+// sendParts sends several ranges as multipart/byteranges.
+func (v *visit) sendParts(a *hot.Answer, parts []part) {
+	var frames strings.Builder // the body without the content; writes to it cannot fail
+	body := multipart.NewWriter(&frames)
+	ends, length := []int{0}, int64(0)
+	for _, p := range parts {
+		_, _ = body.CreatePart(textproto.MIMEHeader{"Content-Range": {p.contentRange(a.Size)},
+			"Content-Type": a.Header["Content-Type"]})
+		ends, length = append(ends, frames.Len()), length+p.length
+	}
+	_ = body.Close()
+	h, text := v.setHeader(a.Header), []byte(frames.String())
+	h.Set("Content-Type", "multipart/byteranges; boundary="+body.Boundary())
+	h.Set("Content-Length", strconv.FormatInt(length+int64(len(text)), 10))
+	v.w.WriteHeader(http.StatusPartialContent)
+	write := func(piece []byte) error {
+		_, err := v.w.Write(piece)
+		return err
+	}
+	for i, p := range parts {
+		if write(text[ends[i]:ends[i+1]]) != nil || v.read(a, p, false, write) != nil {
+			return // cut, as in sendPart
+		}
+	}
+	_ = write(text[ends[len(parts)]:])
+}
+
+// conditions reports whether the request's conditions end it, for content with this header. It has
+// then sent a 304, or returns the error for a 412. net/http applies the rules.
+func (v *visit) conditions(content http.Header) (done bool, err error) {
+	if h := v.r.Header; h["If-None-Match"] == nil && h["If-Modified-Since"] == nil &&
+		h["If-Match"] == nil && h["If-Unmodified-Since"] == nil {
+		return false, nil
+	}
+	said := &probe{header: http.Header{"Etag": content["Etag"], "Content-Type": nil}}
+	http.ServeContent(said, v.r, "", v.modified(content), strings.NewReader(""))
+	switch said.status {
+	case http.StatusPreconditionFailed:
+		return true, refuse(said.status,
+			"the content has another version than If-Match or If-Unmodified-Since asks for")
+	case http.StatusNotModified:
+		h := v.setHeader(content)
+		h.Del("Content-Type")
+		h.Del("Content-Length")
+		v.w.WriteHeader(said.status)
+		return true, nil
+	}
+	return false, nil
+}
+
+// modified returns the time of the last change, or zero if it is uncertain. That is so under a
+// name, because a later version may have an older date.
+func (v *visit) modified(content http.Header) (at time.Time) {
+	if date := content.Get("Last-Modified"); date != "" && strings.HasPrefix(v.r.URL.Path, "/ipfs/") {
+		at, _ = http.ParseTime(date)
+	}
+	return at
+}
+
+// probe is a response that keeps only its status.
+type probe struct {
+	header http.Header
+	status int
+}
+
+func (p *probe) Header() http.Header         { return p.header }
+func (p *probe) WriteHeader(status int)      { p.status = status }
+func (p *probe) Write(b []byte) (int, error) { return len(b), nil }

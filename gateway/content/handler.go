@@ -1,0 +1,264 @@
+// Package content answers requests for content paths. It serves files, directories and websites
+// itself, and leaves blocks, CARs, TARs, IPNS records and structured data to boxo's handler.
+//
+// A request resolves its name once, so all parts of an answer are of one version. Every path and
+// block on the way is checked against the denylists. An answer for a file is the same with and
+// without the cache, because one function sends both.
+//
+// Start reading at visit.serve.
+package content
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/boxo/blockservice"
+	boxo "github.com/ipfs/boxo/gateway"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/routing"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/gateway/pages"
+	"github.com/underlay/underlay/gateway/policy"
+)
+
+// Options configure a handler. Only Entries and Fixed may be zero. Blocks, Backend, Near and Cache
+// must refuse the blocks and names that Policy denies.
+type Options struct {
+	Config  boxo.Config
+	Blocks  blockservice.BlockService
+	Backend boxo.IPFSBackend // reads Blocks
+	Near    boxo.IPFSBackend // reads the blocks that count as cached
+	Cache   *hot.Cache
+	Policy  *policy.Policy
+	Pages   *pages.Pages
+
+	// Published returns the name at a label, a host name or a key.
+	Published func(ctx context.Context, address string) (Name, bool)
+	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
+
+	Entries int         // on one page of a listing; 0: 10,000
+	Fixed   http.Header // the operator's headers, which websites cannot replace
+}
+
+// Name is a name under which people have published content.
+type Name struct {
+	Title     string            // not empty
+	Addresses []string          // its label, key and hosts; a denial of one holds at all
+	Files     map[string]string // names of the versions that are single files, by CID
+	Preview   bool              // the address is that of a preview
+}
+
+// Handler serves content. Any goroutine may call its methods.
+type Handler struct {
+	o      Options
+	dag    ipld.DAGService
+	others http.Handler        // boxo's
+	memory *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
+}
+
+// New returns a handler.
+func New(o Options) *Handler {
+	o.Config.DeserializedResponses, o.Config.PublicGateways = true, nil // see Origin.Trustless
+	return &Handler{o: o, dag: merkledag.NewDAGService(o.Blocks),
+		others: boxo.NewHandler(o.Config, resolved{o.Backend}),
+		memory: semaphore.NewWeighted(entriesMemory)}
+}
+
+// Known answers a request for a file under a CID if its answer is cached and its first bytes are on
+// this peer. Otherwise it writes nothing and returns false. New denials empty the cache.
+func (h *Handler) Known(w http.ResponseWriter, r *http.Request, origin Origin) bool {
+	if !reads(r) || origin.Trustless || !strings.HasPrefix(r.URL.Path, "/ipfs/") ||
+		r.Header["Service-Worker"] != nil {
+		return false
+	}
+	v := visit{Handler: h, w: w, r: r, ctx: h.o.ForBlocks(r.Context()), origin: origin}
+	if v.parse() != nil || !v.wantsFile() {
+		return false
+	}
+	a, ok := h.o.Cache.Answer(v.key())
+	return ok && v.send(a, true) == nil
+}
+
+// Serve answers a request whose URL has a content path. Errors are written as by http.Error.
+func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
+	v := &visit{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
+		ctx: blockservice.ContextWithSession(h.o.ForBlocks(r.Context()), h.o.Blocks)}
+	defer func() { h.memory.Release(v.held) }()
+	if err := v.serve(); err != nil {
+		if why, ok := errors.AsType[*pages.Cause](err); ok {
+			pages.Explain(w, why)
+		}
+		http.Error(w, err.Error(), statusOf(err))
+	}
+}
+
+// serve answers the request, or returns an error with nothing written.
+func (v *visit) serve() error {
+	if !reads(v.r) {
+		v.w.Header().Set("Allow", "GET, HEAD, OPTIONS")
+		return refuse(http.StatusMethodNotAllowed, "Method %s not allowed: read only access", v.r.Method)
+	}
+	if to, status := v.canonical(); to != "" {
+		return v.redirect(to, status)
+	}
+	if err := v.check(); err != nil {
+		return err
+	}
+	if v.format == "ipns-record" {
+		return v.otherFormat()
+	}
+	err := v.resolve()
+	if strings.Contains(v.r.Header.Get("Cache-Control"), "only-if-cached") &&
+		(err != nil || !v.isNear()) {
+		return refuse(http.StatusPreconditionFailed, "%q not in local datastore", v.path)
+	}
+	if err != nil {
+		return fmt.Errorf("failed to resolve %s: %w", v.path, err)
+	}
+	if !v.wantsFile() {
+		// A CAR proves that a path is missing, so that is no error here.
+		if _, err := v.walk(v.below); err != nil && statusOf(err) != http.StatusNotFound {
+			return err
+		}
+		return v.otherFormat()
+	}
+	if v.path.Mutable() {
+		if a, ok := v.o.Cache.Answer(v.key()); ok {
+			return v.send(a, false)
+		}
+	} else if tag := v.r.Header.Get("If-None-Match"); tag != "" && !v.hasSlash() && !v.wantsZIP() {
+		// A file that the client has need not be fetched.
+		if p, err := v.walk(v.below); err == nil && tag == `"`+p.cid().String()+`"` {
+			_, err = v.conditions(p.header())
+			return err
+		}
+	}
+	return v.site()
+}
+
+// canonical returns the usual address for a path with a repeated namespace or a key in an old form.
+func (v *visit) canonical() (to string, status int) {
+	parts := strings.Split(v.r.URL.Path, "/")
+	switch {
+	case v.origin.Own != "":
+	case parts[1] == "ipfs" && (parts[2] == "ipfs" || parts[2] == "ipns") && len(parts) > 3:
+		return pages.Escape(strings.TrimPrefix(v.r.URL.Path, "/ipfs")), http.StatusMovedPermanently
+	case parts[1] == "ipns":
+		if name, err := ipns.NameFromString(parts[2]); err == nil && name.String() != parts[2] {
+			parts[2] = name.String()
+			return pages.Escape(strings.Join(parts, "/")), http.StatusFound
+		}
+	}
+	return "", 0
+}
+
+// check parses the request, and refuses it if that needs no lookup.
+func (v *visit) check() (err error) {
+	if v.path, err = path.NewPath(v.r.URL.Path); err != nil {
+		return refuse(http.StatusBadRequest, "%w", err)
+	}
+	if slices.Contains(strings.Split(v.r.URL.Path, "/"), "..") { // it was encoded
+		return refuse(http.StatusBadRequest, "the path %q leaves its directory", v.r.URL.Path)
+	}
+	v.below = v.path.Segments()[2:]
+	v.locate(v.w.Header())
+	if err := v.parse(); err != nil {
+		return err
+	}
+	if v.r.Header.Get("Service-Worker") == "script" && len(v.below) == 0 && !v.hasSlash() {
+		// The worker would control all content of this origin.
+		return refuse(http.StatusBadRequest,
+			"navigator.serviceWorker: registration is not allowed for this scope")
+	}
+	if v.origin.Trustless && !v.isVerifiable() {
+		return refuse(http.StatusNotAcceptable, "only trustless requests are accepted on this gateway")
+	}
+	return nil
+}
+
+// isVerifiable reports whether the client can verify the answer.
+func (v *visit) isVerifiable() bool {
+	if v.path.Mutable() {
+		_, err := ipns.NameFromString(v.path.Segments()[1])
+		return err == nil && v.format == "ipns-record" && len(v.below) == 0
+	}
+	return v.format == "car" || v.format == "raw" && len(v.below) == 0
+}
+
+// resolve finds the version that the request gets, and how long caches may keep it.
+func (v *visit) resolve() error {
+	target, ttl, _, err := v.o.Backend.ResolveMutable(v.ctx, v.path)
+	address := v.path.Segments()[1]
+	_, inDNS := errors.AsType[*net.DNSError](err)
+	switch _, denied := errors.AsType[*policy.Denied](err); {
+	case err != nil && v.ctx.Err() != nil:
+		return err
+	case errors.Is(err, namesys.ErrResolveFailed), errors.Is(err, routing.ErrNotFound),
+		inDNS && !strings.Contains(address, "."): // a label, which the DNS need not know
+		return pages.Unpublished(err)
+	case !denied && statusOf(err) == http.StatusGone:
+		return pages.TakenDown(err)
+	case err != nil:
+		return err
+	}
+	all := target.Segments()
+	v.target, v.root, v.caching = target, all[:max(2, len(all)-len(v.below))], forEver
+	if !v.path.Mutable() {
+		return nil
+	}
+	if ttl <= 0 {
+		ttl = unknownTTL
+	}
+	v.caching = fmt.Sprintf("public, max-age=%d", int(ttl.Seconds()))
+	v.aliases = []string{address}
+	if n, ok := v.o.Published(v.ctx, address); ok {
+		v.aliases = append(v.aliases, n.Addresses...)
+		v.title, v.file, v.caching = n.Title, n.Files[all[1]], untilChanged
+		if n.Preview {
+			v.w.Header().Set("X-Robots-Tag", "noindex")
+		}
+	}
+	return v.allowed(v.below)
+}
+
+// isNear reports whether the cluster holds the path and the first block at its end. Clients see all
+// peers as one gateway, so that counts as cached.
+func (v *visit) isNear() bool {
+	_, first, err := v.o.Near.GetBlock(v.o.ForBlocks(v.r.Context()), v.target)
+	return err == nil && first.Close() == nil
+}
+
+func refuse(status int, format string, args ...any) error {
+	return boxo.NewErrorStatusCode(fmt.Errorf(format, args...), status)
+}
+
+// statusOf returns the status of the answer for an error.
+func statusOf(err error) int {
+	if known, ok := errors.AsType[interface {
+		error
+		HTTPStatus() int
+	}](err); ok {
+		return known.HTTPStatus()
+	}
+	if known, ok := errors.AsType[*boxo.ErrorStatusCode](err); ok {
+		return known.StatusCode
+	}
+	switch {
+	case ipld.IsNotFound(err):
+		return http.StatusNotFound
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return http.StatusGatewayTimeout
+	}
+	return http.StatusInternalServerError
+}

@@ -1,0 +1,76 @@
+package content
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/underlay/underlay/gateway/hot"
+)
+
+// mostRanges is the maximum number of ranges in a request.
+const mostRanges = 64
+
+// part is a range that a file has.
+type part struct{ first, length int64 }
+
+// contentRange returns the Content-Range header of the part.
+func (p part) contentRange(size int64) string {
+	text := strconv.AppendInt(append(make([]byte, 0, 72), "bytes "...), p.first, 10)
+	text = strconv.AppendInt(append(text, '-'), p.first+p.length-1, 10)
+	return string(strconv.AppendInt(append(text, '/'), size, 10))
+}
+
+// ranges returns the requested parts of a file, or false if the request gets all of it.
+func (v *visit) ranges(a *hot.Answer) ([]part, bool) {
+	asked := v.r.Header["Range"]
+	if asked == nil || v.r.Method != http.MethodGet {
+		return nil, false
+	}
+	if version := v.r.Header.Get("If-Range"); version != "" && version != a.Header.Get("Etag") {
+		if at, err := http.ParseTime(version); err != nil || !at.Equal(v.modified(a.Header)) {
+			return nil, false
+		}
+	}
+	return parseRanges(asked[0], a.Size)
+}
+
+// parseRanges returns the ranges of a header that a file of this size has. ok is false if the
+// header is invalid, has too many ranges, or asks for more bytes than the whole file.
+func parseRanges(header string, size int64) (parts []part, ok bool) {
+	unit, list, _ := strings.Cut(header, "=")
+	if !strings.EqualFold(unit, "bytes") || size == 0 || strings.Count(list, ",") >= mostRanges {
+		return nil, false
+	}
+	left := size
+	for element := range strings.SplitSeq(list, ",") {
+		if element = strings.TrimSpace(element); element == "" {
+			continue
+		}
+		from, to, isRange := strings.Cut(element, "-")
+		first, hasFirst := number(from)
+		last, hasLast := number(to)
+		switch {
+		case from == "" && hasLast: // the last bytes
+			first, last = max(size-last, 0), size
+		case hasFirst && isRange && to == "":
+			last = size
+		case !hasFirst || !hasLast || last < first:
+			return nil, false
+		}
+		if ok = true; first < size {
+			parts = append(parts, part{first, min(last, size-1) - first + 1})
+			if left -= parts[len(parts)-1].length; left < 0 {
+				return nil, false
+			}
+		}
+	}
+	return parts, ok
+}
+
+// number parses digits only. A number too large for an int64 becomes the largest one.
+func number(text string) (int64, bool) {
+	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
+	return int64(n), err == nil || errors.Is(err, strconv.ErrRange)
+}

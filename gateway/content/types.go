@@ -1,0 +1,129 @@
+package content
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/xml"
+	"errors"
+	"io"
+	gopath "path"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gabriel-vasile/mimetype"
+
+	"github.com/underlay/underlay/gateway/hot"
+)
+
+const (
+	// The type of a file follows from its first block, within these numbers of bytes.
+	leastSniffed, mostSniffed = 512, 64 << 10
+	// sniffTimeout is how long a request for a range waits for the beginning of the file.
+	sniffTimeout = time.Second
+)
+
+//go:embed types.txt
+var typesFile string
+
+// types returns the media type for each file extension in lower case.
+var types = sync.OnceValue(func() map[string]string {
+	table := make(map[string]string)
+	for line := range strings.Lines(typesFile) {
+		if extensions, kind, ok := strings.Cut(strings.TrimSpace(line), " = "); ok {
+			for _, extension := range strings.Fields(extensions) {
+				table["."+extension] = kind
+			}
+		}
+	}
+	return table
+})
+
+// typeByName returns the media type for a file's name, or "" if the extension is unknown.
+func typeByName(name string) string {
+	if file, query, _ := strings.Cut(name, "?"); strings.Contains(query, "=") {
+		name = file // copies of websites have names such as style.css?v=1
+	}
+	return types()[strings.ToLower(gopath.Ext(name))]
+}
+
+// isText reports whether a type needs a charset. A page declares its own.
+func isText(kind string) bool { return strings.HasPrefix(kind, "text/") && kind != "text/html" }
+
+// typeOf returns the type of a file by its name, or else by its first bytes. It is uncertain if a
+// range is requested and those do not arrive soon.
+func (v *visit) typeOf(p place, name string) (kind string, certain bool, err error) {
+	if p.Kind == hot.Symlink {
+		return "inode/symlink", true, nil
+	}
+	if kind = typeByName(name); kind != "" && !isText(kind) {
+		return kind, true, nil
+	}
+	ctx := v.ctx
+	parts, _ := parseRanges(v.r.Header.Get("Range"), p.Size)
+	optional := len(parts) > 0 && parts[0].first > 0
+	if optional {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, sniffTimeout)
+		defer cancel()
+	}
+	var start []byte
+	err = v.o.Cache.Read(ctx, hot.Part{Root: p.cid(), Size: p.Size, Length: min(p.Size, mostSniffed)},
+		func(piece []byte) error {
+			if start = append(start, piece...); len(start) >= leastSniffed {
+				return io.EOF
+			}
+			return nil
+		})
+	switch {
+	case err == nil, errors.Is(err, io.EOF) && len(start) >= leastSniffed:
+		return detect(kind, start, int64(len(start)) < p.Size), true, nil
+	case optional:
+		return cmp.Or(kind, "application/octet-stream"), false, nil
+	}
+	return "", false, err
+}
+
+// detect completes a type, which may be empty, by the start of a file.
+func detect(kind string, start []byte, more bool) string {
+	if kind == "" {
+		kind, _, _ = strings.Cut(mimetype.Detect(start).String(), ";")
+		if strings.HasPrefix(kind, "text/") && isSVG(start) {
+			return "image/svg+xml"
+		}
+	}
+	for cut := 0; isText(kind) && (cut == 0 || more && cut < utf8.UTFMax); cut++ {
+		if utf8.Valid(start[:len(start)-cut]) { // the last character may be incomplete
+			return kind + "; charset=utf-8"
+		}
+	}
+	return kind
+}
+
+// isSVG reports whether the first element of a text is an SVG picture.
+func isSVG(start []byte) bool {
+	d := xml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(start, []byte("\ufeff"))))
+	d.Strict = false
+	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	for {
+		token, err := d.RawToken()
+		switch t := token.(type) {
+		case xml.StartElement:
+			return t.Name.Local == "svg"
+		case xml.Directive:
+			if !bytes.HasPrefix(t, []byte("DOCTYPE svg")) {
+				return false
+			}
+		case xml.CharData:
+			if len(bytes.TrimSpace(t)) > 0 {
+				return false
+			}
+		}
+		if err != nil {
+			return false
+		}
+	}
+}

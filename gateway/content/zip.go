@@ -1,0 +1,122 @@
+package content
+
+import (
+	"archive/zip"
+	"cmp"
+	"compress/flate"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/gateway/policy"
+)
+
+// Limits of a ZIP file, whose table of entries stays in memory.
+const (
+	zipMemory = entriesMemory / 4 // about 100,000 entries
+	zipDepth  = 64
+	// packerMemory is the memory of a flate.Writer.
+	packerMemory = 1 << 20
+)
+
+func (v *visit) wantsZIP() bool { return v.query.Get("download") == "zip" }
+
+// zip sends a directory as a ZIP file, which every desktop opens.
+func (v *visit) zip(dir place) error {
+	name := cmp.Or(v.title, dir.cid().String())
+	if len(dir.below) > 0 {
+		name = dir.below[len(dir.below)-1]
+	}
+	h := dir.header()
+	h.Set("Etag", `W/"`+dir.cid().String()+`.zip"`)
+	h.Set("Content-Type", "application/zip")
+	h.Set("Content-Disposition",
+		disposition("attachment", cmp.Or(v.query.Get("filename"), name+".zip")))
+	if done, err := v.conditions(h); done {
+		return err
+	}
+	if v.setHeader(h); v.r.Method == http.MethodHead {
+		return nil
+	}
+	if err := v.reserve(packerMemory); err != nil {
+		return err
+	}
+	// Compression would cost much time. Some programs cannot read a stream of stored entries, so they
+	// are deflated at level 0.
+	packer, _ := flate.NewWriter(nil, flate.NoCompression) // the level is valid
+	z := zip.NewWriter(v.w)
+	z.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
+		packer.Reset(w)
+		return packer, nil
+	})
+	err := v.packAll(z, dir.Node, dir.below, "")
+	if err == nil {
+		err = z.Close()
+	}
+	if err != nil {
+		limits.Cut(v.ctx, statusOf(unreadable(err)), err)
+	}
+	return nil
+}
+
+// packAll adds the files and directories below a directory, except denied ones.
+func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix string) error {
+	if err := v.reserve(int64(len(dir.Links.RawData()))); err != nil {
+		return err
+	}
+	return v.eachEntry(v.ctx, dir, func(l ipld.Link) error {
+		limits.Yield(v.ctx)
+		name, below := prefix+safeName(l.Name), append(slices.Clip(below), l.Name)
+		if v.held > zipMemory || strings.Count(name, "/") > zipDepth {
+			return refuse(http.StatusGone, "the directory is too large for a ZIP file; use ?format=tar")
+		}
+		if err := cmp.Or(v.ctx.Err(), v.hold(name)); err != nil || v.allowed(below) != nil {
+			return err
+		}
+		n, err := v.o.Cache.Node(v.ctx, l.Cid, false)
+		if _, denied := errors.AsType[*policy.Denied](err); denied {
+			return nil
+		} else if err != nil || n.Kind == hot.Symlink {
+			return err
+		}
+		header := &zip.FileHeader{Name: name, Method: zip.Deflate,
+			Modified: cmp.Or(n.ModTime, time.Now())}
+		if n.Kind == hot.Directory {
+			header.Name += "/"
+		}
+		w, err := z.CreateHeader(header)
+		switch err = cmp.Or(err, v.checkSize(n.Size)); {
+		case err != nil:
+			return err
+		case n.Kind == hot.Directory:
+			return v.packAll(z, n, below, header.Name)
+		case n.Kind == hot.Other:
+			return refuse(http.StatusNotAcceptable, "%s is not a file; use ?format=car", name)
+		}
+		return v.o.Cache.Read(v.ctx, hot.Part{Root: l.Cid, Size: n.Size, Length: n.Size},
+			func(piece []byte) error {
+				_, err := w.Write(piece)
+				return err
+			})
+	})
+}
+
+// safeName returns a name that cannot lead out of its directory on any system.
+func safeName(name string) string {
+	if strings.Trim(name, ". ") == "" {
+		return "_" + name
+	}
+	return strings.Map(func(c rune) rune {
+		if c < ' ' || strings.ContainsRune(`/\:`, c) {
+			return '_'
+		}
+		return c
+	}, name)
+}

@@ -1,0 +1,59 @@
+package hot
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/ipfs/go-cid"
+)
+
+// Key has everything on which the answer for a file depends.
+type Key struct {
+	Path               string
+	Version            string // the current target of the path's name; empty under a CID
+	Filename, Download string // from the query
+	Own, Subdomain     bool   // the kind of host
+	Rules              bool   // _redirects applies
+}
+
+// Answer is the answer for a whole file. It is immutable once it is kept.
+type Answer struct {
+	Root   cid.Cid
+	Body   []byte // in place of Root, for answers that are not kept
+	Size   int64
+	Header http.Header
+}
+
+func weighAnswer(k Key, a *Answer) uint32 {
+	n := nodeOverhead + len(k.Path) + len(k.Version) + len(k.Filename) + len(k.Download)
+	for name, values := range a.Header {
+		n += len(name) + len(strings.Join(values, "")) + nodeOverhead/4
+	}
+	return uint32(n)
+}
+
+// Answer returns a cached answer.
+func (c *Cache) Answer(k Key) (*Answer, bool) {
+	c.Generation()
+	a, ok := c.answers.GetIfPresent(k)
+	if ok {
+		c.figures.answerHits.Add(1)
+	} else {
+		c.figures.answerMisses.Add(1)
+	}
+	return a, ok
+}
+
+// Keep caches an answer, unless the generation has changed since its request began.
+func (c *Cache) Keep(k Key, a *Answer, generation uint64) {
+	if c.off || c.o.Generation() != generation {
+		return
+	}
+	// These are parts of the request's first line, which would stay in memory unweighed.
+	k.Path, k.Filename = strings.Clone(k.Path), strings.Clone(k.Filename)
+	k.Download = strings.Clone(k.Download)
+	c.answers.Set(k, a)
+	if c.o.Generation() != generation { // as in load
+		c.answers.Invalidate(k)
+	}
+}

@@ -1,0 +1,174 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	boxo "github.com/ipfs/boxo/gateway"
+	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
+
+	"github.com/underlay/underlay/gateway/content"
+	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/gateway/policy"
+)
+
+// Name is a published name.
+type Name = content.Name
+
+// locator turns host names into content paths.
+type locator struct {
+	boxo.IPFSBackend
+	hosts     hostRules
+	conf      boxo.Config
+	published func(ctx context.Context, address string) (Name, bool)
+	others    http.Handler // for requests that are not for content
+}
+
+type originKey struct{}
+
+// originOf returns the origin of a request that has passed a locator.
+func originOf(r *http.Request) content.Origin {
+	return r.Context().Value(originKey{}).(content.Origin)
+}
+
+func isContentPath(path string) bool {
+	return strings.HasPrefix(path, "/ipfs/") || strings.HasPrefix(path, "/ipns/")
+}
+
+// locate passes on requests for content, with the content path in their URL and with an origin. It
+// finds published names itself, and leaves subdomains and DNSLinks to boxo.
+func (l locator) locate(next http.Handler) http.Handler {
+	byBoxo := boxo.NewHostnameHandler(l.conf, l,
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.(*translation).passed = r.Context()
+		}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		address, moved := l.name(r)
+		if moved != "" {
+			w.Header().Set("Cache-Control", "public, max-age=10") // names change
+			http.Redirect(w, r, cmp.Or(r.Header.Get(forwarded.Proto), "http")+"://"+moved,
+				http.StatusMovedPermanently)
+			return
+		}
+		ctx, origin, served := r.Context(), content.Origin{Own: r.Host}, true
+		if address != "" {
+			ctx = context.WithValue(ctx, boxo.OriginalPathKey, r.URL.Path)
+			r.URL.Path = "/ipns/" + address + r.URL.Path
+		} else {
+			t := &translation{ResponseWriter: w, query: r.URL.RawQuery}
+			r.URL.RawQuery = ""
+			byBoxo.ServeHTTP(t, r)
+			if r.URL.RawQuery = t.query; t.passed == nil {
+				return
+			}
+			ctx = t.passed
+			origin, served = l.hosts.origin(ctx)
+		}
+		switch {
+		case !isContentPath(r.URL.Path):
+			l.others.ServeHTTP(w, r)
+		case !served:
+			http.NotFound(w, r)
+		default:
+			next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, originKey{}, origin)))
+		}
+	})
+}
+
+// translation is the response for boxo's translation of a host name. Boxo does not see the query,
+// because it would take the parameter uri of any page for an ipfs:// link.
+type translation struct {
+	http.ResponseWriter
+	query  string
+	passed context.Context // of the translated request; nil: boxo has answered
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (t *translation) WriteHeader(status int) {
+	if to := t.Header().Get("Location"); to != "" && t.query != "" {
+		t.Header().Set("Location", to+"?"+t.query)
+	}
+	t.ResponseWriter.WriteHeader(status)
+}
+
+// name returns the address of the published name that has the request's host, or the URL without a
+// scheme at which a published name serves the request.
+func (l locator) name(r *http.Request) (address, moved string) {
+	has := func(address string) bool {
+		_, ok := l.published(r.Context(), address)
+		return ok
+	}
+	hasLabel := func(label, gateway string) bool {
+		rule, named := l.hosts.of(gateway)
+		return named && rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, "/ipns") &&
+			!strings.Contains(label, ".") && label == strings.ToLower(label) && has(label)
+	}
+	if label, gateway, ok := strings.Cut(r.Host, ".ipns."); ok && hasLabel(label, gateway) {
+		return label, ""
+	}
+	if rest, ok := strings.CutPrefix(r.URL.Path, "/ipns/"); ok {
+		if label, below, _ := strings.Cut(rest, "/"); hasLabel(label, r.Host) {
+			to := url.URL{Path: "/" + below, RawQuery: r.URL.RawQuery}
+			return "", label + ".ipns." + r.Host + to.RequestURI()
+		}
+	}
+	host := hostOnly(r.Host)
+	twin, hadWWW := strings.CutPrefix(r.Host, "www.")
+	if !hadWWW {
+		twin = "www." + r.Host
+	}
+	switch {
+	case l.isReserved(host):
+	case has(host):
+		return host, ""
+	case !isContentPath(r.URL.Path) && strings.Contains(twin, ".") && has(hostOnly(twin)):
+		return "", twin + r.URL.RequestURI()
+	}
+	return "", ""
+}
+
+// isReserved reports whether no published name may take a host. Otherwise the label "gateway" would
+// take the machine of that name.
+func (l locator) isReserved(host string) bool {
+	rule := l.hosts.named[host]
+	return rule != nil && len(rule.Paths) > 0 || !strings.Contains(host, ".") || isAddress(host) ||
+		isContentHost(host)
+}
+
+// GetDNSLinkRecord implements boxo.IPFSBackend. A host stays a website while its content is denied.
+func (l locator) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
+	if _, ok := l.published(ctx, host); ok && l.isReserved(host) {
+		return nil, namesys.ErrMissingDNSLinkRecord
+	}
+	p, err := l.IPFSBackend.GetDNSLinkRecord(ctx, host)
+	if _, denied := errors.AsType[*policy.Denied](err); denied {
+		return path.NewPath("/ipns/" + host) // which the content handler refuses
+	}
+	return p, err
+}
+
+// protocolLinks redirects the ipfs:// and ipns:// links that browsers send as /ipfs/?uri=LINK.
+func protocolLinks(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/ipfs/" && r.URL.Path != "/ipns/" || !r.URL.Query().Has("uri") {
+			next.ServeHTTP(w, r)
+			return
+		}
+		link, err := url.Parse(r.URL.Query().Get("uri"))
+		if err != nil || link.Scheme != "ipfs" && link.Scheme != "ipns" {
+			http.Error(w, "uri query parameter scheme must be ipfs or ipns", http.StatusBadRequest)
+			return
+		}
+		if link.RawQuery = strings.ReplaceAll(link.RawQuery, " ", "%20"); link.RawQuery != "" {
+			link.Path = cmp.Or(link.Path, "/")
+		}
+		to := url.URL{Path: "/" + link.Scheme + "/" + link.Host + link.Path, RawQuery: link.RawQuery,
+			Fragment: link.Fragment}
+		http.Redirect(w, r, to.String(), http.StatusMovedPermanently)
+	})
+}
