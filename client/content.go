@@ -22,6 +22,13 @@ const (
 	unixfsShard     = 5
 )
 
+// Resolve returns /ipfs/CID for the content at a path.
+func (c *Client) Resolve(ctx context.Context, path string) (string, error) {
+	var answer struct{ Path string }
+	err := c.call(ctx, http.MethodPost, "/api/v0/resolve", url.Values{"arg": {path}}, &answer)
+	return answer.Path, err
+}
+
 // List returns the entries of a directory. The path is a CID, /ipfs/CID/... or /ipns/NAME/...
 func (c *Client) List(ctx context.Context, path string) ([]Entry, error) {
 	var answer struct {

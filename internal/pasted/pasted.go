@@ -53,7 +53,7 @@ func named(text string) (path.Path, bool) {
 	if root, ok := rootOf(path.IPFSNamespace, strings.TrimSuffix(text, "/")); ok {
 		return newPath(path.IPFSNamespace, root, "")
 	}
-	u, err := url.Parse(text)
+	u, err := url.Parse(restored(text))
 	if err != nil {
 		return nil, false
 	}
@@ -72,6 +72,20 @@ func named(text string) (path.Path, bool) {
 		return newPath(labels[1], labels[0], u.Path)
 	}
 	return nil, false
+}
+
+// restored returns the URL for an address without a scheme, or for one that a security report has
+// made unclickable, as in hxxps://gw[.]example. Paths stay as they are.
+func restored(text string) string {
+	address := strings.NewReplacer("[.]", ".", "(.)", ".", "{.}", ".", "[dot]", ".", "(dot)", ".",
+		"[:]", ":", "[://]", "://", "[/]", "/").Replace(text)
+	switch first, _, _ := strings.Cut(address, "/"); {
+	case strings.HasSuffix(first, ":"):
+		return address
+	case strings.Contains(strings.Trim(first, "."), "."):
+		return "https://" + address
+	}
+	return text
 }
 
 // newPath returns the path below a root, if the root is valid.

@@ -25,13 +25,17 @@ func TestPath(t *testing.T) {
 			"/what?.txt", "ipfs/" + v0: "/ipfs/" + v0,
 		"https://ipfs.example.org/ipfs/" + v1 + "/a%20b.txt?download=true#top": "/ipfs/" + v1 +
 			"/a b.txt",
-		"http://" + v1 + ".ipfs.localhost:8080/docs/": "/ipfs/" + v1 + "/docs",
-		"https://docs-example-org.ipns.example.net/a": "/ipns/docs.example.org/a",
-		"https://" + key + ".ipns.example.net":        "/ipns/" + key,
-		"ipns://docs.example.org/a":                   "/ipns/docs.example.org/a",
-		v1 + " recursive":                             "/ipfs/" + v1,
-		v1 + " recursive my website":                  "/ipfs/" + v1,
-		"added " + v0 + " picture.jpg":                "/ipfs/" + v0,
+		"http://" + v1 + ".ipfs.localhost:8080/docs/":     "/ipfs/" + v1 + "/docs",
+		"https://docs-example-org.ipns.example.net/a":     "/ipns/docs.example.org/a",
+		"https://" + key + ".ipns.example.net":            "/ipns/" + key,
+		"ipns://docs.example.org/a":                       "/ipns/docs.example.org/a",
+		"hxxps://gw[.]example/ipfs/" + v0 + "/a[.]html#x": "/ipfs/" + v0 + "/a.html",
+		"hXXp[://]" + v1 + "[.]ipfs[.]gw(.)example":       "/ipfs/" + v1,
+		"gw[.]example/ipfs/" + v0 + "?a=b":                "/ipfs/" + v0,
+		"/ipfs/" + v0 + "/a[.]b":                          "/ipfs/" + v0 + "/a[.]b",
+		v1 + " recursive":                                 "/ipfs/" + v1,
+		v1 + " recursive my website":                      "/ipfs/" + v1,
+		"added " + v0 + " picture.jpg":                    "/ipfs/" + v0,
 	} {
 		if got, err := Path(text); err != nil || got.String() != want {
 			t.Errorf("%q is %v, %v; want %s", text, got, err, want)

@@ -92,6 +92,21 @@ func TestDeny(t *testing.T) {
 	}
 	u.must("restore", "--force", file)
 	c.awaitGateways(content, 451)
+	denyReportedPage(t, c, u.must)
+}
+
+// denyReportedPage denies an address as a security report writes it, with the page's own CID.
+func denyReportedPage(t *testing.T, c *Cluster, run func(...string) string) {
+	site, err := c.Peers[0].AddTree(map[string][]byte{"login/index.html": []byte("a false bank"),
+		"other": []byte("harmless")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := c.Peers[0].mustAdd(t, []byte("a false bank"), "cid-version=1")
+	run("deny", "add", "--content", "hxxps://gw[.]example/ipfs/"+site+"/login/?user=a")
+	c.awaitGateways("/ipfs/"+site+"/login/", 410)
+	c.awaitGateways("/ipfs/"+page, 410)
+	c.awaitGateways("/ipfs/"+site+"/other", 200)
 }
 
 // A peer applies the denylists in its data directory, also after a restart, and follows changes.

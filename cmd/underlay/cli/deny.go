@@ -2,8 +2,12 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,37 +28,79 @@ func denyCommand(g *globals) *cobra.Command {
 
 func denyAddCommand(g *globals) *cobra.Command {
 	var reason string
-	var legal bool
+	var legal, content bool
 	cmd := &cobra.Command{
 		Use:   "add RULE...",
 		Short: "Deny content",
 		Long: "Deny content. The new rule replaces an earlier one for the same content. The peers also " +
 			"purge the content from the CDN, if gateway.purge_url is set.",
 		Example: "  underlay deny add --reason='ticket 17' bafybei...\n" +
-			"  underlay deny add --legal /ipns/example.org/page.html",
+			"  underlay deny add --legal /ipns/example.org/page.html\n" +
+			"  underlay deny add --content 'hxxps://gw[.]example/ipfs/bafybei.../login.html'",
 		Args: cobra.MinimumNArgs(1),
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "tell operators this `reason`; the public does not "+
 		"see it")
 	cmd.Flags().BoolVar(&legal, "legal", false, "answer 451, Unavailable For Legal Reasons (default: "+
 		"gateway.denied_status)")
+	cmd.Flags().BoolVar(&content, "content", false, "also deny the CID that each path leads to now, "+
+		"and that of its index.html")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		status := 0
 		if legal {
 			status = http.StatusUnavailableForLegalReasons
 		}
-		for _, rule := range args {
-			made, err := s.api.Deny(ctx, rule, status, reason)
-			if err != nil {
-				return about(rule, err)
+		var denied []string
+		deny := func(rules []string) error {
+			for _, rule := range rules {
+				made, err := s.api.Deny(ctx, rule, status, reason)
+				if err != nil {
+					return about(rule, err)
+				}
+				denied = append(denied, made.Rule)
+				name := printable(made.Rule)
+				if err := s.result(made, name, "denied "+name); err != nil {
+					return err
+				}
 			}
-			name := printable(made.Rule)
-			if err := s.result(made, name, "denied "+name); err != nil {
-				return err
-			}
+			return nil
+		}
+		if err := deny(args); err != nil {
+			return err
+		}
+		if content { // after the paths, because the lookups may take long or fail
+			cids, err := contentOf(ctx, s, denied)
+			return errors.Join(deny(cids), err)
+		}
+		if slices.ContainsFunc(denied, func(rule string) bool {
+			return strings.Count(rule, "/") > 2 || strings.HasPrefix(rule, "/ipns/")
+		}) {
+			s.note("The content stays available under its own CID. Add --content to deny that too.")
 		}
 		return nil
 	})
+}
+
+// contentOf returns further rules, for the CIDs of the pages at denied paths.
+func contentOf(ctx context.Context, s *session, denied []string) (rules []string, failed error) {
+	for _, rule := range denied {
+		if strings.HasPrefix(rule, "//") {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+		for _, below := range []string{"", "/index.html"} {
+			found, err := s.api.Resolve(ctx, rule+below)
+			if err != nil && (below == "" || ctx.Err() != nil) { // most content has no index
+				failed = errors.Join(failed, fmt.Errorf("find the CID of %s: %w", printable(rule+below), err))
+				break
+			}
+			if err == nil && found != rule && strings.Count(found, "/") == 2 {
+				rules = append(rules, found)
+			}
+		}
+		cancel()
+	}
+	return rules, failed
 }
 
 // allowed is the JSON output of deny rm.
