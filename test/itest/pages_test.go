@@ -53,6 +53,8 @@ func TestPagesInABrowser(t *testing.T) {
 	gateway, byName := c.Peers[1].Gateway, strings.Replace(c.Peers[2].Gateway, "127.0.0.1",
 		"localhost", 1)
 	listing := gateway + "/ipfs/" + tree + "/docs/"
+	c.shell().must("publish", tree, "--name", "spring-fair")
+	shared := gateway + "/ipns/spring-fair/"
 
 	for _, page := range []struct {
 		name, url, want string
@@ -61,12 +63,13 @@ func TestPagesInABrowser(t *testing.T) {
 		{"landing", gateway + "/", "underlay gateway", 200},
 		{"landing-by-name", byName + "/", "underlay gateway", 200},
 		{"listing", listing, "Index of", 200},
+		{"shared", shared + "docs/", "Download all", 200},
 		{"data", gateway + "/ipfs/" + data + "/", "a piece of data", 200},
 		{"missing", listing + "film.mpeg", "There is no “film.mpeg” here", 404},
 		{"no-cid", gateway + "/ipfs/bafybroken", "incomplete or incorrect", 400},
 		{"nothing", gateway + "/nothing", "nothing at this address", 404},
 	} {
-		for _, width := range []int64{400, 1280} {
+		for _, width := range []int64{390, 1400} {
 			for _, scheme := range []string{"light", "dark"} {
 				name := fmt.Sprintf("%s-%d-%s", page.name, width, scheme)
 				t.Run(name, func(t *testing.T) {
@@ -76,6 +79,14 @@ func TestPagesInABrowser(t *testing.T) {
 		}
 	}
 	t.Run("keyboard", func(t *testing.T) { useKeyboard(b.In(t), listing) })
+	t.Run("shared", func(t *testing.T) {
+		b := b.In(t)
+		b.Goto(shared, 1400, "light")
+		const width = "document.images[0].decode().then(() => document.images[0].naturalWidth)"
+		if got := browser.Evaluate[int](b, width); got != 300 {
+			t.Errorf("the picture in the folder is %d pixels wide, want 300", got)
+		}
+	})
 	t.Run("image", func(t *testing.T) { showImage(b.In(t), gateway+"/ipfs/"+tree+"/picture.png") })
 	t.Run("video", func(t *testing.T) { seekInFilm(b.In(t), gateway+"/ipfs/"+tree+"/player.html") })
 	t.Run("websites", func(t *testing.T) { isolateSites(b.In(t), c, byName) })
