@@ -18,6 +18,11 @@ import (
 // request on loopback under a foreign name. The second kind comes from DNS rebinding.
 func Check(r *http.Request) error {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
+		if r.Header.Get("Sec-Fetch-Site") == "" { // browsers send it only with TLS or on loopback
+			return fmt.Errorf("cross-origin request from a page of %q to the host %q; a proxy in "+
+				"between must pass on the Host header (nginx: proxy_set_header Host $http_host)",
+				r.Header.Get("Origin"), r.Host)
+		}
 		return err
 	}
 	if fromBrowser(r) {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/underlay/underlay/proxy/origin"
@@ -67,5 +68,13 @@ func TestCheck(t *testing.T) {
 		if err := origin.Check(r); (err == nil) != c.passes {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestProxyThatReplacesTheHost(t *testing.T) {
+	r := httptest.NewRequest("POST", "http://upstream/ui/pins", nil)
+	r.Header.Set("Origin", "http://cluster.lan")
+	if err := origin.Check(r); err == nil || !strings.Contains(err.Error(), "pass on the Host") {
+		t.Errorf("got %v, want a refusal that names the remedy", err)
 	}
 }
