@@ -102,10 +102,12 @@ func (o Owner) Event(e Event) (_ Event, sees bool) {
 const (
 	ForRequest = "request " // of the pinning service
 	ForName    = "name "    // that somebody has published
+	ForBucket  = "bucket "  // of the S3 API
 )
 
 func belongsToThing(c Claim) bool {
-	return strings.HasPrefix(c.Owner, ForRequest) || strings.HasPrefix(c.Owner, ForName)
+	return strings.HasPrefix(c.Owner, ForRequest) || strings.HasPrefix(c.Owner, ForName) ||
+		strings.HasPrefix(c.Owner, ForBucket)
 }
 
 // AccountOf returns the account that a claim belongs to, for May.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"unicode/utf8"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -65,9 +66,7 @@ func (s *Store) Value(_ context.Context, key string) (Value, error) {
 // Values returns the values whose key begins with prefix, ordered by key, in the state of one
 // moment.
 func (s *Store) Values(ctx context.Context, prefix string) ([]Value, error) {
-	values, err := s.values(ctx, prefix, func(_ int, key []byte) bool {
-		return bytes.HasPrefix(key, []byte(prefix))
-	})
+	values, err := s.values(ctx, prefix, prefix+"\xff", math.MaxInt) // keys are UTF-8
 	if err != nil {
 		return nil, fmt.Errorf("read values of %s: %w", prefix, err)
 	}
@@ -77,29 +76,27 @@ func (s *Store) Values(ctx context.Context, prefix string) ([]Value, error) {
 // ValuesBetween returns the first limit values with from <= key < to, ordered by key, in the state
 // of one moment.
 func (s *Store) ValuesBetween(ctx context.Context, from, to string, limit int) ([]Value, error) {
-	values, err := s.values(ctx, from, func(taken int, key []byte) bool {
-		return taken < limit && string(key) < to
-	})
+	values, err := s.values(ctx, from, to, limit)
 	if err != nil {
 		return nil, fmt.Errorf("read values from %s to %s: %w", from, to, err)
 	}
 	return values, nil
 }
 
-// values reads the values from a key on, as long as more returns true for the next one.
-func (s *Store) values(ctx context.Context, from string,
-	more func(taken int, key []byte) bool) (values []Value, err error) {
+// values reads a range. The upper bound keeps the iterator out of deleted values after it.
+func (s *Store) values(ctx context.Context, from, to string,
+	limit int) (values []Value, err error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
 	defer s.mu.RUnlock()
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: valueKey(from),
-		UpperBound: []byte{keyValue + 1}})
+		UpperBound: valueKey(max(from, to))})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	for it.First(); it.Valid() && more(len(values), it.Key()[1:]); it.Next() {
+	for it.First(); it.Valid() && len(values) < limit; it.Next() {
 		if err := s.interrupted(ctx); err != nil {
 			return nil, err
 		}

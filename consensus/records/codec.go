@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strconv"
 )
 
 // Codec is the stored form of values.
@@ -21,20 +22,20 @@ func Bytes() Codec[[]byte] {
 // JSON stores values as JSON. Version 0 has no version in its form. With another one the value must
 // be an object, and gets the member "version" first.
 func JSON[T any](version int) Codec[T] {
+	head := `{"version":` + strconv.Itoa(version)
 	return Codec[T]{
 		Encode: func(value T) ([]byte, error) {
 			data, err := json.Marshal(value)
 			if err != nil || version == 0 {
 				return data, err
 			}
-			head := fmt.Sprintf(`{"version":%d`, version)
 			if rest := data[1:]; !bytes.Equal(rest, []byte("}")) {
 				return append([]byte(head+","), rest...), nil
 			}
 			return []byte(head + "}"), nil
 		},
 		Decode: func(data []byte) (value T, err error) {
-			if version > 0 {
+			if version > 0 && !bytes.HasPrefix(data, []byte(head+",")) {
 				var stored struct{ Version int }
 				if err := json.Unmarshal(data, &stored); err != nil {
 					return value, err

@@ -29,6 +29,7 @@ const (
 	Access    = "access"     // credentials
 	Address   = "address"    // labels and host names that lead to a published name
 	Audit     = "audit"      // the audit log
+	Bucket    = "bucket"     // buckets of the S3 API
 	By        = "by"         // the account behind a call; only in log entries
 	Cert      = "cert"       // certificates of the gateway, and its ACME account
 	Deny      = "deny"       // denied content
@@ -39,6 +40,7 @@ const (
 	Name      = "name"       // published names with their versions
 	NameLog   = "name-log"   // the history of published names
 	NameOwner = "name-owner" // the owners of IPNS names
+	Object    = "object"     // objects and uploads in buckets
 	PSA       = "psa"        // requests of the pinning service
 	Public    = "public"     // nodes of the public network that members have met
 	Purge     = "purge"      // changed names that the CDN may still have
@@ -55,6 +57,7 @@ func All() []Space {
 		{Name: Access, Guards: true, Usual: true},
 		{Name: Address},
 		{Name: Audit, Usual: true, Initial: true},
+		{Name: Bucket},
 		{Name: By, Usual: true, Initial: true, Unsaved: true},
 		{Name: Cert, Usual: true, Sealed: true},
 		{Name: Deny, Guards: true},
@@ -65,6 +68,7 @@ func All() []Space {
 		{Name: Name},
 		{Name: NameLog, Usual: true},
 		{Name: NameOwner},
+		{Name: Object},
 		{Name: PSA},
 		{Name: Public},
 		{Name: Purge, Usual: true, Unsaved: true},

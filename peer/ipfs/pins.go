@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -88,9 +89,31 @@ func (p *Pins) WhenBlocksFail(f func(error)) { p.pinner.lost.Store(&f) }
 
 // Lock locks this CID's local pin, and returns the unlock.
 func (p *Pins) Lock(c cid.Cid) (unlock func()) {
-	m := &p.locks[maphash.String(p.seed, c.KeyString())%uint64(len(p.locks))]
+	m := &p.locks[p.lockOf(c)]
 	m.Lock()
 	return m.Unlock
+}
+
+func (p *Pins) lockOf(c cid.Cid) uint64 {
+	return maphash.String(p.seed, c.KeyString()) % uint64(len(p.locks))
+}
+
+// LockAll is Lock for several CIDs, which may share a lock. It takes them in one order.
+func (p *Pins) LockAll(cids []api.Cid) (unlock func()) {
+	var locks []uint64
+	for _, c := range cids {
+		locks = append(locks, p.lockOf(c.Cid))
+	}
+	slices.Sort(locks)
+	locks = slices.Compact(locks)
+	for _, i := range locks {
+		p.locks[i].Lock()
+	}
+	return func() {
+		for _, i := range locks {
+			p.locks[i].Unlock()
+		}
+	}
 }
 
 // Status returns how the node pins c itself: recursively, directly or not. Indirect pins do not

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/peer/ahead"
 	"github.com/underlay/underlay/peer/placement"
@@ -107,7 +108,7 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 		p.o.Candidates(ctx))
 }
 
-// inUse refuses to unpin content that a published name keeps.
+// inUse refuses to unpin content that a published name or a bucket keeps.
 type inUse struct{ error }
 
 // HTTPStatus is the status of the APIs' answer.
@@ -116,20 +117,34 @@ func (inUse) HTTPStatus() int { return http.StatusConflict }
 // isVersion reports whether a claim belongs to a published name. It ends only with the version.
 func isVersion(c consensus.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForName) }
 
+// isObject reports whether a claim belongs to a bucket with objects. It ends only with them. A
+// restore may leave claims of buckets that have none.
+func (p *Pinset) isObject(ctx context.Context, c consensus.Claim) bool {
+	id, ok := strings.CutPrefix(c.Owner, consensus.ForBucket)
+	if !ok {
+		return false
+	}
+	below := space.Object + "/" + id + "/"
+	some, err := p.o.Consensus.ValuesBetween(consensus.WithStale(ctx), below, below+endOfKeys, 1)
+	return len(some) > 0 || err != nil
+}
+
 // release removes the claim of the owner of ctx from an entry. An owner without one removes all
-// claims that it may change, except those of published names. The error is state.ErrNotFound when
+// claims that it may change, except those of names and buckets. The error is state.ErrNotFound when
 // there is no pin.
 func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {
 		return e, state.ErrNotFound
 	}
+	isObject := func(c consensus.Claim) bool { return p.isObject(ctx, c) }
 	own := e.Of(who.Name).Defined()
 	rest := e.Without(func(c consensus.Claim) bool {
 		if own {
 			return c.Owner == who.Name
 		}
-		return !isVersion(c) && who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(c))
+		return !isVersion(c) && !isObject(c) &&
+			who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(c))
 	})
 	if len(rest.Claims) == len(e.Claims) {
 		e = e.Without(func(c consensus.Claim) bool { // the error must not name them
@@ -138,6 +153,10 @@ func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entr
 		if i := slices.IndexFunc(e.Claims, isVersion); i >= 0 {
 			return e, inUse{fmt.Errorf("%s is a version of the published name %s; \"underlay names rm\" "+
 				"removes that", e.Cid, e.Claims[i].Pin.Name)}
+		}
+		if i := slices.IndexFunc(e.Claims, isObject); i >= 0 {
+			return e, inUse{fmt.Errorf("%s was stored as %s; delete the objects of that bucket with this "+
+				"content, and their versions", e.Cid, e.Claims[i].Pin.Name)}
 		}
 		return e, notYours{e.Cid}
 	}

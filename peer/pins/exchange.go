@@ -11,24 +11,14 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
-// usesKey is the metadata of a claim whose owner uses the content several times.
-const usesKey = "uses"
-
 // Use is content that its owner uses once more, or once less.
-type Use struct {
-	Cid  api.Cid
-	Name string // of the pin
-	Less bool
-	// Anew is no further use. It gives the claim this name, and the account that pays now.
-	Anew bool
-	// Uploaded ends the claim of the caller on the content, if that ends within an hour anyway: it
-	// only protected an upload.
-	Uploaded bool
-}
+type Use = records.Use
 
 // Exchange commits the operations that decide returns, together with the claims of an owner on the
 // content that it uses more or less: all or none. The owner has one claim on a CID, however often
@@ -56,22 +46,22 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 			return nil, err
 		}
 	}
+	// The locks keep the local pins until this peer has applied the commit.
+	defer p.o.Node.LockAll(gained)()
 	for _, c := range gained {
 		pin := api.PinCid(c)
-		// The lock keeps the local pin until this peer has applied the commit.
-		defer p.o.Node.Lock(c.Cid)()
 		if err := p.o.Node.Pin(ctx, pin); err != nil {
 			return nil, err
 		}
 		local = append(local, pin)
 	}
-	var claimed []consensus.Entry
 	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
 		uses, ops, err := decide(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if claimed, err = p.claimUses(ctx, owner, uses); err != nil {
+		claimed, err := p.claimUses(ctx, owner, uses)
+		if err != nil {
 			return nil, err
 		}
 		for _, entry := range claimed {
@@ -86,19 +76,25 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 		return nil, fmt.Errorf("%w: committed, but not applied here: %w", consensus.ErrUnknownOutcome,
 			err)
 	}
-	return p.awaitAll(claimed, done.Index), nil
+	return p.awaitAll(ctx, gained, done.Index), nil
 }
 
-// awaitAll returns the function that waits for the holders of all pins.
-func (p *Pinset) awaitAll(entries []consensus.Entry, index uint64) func(context.Context) error {
+// awaitAll returns the function that waits for the holders of content that is here. That includes
+// content with an unchanged claim, because the request may repeat one whose wait has failed.
+func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
+	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
-	for _, entry := range entries {
-		if entry.Pin.Defined() {
+	var errs []error
+	for _, c := range gained {
+		entry, err := p.o.Consensus.Local().Entry(ctx, c)
+		if errs = append(errs, err); entry.Pin.Defined() {
 			waits = append(waits, p.awaitHolders(entry.Pin, index))
+		}
+		if !entry.Pin.Defined() || entry.Pin.IsRemotePin(p.o.ID) {
+			p.o.Reconciler.Hint(c.Cid) // it removes the local pin
 		}
 	}
 	return func(ctx context.Context) error {
-		var errs []error
 		for _, wait := range waits {
 			errs = append(errs, wait(ctx))
 		}
@@ -161,28 +157,24 @@ func temporary(owner string, now time.Time) func(consensus.Claim) bool {
 // useMore returns an entry whose owner uses the content so many times more.
 func (p *Pinset) useMore(ctx context.Context, entry consensus.Entry, owner, name string,
 	more int) (consensus.Entry, error) {
-	pin, count := entry.Of(owner), 0
-	if pin.Defined() {
-		count = 1
-		if n, err := strconv.Atoi(pin.Metadata[usesKey]); err == nil {
-			count = n
-		}
-	}
-	if count += more; count <= 0 {
+	pin := entry.Of(owner)
+	count := records.Uses(pin) + more
+	if count <= 0 {
 		return p.Relax(ctx, entry.Without(func(c consensus.Claim) bool { return c.Owner == owner })), nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
+		pin.Allocations = []peer.ID{p.o.ID} // preferred, because it has the blocks
 	} else if more == 0 {
-		pin.Name = name
+		pin.Name = cmp.Or(name, pin.Name)
 	}
 	pin.Metadata = maps.Clone(pin.Metadata)
-	delete(pin.Metadata, usesKey)
+	delete(pin.Metadata, records.UsesKey)
 	if count > 1 {
 		if pin.Metadata == nil {
 			pin.Metadata = make(map[string]string)
 		}
-		pin.Metadata[usesKey] = strconv.Itoa(count)
+		pin.Metadata[records.UsesKey] = strconv.Itoa(count)
 	}
 	return p.Claim(ctx, entry, owner, pin)
 }

@@ -87,6 +87,9 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 	pause func(context.Context) (resume func())) error {
 	defer p.o.Node.HoldPart(pin.Cid.Cid)()
 	whole, err := p.o.Node.Has(ctx, pin)
+	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
+		whole, err = p.o.Node.Whole(ctx, pin)
+	}
 	for !whole && err == nil {
 		var resume func()
 		progress := new(merkledag.ProgressTracker)
