@@ -52,6 +52,9 @@ test-rpc: build stock ## compare the RPC API with a plain kubo's, request by req
 test-rest: build stock ## compare the REST API, its Go client and ipfs-cluster-ctl with a stock cluster, request by request
 	go test -count 1 -timeout 10m ./test/restdiff
 
+test-s3: ## test S3 with an SDK, restic, rclone and versitygw's suite (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
+	go test -v -count 1 -timeout 1h ./test/s3test
+
 fuzz: ## run every fuzz target for so many seconds, all of them for no more than so many (FUZZ='10 60')
 	internal/tools/fuzz.sh $(FUZZ)
 
@@ -75,6 +78,10 @@ bench-gateway: ## compare the gateway with a bare net/http server, nginx and a p
 bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./test/stockbench
+
+bench-s3: ## compare S3 with the gateway and with SeaweedFS (BENCH_OBJECTS=5000 BENCH_MIB=100 BENCH_KEYS=1000000)
+	go test -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
+	go test -run '^$$' -bench List -timeout 1h ./proxy/buckets
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Grant is a token or a user.
+// Grant is a token, a user or an S3 key.
 type Grant struct {
 	ID        string    `json:"id,omitempty"` // of a token
 	Name      string    `json:"name"`
@@ -16,6 +16,7 @@ type Grant struct {
 	Expires   time.Time `json:"expires,omitzero"`
 	Parent    string    `json:"parent,omitempty"`  // the credential that issued the token
 	Account   string    `json:"account,omitempty"` // the ID of the account that it acts for
+	Bucket    string    `json:"bucket,omitempty"`  // the only one that an S3 key may use
 	Quota
 	Token string `json:"token,omitempty"` // the secret, only in the answer that creates it
 }

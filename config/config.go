@@ -21,6 +21,7 @@ type Config struct {
 	API             API           `yaml:"api"`
 	Access          Access        `yaml:"access"`
 	PSA             PSA           `yaml:"psa"`
+	S3              S3            `yaml:"s3"`
 	Cluster         Cluster       `yaml:"cluster"`
 	Storage         Storage       `yaml:"storage"`
 	Log             Log           `yaml:"log"`
@@ -111,6 +112,14 @@ type OIDC struct {
 	GroupsClaim      string `yaml:"groups_claim"`
 	// Groups has the scopes of each group, separated by blanks.
 	Groups map[string]string `yaml:"groups"`
+}
+
+// S3 configures the S3 API.
+type S3 struct {
+	Listen    string     `yaml:"listen"`
+	Domain    string     `yaml:"domain"`
+	Region    string     `yaml:"region"`
+	PublicURL weburl.URL `yaml:"public_url"`
 }
 
 // PSA configures the pinning service.

@@ -118,6 +118,13 @@ func table() []row {
 			"Others cannot sign in."},
 		{"psa.listen", "127.0.0.1:9097", "Address of the Pinning Service API, host:port; empty: only " +
 			"api.listen serves it, under /psa/."},
+		{"s3.listen", "", "Address of the S3 API, host:port, usually port 9098; empty: none. It uses " +
+			"the TLS settings of api."},
+		{"s3.domain", "", "Domain whose subdomains are buckets, such as s3.example.org; empty: only " +
+			"paths name buckets."},
+		{"s3.region", "us-east-1", "Region that clients must sign for; the same on all peers."},
+		{"s3.public_url", "", "URL that is printed with new keys, such as that of a load balancer; " +
+			"empty: that of s3.listen."},
 		{"cluster.listen", "[::]:9096", "Address for the other peers, host:port; [::] means all " +
 			"addresses, 0.0.0.0 those of IPv4."},
 		{"cluster.secret", "",

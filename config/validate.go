@@ -31,6 +31,7 @@ func (c Config) check() faults {
 	c.checkAccess(&fs)
 	c.checkPolicy(&fs)
 	c.Gateway.checkSites(&fs)
+	c.checkS3(&fs)
 	c.checkCluster(&fs)
 	checkWord(&fs, "log.level", c.Log.Level, "debug", "info", "warn", "error")
 	for _, name := range sortedKeys(c.Log.Levels) {
@@ -41,6 +42,16 @@ func (c Config) check() faults {
 	fs = append(fs, c.checkIPFS()...)
 	fs.locate(c.sources)
 	return fs
+}
+
+func (c Config) checkS3(fs *faults) {
+	checkURL(fs, "s3.public_url", c.S3.PublicURL)
+	if d := c.S3.Domain; d != "" && (hostNameProblem(d) != "" || strings.ContainsAny(d, "*:")) {
+		fs.add("s3.domain", "must be a host name such as s3.example.org")
+	}
+	if r := c.S3.Region; r == "" || strings.Trim(r, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
+		fs.add("s3.region", "must be small letters, digits and hyphens, such as us-east-1")
+	}
 }
 
 func (c Config) checkPeer(fs *faults) {
@@ -152,6 +163,7 @@ func (c Config) checkListeners(fs *faults) {
 		{"api.listen", c.API.Listen, false},
 		{"api.rest_listen", c.API.RESTListen, true},
 		{"psa.listen", c.PSA.Listen, true},
+		{"s3.listen", c.S3.Listen, true},
 		{"cluster.listen", c.Cluster.Listen, false},
 	} {
 		if l.addr == "" && l.optional {

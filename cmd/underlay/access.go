@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/console"
 	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/unfinished"
@@ -69,6 +70,7 @@ func (f accessFiles) tls() *tls.Config {
 type entrance struct {
 	registry *access.Registry
 	guard    *access.Guard
+	buckets  *buckets.Store
 }
 
 // openEntrance returns an error if other hosts can reach the private APIs and there is no
@@ -84,14 +86,16 @@ func openEntrance(conf config.Config, files accessFiles, p *peer.Peer,
 		logging.Named(logger, logging.Access)); err != nil {
 		return nil, err
 	}
+	e.buckets = newBuckets(p, e.registry)
 	terms := accessTerms(conf, files.tokens)
 	provider, err := oidcOptions(conf.Access.OIDC)
 	if err != nil {
 		return nil, cli.UsageError{Err: err}
 	}
 	e.guard = access.New(access.Options{
-		Registry: e.registry, Kubo: node.API.Authorizations, Terms: terms,
-		OIDC: provider, Belongings: belongings(p), Logger: logging.Named(logger, logging.Access),
+		Registry: e.registry, Kubo: node.API.Authorizations, Terms: terms, S3: s3Keys(conf, p),
+		OIDC: provider, Belongings: belongings(p, e.buckets),
+		Logger: logging.Named(logger, logging.Access),
 	})
 	if e.guard.Closed(terms) {
 		return nil, cli.UsageError{Err: errNobody(conf)}

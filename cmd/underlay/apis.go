@@ -27,6 +27,7 @@ import (
 type apis struct {
 	rpc     *rpc.API
 	rest    http.Handler
+	s3      http.Handler // nil: off
 	pinning *psa.Service
 	console *console.Console
 	surveys surveys
@@ -60,8 +61,14 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 		psa.Routes(), rpc.Commands())); err != nil {
 		return apis{}, err
 	}
+	objects, err := openS3(conf.S3, door, ready, env, logger)
+	if err != nil {
+		return apis{}, err
+	}
+	cluster.Buckets = door.buckets
 	clusterAPI := rest.New(cluster)
 	pages, err := console.New(console.Options{
+		Buckets:  door.buckets,
 		Overview: asked.overview, Pins: p.API(), Contents: about, Unfinished: left,
 		Names: p.Published(), AccountName: door.guard.AccountName,
 		Adder: rest.NewAdder(cluster), Commands: api.Clients, API: withCredentials(clusterAPI,
@@ -75,7 +82,7 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 		return apis{}, err
 	}
 	return apis{
-		rpc: api, rest: clusterAPI, moves: moving, pinning: psa.New(pinning),
+		rpc: api, rest: clusterAPI, moves: moving, pinning: psa.New(pinning), s3: objects,
 		console: pages, surveys: asked, unfinished: left.Handler(),
 		contents: about.Handler(), ready: ready,
 	}, nil
@@ -109,6 +116,10 @@ func (a apis) servers(conf config.Config, files accessFiles, p *peer.Peer, liste
 			servers = append(servers, proxy.NewServer(l, files.tls(), h, conf.ShutdownTimeout/2,
 				logging.Named(logger, logging.HTTP)).Serve)
 		}
+	}
+	if a.s3 != nil {
+		servers = append(servers, proxy.NewServer(listeners.s3, files.tls(), a.s3, conf.ShutdownTimeout/2,
+			logging.Named(logger, logging.HTTP)).Serve)
 	}
 	return servers
 }

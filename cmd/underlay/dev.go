@@ -143,6 +143,7 @@ type clusterFilePeer struct {
 	API     string `json:"api"`
 	REST    string `json:"rest"`
 	PSA     string `json:"psa"`
+	S3      string `json:"s3"`
 }
 
 func (c *devCluster) writeFile() error {
@@ -154,7 +155,7 @@ func (c *devCluster) writeFile() error {
 		}
 		file.Peers = append(file.Peers, clusterFilePeer{
 			Name: p.Name, ID: id, PID: p.pid(), Gateway: p.gatewayURL(), API: p.apiURL(), REST: p.restURL(),
-			PSA: p.psaURL(),
+			PSA: p.psaURL(), S3: p.s3URL(),
 		})
 	}
 	raw, err := json.MarshalIndent(file, "", "  ")
@@ -216,6 +217,8 @@ Clients of kubo and IPFS Cluster also work:
   curl -F file=@hello.txt '%[1]s/api/v0/add?cid-version=1'
   ipfs --api /ip4/127.0.0.1/tcp/%[4]d add hello.txt
   ipfs-cluster-ctl --host /ip4/127.0.0.1/tcp/%[5]d status
+So do clients of S3, with the settings from:
+  underlay s3 key create
 
 Data, settings and logs are in %[6]s.
 Ctrl-C stops all peers.

@@ -41,7 +41,7 @@ type devPeer struct {
 	Name string
 	dir  string
 
-	gateway, api, rest, psa, cluster, swarm int
+	gateway, api, rest, psa, s3, cluster, swarm int
 
 	tls bool // its private listeners speak HTTPS
 }
@@ -59,6 +59,7 @@ func (p devPeer) gatewayURL() string { return "http://" + loopback(p.gateway) }
 func (p devPeer) apiURL() string     { return p.scheme() + loopback(p.api) }
 func (p devPeer) restURL() string    { return p.scheme() + loopback(p.rest) }
 func (p devPeer) psaURL() string     { return p.scheme() + loopback(p.psa) }
+func (p devPeer) s3URL() string      { return p.scheme() + loopback(p.s3) }
 func (p devPeer) configFile() string { return filepath.Join(p.dir, "underlay.yaml") }
 func (p devPeer) logFile() string    { return filepath.Join(p.dir, "underlay.log") }
 
@@ -81,6 +82,7 @@ func newDevPeer(dir string, n, base int) devPeer {
 	for _, port := range []*int{&p.gateway, &p.api, &p.rest, &p.psa, &p.cluster, &p.swarm} {
 		*port += n * portStep
 	}
+	p.s3 = p.psa + 1
 	return p
 }
 
@@ -182,6 +184,7 @@ func (p devPeer) apply(settings map[string]any, members []string, secret string,
 	section(settings, "api")["listen"] = loopback(p.api)
 	section(settings, "api")["rest_listen"] = loopback(p.rest)
 	section(settings, "psa")["listen"] = loopback(p.psa)
+	section(settings, "s3")["listen"] = loopback(p.s3)
 	cluster := section(settings, "cluster")
 	cluster["listen"] = loopback(p.cluster)
 	cluster["peers"] = members
@@ -249,7 +252,7 @@ func (l devLayout) checkPorts() error {
 	var ports []string
 	var reason error
 	for _, p := range l.peers {
-		for _, port := range []int{p.gateway, p.api, p.rest, p.psa, p.cluster, p.swarm} {
+		for _, port := range []int{p.gateway, p.api, p.rest, p.psa, p.s3, p.cluster, p.swarm} {
 			listener, err := net.Listen("tcp", loopback(port))
 			if err == nil {
 				err = listener.Close()

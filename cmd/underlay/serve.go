@@ -70,7 +70,7 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 	inside := []func(context.Context) error{
 		p.Serve, env.figures.History.Serve, denied.serve, door.registry.Serve,
 		func(ctx context.Context) error {
-			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private)...)
+			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private, door)...)
 		},
 		private.surveys.copies.Serve, private.moves.Serve,
 		proxy.NewServer(p.Calls(), nil, env.requests("members", false, logger, members),
@@ -112,11 +112,11 @@ func prepare(conf *config.Config, logger *slog.Logger) (files accessFiles, set *
 func logServing(conf config.Config, p *peer.Peer, logger *slog.Logger) {
 	logger.Info("serving", "peer", p.ID(), "node", p.Node().Identity, "data", conf.DataDir,
 		"gateway", conf.Gateway.Listen, "api", conf.API.Listen, "rest", conf.API.RESTListen, "psa",
-		conf.PSA.Listen)
+		conf.PSA.Listen, "s3", conf.S3.Listen)
 }
 
-// listenerSet holds a peer's HTTP listeners; tls, rest and psa are nil when they are off.
-type listenerSet struct{ gateway, tls, api, rest, psa net.Listener }
+// listenerSet holds a peer's HTTP listeners; tls, rest, psa and s3 are nil when they are off.
+type listenerSet struct{ gateway, tls, api, rest, psa, s3 net.Listener }
 
 func listen(conf config.Config) (set *listenerSet, err error) {
 	set = &listenerSet{}
@@ -134,6 +134,7 @@ func listen(conf config.Config) (set *listenerSet, err error) {
 		{"api.listen", conf.API.Listen, &set.api},
 		{"api.rest_listen", conf.API.RESTListen, &set.rest},
 		{"psa.listen", conf.PSA.Listen, &set.psa},
+		{"s3.listen", conf.S3.Listen, &set.s3},
 	} {
 		if l.addr == "" {
 			continue
@@ -148,7 +149,7 @@ func listen(conf config.Config) (set *listenerSet, err error) {
 // Close closes all listeners. The servers may have closed some already.
 func (s *listenerSet) Close() error {
 	var errs []error
-	for _, l := range []net.Listener{s.gateway, s.tls, s.api, s.rest, s.psa} {
+	for _, l := range []net.Listener{s.gateway, s.tls, s.api, s.rest, s.psa, s.s3} {
 		if l == nil {
 			continue
 		}

@@ -571,6 +571,117 @@ paths:
           description: The credential.
           content:
             application/json: { schema: { $ref: "#/components/schemas/Self" } }
+  /buckets:
+    get:
+      operationId: buckets
+      summary: List the caller's buckets of the S3 API; all for an administrator.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Bucket" } } }
+        "503": { $ref: "#/components/responses/Error" }
+  /buckets/{name}:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    get:
+      operationId: bucket
+      summary: Show a bucket, and count its objects.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "404": { $ref: "#/components/responses/Error" }
+  /buckets/{name}/snapshot:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: snapshotBucket
+      summary: Pin its objects as a folder.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "404": { $ref: "#/components/responses/Error" }
+        "507": { $ref: "#/components/responses/Error" }
+  /buckets/{name}/give:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: giveBucket
+      summary: Hand it over to the account with a name or ID.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [account], properties: { account: { type: string } } }
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+  /access/s3keys:
+    get:
+      operationId: s3Keys
+      summary: List the keys of the S3 API without their secrets.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Credential" } } }
+        "401": { $ref: "#/components/responses/Error" }
+    post:
+      operationId: makeS3Key
+      summary: Create a key. Only this answer contains its secret.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/S3Wish" }
+      responses:
+        "201":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Credential" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+  /access/s3keys/{id}:
+    parameters:
+      - { name: id, in: path, required: true, schema: { type: string } }
+    get:
+      operationId: s3Key
+      summary: Show a key.
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Credential" } }
+        "404": { $ref: "#/components/responses/Error" }
+    put:
+      operationId: changeS3Key
+      summary: Change the given fields.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: "#/components/schemas/Wish" }
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Credential" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: revokeS3Key
+      summary: Revoke it. The buckets stay.
+      responses:
+        "204": { description: No peer accepts the key any more. }
+        "404": { $ref: "#/components/responses/Error" }
   /access/tokens:
     get:
       operationId: tokens
@@ -1234,6 +1345,31 @@ components:
         max_bytes: { type: integer }
         used: { $ref: "#/components/schemas/Usage" }
         token: { type: string, description: "Secret of a token, only when it is created." }
+        bucket: { type: string, description: The only one that an S3 key may use. }
+        secret: { type: string, description: Of a new S3 key. }
+        endpoint: { type: string, description: For a new S3 key. }
+        region: { type: string, description: For a new S3 key. }
+    S3Wish:
+      type: object
+      description: Also takes the fields of Wish. The default is add and pin, for the caller's account.
+      properties:
+        bucket: { type: string }
+        id: { type: string, description: An access key to import. }
+        secret: { type: string, description: Its secret. }
+    Bucket:
+      type: object
+      required: [name, account, created]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        account: { type: string }
+        created: { type: string, format: date-time }
+        versioning: { type: string, enum: [Enabled, Suspended] }
+        website: { type: string, description: IPNS name of the published name that follows it. }
+        problem: { type: string, description: Why the last change was not published. }
+        objects: { type: integer }
+        bytes: { type: integer }
+        cid: { type: string, description: Of a snapshot. }
     Account:
       type: object
       required: [id, name]

@@ -35,6 +35,11 @@ func newAPI(g *Guard) http.Handler {
 		"GET /access/tokens/{id}":    a.get(tokenKeys),
 		"PUT /access/tokens/{id}":    a.change(tokenKeys),
 		"DELETE /access/tokens/{id}": a.remove(tokenKeys),
+		"GET /access/s3keys":         a.list(s3Keys),
+		"POST /access/s3keys":        a.makeS3Key,
+		"GET /access/s3keys/{id}":    a.get(s3Keys),
+		"PUT /access/s3keys/{id}":    a.change(s3Keys),
+		"DELETE /access/s3keys/{id}": a.remove(s3Keys),
 		"GET /access/users":          a.list(userKeys),
 		"POST /access/users":         a.makeUser,
 		"GET /access/users/{id}":     a.get(userKeys),
@@ -109,8 +114,8 @@ func refusalOf(err error) *refusal {
 func (a accessAPI) show(ctx context.Context, c *credential) (wire.Grant, error) {
 	g := wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
-	if c.isToken() {
-		g.ID = c.id()
+	if c.isToken() || c.isS3() {
+		g.ID, g.Bucket = c.id(), c.Bucket
 	}
 	if c.Parent != "" {
 		g.Parent = (&credential{key: c.Parent}).String()

@@ -43,6 +43,9 @@ type record struct {
 	Publishes string `json:"publishes,omitempty"`
 	// ParentHash is the parent's hash at that time. A new password makes the token invalid.
 	ParentHash []byte `json:"parent_hash,omitempty"`
+	// Sealed is the secret of an S3 key, and Bucket the only one that it may use.
+	Sealed []byte `json:"sealed,omitempty"`
+	Bucket string `json:"bucket,omitempty"`
 	limits
 }
 
@@ -57,16 +60,16 @@ func (c *credential) isToken() bool { return strings.HasPrefix(c.key, tokenKeys)
 
 // id returns the ID of a token or the name of a user.
 func (c *credential) id() string {
-	if c.isToken() {
-		return strings.TrimPrefix(c.key, tokenKeys)
-	}
-	return strings.TrimPrefix(strings.TrimPrefix(c.key, userKeys), personKeys)
+	_, id, _ := strings.Cut(strings.TrimPrefix(c.key, prefix), "/")
+	return id
 }
 
 func (c *credential) String() string {
 	switch {
 	case c.isToken():
 		return KindToken + " " + c.id()
+	case c.isS3():
+		return KindS3 + " " + c.id()
 	case strings.HasPrefix(c.key, personKeys):
 		return KindOIDC + " " + c.id()
 	}
@@ -120,7 +123,7 @@ func newSnapshot(values []consensus.Value) (*snapshot, []error) {
 				b.accounts[id] = a
 			}
 		default:
-			b.exists = true
+			b.exists = b.exists || !strings.HasPrefix(v.Key, s3Keys)
 			c := &credential{key: v.Key, revision: v.Revision}
 			if err = decodeRecord(v, &c.record, &c.Version); err == nil {
 				b.byKey[v.Key] = c
@@ -168,7 +171,7 @@ func (b *snapshot) find(key string) *credential {
 // admins reports whether a credential with the scope admin is left, without a given one.
 func (b *snapshot) admins(now time.Time, without string) bool {
 	for key, c := range b.byKey {
-		if key != without && c.Parent == "" && c.Scopes.allows(Admin) && !c.expired(now) {
+		if key != without && c.Parent == "" && !c.isS3() && c.Scopes.allows(Admin) && !c.expired(now) {
 			return true
 		}
 	}

@@ -22,6 +22,7 @@ const peerHeader = "X-Underlay-Peer"
 // Options configure a Guard. Registry is required.
 type Options struct {
 	Registry *Registry
+	S3       S3
 	Kubo     map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
 	Terms
 	OIDC       OIDC
@@ -54,6 +55,7 @@ type terms struct {
 // Guard authorizes requests to the private APIs. Any goroutine may use it.
 type Guard struct {
 	registry  *Registry
+	s3        S3
 	kubo      []kuboUser
 	terms     atomic.Pointer[terms]
 	logger    *slog.Logger
@@ -69,7 +71,7 @@ type Guard struct {
 // New returns a guard.
 func New(o Options) *Guard {
 	g := &Guard{
-		registry: o.Registry, kubo: newKuboUsers(o.Kubo), logger: o.Logger,
+		registry: o.Registry, kubo: newKuboUsers(o.Kubo), logger: o.Logger, s3: o.S3,
 		needs: newNeeds(), passwords: newPasswords(), attempts: newAttempts(time.Now),
 		provider: newProvider(o.OIDC), belongings: o.Belongings,
 	}

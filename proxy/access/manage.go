@@ -91,7 +91,7 @@ func (a accessAPI) add(ctx context.Context, c *credential, w wire.GrantRequest) 
 		switch {
 		case b.byKey[c.key] != nil:
 			return nil, refuse(http.StatusConflict, "%s already exists", c)
-		case first && !c.Scopes.allows(Admin):
+		case first && !c.isS3() && !c.Scopes.allows(Admin):
 			return nil, refuse(http.StatusBadRequest, "scopes: the first credential must have admin, "+
 				"because "+
 				"otherwise nobody could create another")
@@ -189,6 +189,8 @@ func checkChange(w wire.GrantRequest, below, id string) error {
 		return refuse(http.StatusBadRequest, "name: a user cannot be renamed")
 	case below == tokenKeys && w.Password != "":
 		return refuse(http.StatusBadRequest, "password: a token has none")
+	case below == s3Keys && w.Name+w.Password != "":
+		return refuse(http.StatusBadRequest, "an S3 key has no password, and cannot be renamed")
 	case below == tokenKeys && w.Name != "":
 		return refuse(http.StatusBadRequest, "name: a token cannot be renamed")
 	}
@@ -264,7 +266,7 @@ func (a accessAPI) mayLose(b *snapshot, c *credential, r *http.Request) error {
 		return nil
 	}
 	now := a.guard.now()
-	if !c.Scopes.allows(Admin) || c.expired(now) || b.admins(now, c.key) {
+	if c.isS3() || !c.Scopes.allows(Admin) || c.expired(now) || b.admins(now, c.key) {
 		return nil
 	}
 	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; use "+

@@ -81,7 +81,8 @@ func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, e
 	r := &Registry{values: values, peers: peers, logger: logger, now: time.Now,
 		aged: make(chan struct{}, 1), compare: make(chan struct{}, 1)}
 	r.running.requests = make(map[*inFlight]struct{})
-	r.known.Store(&known{snapshot: &snapshot{}})
+	empty, _ := newSnapshot(nil) // it has the operator's account
+	r.known.Store(&known{snapshot: empty})
 	if _, err := r.read(context.Background(), time.Time{}); err != nil {
 		return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
 	}

@@ -14,7 +14,8 @@ import (
 // credentials gets no others, because they may have been revoked since the backup.
 func Restores(here []string, force bool) func(key string) bool {
 	isCredential := func(key string) bool {
-		return strings.HasPrefix(key, tokenKeys) || strings.HasPrefix(key, userKeys)
+		return strings.HasPrefix(key, tokenKeys) || strings.HasPrefix(key, userKeys) ||
+			strings.HasPrefix(key, s3Keys)
 	}
 	closed := force && slices.ContainsFunc(here, isCredential)
 	return func(key string) bool {

@@ -160,6 +160,16 @@ func routeTable() []rows {
 		{Row{Needs: Add | Pin, On: "names", Does: looks}, `
 			POST /names/{name}
 			DELETE /names/{name}`},
+		{Row{Needs: Read, On: "one's own buckets"}, `
+			GET /buckets
+			GET /buckets/{name}
+			GET /ui/buckets
+			GET /ui/buckets/{bucket}`},
+		{Row{Needs: Add | Pin, On: "one's own buckets"}, `
+			POST /buckets/{name}/snapshot
+			POST /ui/buckets
+			POST /ui/buckets/{rest...}`},
+		{Row{Needs: Admin, On: "buckets"}, `POST /buckets/{name}/give`},
 		{Row{Needs: Read, On: "the denylist", Shared: true}, `GET /deny`},
 		{Row{Needs: Admin, On: "the denylist"}, `
 			POST /deny

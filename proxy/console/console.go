@@ -10,6 +10,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/origin"
 )
@@ -27,6 +28,7 @@ type Options struct {
 	Overview   Overview
 	Pins       Pins
 	Names      Names
+	Buckets    *buckets.Store
 	Contents   Contents
 	Unfinished Unfinished
 	Adder      Adder
@@ -121,7 +123,7 @@ type route struct {
 
 // routes lists all routes. Package access has the scopes that each one requires.
 func (c *Console) routes() []route {
-	return append(c.placeRoutes(), []route{
+	return append(append(c.placeRoutes(), c.bucketRoutes()...), []route{
 		{"GET", Root + "{$}", c.overview},
 		{"POST", Root + "retry", c.retry},
 		{"GET", pinsRoot, c.pinList},

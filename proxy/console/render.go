@@ -51,6 +51,7 @@ func navigation() []link {
 	return []link{
 		{Root, "overview", "Overview"},
 		{pinsRoot, "content", "Content"},
+		{bucketsRoot, "archive", "Buckets"},
 		{historyRoot, "history", "History"},
 		{Root + "health", "health", "Health"},
 		{adminRoot, "admin", "Admin"},

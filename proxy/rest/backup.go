@@ -93,6 +93,9 @@ func (a *handlers) restore(w http.ResponseWriter, r *http.Request) error {
 	defer file.Close()
 	job := restoreJob{pinset: a.Pinset, pinsOnly: pinsOnly || summary.Values == 0}
 	err = job.run(r.Context(), file, summary, force)
+	if err == nil && a.Buckets != nil {
+		err = a.Buckets.Recount(r.Context())
+	}
 	if err != nil && job.done != (wire.Restored{}) {
 		err = fmt.Errorf("restored %d of %d pins; repeating is safe: %w", job.done.Pins,
 			summary.Pins, err)

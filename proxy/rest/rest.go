@@ -14,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/consistency"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
@@ -35,6 +36,7 @@ type Options struct {
 	Denylist Denylist
 	Names    Names
 	Audit    Audit
+	Buckets  *buckets.Store // nil only where its routes are not used
 	Peers    member.Peers
 	// Consensus returns this peer's part in the consensus.
 	Consensus func() consensus.Status
@@ -164,6 +166,10 @@ func (a *handlers) routes() []route {
 		{"GET", member.ConsensusPath, a.addressed(a.consensus)},
 		{"GET", "/monitor/metrics", a.metricNames},
 		{"GET", "/monitor/metrics/{name}", a.metrics},
+		{"GET", "/buckets", a.buckets},
+		{"GET", "/buckets/{name}", a.onBucket(countBucket)},
+		{"POST", "/buckets/{name}/snapshot", a.onBucket(snapshotBucket)},
+		{"POST", "/buckets/{name}/give", a.onBucket(giveBucket)},
 		{"GET", "/deny", a.denied},
 		{"POST", "/deny", a.deny},
 		{"DELETE", "/deny", a.allow},

@@ -39,6 +39,7 @@ type Peer struct {
 	API     string `json:"api"`
 	REST    string `json:"rest"`
 	PSA     string `json:"psa"`
+	S3      string `json:"s3"`
 
 	dir     string
 	program string   // runs from the next start on; empty: the binary under test

@@ -120,7 +120,7 @@ func TestOpenAPI(t *testing.T) {
 	} {
 		check(e)
 	}
-	for _, e := range accessExamples(t, c) {
+	for _, e := range append(s3Examples(c), accessExamples(t, c)...) {
 		check(e)
 	}
 	expectAllTested(t, doc)
@@ -135,6 +135,25 @@ func expectAllTested(t *testing.T, doc *openapi3.T) {
 				t.Errorf("this test has no example of %s %s", method, path)
 			}
 		}
+	}
+}
+
+// s3Examples creates a bucket, and returns examples for the routes about buckets and their keys.
+func s3Examples(c *Cluster) []example {
+	c.must(c.Peers[0].Do(http.MethodPost, c.Peers[0].API+"/ui/buckets?name=photos"))
+	return []example{
+		{"makeS3Key", http.MethodPost, "/access/s3keys", `{"id": "old", "secret": "long enough"}`, 201},
+		{"makeS3Key", http.MethodPost, "/access/s3keys", `{"id": "old"}`, 400},
+		{"s3Keys", http.MethodGet, "/access/s3keys", "", 200},
+		{"s3Key", http.MethodGet, "/access/s3keys/old", "", 200},
+		{"changeS3Key", http.MethodPut, "/access/s3keys/old", `{"scopes": ["read"]}`, 200},
+		{"revokeS3Key", http.MethodDelete, "/access/s3keys/old", "", 204},
+		{"buckets", http.MethodGet, "/buckets", "", 200},
+		{"bucket", http.MethodGet, "/buckets/photos", "", 200},
+		{"bucket", http.MethodGet, "/buckets/none", "", 404},
+		{"snapshotBucket", http.MethodPost, "/buckets/photos/snapshot", "", 200},
+		{"giveBucket", http.MethodPost, "/buckets/photos/give", `{"account": "old"}`, 200},
+		{"giveBucket", http.MethodPost, "/buckets/photos/give", `{"account": "nobody"}`, 400},
 	}
 }
 

@@ -57,7 +57,7 @@ func localURL(port int) string  { return "http://" + localAddr(port) }
 // uses those at the offsets of `underlay dev`.
 func free(base int) bool {
 	for port := base; port < base+portsOfCluster; port += 100 {
-		for _, offset := range []int{1, 80, 94, 95, 96, 97} {
+		for _, offset := range []int{1, 80, 94, 95, 96, 97, 98} {
 			l, err := net.Listen("tcp", localAddr(port+offset))
 			if err != nil {
 				return false

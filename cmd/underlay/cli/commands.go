@@ -51,7 +51,7 @@ func Complete(root *cobra.Command, env Environment) {
 		&cobra.Group{ID: GroupMend, Title: "Back up and repair:"})
 	for _, cmd := range []*cobra.Command{
 		statusCommand(g), addCommand(g), publishCommand(g), namesCommand(g),
-		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g),
+		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g), s3Command(g),
 		peersCommand(g), idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		tokenCommand(g), userCommand(g), denyCommand(g), useCommand(g),
 		secretCommand(g), accountCommand(g),

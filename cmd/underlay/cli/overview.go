@@ -19,6 +19,8 @@ type overview struct {
 	Term   uint64         `json:"term"`
 	Pins   pinCount       `json:"pins"`
 	Peers  []peerOverview `json:"peers"`
+	// Buckets has the names of the buckets of the S3 API.
+	Buckets []string `json:"buckets,omitempty"`
 	// Alerts are sorted by severity.
 	Alerts []client.Alert `json:"alerts"`
 }
@@ -75,6 +77,12 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 		return o, err
 	}
 	o.Asked, o.Leader, o.Term, o.Alerts = seen.Asked, seen.Leader, seen.Term, seen.Alerts
+	if o.Leader != "" {
+		all, _ := s.api.Buckets(ctx) // a peer of an earlier release has none
+		for _, b := range all {
+			o.Buckets = append(o.Buckets, b.Name)
+		}
+	}
 	at := make(map[string]*peerOverview)
 	o.Peers = make([]peerOverview, len(seen.Peers))
 	for i, p := range seen.Peers {
@@ -173,6 +181,11 @@ func (o overview) print(s *session) error {
 	}
 	s.printf("Peer    %s at %s", asked, o.API)
 	s.printf("Leader  %s", leader)
+	if n := len(o.Buckets); n > 5 {
+		s.printf("Buckets %d: %s, ...", n, strings.Join(o.Buckets[:5], ", "))
+	} else if n > 0 {
+		s.printf("Buckets %d: %s", n, strings.Join(o.Buckets, ", "))
+	}
 	s.printf("Pins    %d: %d held, %d in progress, %d failing", o.Pins.Total, o.Pins.Held,
 		o.Pins.InProgress, o.Pins.Failing)
 	s.printf("        %s\n", o.meaning())

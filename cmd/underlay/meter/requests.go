@@ -15,6 +15,7 @@ const (
 	apiRPC     = "rpc"
 	apiREST    = "rest"
 	apiPSA     = "psa"
+	apiS3      = "s3"
 )
 
 // psaPath is the path of the pinning service on api.listen.
@@ -41,6 +42,13 @@ func (m *Meter) Private(tables *access.Guard, next http.Handler) http.Handler {
 func (m *Meter) Pinning(tables *access.Guard, next http.Handler) http.Handler {
 	return m.requests.Wrap(func(r *http.Request) (api, handler string) {
 		return apiPSA, cmp.Or(tables.Route(r.Method, psaPath+r.URL.Path), "other")
+	}, next)
+}
+
+// S3 counts the requests of the S3 API by their kind of target.
+func (m *Meter) S3(target func(*http.Request) string, next http.Handler) http.Handler {
+	return m.requests.Wrap(func(r *http.Request) (api, handler string) {
+		return apiS3, target(r)
 	}, next)
 }
 

@@ -1,0 +1,42 @@
+package api
+
+import "time"
+
+// Bucket is a bucket of the S3 API.
+type Bucket struct {
+	Name       string    `json:"name"`
+	Account    string    `json:"account"` // the ID of its owner
+	Created    time.Time `json:"created"`
+	Versioning string    `json:"versioning,omitempty"` // Enabled or Suspended
+	// Website is the IPNS name of the published name that follows the bucket.
+	Website string `json:"website,omitempty"`
+	// Problem is the reason why the last change was not published.
+	Problem string `json:"problem,omitempty"`
+	// Objects and Bytes count the latest versions. Lists of buckets lack them.
+	Objects *uint64 `json:"objects,omitempty"`
+	Bytes   *uint64 `json:"bytes,omitempty"`
+	// Cid is the folder with its objects, in the answer to POST /buckets/NAME/snapshot.
+	Cid string `json:"cid,omitempty"`
+}
+
+// BucketRequest is the body of POST /buckets/NAME/give.
+type BucketRequest struct {
+	Account string `json:"account"` // name or ID
+}
+
+// S3KeyRequest creates a key of the S3 API. Without For it acts for the account of the caller.
+type S3KeyRequest struct {
+	GrantRequest
+	Bucket string `json:"bucket,omitempty"` // the only one that the key may use
+	// ID and Secret import a key that clients have already. Without For it gets an account of its own.
+	ID     string `json:"id,omitempty"`
+	Secret string `json:"secret,omitempty"`
+}
+
+// S3Key is a new key with all that a client needs. Its ID is the access key.
+type S3Key struct {
+	Grant
+	Secret   string `json:"secret"`
+	Endpoint string `json:"endpoint"` // empty: the peer that answered does not serve S3
+	Region   string `json:"region"`
+}

@@ -1,0 +1,106 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"net/http"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// KindS3 is a key of the S3 API. It opens no other API, so it does not end the free access to
+// those.
+const KindS3 = "s3"
+
+// s3Keys is followed by an access key.
+const s3Keys = prefix + "s3/"
+
+// S3 configures the keys of the S3 API.
+type S3 struct {
+	Sealer           records.Sealer // signatures need the secrets themselves, not their hashes
+	Endpoint, Region string         // for the holder of a new key
+}
+
+// S3Key is a valid key of the S3 API.
+type S3Key struct {
+	ID, Secret      string
+	Owner           consensus.Owner
+	Bucket          string // the only one that it may use; empty: any
+	Writes, Creates bool   // it may change buckets; it may make new ones
+}
+
+func (c *credential) isS3() bool { return strings.HasPrefix(c.key, s3Keys) }
+
+// S3Key returns the key with an ID. The status of the error is 403 if there is no valid one.
+func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
+	b, err := g.registry.current(ctx)
+	if err != nil {
+		return S3Key{}, unavailable(err)
+	}
+	c := b.find(s3Keys + id)
+	if c == nil || c.expired(g.now()) || !c.Scopes.allows(Read) {
+		return S3Key{}, refuse(http.StatusForbidden, "the key is unknown, expired or revoked")
+	}
+	secret, err := g.s3.Sealer.Open(c.key, c.Sealed)
+	return S3Key{ID: c.id(), Secret: string(secret), Owner: c.owner(), Bucket: c.Bucket,
+		Writes: c.Scopes.allows(Pin), Creates: c.Scopes.allows(Add | Pin)}, err
+}
+
+// HasAccount reports whether an account has this ID.
+func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
+
+// Owner returns an account with its quota, confined to its own things.
+func (r *Registry) Owner(id string) consensus.Owner {
+	o := consensus.Owner{Name: id, Confined: true, Apart: r.tenants()}
+	if a := r.cached().accounts[id]; a != nil {
+		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
+	}
+	return o
+}
+
+func (a accessAPI) makeS3Key(r *http.Request) (int, any, error) {
+	var w wire.S3KeyRequest
+	if err := decode(r, &w); err != nil {
+		return 0, nil, err
+	}
+	who := IdentityOf(r.Context())
+	if w.ID == "" && w.Secret == "" {
+		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
+		w.For = cmp.Or(w.For, who.Owner().Name, consensus.ByCluster)
+	}
+	c := &credential{key: s3Keys + w.ID, record: record{Name: cmp.Or(w.Name, w.ID), Scopes: Add | Pin,
+		Bucket: w.Bucket, Created: a.stamp(), CreatedBy: who.String()}}
+	err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames), c.apply(w.GrantRequest, a.guard.now()))
+	if err == nil {
+		c.Sealed = a.guard.s3.Sealer.Seal(c.key, []byte(w.Secret))
+		err = a.add(r.Context(), c, w.GrantRequest)
+	}
+	if err != nil {
+		return 0, nil, err
+	}
+	shown, err := a.show(r.Context(), c)
+	return http.StatusCreated, wire.S3Key{Grant: shown, Secret: w.Secret,
+		Endpoint: a.guard.s3.Endpoint,
+		Region:   a.guard.s3.Region}, err
+}
+
+func checkS3Key(w wire.S3KeyRequest) error {
+	switch {
+	case checkName(w.ID, "._-") != nil || w.ID == consensus.ByCluster ||
+		strings.HasPrefix(w.ID, "ASIA"):
+		return refuse(http.StatusBadRequest,
+			"id: must be 1 to 64 letters, digits and . _ -, and neither "+
+				"be cluster nor begin with ASIA, as temporary keys do")
+	case len(w.Secret) < 8 || len(w.Secret) > 128:
+		return refuse(http.StatusBadRequest, "secret: must have 8 to 128 bytes")
+	case w.Password != "":
+		return refuse(http.StatusBadRequest, "password: an S3 key has none")
+	case w.Bucket != "" && checkName(w.Bucket, ".-") != nil:
+		return refuse(http.StatusBadRequest, "bucket: must be the name of a bucket, without s3://")
+	}
+	return nil
+}

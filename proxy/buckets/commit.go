@@ -1,0 +1,141 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// batch is the number of records that a bulk change commits together.
+const batch = 250
+
+// change collects the parts of one commit.
+type change struct {
+	*Bucket
+	uses []records.Use
+	ops  []consensus.Op
+	err  error // of a record that cannot be encoded, or has a damaged CID
+}
+
+func (c *change) add(op consensus.Op, err error) {
+	c.ops, c.err = append(c.ops, op), errors.Join(c.err, err)
+}
+
+// use applies u to each CID of a record.
+func (c *change) use(content Content, u records.Use) {
+	for _, text := range []string{content.Cid, content.Imported} {
+		if text != "" {
+			var err error
+			u.Cid, err = api.DecodeCid(text)
+			c.uses, c.err = append(c.uses, u), errors.Join(c.err, err)
+		}
+	}
+}
+
+// maxPinName is the longest name of a pin that kubo's clients accept.
+const maxPinName = 255
+
+// claim uses content once more. The first use names the pin.
+func (c *change) claim(content Content, key string) {
+	name := "s3://" + c.Name + "/" + key
+	c.use(content, records.Use{Name: strings.ToValidUTF8(name[:min(len(name), maxPinName)], "")})
+}
+
+func (c *change) release(content Content) { c.use(content, records.Use{Less: true}) }
+
+// exchange stores content, unless store is nil, and commits the change that decide collects. decide
+// may be called several times.
+func (b *Bucket) exchange(ctx context.Context, store storing,
+	decide func(context.Context, *change) error) error {
+	return b.s.o.Pins.Keep(b.acting(ctx), consensus.ForBucket+b.ID, store,
+		func(ctx context.Context) ([]records.Use, []consensus.Op, error) {
+			c := &change{Bucket: b}
+			err := decide(ctx, c)
+			return c.uses, c.ops, errors.Join(err, c.err)
+		})
+}
+
+// commit is exchange for a bucket that must still exist afterwards. decide gets its latest
+// settings.
+func (b *Bucket) commit(ctx context.Context, store storing,
+	decide func(context.Context, *change) error) error {
+	var noted bool
+	err := b.exchange(ctx, store, func(ctx context.Context, c *change) (err error) {
+		if c.Bucket, err = b.again(ctx); err != nil {
+			return err
+		}
+		err = decide(ctx, c)
+		if noted = c.Site.On; noted && len(c.ops) > 0 {
+			c.add(b.note(siteNotes), nil)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	now, err := b.again(ctx)
+	if err == nil && now.Closing { // any change of the settings cancels the removal
+		err = now.Change(ctx, func(*Settings) error { return nil })
+	}
+	switch {
+	case errors.Is(err, ErrNoBucket):
+		return errors.Join(err, b.sweep(ctx))
+	case err == nil && now.Site.On && !noted:
+		return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
+	}
+	return err
+}
+
+// eachRecord commits what f collects for each record of the bucket, in batches.
+func (b *Bucket) eachRecord(ctx context.Context, f func(*change, records.Record[Content])) error {
+	all := table[Content](b.s.o.State, "")
+	for from := b.below(""); ; {
+		var page []consensus.Value
+		err := b.exchange(ctx, nil, func(ctx context.Context, c *change) (err error) {
+			page, err = b.s.o.State.ValuesBetween(ctx, from, b.below(last), batch)
+			found, faults := all.Read(page)
+			for _, r := range found {
+				f(c, r)
+			}
+			return errors.Join(err, faults)
+		})
+		if err != nil || len(page) < batch {
+			return err
+		}
+		from = page[len(page)-1].Key + first
+	}
+}
+
+// sweep deletes the records of a removed bucket, and releases their content.
+func (b *Bucket) sweep(ctx context.Context) error {
+	return b.eachRecord(ctx, func(c *change, r records.Record[Content]) {
+		c.release(r.Value)
+		c.add(consensus.DelValueOp(r.ID).IfRevision(r.Revision), nil)
+	})
+}
+
+// Give hands the bucket and its website over to the account with a name or ID, whose quota must
+// have room. After a failure some content still counts for the earlier account, until Give is
+// repeated.
+func (b *Bucket) Give(ctx context.Context, account string) error {
+	to, err := access.OwnerNamed(ctx, b.s.o.State, account)
+	if err == nil && b.Site.On {
+		_, err = b.s.o.Names.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
+	}
+	if err == nil {
+		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })
+	}
+	if err != nil {
+		return err
+	}
+	return b.eachRecord(ctx, func(c *change, r records.Record[Content]) {
+		c.use(r.Value, records.Use{Anew: true})
+	})
+}

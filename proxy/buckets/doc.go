@@ -1,0 +1,12 @@
+// Package buckets keeps buckets of objects in the replicated state. An object is a record, and its
+// content is a UnixFS file that the bucket claims.
+//
+// Promise: a write commits the record, the claim on the new content and the release of the old in
+// one step. It returns when as many peers hold the content as for a pin. Files have the CIDs of
+// `ipfs add --cid-version=1`.
+//
+// Not promised: that a list shows a single moment, or that callers may use a bucket. Package s3
+// decides that for its clients, and [Store.Mine] for all others.
+//
+// Start reading at [Bucket.Put]. docs/design/s3.md has the layout of the records.
+package buckets

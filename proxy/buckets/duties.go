@@ -1,0 +1,104 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// A note tells the leader that a bucket has changed. Its key ends with the bucket's name.
+const (
+	siteNotes = space.Bucket + "/publish/"
+	ruleNotes = space.Bucket + "/expire/"
+)
+
+const (
+	// quiet is the pause in the writes after which a note is due. So one sync makes one version.
+	quiet = 2 * time.Second
+	// mostDelay is the time after which it is due without a pause.
+	mostDelay = 5 * time.Minute
+)
+
+func (b *Bucket) note(kind string) consensus.Op { return consensus.SetValueOp(kind+b.Name, nil) }
+
+// Duties returns the work of the leader for the buckets.
+func (s *Store) Duties() []duty.Duty {
+	return []duty.Duty{
+		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),
+		s.onNotes("expire objects", ruleNotes, (*Bucket).expire),
+		{Name: "tidy buckets", First: time.Minute, Every: time.Hour, Do: s.tidy},
+	}
+}
+
+// onNotes returns the duty that calls work for each due note of a kind, and then deletes the note.
+func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) error) duty.Duty {
+	type sighting struct {
+		revision     uint64
+		first, moved time.Time
+	}
+	var seen map[string]sighting
+	do := func(ctx context.Context) (more bool, err error) {
+		notes, err := s.o.State.Values(consensus.WithStale(ctx), kind)
+		waiting, now := make(map[string]sighting), time.Now()
+		for _, note := range notes {
+			was, ok := seen[note.Key]
+			if !ok {
+				was.first = now
+			}
+			if was.revision != note.Revision {
+				was.revision, was.moved = note.Revision, now
+			}
+			if now.Sub(was.moved) < quiet && now.Sub(was.first) < mostDelay {
+				waiting[note.Key] = was
+				continue
+			}
+			b, failed := s.Bucket(ctx, note.Key[len(kind):])
+			if failed == nil {
+				failed = work(b, ctx)
+			}
+			if failed == nil || errors.Is(failed, ErrNoBucket) {
+				_, failed = s.o.State.Commit(ctx, consensus.DelValueOp(note.Key).IfRevision(note.Revision))
+			} else {
+				waiting[note.Key] = was
+			}
+			err = errors.Join(err, failed)
+		}
+		seen = waiting
+		return len(notes) > 0, err
+	}
+	return duty.Duty{Name: name, Every: quiet / 2, Space: space.Bucket, Do: do}
+}
+
+// tidy visits each bucket that has records. It applies the rules, retries a refused publication,
+// and sweeps what an interrupted removal has left.
+func (s *Store) tidy(ctx context.Context) (more bool, err error) {
+	const all = space.Object + "/"
+	for from := all; ; {
+		next, err := s.o.State.ValuesBetween(ctx, from, all+last, 1)
+		if err != nil || len(next) == 0 {
+			return false, err
+		}
+		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
+		name, _, _ := strings.Cut(id, "~")
+		left := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
+		b, err := left.again(ctx)
+		if err == nil && len(b.Rules) > 0 {
+			err = b.ExpireSoon(ctx)
+		}
+		if err == nil && b.Site.Problem != "" {
+			_, err = s.o.State.Commit(ctx, b.note(siteNotes))
+		}
+		if errors.Is(err, ErrNoBucket) {
+			err = left.sweep(consensus.WithUpkeep(ctx))
+		}
+		if err != nil {
+			return false, err
+		}
+		from = left.below(last)
+	}
+}

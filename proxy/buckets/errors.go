@@ -1,0 +1,36 @@
+package buckets
+
+import "net/http"
+
+// Error is a refusal. Nothing was changed.
+type Error string
+
+// The refusals.
+const (
+	ErrNoBucket  Error = "there is no such bucket"
+	ErrNoKey     Error = "there is no such object"
+	ErrNoVersion Error = "there is no such version"
+	ErrNoUpload  Error = "there is no such upload"
+	ErrExists    Error = "a bucket has this name already; choose another"
+	ErrNotEmpty  Error = "the bucket is not empty; delete its objects and their versions first"
+	ErrLocked    Error = "the object has a legal hold; lift it first"
+	ErrBadName   Error = "the name of a bucket must have 3 to 63 small letters, digits, dots and hyphens"
+	ErrBadKey    Error = "the key of an object must be UTF-8, and not empty"
+	ErrLongKey   Error = "the key of an object must have at most 1024 bytes"
+	ErrBadID     Error = "this is not the ID of a version"
+	ErrBadCAR    Error = "import=car needs a CAR file with one root and all its blocks"
+)
+
+// Error implements error.
+func (e Error) Error() string { return string(e) }
+
+// HTTPStatus is the status of the APIs' answer.
+func (e Error) HTTPStatus() int {
+	switch e {
+	case ErrNoBucket, ErrNoKey, ErrNoVersion, ErrNoUpload:
+		return http.StatusNotFound
+	case ErrExists, ErrNotEmpty, ErrLocked:
+		return http.StatusConflict
+	}
+	return http.StatusBadRequest
+}

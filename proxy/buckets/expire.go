@@ -1,0 +1,125 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Rule lets objects expire. A zero field has no effect.
+type Rule struct {
+	Prefix string            `json:"prefix,omitempty"`
+	Tags   map[string]string `json:"tags,omitempty"`
+	Above  *int64            `json:"above,omitempty"` // bytes
+	Below  *int64            `json:"below,omitempty"` // bytes
+
+	// The latest version expires after Days, or at Date.
+	Days int       `json:"days,omitempty"`
+	Date time.Time `json:"date,omitzero"`
+	// An earlier version expires EarlierDays after it was replaced, except the latest EarlierKept.
+	EarlierDays int `json:"earlier_days,omitempty"`
+	EarlierKept int `json:"earlier_kept,omitempty"`
+	// Markers removes delete markers without an earlier version.
+	Markers    bool `json:"markers,omitempty"`
+	UploadDays int  `json:"upload_days,omitempty"` // aborts unfinished uploads
+}
+
+func (r Rule) selects(o Object) bool {
+	for key, value := range r.Tags {
+		if has, ok := o.Tags[key]; !ok || has != value {
+			return false
+		}
+	}
+	return strings.HasPrefix(o.Key, r.Prefix) && (r.Above == nil || o.Size > *r.Above) &&
+		(r.Below == nil || o.Size < *r.Below)
+}
+
+func over(days int, since, now time.Time) bool {
+	return days > 0 && !now.Before(since.AddDate(0, 0, days))
+}
+
+// ExpireSoon makes the leader apply the rules now, and not at its next round.
+func (b *Bucket) ExpireSoon(ctx context.Context) error {
+	return records.Commit(ctx, b.s.o.State, b.note(ruleNotes))
+}
+
+// expire applies the rules. It stops when they change.
+func (b *Bucket) expire(ctx context.Context) error {
+	if len(b.Rules) == 0 {
+		return nil
+	}
+	ctx, now := consensus.WithUpkeep(ctx), b.s.o.Pins.Now()
+	var due []*Deletion
+	for head, err := range b.heads(ctx, "") {
+		if err == nil {
+			due, err = b.appendExpired(ctx, due, head, now)
+		}
+		if err == nil && len(due) >= batch {
+			due, err = nil, b.deleteExpired(ctx, due)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	uploads, err := b.Uploads(ctx)
+	for _, u := range uploads {
+		if slices.ContainsFunc(b.Rules, func(r Rule) bool {
+			return strings.HasPrefix(u.Key, r.Prefix) && over(r.UploadDays, u.Began, now)
+		}) {
+			err = errors.Join(err, b.Abort(ctx, u))
+		}
+	}
+	return errors.Join(err, b.deleteExpired(ctx, due))
+}
+
+func (b *Bucket) deleteExpired(ctx context.Context, due []*Deletion) error {
+	now, err := b.again(ctx)
+	if err == nil && !reflect.DeepEqual(now.Rules, b.Rules) {
+		err = consensus.ErrConflict
+	}
+	if err != nil {
+		return err
+	}
+	return b.Delete(ctx, due...)
+}
+
+// appendExpired appends the deletions for one key. Each needs its record to be unchanged.
+func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object,
+	now time.Time) ([]*Deletion, error) {
+	expires := func(o Object, version string, when func(Rule) bool) {
+		if slices.ContainsFunc(b.Rules, func(r Rule) bool { return r.selects(o) && when(r) }) {
+			due = append(due, &Deletion{Key: o.Key, Version: version, When: func(is Object) error {
+				if is.revision != o.revision {
+					return consensus.ErrConflict
+				}
+				return nil
+			}})
+		}
+	}
+	old := func(r Rule) bool {
+		return over(r.Days, head.Modified(), now) || !r.Date.IsZero() && !now.Before(r.Date)
+	}
+	if head.Exists() {
+		expires(head, "", old)
+	}
+	replaced, newer := head.Modified(), 0
+	for o, err := range b.earlier(ctx, head.Key, head.Stamp) {
+		if err != nil {
+			return nil, err
+		}
+		expires(o, o.Version(), func(r Rule) bool {
+			return newer >= r.EarlierKept && over(r.EarlierDays, replaced, now) && now.After(o.Lock.Until)
+		})
+		replaced, newer = o.Modified(), newer+1
+	}
+	if head.IsMarker() && newer == 0 {
+		expires(head, head.Version(), func(r Rule) bool { return r.Markers || old(r) })
+	}
+	return due, nil
+}

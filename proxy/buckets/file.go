@@ -1,0 +1,156 @@
+package buckets
+
+import (
+	"context"
+	"crypto/md5"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	chunk "github.com/ipfs/boxo/chunker"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipld/go-car/v2"
+)
+
+// The layout of `ipfs add --cid-version=1`.
+const (
+	leafBytes = 256 << 10
+	maxLinks  = 174
+)
+
+// piece is a node of a file.
+type piece struct {
+	cid     cid.Cid
+	size    int64
+	dagSize uint64
+}
+
+// tree builds a balanced file of leaves. Unlike boxo's builder it also takes leaves that are stored
+// already, so that joining parts reads no content.
+type tree struct {
+	batch  *ipld.Batch
+	levels [][]piece // the pieces without a parent, leaves first
+}
+
+func (t *tree) add(ctx context.Context, level int, p piece) error {
+	if level == len(t.levels) {
+		t.levels = append(t.levels, nil)
+	}
+	if len(t.levels[level]) == maxLinks {
+		if err := t.close(ctx, level); err != nil {
+			return err
+		}
+	}
+	t.levels[level] = append(t.levels[level], p)
+	return nil
+}
+
+// close gives the pieces of a level their parent.
+func (t *tree) close(ctx context.Context, level int) error {
+	file, node := unixfs.NewFSNode(unixfs.TFile), new(merkledag.ProtoNode)
+	errs, below := node.SetCidBuilder(merkledag.V1CidPrefix()), uint64(0)
+	for _, p := range t.levels[level] {
+		file.AddBlockSize(uint64(p.size))
+		errs = errors.Join(errs, node.AddRawLink("", &ipld.Link{Cid: p.cid, Size: p.dagSize}))
+		below += p.dagSize
+	}
+	data, err := file.GetBytes()
+	node.SetData(data)
+	t.levels[level] = t.levels[level][:0]
+	parent := piece{node.Cid(), int64(file.FileSize()), below + uint64(len(node.RawData()))}
+	return errors.Join(errs, err, t.batch.Add(ctx, node), t.add(ctx, level+1, parent))
+}
+
+func (t *tree) addLeaf(ctx context.Context, data []byte) error {
+	leaf := merkledag.NewRawNode(data)
+	if err := t.batch.Add(ctx, leaf); err != nil {
+		return err
+	}
+	return t.add(ctx, 0, piece{leaf.Cid(), int64(len(data)), uint64(len(data))})
+}
+
+func (t *tree) finish(ctx context.Context) (_ Content, err error) {
+	if len(t.levels) == 0 {
+		err = t.addLeaf(ctx, []byte{})
+	}
+	for level := 0; err == nil; level++ {
+		if top := t.levels[level]; level == len(t.levels)-1 && len(top) == 1 {
+			return Content{Cid: top[0].cid.String(), Size: top[0].size, DAGSize: top[0].dagSize},
+				t.batch.Commit()
+		}
+		err = t.close(ctx, level)
+	}
+	return Content{}, err
+}
+
+// strict remembers the first error of a reader. The chunker drops an error that comes with the last
+// bytes of a leaf, and takes io.ErrUnexpectedEOF for the end.
+type strict struct {
+	io.Reader
+	err error
+}
+
+// Read implements io.Reader.
+func (s *strict) Read(p []byte) (n int, _ error) {
+	if s.err == nil {
+		n, s.err = s.Reader.Read(p)
+	}
+	return n, s.err
+}
+
+// FromReader is the source of the bytes of r. Their MD5 is the ETag.
+func FromReader(r io.Reader) Source {
+	return func(ctx context.Context, to ipld.DAGService) (Content, error) {
+		in, sum, t := &strict{Reader: r}, md5.New(), &tree{batch: ipld.NewBatch(ctx, to)}
+		for leaves := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
+			data, err := leaves.NextBytes()
+			if err != nil {
+				break
+			}
+			sum.Write(data)
+			if err := t.addLeaf(ctx, data); err != nil {
+				return Content{}, fmt.Errorf("store the upload: %w", err)
+			}
+		}
+		if in.err != io.EOF {
+			return Content{}, fmt.Errorf("read the upload: %w", in.err)
+		}
+		c, err := t.finish(ctx)
+		c.ETag = hex.EncodeToString(sum.Sum(nil))
+		return c, err
+	}
+}
+
+// importCAR stores the blocks of a stored CAR file, and returns its root.
+func (b *Bucket) importCAR(ctx context.Context, to ipld.DAGService, c Content) (api.Cid, error) {
+	file, err := b.Open(ctx, c, 0, c.Size)
+	if err != nil {
+		return api.CidUndef, err
+	}
+	defer file.Close()
+	in, err := car.NewBlockReader(file)
+	if err != nil || len(in.Roots) != 1 {
+		return api.CidUndef, errors.Join(ErrBadCAR, err)
+	}
+	root, blocks := api.NewCid(in.Roots[0]), ipld.NewBatch(ctx, to)
+	for block, err := in.Next(); err != io.EOF; block, err = in.Next() {
+		if err != nil {
+			return root, fmt.Errorf("%w: %w", ErrBadCAR, err)
+		}
+		if err := blocks.Add(ctx, &merkledag.RawNode{Block: block}); err != nil {
+			return root, err
+		}
+	}
+	if err := blocks.Commit(); err != nil {
+		return root, err
+	}
+	if whole, err := b.s.o.Pins.Whole(ctx, root); !whole {
+		return root, errors.Join(ErrBadCAR, err)
+	}
+	return root, nil
+}

@@ -1,0 +1,74 @@
+package buckets
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+
+	chunk "github.com/ipfs/boxo/chunker"
+	"github.com/ipfs/boxo/files"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	dagtest "github.com/ipfs/boxo/ipld/merkledag/test"
+	"github.com/ipfs/boxo/ipld/unixfs/importer/balanced"
+	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core/coreunix"
+)
+
+// TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
+func TestTree(t *testing.T) {
+	for _, leaves := range []int{0, 1, 2, maxLinks, maxLinks + 1, maxLinks*maxLinks + 1} {
+		dag, data := dagtest.Mock(), make([]byte, 2*leaves)
+		_, _ = rand.Read(data[max(0, len(data)-1000):])
+		ours := &tree{batch: ipld.NewBatch(t.Context(), dag)}
+		for leaf := range slices.Chunk(data, 2) {
+			check(t, ours.addLeaf(t.Context(), leaf))
+		}
+		got, err := ours.finish(t.Context())
+		check(t, err)
+		theirs, err := (&helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
+			CidBuilder: merkledag.V1CidPrefix(), Dagserv: dagtest.Mock()}).
+			New(chunk.NewSizeSplitter(bytes.NewReader(data), 2))
+		check(t, err)
+		want, err := balanced.Layout(theirs)
+		check(t, err)
+		if size, _ := want.Size(); got.Cid != want.Cid().String() || got.DAGSize != size {
+			t.Errorf("%d leaves: got %+v, want %s of %d bytes", leaves, got, want.Cid(), size)
+		}
+		from, to := max(0, got.Size-1101), max(0, got.Size-1)
+		r, err := (&Bucket{s: New(Options{DAG: dag})}).Open(t.Context(), got, from, to-from)
+		check(t, err)
+		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
+			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
+		}
+		check(t, r.Close())
+	}
+}
+
+// TestShardedFolder compares a folder that is too large for one block with kubo's.
+func TestShardedFolder(t *testing.T) {
+	b, many := OpenStore(t).Make(t, "large", Settings{}), make(map[string]files.Node)
+	b.Fill(t, 1200, func(i int) string {
+		name := fmt.Sprintf("%0200d", i)
+		many[name] = files.NewBytesFile([]byte("content"))
+		return "many/" + name
+	})
+	for _, key := range []string{"empty/", "many", "no//path", "/no"} {
+		put(t, b, Object{Key: key}, "")
+	}
+	got, err := b.Snapshot(t.Context())
+	check(t, err)
+	adder, err := coreunix.NewAdder(t.Context(), nil, nil, dagtest.Mock())
+	check(t, err)
+	adder.Pin, adder.RawLeaves, adder.CidBuilder = false, true, merkledag.V1CidPrefix()
+	adder.IncludeEmptyDirs = true
+	want, err := adder.AddAllAndPin(t.Context(), files.NewMapDirectory(map[string]files.Node{
+		"empty": files.NewMapDirectory(nil), "first": files.NewBytesFile([]byte("content")),
+		"many": files.NewMapDirectory(many)}))
+	if check(t, err); got.Cid != want.Cid() {
+		t.Errorf("got %s, want %s", got, want.Cid())
+	}
+}

@@ -1,0 +1,130 @@
+package buckets
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// entry is a stored file as a folder needs it, without its blocks.
+type entry struct {
+	ipld.Node
+	piece
+}
+
+// Cid implements ipld.Node.
+func (e entry) Cid() cid.Cid { return e.cid }
+
+// Size implements ipld.Node.
+func (e entry) Size() (uint64, error) { return e.dagSize, nil }
+
+// folders builds nested folders of keys that come in order. Only those of one path are in memory.
+type folders struct {
+	ipld.DAGService
+	path []string          // begins with the root, which has no name
+	open []ufsio.Directory // one for each name of path
+}
+
+// Add implements ipld.DAGService. Sharded folders try to store their entries too.
+func (f *folders) Add(ctx context.Context, n ipld.Node) error {
+	if _, stored := n.(entry); stored {
+		return nil
+	}
+	return f.DAGService.Add(ctx, n)
+}
+
+// leave stores the innermost folder. It replaces a file with the same name.
+func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
+	n := len(f.open) - 1
+	node, err := f.open[n].GetNode()
+	if err == nil {
+		err = f.Add(ctx, node)
+	}
+	if err == nil && n > 0 {
+		err = f.open[n-1].AddChild(ctx, f.path[n], node)
+	}
+	f.path, f.open = f.path[:n], f.open[:n]
+	return node, err
+}
+
+// enter makes a path the open one.
+func (f *folders) enter(ctx context.Context, path ...string) error {
+	for len(f.path) > len(path) || !slices.Equal(f.path, path[:len(f.path)]) {
+		if _, err := f.leave(ctx); err != nil {
+			return err
+		}
+	}
+	for _, name := range path[len(f.path):] {
+		dir, err := ufsio.NewDirectory(f, ufsio.WithCidBuilder(merkledag.V1CidPrefix()))
+		if err != nil {
+			return err
+		}
+		f.path, f.open = append(f.path, name), append(f.open, dir)
+	}
+	return nil
+}
+
+// put adds an object, unless no path can name it. A key that ends with a slash is only a folder.
+func (f *folders) put(ctx context.Context, o Object) error {
+	if slices.ContainsFunc(strings.Split(strings.TrimSuffix(o.Key, "/"), "/"), func(name string) bool {
+		return name == "" || name == "." || name == ".."
+	}) {
+		return nil
+	}
+	path := strings.Split("/"+o.Key, "/")
+	name := path[len(path)-1]
+	c, err := cid.Decode(o.Cid)
+	if err = errors.Join(err, f.enter(ctx, path[:len(path)-1]...)); err != nil || name == "" {
+		return err
+	}
+	return f.open[len(f.open)-1].AddChild(ctx, name, entry{piece: piece{c, o.Size, o.DAGSize}})
+}
+
+// asFolder returns the step that stores the current objects as a folder. It reads no content.
+func (b *Bucket) asFolder(root *api.Cid) storing {
+	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
+		f := &folders{DAGService: to}
+		for o, err := range b.selected(ctx, Query{}, "") {
+			if err == nil {
+				err = f.put(ctx, o)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
+			}
+		}
+		if err := f.enter(ctx, ""); err != nil {
+			return nil, err
+		}
+		node, err := f.leave(ctx)
+		if err != nil {
+			return nil, err
+		}
+		*root = api.NewCid(node.Cid())
+		return []api.Cid{*root}, nil
+	}
+}
+
+// Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID.
+func (b *Bucket) Snapshot(ctx context.Context) (root api.Cid, err error) {
+	owner := consensus.OwnerOf(ctx).Name
+	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root),
+		func(ctx context.Context) ([]records.Use, []consensus.Op, error) {
+			pinned, err := b.s.o.State.Local().Entry(ctx, root)
+			if err != nil || pinned.Of(owner).Defined() {
+				return nil, nil, err
+			}
+			return []records.Use{{Cid: root, Name: "s3://" + b.Name}}, nil, nil
+		})
+	return root, err
+}

@@ -1,0 +1,144 @@
+package buckets
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"iter"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Keys of objects may be longer than keys of the replicated state, whose limit is part of the log
+// format. So a long key is cut into stems and a rest. Each stem has an empty record, a link, in the
+// place where the key would be. The key continues in a range that is named by the hash of the link.
+// No short key begins with a stem, so a walk that follows the links visits all keys in order.
+const (
+	// maxKey is the longest key of an object, in bytes.
+	maxKey = 1024
+	// stemBytes is the length of a stem, rounded up to a whole character.
+	stemBytes = 360
+)
+
+// Suffixes that make bounds of ranges. Keys are UTF-8.
+const (
+	first = "\x00" // makes the least key after another
+	last  = "\xff" // makes a bound after all keys with a prefix
+)
+
+func checkKey(key string) error {
+	if len(key) > maxKey {
+		return ErrLongKey
+	}
+	if key == "" || !utf8.ValidString(key) {
+		return ErrBadKey
+	}
+	return nil
+}
+
+func digest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// behind returns the prefix of the range that a link leads to.
+func (b *Bucket) behind(link string) string { return b.below("l/" + digest(link) + "/") }
+
+// place returns the key of an object's record, and the links that lead there.
+func (b *Bucket) place(key string) (at string, links []string) {
+	at = b.below("o/")
+	for len(key) >= stemBytes {
+		n := stemBytes
+		for n < len(key) && !utf8.RuneStart(key[n]) {
+			n++
+		}
+		links = append(links, at+key[:n])
+		at, key = b.behind(at+key[:n]), key[n:]
+	}
+	return at + key, links
+}
+
+// setHead stores the latest version of a key, if its record still has a revision.
+func (c *change) setHead(o Object, revision uint64) {
+	at, links := c.place(o.Key)
+	for _, link := range links {
+		c.add(table[struct{}](c.s.o.State, "").Put(link, struct{}{}))
+	}
+	c.add(c.objects().Set(records.Record[Object]{ID: at, Value: o, Revision: revision}))
+}
+
+// deleteHead deletes the last version of a key, and the links that lead only there.
+func (c *change) deleteHead(ctx context.Context, o Object) error {
+	at, links := c.place(o.Key)
+	c.add(consensus.DelValueOp(at).IfRevision(o.revision), nil)
+	for i := len(links) - 1; i >= 0; i-- {
+		link, err := c.objects().Get(ctx, links[i]) // first: each new key behind it changes it
+		if err != nil {
+			return err
+		}
+		rest, err := c.s.o.State.ValuesBetween(ctx, c.behind(link.ID), c.behind(link.ID)+last, 2)
+		if err != nil || len(rest) != 1 {
+			return err
+		}
+		c.add(c.objects().Delete(link), nil)
+	}
+	return nil
+}
+
+// between yields the records with from <= key < to. It reads ahead only as much as was used,
+// because lists with a delimiter stop after one.
+func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		ctx, objects := consensus.WithStale(ctx), b.objects()
+		for from, size := from, 1; ; size = min(2*size, 128) {
+			values, err := b.s.o.State.ValuesBetween(ctx, from, to, size)
+			found, faults := objects.Read(values)
+			if err = errors.Join(err, faults); err != nil {
+				yield(Object{}, err)
+				return
+			}
+			for _, r := range found {
+				if r.Value.at, r.Value.revision = r.ID, r.Revision; !yield(r.Value, nil) {
+					return
+				}
+			}
+			if len(values) < size {
+				return
+			}
+			from = values[size-1].Key + first
+		}
+	}
+}
+
+// heads yields the latest version of each key from one on, in order. That may be a delete marker.
+func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) { b.walk(ctx, b.below("o/"), "", from, yield) }
+}
+
+// walk is heads for one range, whose keys begin with stems. from is relative to them.
+func (b *Bucket) walk(ctx context.Context, prefix, stems, from string,
+	yield func(Object, error) bool) (more bool) {
+	for o, err := range b.between(ctx, prefix+from[:min(len(from), stemBytes)], prefix+last) {
+		if err != nil {
+			yield(o, err)
+			return false
+		}
+		switch rest := o.at[len(prefix):]; {
+		case len(rest) < stemBytes:
+			o.Key, o.Latest = stems+rest, true
+			more = yield(o, nil)
+		case strings.HasPrefix(from, rest):
+			more = b.walk(ctx, b.behind(o.at), stems+rest, from[len(rest):], yield)
+		default:
+			more = rest < from || b.walk(ctx, b.behind(o.at), stems+rest, "", yield)
+		}
+		if !more {
+			return false
+		}
+	}
+	return true
+}

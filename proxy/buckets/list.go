@@ -1,0 +1,109 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"math"
+	"strings"
+)
+
+// Query selects a page of a list.
+type Query struct {
+	Prefix string
+	// Delimiter makes one folder of all keys that are equal up to its first occurrence after Prefix.
+	Delimiter string
+	// After and AfterVersion are Last and LastVersion of the page before.
+	After, AfterVersion string
+	Limit               int
+	Versions            bool // also lists earlier versions and delete markers
+}
+
+// Page is a part of a list, ordered by the bytes of the keys.
+type Page struct {
+	Objects []Object
+	Folders []string
+	More    bool
+	// Last is the last key or folder, and LastVersion the version of that key.
+	Last, LastVersion string
+}
+
+// FolderOf returns the folder that hides a key; empty: none.
+func (q Query) FolderOf(key string) string {
+	rest, ok := strings.CutPrefix(key, q.Prefix)
+	if i := strings.Index(rest, q.Delimiter); ok && q.Delimiter != "" && i >= 0 {
+		return key[:len(q.Prefix)+i+len(q.Delimiter)]
+	}
+	return ""
+}
+
+// start returns the least key that the page may have.
+func (q Query) start() string {
+	if folder := q.FolderOf(q.After); folder != "" {
+		return folder + last
+	}
+	if q.AfterVersion != "" {
+		return max(q.Prefix, q.After)
+	}
+	return max(q.Prefix, q.After+first)
+}
+
+// List returns a page. A folder costs one seek, however many objects it has.
+func (b *Bucket) List(ctx context.Context, q Query) (p Page, err error) {
+	for from := q.start(); from != "" && q.Limit > 0; {
+		objects := b.selected(ctx, q, from)
+		from = ""
+		for o, err := range objects {
+			if p.More = len(p.Objects)+len(p.Folders) == q.Limit; p.More || err != nil {
+				return p, err
+			}
+			if folder := q.FolderOf(o.Key); folder != "" {
+				p.Folders, p.Last, p.LastVersion, from = append(p.Folders, folder), folder, "", folder+last
+				break
+			}
+			p.Objects, p.Last, p.LastVersion = append(p.Objects, o), o.Key, o.Version()
+		}
+	}
+	return p, nil
+}
+
+// selected yields the versions of a query from a key on, without regard to folders and the limit.
+func (b *Bucket) selected(ctx context.Context, q Query, from string) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		for head, err := range b.heads(ctx, from) {
+			if err != nil {
+				yield(head, err)
+				return
+			}
+			if !strings.HasPrefix(head.Key, q.Prefix) {
+				return
+			}
+			before := int64(math.MaxInt64)
+			if head.Key == q.After {
+				before = cmp.Or(head.stampOf(q.AfterVersion), before)
+			}
+			if head.Stamp < before && (q.Versions || head.Exists()) && !yield(head, nil) {
+				return
+			}
+			if !q.Versions {
+				continue
+			}
+			for o, err := range b.earlier(ctx, head.Key, min(before, head.Stamp)) {
+				if !yield(o, err) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Count returns the number and size of the current objects. It reads all their records.
+func (b *Bucket) Count(ctx context.Context) (objects, bytes uint64, err error) {
+	for o, err := range b.selected(ctx, Query{}, "") {
+		if err != nil {
+			return 0, 0, err
+		}
+		objects, bytes = objects+1, bytes+uint64(o.Size)
+	}
+	return objects, bytes, nil
+}

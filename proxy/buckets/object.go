@@ -1,0 +1,167 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"iter"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Content is a stored file. Each record with a Content is one use of its CIDs.
+type Content struct {
+	Cid      string   `json:"cid,omitempty"`
+	Size     int64    `json:"size,omitempty"`
+	DAGSize  uint64   `json:"dag,omitempty"` // with the inner nodes, for links of folders
+	ETag     string   `json:"etag,omitempty"`
+	Checksum Checksum `json:"sum,omitzero"`
+	// Imported is the root of the DAG in the file, if that was imported as a CAR file.
+	Imported string `json:"imported,omitempty"`
+}
+
+// Root returns the CID that clients are told.
+func (c Content) Root() string { return cmp.Or(c.Imported, c.Cid) }
+
+// Checksum is a checksum in the terms of S3.
+type Checksum struct {
+	Algorithm string `json:"by"`
+	Value     string `json:"is,omitempty"`
+	Composite bool   `json:"composite,omitempty"` // computed from the checksums of the parts
+}
+
+// Null is the ID of the version that is written while versioning is not enabled.
+const Null = "null"
+
+// Object is one version of a key.
+type Object struct {
+	Key    string `json:"-"`
+	Latest bool   `json:"-"`
+	Content
+	// Stamp is the time of the write in nanoseconds since 1970. It orders the versions of a key.
+	Stamp   int64             `json:"stamp"`
+	ID      string            `json:"id,omitempty"` // empty: Null
+	Type    string            `json:"type,omitempty"`
+	Headers map[string]string `json:"headers,omitempty"` // standard ones besides the type
+	Meta    map[string]string `json:"meta,omitempty"`
+	Tags    map[string]string `json:"tags,omitempty"`
+	Lock    Lock              `json:"lock,omitzero"`
+	Upload  string            `json:"upload,omitempty"` // the multipart upload that made it
+	// NullStamp, in the latest version, is the stamp of an earlier one that is called Null.
+	NullStamp int64 `json:"null,omitempty"`
+
+	at       string // the key of the record
+	revision uint64 // 0: there is none
+}
+
+// Lock protects a version from deletion.
+type Lock struct {
+	Mode  string    `json:"mode,omitempty"`
+	Until time.Time `json:"until,omitzero"`
+	Legal string    `json:"legal,omitempty"` // ON or OFF
+}
+
+// Held reports whether there is a legal hold.
+func (l Lock) Held() bool { return l.Legal == "ON" }
+
+// Exists reports whether there is a version with content.
+func (o Object) Exists() bool { return o.Cid != "" }
+
+// IsMarker reports whether the version is a delete marker.
+func (o Object) IsMarker() bool { return o.Stamp != 0 && !o.Exists() }
+
+// Modified returns the time of the write.
+func (o Object) Modified() time.Time { return time.Unix(0, o.Stamp).UTC() }
+
+// Version returns the ID of the version.
+func (o Object) Version() string { return cmp.Or(o.ID, Null) }
+
+// The ID of a version is its stamp in hex, followed by random characters.
+const stampDigits, idLength = 16, 26
+
+func newID(stamp int64) string { return fmt.Sprintf("%016X%s", stamp, rand.Text())[:idLength] }
+
+// stampOf returns the stamp of a version of the key whose latest version is o; 0: there is none.
+func (o Object) stampOf(id string) (stamp int64) {
+	switch {
+	case id == o.Version():
+		stamp = o.Stamp
+	case id == Null:
+		stamp = o.NullStamp
+	case len(id) == idLength:
+		stamp, _ = strconv.ParseInt(id[:stampDigits], 16, 64)
+	}
+	return stamp
+}
+
+func (b *Bucket) objects() records.Table[Object] { return table[Object](b.s.o.State, "") }
+
+// earlierAt returns the key of the record of an earlier version. Later ones sort first.
+func (b *Bucket) earlierAt(key string, stamp int64) string {
+	return b.below(fmt.Sprintf("v/%s/%016x", digest(key), math.MaxInt64-stamp))
+}
+
+func (b *Bucket) read(ctx context.Context, key, at string) (Object, error) {
+	r, err := b.objects().Get(consensus.WithStale(ctx), at)
+	r.Value.Key, r.Value.at, r.Value.revision = key, at, r.Revision
+	return r.Value, err
+}
+
+// head returns the latest version of a key. Its revision guards all versions.
+func (b *Bucket) head(ctx context.Context, key string) (Object, error) {
+	if err := checkKey(key); err != nil {
+		return Object{}, err
+	}
+	at, _ := b.place(key)
+	o, err := b.read(ctx, key, at)
+	o.Latest = true
+	return o, err
+}
+
+// earlier yields the versions of a key before a stamp, latest first, but never the head.
+func (b *Bucket) earlier(ctx context.Context, key string, before int64) iter.Seq2[Object, error] {
+	return func(yield func(Object, error) bool) {
+		if b.Versioning == "" {
+			return
+		}
+		for o, err := range b.between(ctx, b.earlierAt(key, before-1), b.earlierAt(key, 0)) {
+			if o.Key = key; !yield(o, err) {
+				return
+			}
+		}
+	}
+}
+
+// Get returns a version of a key, which may be a delete marker. An empty ID means the latest. The
+// errors include ErrNoKey and ErrNoVersion.
+func (b *Bucket) Get(ctx context.Context, key, id string) (Object, error) {
+	_, o, err := b.find(ctx, key, id)
+	return o, err
+}
+
+func (b *Bucket) find(ctx context.Context, key, id string) (head, o Object, err error) {
+	if id != "" && id != Null && len(id) != idLength {
+		return head, o, ErrBadID
+	}
+	for seen := uint64(0); ; seen = head.revision {
+		switch head, err = b.head(ctx, key); {
+		case err != nil:
+			return head, Object{}, err
+		case head.revision == 0:
+			return head, Object{}, ErrNoKey
+		case id == "" || id == head.Version():
+			return head, head, nil
+		case head.revision == seen: // so the version has not moved between the two reads
+			return head, Object{}, ErrNoVersion
+		}
+		o, err = b.read(ctx, key, b.earlierAt(key, head.stampOf(id)))
+		if err != nil || o.revision != 0 && o.Version() == id {
+			return head, o, err
+		}
+	}
+}

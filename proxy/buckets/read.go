@@ -1,0 +1,153 @@
+package buckets
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+const (
+	// readAhead is the number of leaves that are fetched together.
+	readAhead = 8
+	// fetchTimeout bounds the wait for them.
+	fetchTimeout = time.Minute
+)
+
+// reader reads a range of files that follow each other. It fetches no block outside the range.
+type reader struct {
+	ctx        context.Context
+	end        context.CancelFunc
+	dag        ipld.NodeGetter
+	todo       []piece // a stack: the next one is last
+	skip, left int64   // bytes of todo before the range, and in it
+	ready      [][]byte
+}
+
+func (b *Bucket) newReader(ctx context.Context, from, length int64, files ...Content) (*reader,
+	error) {
+	r := &reader{skip: from, left: length}
+	for _, file := range slices.Backward(files) {
+		c, err := cid.Decode(file.Cid)
+		if err != nil {
+			return nil, fmt.Errorf("read the CID of an object in %s: %w", b.Name, err)
+		}
+		r.todo = append(r.todo, piece{c, file.Size, file.DAGSize})
+	}
+	r.ctx, r.end = context.WithCancel(ctx)
+	r.dag = merkledag.NewSession(r.ctx, b.s.o.DAG)
+	return r, nil
+}
+
+// Open returns a range of a content. It fetches the first bytes, so that most failures come before
+// an answer begins.
+func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
+	r, err := b.newReader(ctx, from, length, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.fill(); err != nil && err != io.EOF {
+		r.end()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *reader) get(c cid.Cid) (ipld.Node, error) {
+	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
+	defer cancel()
+	return r.dag.Get(ctx, c)
+}
+
+// next returns the next leaf, and its part that is in the range. It reads only inner nodes.
+func (r *reader) next() (leaf piece, from, to int64, err error) {
+	for len(r.todo) > 0 {
+		p := r.todo[len(r.todo)-1]
+		r.todo = r.todo[:len(r.todo)-1]
+		if p.size <= r.skip {
+			r.skip -= p.size
+			continue
+		}
+		if p.cid.Type() == cid.Raw {
+			from, to = r.skip, min(p.size, r.skip+r.left)
+			r.skip, r.left = 0, r.left-(to-from)
+			return p, from, to, nil
+		}
+		node, err := r.get(p.cid)
+		var file *unixfs.FSNode
+		if err == nil {
+			file, err = unixfs.ExtractFSNode(node)
+		}
+		if err != nil {
+			return p, 0, 0, fmt.Errorf("read block %s: %w", p.cid, err)
+		}
+		for i, link := range slices.Backward(node.Links()) {
+			r.todo = append(r.todo, piece{link.Cid, int64(file.BlockSize(i)), link.Size})
+		}
+	}
+	return leaf, 0, 0, io.ErrUnexpectedEOF
+}
+
+// fill makes some bytes ready, or returns io.EOF.
+func (r *reader) fill() error {
+	if len(r.ready) > 0 {
+		return nil
+	}
+	if r.left == 0 {
+		return io.EOF
+	}
+	var cids []cid.Cid
+	var parts [][2]int64
+	for r.left > 0 && len(cids) < readAhead {
+		leaf, from, to, err := r.next()
+		if err != nil {
+			return err
+		}
+		cids, parts = append(cids, leaf.cid), append(parts, [2]int64{from, to})
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
+	defer cancel()
+	for i, promise := range ipld.GetNodes(ctx, r.dag, cids) {
+		leaf, err := promise.Get(ctx)
+		if err != nil {
+			return fmt.Errorf("read block %s: %w", cids[i], err)
+		}
+		r.ready = append(r.ready, leaf.RawData()[parts[i][0]:parts[i][1]])
+	}
+	return nil
+}
+
+// Read implements io.Reader.
+func (r *reader) Read(p []byte) (int, error) {
+	if err := r.fill(); err != nil {
+		return 0, err
+	}
+	n := copy(p, r.ready[0])
+	if r.ready[0] = r.ready[0][n:]; len(r.ready[0]) == 0 {
+		r.ready = r.ready[1:]
+	}
+	return n, nil
+}
+
+// WriteTo implements io.WriterTo. It does not copy the leaves.
+func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
+	for err = r.fill(); err == nil; err = r.fill() {
+		n, err := w.Write(r.ready[0])
+		if written, r.ready = written+int64(n), r.ready[1:]; err != nil {
+			return written, err
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return written, err
+}
+
+// Close implements io.Closer.
+func (r *reader) Close() error { r.end(); return nil }

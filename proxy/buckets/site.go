@@ -1,0 +1,108 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/label"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// Site is the published name that shows a bucket.
+type Site struct {
+	On      bool   `json:"on,omitempty"`      // the name follows the bucket
+	IPNS    string `json:"ipns,omitempty"`    // finds the name even if it was renamed
+	Problem string `json:"problem,omitempty"` // why the last change was not published
+}
+
+// Website returns the name that the bucket was published under.
+func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
+	return b.s.o.Names.Get(b.acting(ctx), cmp.Or(b.Site.IPNS, label.Of(b.Name)))
+}
+
+// Publish publishes the bucket as a name of its account. The leader publishes later changes.
+func (b *Bucket) Publish(ctx context.Context) error {
+	name, err := b.Website(ctx)
+	if err != nil && fault.Status(err) != http.StatusNotFound {
+		return err
+	}
+	if name, err = b.publish(ctx, cmp.Or(name.IPNS, label.Of(b.Name))); err != nil {
+		return err
+	}
+	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
+		return err
+	}
+	return records.Commit(ctx, b.s.o.State, b.note(siteNotes)) // for writes in the meantime
+}
+
+func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
+	return b.Change(ctx, func(s *Settings) error { edit(&s.Site); return nil })
+}
+
+func (b *Bucket) publish(ctx context.Context, address string) (wire.Name, error) {
+	var root api.Cid
+	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root))
+	if err != nil {
+		return wire.Name{}, err
+	}
+	defer release()
+	name, err := b.s.o.Names.Change(b.acting(ctx), address, wire.NameRequest{Cid: root.String()})
+	if err != nil {
+		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
+	}
+	return name, nil
+}
+
+// Unpublish takes the bucket's name down. The name keeps its versions.
+func (b *Bucket) Unpublish(ctx context.Context) error {
+	if err := b.takeDown(ctx); err != nil {
+		return err
+	}
+	return b.setSite(ctx, func(s *Site) { s.On, s.Problem = false, "" })
+}
+
+func (b *Bucket) takeDown(ctx context.Context) error {
+	if !b.Site.On {
+		return nil
+	}
+	_, err := b.s.o.Names.Change(b.acting(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
+	if lasting(err) { // the name was removed or given away
+		return nil
+	}
+	return err
+}
+
+// lasting reports whether err is a refusal that a retry does not change.
+func lasting(err error) bool {
+	return err != nil && (fault.Status(err) < 500 ||
+		fault.Status(err) == http.StatusInsufficientStorage)
+}
+
+// republish makes the name show the current objects. It records a refusal for the bucket's owner.
+func (b *Bucket) republish(ctx context.Context) error {
+	if !b.Site.On {
+		return nil
+	}
+	name, err := b.Website(ctx)
+	if err == nil && name.Gone != nil {
+		err = fault.With(http.StatusGone, errors.New("its name was taken down"))
+	}
+	if err == nil {
+		_, err = b.publish(ctx, name.IPNS)
+	}
+	problem := ""
+	if lasting(err) {
+		problem, err = err.Error(), nil
+	}
+	if err != nil || problem == b.Site.Problem {
+		return err
+	}
+	return b.setSite(ctx, func(s *Site) { s.Problem = problem })
+}

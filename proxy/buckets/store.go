@@ -1,0 +1,254 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// storing stores blocks on this peer, and returns the roots that records will use.
+type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
+
+// Pins stores and claims content, see peer.API.
+type Pins interface {
+	Keep(ctx context.Context, owner string, store storing,
+		decide func(context.Context) ([]records.Use, []consensus.Op, error)) error
+	Stage(ctx context.Context, store storing) (release func(), err error)
+	Whole(ctx context.Context, c api.Cid) (bool, error)
+	Now() time.Time
+}
+
+// Names publishes websites, see published.Published.
+type Names interface {
+	Get(ctx context.Context, address string) (wire.Name, error)
+	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
+}
+
+// Options are all required.
+type Options struct {
+	State *consensus.Consensus
+	Pins  Pins
+	Names Names
+	DAG   ipld.NodeGetter                      // reads from all members
+	Owner func(account string) consensus.Owner // returns an account with its quota
+}
+
+// Store has the buckets of a cluster. Any goroutine may use it.
+type Store struct {
+	o       Options
+	buckets records.Table[Settings]
+}
+
+// New returns the store.
+func New(o Options) *Store {
+	return &Store{o, table[Settings](o.State, space.Bucket+"/named/")}
+}
+
+func table[T any](state records.State, prefix string) records.Table[T] {
+	return records.Table[T]{State: state, Prefix: prefix, Codec: records.JSON[T](1)}
+}
+
+// The states of versioning. It is empty until it is first enabled.
+const (
+	Enabled   = "Enabled"
+	Suspended = "Suspended"
+)
+
+// Settings is the record of a bucket.
+type Settings struct {
+	// ID is the name with a random suffix. A later bucket with the same name has another.
+	ID         string    `json:"id"`
+	Account    string    `json:"account,omitempty"` // empty: the operator's
+	Created    time.Time `json:"created"`
+	Versioning string    `json:"versioning,omitempty"`
+	Retain     Retain    `json:"retain,omitzero"`
+	Rules      []Rule    `json:"rules,omitempty"`
+	Site       Site      `json:"site,omitzero"`
+	// Documents are settings that only package s3 reads, such as the policy.
+	Documents map[string]string `json:"documents"`
+	// Closing announces a removal, see [Bucket.Remove].
+	Closing bool `json:"closing,omitempty"`
+}
+
+// Retain is the retention of new objects that name none.
+type Retain struct {
+	Mode  string `json:"mode"`
+	Years int    `json:"years,omitempty"`
+	Days  int    `json:"days,omitempty"`
+}
+
+// Bucket is a bucket for one request. Its reads see every change that was acknowledged before it
+// was looked up, and do not ask the leader again.
+type Bucket struct {
+	Settings
+	Name string
+
+	s        *Store
+	revision uint64
+}
+
+func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
+	return &Bucket{r.Value, r.ID, s, r.Revision}
+}
+
+// Bucket returns a bucket of any account, or ErrNoBucket.
+func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
+	r, err := s.buckets.Get(ctx, name)
+	if err == nil && r.Revision == 0 {
+		err = fmt.Errorf("%.63s: %w", name, ErrNoBucket)
+	}
+	return s.bucketOf(r), err
+}
+
+// Mine is Bucket for the buckets that the owner of ctx may change. Others do not exist for it.
+func (s *Store) Mine(ctx context.Context, name string) (*Bucket, error) {
+	b, err := s.Bucket(ctx, name)
+	if err == nil && !b.belongsTo(consensus.OwnerOf(ctx)) {
+		return nil, fmt.Errorf("%.63s: %w", name, ErrNoBucket)
+	}
+	return b, err
+}
+
+func (b *Bucket) belongsTo(who consensus.Owner) bool {
+	return who.May(consensus.Change, consensus.AClaim, b.Account)
+}
+
+// List returns the buckets that the owner of ctx may change, by name.
+func (s *Store) List(ctx context.Context) (list []*Bucket, err error) {
+	all, faults, err := s.buckets.All(ctx)
+	for _, r := range all {
+		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
+			list = append(list, b)
+		}
+	}
+	return list, errors.Join(err, faults)
+}
+
+// Create makes a bucket for the owner of ctx, or returns ErrExists.
+func (s *Store) Create(ctx context.Context, name string, with Settings) error {
+	if !validName(name) {
+		return fmt.Errorf("%.64q: %w", name, ErrBadName)
+	}
+	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
+	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Pins.Now().UTC()
+	if with.Documents == nil {
+		with.Documents = make(map[string]string)
+	}
+	op, err := s.buckets.Set(records.Record[Settings]{ID: name, Value: with})
+	if err == nil {
+		err = records.Commit(ctx, s.o.State, op)
+	}
+	if errors.Is(err, consensus.ErrConflict) {
+		return fmt.Errorf("%s: %w", name, ErrExists)
+	}
+	return err
+}
+
+func validName(name string) bool {
+	_, notIP := netip.ParseAddr(name)
+	return len(name) >= 3 && len(name) <= 63 && notIP != nil && strings.Trim(name, ".-") == name &&
+		strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") == "" &&
+		name != "healthz" && name != "readyz" // the paths of the health checks
+}
+
+// again returns the bucket as this peer knows it now.
+func (b *Bucket) again(ctx context.Context) (*Bucket, error) {
+	now, err := b.s.Bucket(consensus.WithStale(ctx), b.Name)
+	if err == nil && now.ID != b.ID {
+		err = fmt.Errorf("%s: %w", b.Name, ErrNoBucket)
+	}
+	return now, err
+}
+
+// Change changes the settings. edit may be called several times.
+func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
+	var now *Bucket
+	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []consensus.Op, err error) {
+		if now, err = b.again(ctx); err != nil {
+			return nil, err
+		}
+		now.Closing = false
+		if err := edit(&now.Settings); err != nil {
+			return nil, err
+		}
+		op, err := b.s.buckets.Put(b.Name, now.Settings)
+		return []consensus.Op{op.IfRevision(now.revision)}, err
+	})
+	if err != nil {
+		return err
+	}
+	b.Settings, b.revision = now.Settings, done.Index
+	return b.s.o.State.WaitApplied(ctx, done.Index)
+}
+
+// Remove deletes an empty bucket with its unfinished uploads, and takes its website down.
+//
+// Writers do not lock the bucket. So Remove announces itself before it looks for objects, and each
+// writer looks for that announcement after its commit. At least one of the two sees the other.
+func (b *Bucket) Remove(ctx context.Context) error {
+	for {
+		if err := b.Change(ctx, func(s *Settings) error { s.Closing = true; return nil }); err != nil {
+			return err
+		}
+		for _, err := range b.heads(ctx, "") {
+			if err == nil {
+				err = fmt.Errorf("%s: %w", b.Name, ErrNotEmpty)
+			}
+			return err
+		}
+		if err := b.takeDown(ctx); err != nil {
+			return err
+		}
+		err := records.Commit(ctx, b.s.o.State,
+			consensus.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
+		if err == nil {
+			return b.sweep(ctx)
+		}
+		if !errors.Is(err, consensus.ErrConflict) {
+			return err
+		}
+	}
+}
+
+// HandOver gives the buckets of an account to another. Their claims move with all others of that
+// account.
+func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
+	for i, b := range all {
+		if err := b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil }); err != nil {
+			return i, err
+		}
+	}
+	return len(all), err
+}
+
+// acting returns a context for work on behalf of the bucket's account, at the cost of its quota.
+func (b *Bucket) acting(ctx context.Context) context.Context {
+	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
+}
+
+// below returns the prefix of the keys of one kind of the bucket's records.
+func (b *Bucket) below(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
+
+// Shown returns the bucket for clients.
+func (b *Bucket) Shown() wire.Bucket {
+	shown := wire.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
+		Created: b.Created, Versioning: b.Versioning}
+	if b.Site.On {
+		shown.Website, shown.Problem = b.Site.IPNS, b.Site.Problem
+	}
+	return shown
+}

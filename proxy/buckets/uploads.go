@@ -1,0 +1,220 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Upload is an unfinished multipart upload. The revision of its record guards its parts.
+type Upload struct {
+	ID    string    `json:"id"`
+	Key   string    `json:"key"`
+	By    string    `json:"by,omitempty"`
+	Began time.Time `json:"began"`
+	// Object has the headers of the result, and the kind of checksum that the client has chosen.
+	Object Object `json:"object"`
+}
+
+// Part is a part of an upload.
+type Part struct {
+	Content
+	Number   int32     `json:"number"`
+	Modified time.Time `json:"modified"`
+}
+
+// Extent is what a finished object remembers of a part.
+type Extent struct {
+	Size     int64  `json:"size"`
+	Checksum string `json:"sum,omitempty"`
+}
+
+// layout is a record with a batch of extents.
+type layout struct {
+	Extents []Extent `json:"extents"`
+}
+
+func (b *Bucket) uploads() records.Table[Upload] {
+	return table[Upload](b.s.o.State, b.below("u/"))
+}
+
+func (b *Bucket) parts(upload string) records.Table[Part] {
+	return table[Part](b.s.o.State, b.below("p/"+upload+"/"))
+}
+
+func (b *Bucket) layouts(upload string) records.Table[layout] {
+	return table[layout](b.s.o.State, b.below("e/"+upload+"/"))
+}
+
+func numbered(n int32) string { return fmt.Sprintf("%05d", n) }
+
+// valuesOf returns all values of a table that this peer has applied.
+func valuesOf[T any](ctx context.Context, t records.Table[T]) (values []T, err error) {
+	all, faults, err := t.All(consensus.WithStale(ctx))
+	for _, r := range all {
+		values = append(values, r.Value)
+	}
+	return values, errors.Join(err, faults)
+}
+
+// Begin starts an upload of o. by names the client.
+func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error) {
+	u := Upload{uuid.NewString(), o.Key, by, b.s.o.Pins.Now().UTC(), o}
+	return u, b.commit(ctx, nil, func(_ context.Context, c *change) error {
+		c.add(b.uploads().Put(u.ID, u))
+		return checkKey(o.Key)
+	})
+}
+
+// Upload returns an unfinished upload, or ErrNoUpload.
+func (b *Bucket) Upload(ctx context.Context, key, id string) (Upload, error) {
+	r, err := b.upload(ctx, key, id)
+	return r.Value, err
+}
+
+func (b *Bucket) upload(ctx context.Context, key, id string) (records.Record[Upload], error) {
+	r, err := b.uploads().Get(consensus.WithStale(ctx), id)
+	if err == nil && (r.Revision == 0 || r.Value.Key != key) {
+		err = ErrNoUpload
+	}
+	return r, err
+}
+
+// Uploads returns the unfinished uploads, by key and time.
+func (b *Bucket) Uploads(ctx context.Context) ([]Upload, error) {
+	all, err := valuesOf(ctx, b.uploads())
+	slices.SortStableFunc(all, func(x, y Upload) int {
+		return cmp.Or(cmp.Compare(x.Key, y.Key), x.Began.Compare(y.Began))
+	})
+	return all, err
+}
+
+// Parts returns the parts of an upload by number, or ErrNoUpload if it has ended.
+func (b *Bucket) Parts(ctx context.Context, u Upload) ([]Part, error) {
+	parts, err := valuesOf(ctx, b.parts(u.ID))
+	if err == nil {
+		_, err = b.upload(ctx, u.Key, u.ID)
+	}
+	return parts, err
+}
+
+// Extents returns the parts of which an object was made; none if it was stored at once.
+func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error) {
+	pages, err := valuesOf(ctx, b.layouts(o.Upload))
+	for _, page := range pages {
+		all = append(all, page.Extents...)
+	}
+	return all, err
+}
+
+// PutPart stores a part in place of an earlier one with its number. It is as safe as an object.
+func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
+	p := Part{Number: number, Modified: b.s.o.Pins.Now().UTC()}
+	store := b.storing(from, &p.Content, false)
+	err := b.commit(ctx, store, func(ctx context.Context, c *change) error {
+		guard, err := b.upload(ctx, u.Key, u.ID)
+		if err != nil {
+			return err
+		}
+		old, err := b.parts(u.ID).Get(ctx, numbered(number))
+		c.release(old.Value.Content)
+		c.claim(p.Content, u.Key)
+		c.add(b.parts(u.ID).Put(old.ID, p))
+		c.add(b.uploads().Set(guard))
+		return err
+	})
+	return p, err
+}
+
+// end deletes an upload and releases its parts.
+func (c *change) end(ctx context.Context, u Upload) error {
+	guard, err := c.upload(ctx, u.Key, u.ID)
+	if err != nil {
+		return err
+	}
+	c.add(c.uploads().Delete(guard), nil)
+	parts, faults, err := c.parts(u.ID).All(ctx)
+	for _, p := range parts {
+		c.release(p.Value.Content)
+		c.add(c.parts(u.ID).Delete(p), nil)
+	}
+	return errors.Join(err, faults)
+}
+
+// Abort ends an upload without an object.
+func (b *Bucket) Abort(ctx context.Context, u Upload) error {
+	return b.exchange(ctx, nil, func(ctx context.Context, c *change) error { return c.end(ctx, u) })
+}
+
+// Complete ends an upload, and puts some of its parts as u.Object, with the ETag and checksum of
+// that.
+func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part, when Condition) (Object,
+	error) {
+	o, files, extents := u.Object, make([]Content, len(parts)), make([]Extent, len(parts))
+	o.Key, o.Upload = u.Key, u.ID
+	for i, p := range parts {
+		files[i], extents[i] = p.Content, Extent{p.Size, p.Checksum.Value}
+	}
+	joined := func(ctx context.Context, to ipld.DAGService) (Content, error) {
+		c, err := b.join(ctx, to, files)
+		c.ETag, c.Checksum = o.ETag, o.Checksum
+		return c, err
+	}
+	return b.put(ctx, o, joined, when, func(ctx context.Context, c *change) error {
+		for i := 0; i < len(extents); i += batch {
+			c.add(b.layouts(u.ID).Put(numbered(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
+		}
+		return c.end(ctx, u)
+	})
+}
+
+// Completed returns the latest version of a key if an upload has made it, or else ErrNoUpload. It
+// waits for the holders, which the request that completed the upload may not have done.
+func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, error) {
+	o, err := b.head(ctx, key)
+	if err != nil || o.Upload != upload || upload == "" {
+		return o, cmp.Or(err, error(ErrNoUpload))
+	}
+	return o, b.exchange(ctx, b.storing(Same(o.Content), new(Content), o.Imported != ""),
+		func(context.Context, *change) error { return nil })
+}
+
+// maxRecut bounds the bytes that join reads while the client waits.
+const maxRecut = 1 << 30
+
+// join makes one file of several by linking their leaves. If a file ends within a leaf, that would
+// give another CID than a single upload. Then join cuts the bytes anew, unless they are too many.
+func (b *Bucket) join(ctx context.Context, to ipld.DAGService, files []Content) (Content, error) {
+	size, aligned := int64(0), true
+	for _, file := range files {
+		size, aligned = size+file.Size, aligned && size%leafBytes == 0
+	}
+	r, err := b.newReader(ctx, 0, size, files...)
+	if err != nil {
+		return Content{}, err
+	}
+	defer r.Close()
+	if !aligned && size <= maxRecut {
+		return FromReader(r)(ctx, to)
+	}
+	t := &tree{batch: ipld.NewBatch(ctx, to)}
+	for r.left > 0 {
+		leaf, _, _, err := r.next()
+		if err == nil {
+			err = t.add(ctx, 0, leaf)
+		}
+		if err != nil {
+			return Content{}, err
+		}
+	}
+	return t.finish(ctx)
+}

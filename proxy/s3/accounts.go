@@ -1,0 +1,168 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3err"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/buckets"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// Keys knows the S3 keys and their accounts, see [access.Guard].
+type Keys interface {
+	S3Key(ctx context.Context, id string) (access.S3Key, error)
+	HasAccount(id string) bool
+}
+
+// imported is the prefix of the accounts that began with a key from another server.
+const imported = access.KindS3 + " "
+
+// principal returns the name of an account in policies and grants. That is its ID, or the access
+// key that it began with.
+func principal(account string) string {
+	return strings.TrimPrefix(cmp.Or(account, consensus.ByCluster), imported)
+}
+
+// accounts implements the part of auth.IAMService that requests need.
+type accounts struct {
+	auth.IAMService
+	keys Keys
+}
+
+// GetUserAccount returns the account of an access key. The key travels with it as the session
+// token.
+func (a accounts) GetUserAccount(id string) (auth.Account, error) {
+	key, err := a.keys.S3Key(context.Background(), id)
+	switch {
+	case err != nil && fault.Status(err) == http.StatusForbidden:
+		return auth.Account{}, auth.ErrNoSuchUser
+	case err != nil:
+		return auth.Account{}, byStatus(err)
+	}
+	role := auth.RoleUser
+	switch {
+	case !key.Owner.Confined:
+		role = auth.RoleAdmin
+	case key.Creates:
+		role = auth.RoleUserPlus
+	}
+	return auth.Account{Access: principal(key.Owner.Name), Secret: key.Secret, Role: role,
+		SessionToken: key.ID}, nil
+}
+
+// ResolveAccounts returns the principals that do not exist.
+func (a accounts) ResolveAccounts(principals []string) ([]string, error) {
+	return slices.DeleteFunc(slices.Clone(principals), func(p string) bool {
+		return p == principal(p) && a.keys.HasAccount(p) || a.keys.HasAccount(imported+p)
+	}), nil
+}
+
+// grantsOf returns the stored form of an ACL. It lacks the first grant, which is the owner's, so
+// that an earlier owner keeps no rights.
+func grantsOf(acl []byte) (string, error) {
+	parsed, err := auth.ParseACL(acl)
+	if err != nil || len(parsed.Grantees) < 2 {
+		return "", err
+	}
+	grants, err := json.Marshal(parsed.Grantees[1:])
+	return string(grants), err
+}
+
+func aclOf(_ *call, b *buckets.Bucket) ([]byte, error) {
+	acl := auth.ACL{Owner: principal(b.Account)}
+	if err := json.Unmarshal([]byte(cmp.Or(b.Documents[docGrants], "[]")), &acl.Grantees); err != nil {
+		return nil, err
+	}
+	acl.Grantees = slices.Insert(acl.Grantees, 0, auth.Grantee{Access: acl.Owner,
+		Permission: auth.PermissionFullControl, Type: types.TypeCanonicalUser})
+	return json.Marshal(acl)
+}
+
+func (store) GetBucketAcl(ctx context.Context, in *s3.GetBucketAclInput) ([]byte, error) {
+	return within(ctx, *in.Bucket, aclOf)
+}
+
+func (store) PutBucketAcl(ctx context.Context, name string, acl []byte) error {
+	grants, err := grantsOf(acl)
+	if err != nil {
+		return err
+	}
+	return putDocument(ctx, name, docGrants, grants)
+}
+
+// GetObjectAcl returns the ACL of the bucket. Objects have none of their own.
+func (store) GetObjectAcl(ctx context.Context, in *s3.GetObjectAclInput) (*s3.GetObjectAclOutput,
+	error) {
+	return nil, do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+		if _, err := c.object(b, *in.Key, c.query("versionId")); err != nil {
+			return err
+		}
+		stored, err := aclOf(c, b)
+		acl, unread := auth.ParseACLOutput(stored, "")
+		acl.Owner = ownerOf(b)
+		c.reply = acl
+		return errors.Join(err, unread)
+	})
+}
+
+// PutObjectAcl accepts only a canned ACL that the object has through its bucket anyway.
+func (store) PutObjectAcl(ctx context.Context, in *s3.PutObjectAclInput) error {
+	return do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+		acl := c.acl()
+		_, err := c.object(b, *in.Key, c.query("versionId"))
+		if err != nil || in.ACL == types.ObjectCannedACLBucketOwnerFullControl ||
+			in.ACL == types.ObjectCannedACLPrivate && len(acl.Grantees) == 1 ||
+			in.ACL == types.ObjectCannedACLPublicRead && acl.IsPublic(auth.PermissionRead) {
+			return err
+		}
+		return errUnsupported("An ACL that differs from the bucket's")
+	})
+}
+
+func ownerOf(b *buckets.Bucket) *types.Owner {
+	return &types.Owner{ID: new(principal(b.Account)), DisplayName: new(principal(b.Account))}
+}
+
+// GetBucketPolicy returns the policy by which the library decides. Once a bucket has one, that
+// admits nobody else, not even the owner. So the owner gets a statement that allows everything.
+func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
+	return within(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
+		stored, owner := b.Documents[docPolicy], principal(b.Account)
+		if c.account().Access != owner ||
+			stored == "" && c.r.Header.Get("X-Amz-Bypass-Governance-Retention") == "" {
+			return getDocument(ctx, name, docPolicy, s3err.ErrNoSuchBucketPolicy)
+		}
+		var policy struct {
+			Version   string `json:",omitempty"`
+			Statement []json.RawMessage
+		}
+		arn := auth.ResourceArnPrefix + name
+		all, err := json.Marshal(map[string]any{"Effect": "Allow", "Principal": owner, "Action": "s3:*",
+			"Resource": []string{arn, arn + "/*"}})
+		if err = errors.Join(err, json.Unmarshal([]byte(cmp.Or(stored, "{}")), &policy)); err != nil {
+			return nil, err
+		}
+		policy.Statement = append(policy.Statement, all)
+		return json.Marshal(policy)
+	})
+}
+
+func (store) PutBucketPolicy(ctx context.Context, name string, policy []byte) error {
+	return putDocument(ctx, name, docPolicy, string(policy))
+}
+
+func (store) DeleteBucketPolicy(ctx context.Context, name string) error {
+	return putDocument(ctx, name, docPolicy, "")
+}

@@ -1,0 +1,76 @@
+package s3
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/gofiber/fiber/v3"
+	"github.com/versity/versitygw/metrics"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3log"
+)
+
+// outcomes notes how the library has answered a request.
+type outcomes struct{ s3log.AuditLogger }
+
+// Log implements s3log.AuditLogger.
+func (outcomes) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
+	c := callOf(ctx.RequestCtx())
+	c.action, c.failed = meta.Action, err
+}
+
+// around runs the library's route of a request, and then amends its answer.
+func around(ctx fiber.Ctx) error {
+	c := callOf(ctx.RequestCtx())
+	// The library would read the rest of a refused upload, and so ask the client to send it.
+	defer func() { c.body.from = http.NoBody }()
+	if err := ctx.Next(); err != nil {
+		return err
+	}
+	amend := c.amendment()
+	if amend == nil {
+		return nil
+	}
+	ctx.Response().ResetBody()
+	return controllers.ProcessController(ctx, amend, c.action, &controllers.Services{})
+}
+
+// amendment returns the controller that answers instead of the library, or nil. In all these cases
+// the library has checked the signature.
+func (c *call) amendment() controllers.Controller {
+	failedWith := func(code s3err.ErrorCode) bool {
+		return errors.Is(c.failed, s3err.GetAPIError(code))
+	}
+	switch c.action {
+	case metrics.ActionGetBucketLifecycleConfiguration, metrics.ActionPutBucketLifecycleConfiguration,
+		metrics.ActionDeleteBucketLifecycle:
+		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
+			return c.lifecycle
+		}
+	case metrics.ActionCreateBucket: // an ACL turns ACLs on, unless the request says otherwise
+		if failedWith(s3err.ErrInvalidBucketAclWithObjectOwnership) && c.r.Header.Get(ownership) == "" {
+			c.fast.Request.Header.Set(ownership, string(types.ObjectOwnershipBucketOwnerPreferred))
+			return c.controllers.CreateBucket
+		}
+	case metrics.ActionGetBucketPolicy: // without the owner's statement
+		if c.failed == nil {
+			return replyWith(getDocument(&c.fast, c.looked.Name, docPolicy, s3err.ErrNoSuchBucketPolicy))
+		}
+	case metrics.ActionDeleteObjects:
+		if c.failed == nil {
+			return c.quieten()
+		}
+	}
+	if c.reply != nil && c.failed == nil {
+		return replyWith(c.reply, nil)
+	}
+	return nil
+}
+
+func replyWith(document any, err error) controllers.Controller {
+	return func(fiber.Ctx) (*controllers.Response, error) {
+		return &controllers.Response{Data: document}, err
+	}
+}

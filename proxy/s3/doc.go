@@ -1,0 +1,10 @@
+// Package s3 serves the S3 API over package buckets. The library versitygw parses requests, checks
+// signatures and policies, and calls the methods of store.
+//
+// Promise: a request sees every change that was acknowledged before it, through any peer. It asks
+// the leader once. An upload that is cut off or fails its checksum changes nothing.
+//
+// Not promised: encryption, replication rules, and the rest that docs/reference/s3.md lists.
+//
+// Start reading at handler.go, then call.go. amend.go has the answers that the library lacks.
+package s3

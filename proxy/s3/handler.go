@@ -1,0 +1,217 @@
+package s3
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gofiber/fiber/v3"
+	"github.com/valyala/fasthttp"
+	"github.com/versity/versitygw/s3api"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3err"
+
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/proxy/buckets"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/upload"
+)
+
+const (
+	maxRequests    = 4096    // at once; further ones get SlowDown
+	maxHeaderBytes = 8 << 10 // as in S3
+	// maxDocument bounds a body that is no content. The library reads those into memory.
+	maxDocument = 4 << 20
+	maxContent  = 5 << 30 // of an object that is stored at once, and of a part
+)
+
+// Options configure a Handler. All are required, except Domain.
+type Options struct {
+	Buckets *buckets.Store
+	Keys    Keys
+	Region  string
+	Domain  string // its subdomains are buckets
+	Logger  *slog.Logger
+}
+
+// Handler serves the S3 API.
+type Handler struct {
+	o           Options
+	route       fasthttp.RequestHandler
+	controllers controllers.S3ApiController
+}
+
+// New returns the handler.
+func New(o Options) (*Handler, error) {
+	h := &Handler{o: o}
+	nobody := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}
+	server, err := s3api.New(store{}, nobody, o.Region, accounts{keys: o.Keys}, outcomes{}, nil, nil,
+		nil, s3api.WithQuiet(), s3api.WithHostStyle(o.Domain), s3api.WithMiddleware("/", around),
+		s3api.WithConcurrencyLimiter(maxRequests, maxRequests))
+	if err != nil {
+		return nil, fmt.Errorf("set up the S3 API: %w", err)
+	}
+	// The library serves only on sockets of its own, and has no accessor for its router. A proxy to
+	// such a socket would copy every byte, and lose the context and the address of the client.
+	app := reflect.ValueOf(server).Elem().FieldByName("app")
+	if !app.IsValid() || app.Type() != reflect.TypeFor[*fiber.App]() {
+		return nil, errors.New("set up the S3 API: this version of versitygw has no router in app")
+	}
+	h.route, h.controllers = (*fiber.App)(app.UnsafePointer()).Handler(), server.Router.Ctrl
+	return h, nil
+}
+
+// hostBucket returns the bucket in the host name of a request, if it has one.
+func (h *Handler) hostBucket(r *http.Request) (name string, ok bool) {
+	name, _, ok = strings.Cut(r.Host, "."+h.o.Domain)
+	return name, ok && h.o.Domain != ""
+}
+
+// Target returns whether a request is for the "service", a "bucket" or an "object".
+func (h *Handler) Target(r *http.Request) string {
+	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	if name, ok := h.hostBucket(r); ok {
+		bucket, key = name, strings.TrimPrefix(r.URL.Path, "/")
+	}
+	switch {
+	case bucket == "":
+		return "service"
+	case key == "":
+		return "bucket"
+	}
+	return "object"
+}
+
+// ServeHTTP implements http.Handler. Bodies stream in both directions.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	c := &call{Handler: h, ctx: r.Context(), r: r, header: w.Header(),
+		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
+	err := c.upgrade()
+	if err == nil {
+		err = c.convert()
+	}
+	if err == nil {
+		h.route(&c.fast)
+		err = c.body.err
+	}
+	answer := &c.fast.Response
+	defer answer.Reset() // closes the content
+	if err != nil {
+		answer.SetStatusCode(err.StatusCode())
+		answer.Header.SetContentType(fiber.MIMEApplicationXML)
+		answer.SetBody(err.XMLBody(c.header.Get(request.Header), ""))
+	}
+	for name, value := range answer.Header.All() {
+		c.set(string(name), string(value))
+	}
+	if answer.StatusCode() == http.StatusServiceUnavailable {
+		c.set("Retry-After", fault.RetryAfter)
+	}
+	content := answer.BodyStream()
+	if content == nil && r.Method != http.MethodHead {
+		content = bytes.NewReader(answer.Body())
+		c.set("Content-Length", strconv.Itoa(len(answer.Body())))
+	}
+	w.WriteHeader(answer.StatusCode())
+	if content == nil {
+		return
+	}
+	if _, err := io.Copy(w, content); err != nil && answer.IsBodyStream() {
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// set sets a header of the answer, unless the value is empty. Clients compare some names with case.
+func (c *call) set(name, value string) {
+	switch name = http.CanonicalHeaderKey(name); {
+	case name == "Etag":
+		name = "ETag"
+	case strings.HasPrefix(name, "X-Amz-"):
+		name = strings.ToLower(name)
+	}
+	if value != "" || strings.HasPrefix(name, "x-amz-meta-") {
+		c.header[name] = []string{value}
+	}
+}
+
+// convert fills in the library's form of the request. That reads metadata from the header's text.
+func (c *call) convert() s3err.S3Error {
+	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	var conn net.Conn = client{from: net.TCPAddrFromAddrPort(from)}
+	if r.TLS != nil {
+		conn = secureClient{conn, r.TLS}
+	}
+	c.fast.Init2(conn, nil, true)
+	c.fast.SetUserValue(callKey{}, c)
+	c.fast.Response.Header.SetNoDefaultContentType(true)
+
+	line, _ := fmt.Fprintf(head, "%s %s HTTP/1.1\r\nHost: %s\r\n", r.Method, r.RequestURI, r.Host)
+	_ = r.Header.Write(head) // a buffer does not fail
+	if head.WriteString("\r\n"); head.Len()-line > maxHeaderBytes {
+		return s3err.GetRequestHeaderSectionTooLargeErr(maxHeaderBytes)
+	}
+	fast := &c.fast.Request
+	if err := fast.Header.Read(bufio.NewReaderSize(head, head.Len())); err != nil {
+		return s3err.GetAPIError(s3err.ErrCannotParseHTTPRequest)
+	}
+	if r.ContentLength != 0 || r.Method == http.MethodPut {
+		fast.SetBodyStream(&c.body, int(r.ContentLength))
+	}
+	if r.ContentLength < 0 && r.Method == http.MethodPut { // the library insists on a length
+		fast.Header.Set("Content-Length", "0")
+	}
+	return c.unsupported()
+}
+
+// client is a connection as far as the library looks at it, for the conditions of policies.
+type client struct {
+	net.Conn
+	from net.Addr
+}
+
+func (c client) RemoteAddr() net.Addr          { return c.from }
+func (client) SetReadDeadline(time.Time) error { return nil }
+
+type secureClient struct {
+	net.Conn
+	state *tls.ConnectionState
+}
+
+func (secureClient) Handshake() error                       { return nil }
+func (c secureClient) ConnectionState() tls.ConnectionState { return *c.state }
+
+// body is the body of a request. Its errors are those of S3, because the library would take
+// io.ErrUnexpectedEOF for the end.
+type body struct {
+	from io.Reader
+	left int64 // bytes up to the limit
+	err  s3err.S3Error
+}
+
+// Read implements io.Reader.
+func (b *body) Read(p []byte) (int, error) {
+	n, err := b.from.Read(p)
+	if b.left -= int64(n); b.left < 0 {
+		b.err = refusal(http.StatusBadRequest, "EntityTooLarge", "The body of the request is too large.")
+	} else if err != nil && err != io.EOF {
+		b.err = errIncomplete(err)
+	}
+	if b.err != nil {
+		return 0, b.err
+	}
+	return n, err
+}

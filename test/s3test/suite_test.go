@@ -1,0 +1,137 @@
+package s3test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/versity/versitygw/tests/integration"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+)
+
+const rootKey, rootSecret = "suite", "secret-of-the-suite"
+
+// TestMain makes this program the command versitygw when it has that name. The suite prints its
+// results, and runs that command to manage accounts.
+func TestMain(m *testing.M) {
+	switch {
+	case filepath.Base(os.Args[0]) != "versitygw":
+		m.Run()
+	case os.Args[1] == "test":
+		runSuite(os.Args[2], os.Args[3])
+	default:
+		if err := manage(os.Getenv("API"), os.Args[8:]...); err != nil { // after the credentials
+			fmt.Println(err)
+			os.Exit(1)
+		}
+	}
+}
+
+// manage does with the REST API what a command of `versitygw admin` does.
+func manage(url string, args ...string) error {
+	api, err := client.New(client.Options{URL: url})
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	flag := func(name string) string { return args[slices.Index(args, name)+1] }
+	switch args[0] {
+	case "create-user":
+		key := wire.S3KeyRequest{ID: flag("-a"), Secret: flag("-s")}
+		key.Scopes = map[string][]string{"user": {"pin"}, "admin": {"admin"}}[flag("-r")]
+		_, err = api.CreateS3Key(context.Background(), key)
+	case "change-bucket-owner":
+		_, err = api.GiveBucket(context.Background(), flag("-b"), flag("-o"))
+	case "list-buckets":
+		_, err = api.Buckets(context.Background())
+	default:
+		err = fmt.Errorf("%s has no counterpart", args[0])
+	}
+	return err
+}
+
+func runSuite(url, selection string) {
+	conf := integration.NewS3Conf(integration.WithAccess(rootKey), integration.WithSecret(rootSecret),
+		integration.WithRegion(region), integration.WithEndpoint(url),
+		integration.WithVersioningEnabled())
+	state := integration.NewTestState(context.Background(), conf, false)
+	defer state.Wait()
+	if selection == "all" {
+		integration.TestFullFlow(state)
+		return
+	}
+	all, selected := integration.GetIntTests(), regexp.MustCompile(selection)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if selected.MatchString(name) {
+			state.Run(all[name])
+		}
+	}
+}
+
+// sample selects tests of each area that send little content.
+const sample = `^(Authentication_(sig|incorrect)|SignedStreaming|UnsignedStreaming.*success|` +
+	`ListObjectVersions_(with|containing)|ListObjectsV2_(trunc|both)|ListMultipartUploads_max|` +
+	`PreflightOPTIONS_access|PostObject_success_with|AccessControl_(default|bucket_o|.*n_ip_)|` +
+	`Versioning_(DeleteObjects|PutGet|CopyObject_from|WORM_obj.*hold))`
+
+// TestSuite runs the client suite of versitygw. S3_SUITE is "all", or a pattern for its tests.
+func TestSuite(t *testing.T) {
+	c, dir := start(t, ""), t.TempDir()
+	check(t, manage(c.Peers[0].API, "create-user", "-a", rootKey, "-s", rootSecret, "-r", "admin"))
+	check(t, os.Symlink(must(os.Executable())(t), filepath.Join(dir, "versitygw")))
+	t.Chdir(dir)
+	out := must(run(t, []string{"API=" + c.Peers[0].API}, "./versitygw", "test", c.balance(t, true),
+		cmp.Or(os.Getenv("S3_SUITE"), sample)))(t)
+	out = regexp.MustCompile("\x1b[^m]*m").ReplaceAllString(out, "")
+	known := make(map[string]bool)
+	for _, names := range differences() {
+		for name := range strings.FieldsSeq(names) {
+			known[name] = true
+		}
+	}
+	passed, tests := 0, strings.Split(out, "RUN ")[1:]
+	for _, report := range tests {
+		name, passes := strings.Fields(report)[0], strings.Contains(report, "\nPASS ")
+		if passes {
+			passed++
+		}
+		if passes == known[name] {
+			t.Errorf("listed as a difference: %t, but got %.700s", known[name], report)
+		}
+	}
+	if t.Logf("%d of %d tests pass", passed, len(tests)); passed == 0 {
+		t.Fatal(out)
+	}
+}
+
+// differences returns the tests of the suite that fail, by reason.
+func differences() map[string]string {
+	return map[string]string{
+		"there is no API of versitygw for administrators; accounts have the REST API": `
+			IAM_user_access_denied IAM_userplus_access_denied IAM_CreateBucket_empty_owner_header
+			IAM_CreateBucket_non_existing_user IAM_CreateBucket_success`,
+		"If-None-Match of a write may name an ETag, as s3-tests requires": `
+			PutObject_conditional_writes CompleteMultipartUpload_conditional_writes`,
+		"lists have an empty Prefix and Marker, as s3-tests requires": `
+			ListObjects_list_all_objs ListObjectsV2_list_all_objs`,
+		"an ACL turns ACLs on, as s3-tests requires": `
+			PutBucketAcl_disabled`,
+		"the code is right, and the message is our own": `
+			CompleteMultipartUpload_different_checksum_part CompleteMultipartUpload_missing_part_checksum`,
+		"a list of uploads continues after an upload that has ended, and repeats no folder": `
+			ListMultipartUploads_invalid_uploadId_marker ListMultipartUploads_delimiter_truncated`,
+		"keys are not paths: a/../b is another object than b": `
+			AccessControl_policy_normalizes_object_key_for_get_put_delete`,
+		"the attributes of a delete marker are refused like its content": `
+			Versioning_GetObjectAttributes_delete_marker`,
+	}
+}
