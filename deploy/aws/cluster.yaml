@@ -195,8 +195,10 @@ Resources:
       SecurityGroupIngress:
         - {IpProtocol: tcp, FromPort: 5001, ToPort: 5001, SourceSecurityGroupId: !Ref ClientGroup, Description: IPFS RPC API}
         - {IpProtocol: tcp, FromPort: 9095, ToPort: 9095, SourceSecurityGroupId: !Ref ClientGroup, Description: cluster REST API}
+        - {IpProtocol: tcp, FromPort: 9098, ToPort: 9098, SourceSecurityGroupId: !Ref ClientGroup, Description: S3 API}
       SecurityGroupEgress:
         - {IpProtocol: tcp, FromPort: 9095, ToPort: 9095, DestinationSecurityGroupId: !Ref PeersGroup, Description: private APIs}
+        - {IpProtocol: tcp, FromPort: 9098, ToPort: 9098, DestinationSecurityGroupId: !Ref PeersGroup, Description: S3 API}
       Tags: [{Key: Name, Value: !Sub '${AWS::StackName}-cluster'}]
   GatewayToPeers:
     Type: AWS::EC2::SecurityGroupIngress
@@ -206,6 +208,10 @@ Resources:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       {GroupId: !Ref PeersGroup, SourceSecurityGroupId: !Ref ClusterGroup, IpProtocol: tcp, FromPort: 9095, ToPort: 9095, Description: private API}
+  S3ToPeers:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      {GroupId: !Ref PeersGroup, SourceSecurityGroupId: !Ref ClusterGroup, IpProtocol: tcp, FromPort: 9098, ToPort: 9098, Description: S3 API}
   PeersToPeers:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
@@ -295,7 +301,7 @@ Resources:
           Type: A
           AliasTarget: {DNSName: !GetAtt GatewayBalancer.DNSName, HostedZoneId: !GetAtt GatewayBalancer.CanonicalHostedZoneID}
 
-  # --- the private balancer: 5001 and 9095 to the APIs ------------------------------------------------------------------------
+  # --- the private balancer: 5001, 9095 and 9098 to the APIs ------------------------------------------------------------------
 
   ClusterBalancer:
     Type: AWS::ElasticLoadBalancingV2::LoadBalancer
@@ -323,6 +329,22 @@ Resources:
       Matcher: {HttpCode: '204'}
       TargetGroupAttributes:
         - {Key: deregistration_delay.timeout_seconds, Value: '60'}
+  S3Targets:
+    Type: AWS::ElasticLoadBalancingV2::TargetGroup
+    Properties:
+      Protocol: HTTP
+      Port: 9098
+      TargetType: instance
+      VpcId: !Ref VpcId
+      HealthCheckProtocol: HTTP
+      HealthCheckPath: /readyz
+      HealthCheckIntervalSeconds: 10
+      HealthCheckTimeoutSeconds: 5
+      HealthyThresholdCount: 2
+      UnhealthyThresholdCount: 2
+      Matcher: {HttpCode: '200'}
+      TargetGroupAttributes:
+        - {Key: deregistration_delay.timeout_seconds, Value: '60'}
   ClusterRpc:
     Type: AWS::ElasticLoadBalancingV2::Listener
     Properties:
@@ -341,6 +363,15 @@ Resources:
       SslPolicy: !If [HasApiCertificate, ELBSecurityPolicy-TLS13-1-2-2021-06, !Ref 'AWS::NoValue']
       Certificates: !If [HasApiCertificate, [{CertificateArn: !Ref ApiCertificateArn}], !Ref 'AWS::NoValue']
       DefaultActions: [{Type: forward, TargetGroupArn: !Ref ClusterTargets}]
+  ClusterS3:
+    Type: AWS::ElasticLoadBalancingV2::Listener
+    Properties:
+      LoadBalancerArn: !Ref ClusterBalancer
+      Port: 9098
+      Protocol: !If [HasApiCertificate, HTTPS, HTTP]
+      SslPolicy: !If [HasApiCertificate, ELBSecurityPolicy-TLS13-1-2-2021-06, !Ref 'AWS::NoValue']
+      Certificates: !If [HasApiCertificate, [{CertificateArn: !Ref ApiCertificateArn}], !Ref 'AWS::NoValue']
+      DefaultActions: [{Type: forward, TargetGroupArn: !Ref S3Targets}]
   ApiRecord:
     Type: AWS::Route53::RecordSetGroup
     Condition: HasApiName
@@ -566,7 +597,7 @@ Resources:
       HealthCheckType: EC2
       VPCZoneIdentifier: [!Select [0, !Ref SubnetIds]]
       LaunchTemplate: {LaunchTemplateId: !Ref Machine, Version: !GetAtt Machine.LatestVersionNumber}
-      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets]
+      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets, !Ref S3Targets]
       LifecycleHookSpecificationList:
         - {LifecycleHookName: drain, LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING', HeartbeatTimeout: 90, DefaultResult: CONTINUE}
       Tags:
@@ -608,7 +639,7 @@ Resources:
       HealthCheckType: EC2
       VPCZoneIdentifier: [!Select [1, !Ref SubnetIds]]
       LaunchTemplate: {LaunchTemplateId: !Ref Machine, Version: !GetAtt Machine.LatestVersionNumber}
-      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets]
+      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets, !Ref S3Targets]
       LifecycleHookSpecificationList:
         - {LifecycleHookName: drain, LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING', HeartbeatTimeout: 90, DefaultResult: CONTINUE}
       Tags:
@@ -650,7 +681,7 @@ Resources:
       HealthCheckType: EC2
       VPCZoneIdentifier: [!Select [2, !Ref SubnetIds]]
       LaunchTemplate: {LaunchTemplateId: !Ref Machine, Version: !GetAtt Machine.LatestVersionNumber}
-      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets]
+      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets, !Ref S3Targets]
       LifecycleHookSpecificationList:
         - {LifecycleHookName: drain, LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING', HeartbeatTimeout: 90, DefaultResult: CONTINUE}
       Tags:
@@ -704,7 +735,7 @@ Resources:
       HealthCheckType: EC2
       VPCZoneIdentifier: [!Select [0, !Ref SubnetIds]]
       LaunchTemplate: {LaunchTemplateId: !Ref Machine, Version: !GetAtt Machine.LatestVersionNumber}
-      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets]
+      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets, !Ref S3Targets]
       LifecycleHookSpecificationList:
         - {LifecycleHookName: drain, LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING', HeartbeatTimeout: 90, DefaultResult: CONTINUE}
       Tags:
@@ -751,7 +782,7 @@ Resources:
       HealthCheckType: EC2
       VPCZoneIdentifier: [!Select [1, !Ref SubnetIds]]
       LaunchTemplate: {LaunchTemplateId: !Ref Machine, Version: !GetAtt Machine.LatestVersionNumber}
-      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets]
+      TargetGroupARNs: [!Ref GatewayTargets, !Ref ClusterTargets, !Ref S3Targets]
       LifecycleHookSpecificationList:
         - {LifecycleHookName: drain, LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING', HeartbeatTimeout: 90, DefaultResult: CONTINUE}
       Tags:
@@ -884,6 +915,9 @@ Outputs:
   RestUrl:
     Description: The cluster REST API, from instances in the client security group.
     Value: !If [HasApiName, !Sub 'https://${ApiName}:9095', !Sub 'http://${ClusterBalancer.DNSName}:9095']
+  S3Url:
+    Description: The S3 API, from instances in the client security group.
+    Value: !If [HasApiName, !Sub 'https://${ApiName}:9098', !Sub 'http://${ClusterBalancer.DNSName}:9098']
   AdminToken:
     Condition: MakesAdminToken
     Description: ARN of the secret with the admin token of the private API. aws secretsmanager get-secret-value shows it.

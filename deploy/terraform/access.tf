@@ -55,8 +55,10 @@ resource "aws_vpc_security_group_ingress_rule" "group" {
   for_each = merge({
     rpc              = { from = aws_security_group.clients.id, to = aws_security_group.cluster.id, port = 5001 }
     rest             = { from = aws_security_group.clients.id, to = aws_security_group.cluster.id, port = 9095 }
+    s3               = { from = aws_security_group.clients.id, to = aws_security_group.cluster.id, port = 9098 }
     gateway-to-peers = { from = aws_security_group.gateway.id, to = aws_security_group.peers.id, port = 8080 }
     cluster-to-peers = { from = aws_security_group.cluster.id, to = aws_security_group.peers.id, port = 9095 }
+    s3-to-peers      = { from = aws_security_group.cluster.id, to = aws_security_group.peers.id, port = 9098 }
     peers-to-peers   = { from = aws_security_group.peers.id, to = aws_security_group.peers.id, port = 9096 }
     peers-to-apis    = { from = aws_security_group.peers.id, to = aws_security_group.peers.id, port = 9095 }
     }, local.has_metrics_token ? {
@@ -74,6 +76,7 @@ resource "aws_vpc_security_group_egress_rule" "balancer" {
   for_each = {
     gateways = { from = aws_security_group.gateway.id, port = 8080 }
     apis     = { from = aws_security_group.cluster.id, port = 9095 }
+    s3       = { from = aws_security_group.cluster.id, port = 9098 }
   }
   security_group_id            = each.value.from
   referenced_security_group_id = aws_security_group.peers.id

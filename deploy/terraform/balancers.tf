@@ -1,4 +1,4 @@
-# The public balancer serves the gateways on 80 and 443, the private one the APIs on 5001 and 9095.
+# The public balancer serves the gateways on 80 and 443, the private one the APIs on 5001, 9095 and 9098.
 
 resource "aws_lb" "gateway" {
   name_prefix                = "ugate-"
@@ -50,6 +50,22 @@ resource "aws_lb_target_group" "cluster" {
   }
 }
 
+resource "aws_lb_target_group" "s3" {
+  name_prefix          = "us3-"
+  protocol             = "HTTP"
+  port                 = 9098
+  vpc_id               = var.vpc_id
+  deregistration_delay = 60
+  health_check {
+    path                = "/readyz"
+    matcher             = "200"
+    interval            = 10
+    timeout             = 5
+    healthy_threshold   = 2
+    unhealthy_threshold = 2
+  }
+}
+
 resource "aws_lb_listener" "http" {
   load_balancer_arn = aws_lb.gateway.arn
   port              = 80
@@ -82,7 +98,7 @@ resource "aws_lb_listener" "https" {
 }
 
 resource "aws_lb_listener" "api" {
-  for_each          = { rpc = 5001, rest = 9095 }
+  for_each          = { rpc = 5001, rest = 9095, s3 = 9098 }
   load_balancer_arn = aws_lb.cluster.arn
   port              = each.value
   protocol          = var.api_certificate_arn == "" ? "HTTP" : "HTTPS"
@@ -90,7 +106,7 @@ resource "aws_lb_listener" "api" {
   certificate_arn   = var.api_certificate_arn == "" ? null : var.api_certificate_arn
   default_action {
     type             = "forward"
-    target_group_arn = aws_lb_target_group.cluster.arn
+    target_group_arn = each.key == "s3" ? aws_lb_target_group.s3.arn : aws_lb_target_group.cluster.arn
   }
 }
 

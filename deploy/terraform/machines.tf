@@ -124,7 +124,7 @@ resource "aws_autoscaling_group" "slot" {
   desired_capacity          = 1
   health_check_type         = "EC2"
   vpc_zone_identifier       = [var.subnet_ids[each.value]]
-  target_group_arns         = [aws_lb_target_group.gateway.arn, aws_lb_target_group.cluster.arn]
+  target_group_arns         = [aws_lb_target_group.gateway.arn, aws_lb_target_group.cluster.arn, aws_lb_target_group.s3.arn]
   wait_for_elb_capacity     = 1 # apply ends when all peers take part
   wait_for_capacity_timeout = "30m"
   launch_template {

@@ -15,6 +15,11 @@ output "rest_url" {
   value       = "${local.api_url}:9095"
 }
 
+output "s3_url" {
+  description = "The S3 API, from instances in the client security group."
+  value       = "${local.api_url}:9098"
+}
+
 output "admin_token" {
   description = "ARN of the secret with the admin token of the private API. aws secretsmanager get-secret-value shows it."
   value       = one(aws_secretsmanager_secret.admin_token[*].arn)

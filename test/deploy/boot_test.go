@@ -184,7 +184,7 @@ func checkSettings(t *testing.T, m machine, open bool) config.Config {
 	if conf.Name != "prod-b" || conf.Cloud != "ec2" || conf.Cluster.BootstrapExpect != 3 ||
 		conf.Cluster.Genesis != "ssm:/underlay/prod/genesis-1" ||
 		conf.Cluster.Slot != "b" || conf.Cluster.Tags["zone"] != "eu-central-1b" ||
-		len(conf.Cluster.Peers) != 1 ||
+		len(conf.Cluster.Peers) != 1 || conf.S3.Listen != "0.0.0.0:9098" ||
 		conf.Cluster.Peers[0] != "ec2:underlay:cluster=prod:9096" || conf.API.TrustNetwork != open {
 		t.Errorf("got wrong settings\n%s", m.read("etc/underlay/underlay.yaml"))
 	}

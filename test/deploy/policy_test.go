@@ -54,7 +54,7 @@ func TestOpenPorts(t *testing.T) {
 // connections before a peer does.
 func TestBalancerTimeouts(t *testing.T) {
 	tmpl := readTemplate(t, "cluster.yaml")
-	for _, name := range []string{"GatewayTargets", "ClusterTargets"} {
+	for _, name := range []string{"GatewayTargets", "ClusterTargets", "S3Targets"} {
 		got := tmpl.Resources[name].Properties["TargetGroupAttributes"]
 		if want := []any{map[string]any{"Key": "deregistration_delay.timeout_seconds",
 			"Value": 60}}; !equal(got, want) {
@@ -128,7 +128,7 @@ func TestSlotsChangeOneByOne(t *testing.T) {
 		for key, want := range map[string]any{
 			"MinSize": 1, "MaxSize": 1, "DesiredCapacity": 1, "HealthCheckType": "EC2",
 			"VPCZoneIdentifier": []any{map[string]any{"Fn::Select": []any{i % 3, ref("SubnetIds")}}},
-			"TargetGroupARNs":   []any{ref("GatewayTargets"), ref("ClusterTargets")},
+			"TargetGroupARNs":   []any{ref("GatewayTargets"), ref("ClusterTargets"), ref("S3Targets")},
 		} {
 			if got := r.Properties[key]; !equal(got, want) {
 				t.Errorf("slot %s: got %s %v, want %v", slot, key, got, want)

@@ -112,10 +112,11 @@ func everyResource(t *testing.T, tmpl template, made stack) {
 
 func listeners(t *testing.T, e emulator, made stack) {
 	targets := map[string]string{made.resources["GatewayTargets"]: "GatewayTargets",
-		made.resources["ClusterTargets"]: "ClusterTargets"}
+		made.resources["ClusterTargets"]: "ClusterTargets", made.resources["S3Targets"]: "S3Targets"}
 	for balancer, want := range map[string][]string{
 		"GatewayBalancer": {"HTTP 80 redirects to HTTPS 443", "HTTPS 443 to GatewayTargets"},
-		"ClusterBalancer": {"HTTPS 5001 to ClusterTargets", "HTTPS 9095 to ClusterTargets"},
+		"ClusterBalancer": {"HTTPS 5001 to ClusterTargets", "HTTPS 9095 to ClusterTargets",
+			"HTTPS 9098 to S3Targets"},
 	} {
 		var answer struct {
 			Listeners []struct {
@@ -172,6 +173,7 @@ func targetGroups(t *testing.T, e emulator, made stack) {
 	for name, want := range map[string]string{
 		"GatewayTargets": "HTTP 8080, check HTTP traffic-port /readyz 200 every 10 s within 5 s, 2 up, " +
 			"2 down",
+		"S3Targets": "HTTP 9098, check HTTP traffic-port /readyz 200 every 10 s within 5 s, 2 up, 2 down",
 		"ClusterTargets": "HTTP 9095, check HTTP traffic-port /health 204 every 10 s within 5 s, 2 up, " +
 			"2 down",
 	} {
@@ -207,11 +209,12 @@ func securityGroups(t *testing.T, e emulator, made stack) {
 		"GatewayGroup": {"tcp 443 from 0.0.0.0/0", "tcp 80 from 0.0.0.0/0"},
 		"ClientGroup":  nil,
 		"MetricsGroup": nil,
-		"ClusterGroup": {"tcp 5001 from ClientGroup", "tcp 9095 from ClientGroup"},
+		"ClusterGroup": {"tcp 5001 from ClientGroup", "tcp 9095 from ClientGroup",
+			"tcp 9098 from ClientGroup"},
 		"PeersGroup": {
 			"tcp 4001 from 0.0.0.0/0", "tcp 8080 from GatewayGroup", "tcp 9095 from ClusterGroup",
 			"tcp 9095 from MetricsGroup", "tcp 9095 from PeersGroup",
-			"tcp 9096 from PeersGroup", "udp 4001 from 0.0.0.0/0",
+			"tcp 9096 from PeersGroup", "tcp 9098 from ClusterGroup", "udp 4001 from 0.0.0.0/0",
 		},
 	} {
 		var answer struct {
@@ -278,7 +281,8 @@ func machines(t *testing.T, e emulator, made stack) {
 		}
 		e.ask("autoscaling", "2011-01-01", "DescribeAutoScalingGroups", &group,
 			"AutoScalingGroupNames.member.1", made.resources["Slot"+slot])
-		want := []string{made.resources["GatewayTargets"], made.resources["ClusterTargets"]}
+		want := []string{made.resources["GatewayTargets"], made.resources["ClusterTargets"],
+			made.resources["S3Targets"]}
 		slices.Sort(want)
 		slices.Sort(group.Targets)
 		if !slices.Equal(group.Targets, want) || group.Health != "EC2" {

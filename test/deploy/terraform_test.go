@@ -211,6 +211,7 @@ func readState(t *testing.T, state []byte) stack {
 	names := map[string]string{
 		"aws_lb.gateway": "GatewayBalancer", "aws_lb.cluster": "ClusterBalancer",
 		"aws_lb_target_group.gateway": "GatewayTargets", "aws_lb_target_group.cluster": "ClusterTargets",
+		"aws_lb_target_group.s3":   "S3Targets",
 		"aws_security_group.peers": "PeersGroup", "aws_security_group.gateway": "GatewayGroup",
 		"aws_security_group.clients": "ClientGroup", "aws_security_group.cluster": "ClusterGroup",
 		"aws_security_group.metrics[0]": "MetricsGroup", "aws_launch_template.machine": "Machine",
