@@ -177,5 +177,8 @@ func trim(n *wire.Name, now time.Time) {
 			kept, versions, replaced = append(kept, v), versions-1, v.At
 		}
 	}
+	if len(kept) == 0 && len(n.Versions) > 0 { // a name with only previews must not vanish
+		kept = n.Versions[:1]
+	}
 	n.Versions = kept
 }

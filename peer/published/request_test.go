@@ -32,3 +32,10 @@ func TestTrim(t *testing.T) {
 		}
 	}
 }
+
+func TestTrimKeepsTheOnlyPreview(t *testing.T) {
+	n := wire.Name{KeepFor: time.Second, Versions: []wire.Version{{At: time.Now(), Preview: true}}}
+	if trim(&n, time.Now().Add(time.Hour)); len(n.Versions) != 1 {
+		t.Error("the name has lost its last version, which removes it with its domains")
+	}
+}

@@ -171,10 +171,7 @@ func TestCertificates(t *testing.T) {
 	u.must("names", "check", "shop")
 
 	a.challenge(rest[0], true)
-	Eventually(t, time.Minute, func() error { // the first visitor orders it
-		_, _, err := a.visit(rest[1], "https://shop.test/")
-		return err
-	})
+	a.await(t, rest[1], "https://shop.test/") // the first visitor orders it
 	if _, _, err := a.visit(rest[0], "https://none.sites.test/"); err == nil ||
 		!strings.Contains(err.Error(), "unrecognized name") {
 		t.Errorf("a host without a name: %v", err)
@@ -206,14 +203,25 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-func TestCertificateIsRenewed(t *testing.T) {
+func TestCertificateIsRetriedAndRenewed(t *testing.T) {
+	t.Parallel()
 	a := startPebble(t, 6*time.Second)
-	a.dns.Set("shop.sites.test A 127.0.0.1")
+	a.dns.Set("shop.test A 127.0.0.1")
 	c := Start(t, "--peers", "1", "--config", a.settings)
 	u, p := c.shell(), c.Peers[0]
-	a.route.Store(new(p.gatewayAddr))
+	a.route.Store(new(func(bool) string { return "" }))
 	writeTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
-	address := strings.TrimSpace(u.must("publish", "shop"))
+	u.must("publish", "shop")
+	u.must("names", "set", "--host=shop.test", "shop")
+	Eventually(t, time.Minute, func() error {
+		check, err := p.Do(http.MethodGet, p.REST+"/names/shop/domains")
+		if !strings.Contains(string(check), "the order of the certificate failed") {
+			return fmt.Errorf("the check does not report the failure: %s, %v", check, err)
+		}
+		return nil
+	})
+	a.route.Store(new(p.gatewayAddr))
+	const address = "https://shop.test/"
 	first := a.await(t, p, address)
 	Eventually(t, time.Minute, func() error {
 		if a.await(t, p, address) == first {

@@ -59,7 +59,7 @@ func TestPublishedEverywhereAtOnce(t *testing.T) {
 		c.must(nil, c.allShow(want, paths...))
 		t.Logf("FIGURE %s: on all gateways after %v", what, time.Since(began))
 		c.must(nil, <-done)
-		Eventually(t, 30*time.Second, func() error { // the CDN would keep it for a minute
+		Eventually(t, 30*time.Second, func() error {
 			if status, got, _ := cdn.get(t, paths[1]); got != want && fmt.Sprint(status) != want {
 				return fmt.Errorf("the CDN has %d %q, want %s", status, got, want)
 			}
@@ -91,9 +91,7 @@ func TestPublishedEverywhereAtOnce(t *testing.T) {
 		t.Errorf("purged: %s", purged)
 	}
 	u.must("names", "rm", "site")
-	if c.allShow("one", paths[0]) == nil {
-		t.Error("a removed name is served")
-	}
+	c.must(nil, c.allShow("404", paths...))
 }
 
 // runWorkflow runs the commands of the workflow in the docs for an event, and returns their output.
