@@ -9,6 +9,7 @@ import (
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/multiformats/go-multihash"
 )
 
 // graftTimeout limits the wait for folders that only other members hold.
@@ -36,6 +37,9 @@ func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path stri
 	dir, err := uio.NewDirectoryFromNode(dag, folder)
 	if err != nil {
 		return nil, err
+	}
+	if folder.Cid().Prefix().MhType == multihash.IDENTITY { // such a CID has room for few entries
+		dir.SetCidBuilder(cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256})
 	}
 	var entry ipld.Node
 	name, rest, deeper := strings.Cut(path, "/")
