@@ -17,8 +17,7 @@ type Gateway struct {
 func (g Gateway) links(r *http.Request, cid, name string, folder bool) (open, download string) {
 	at := g.root(r) + "/ipfs/" + url.PathEscape(cid)
 	if folder {
-		return at + "/", withQuery(at, url.Values{"format": {"tar"}, "filename": {name + ".tar"},
-			"download": {"true"}})
+		return at + "/", withQuery(at+"/", url.Values{"download": {"zip"}, "filename": {name + ".zip"}})
 	}
 	if name != "" {
 		at = withQuery(at, url.Values{"filename": {name}})

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"path"
 	"strings"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // changed opens the page of a path after a change. That of a name offers to undo the change.
@@ -130,6 +132,7 @@ func (c *Console) uploadItem(w http.ResponseWriter, r *http.Request) error {
 
 func (c *Console) uploadTo(w http.ResponseWriter, r *http.Request, pl place, p string) error {
 	ctx, failed := r.Context(), formData{What: path.Base(r.URL.Path)}
+	consensus.Describe(ctx, "uploaded to %s", path.Join(pl.Title, p))
 	form, err := readUpload(w, r)
 	if err == nil && p != "/" {
 		_, err = pl.stat(ctx, p)

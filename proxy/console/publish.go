@@ -15,6 +15,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/label"
 	"github.com/underlay/underlay/proxy/fault"
@@ -63,6 +64,8 @@ func (c *Console) publishUpload(w http.ResponseWriter, r *http.Request) error {
 	form, err := readUpload(w, r)
 	var req wire.NameRequest
 	if err == nil {
+		first, _, _ := form.nameOf(form.next) // readUpload has checked it
+		consensus.Describe(r.Context(), "uploaded %s to publish it", strings.Split(first, "/")[0])
 		req, err = c.addWhole(r.Context(), form, briefPin())
 	}
 	if err != nil {

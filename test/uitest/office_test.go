@@ -146,6 +146,8 @@ func (o office) publishes() {
 	within(o.Tab, "publish a folder and send the link", 3)
 	o.sees("#open", o.c.Peers[0].Gateway+"/ipns/spring-fair/")
 	o.visitorsGet("/ipns/spring-fair/Offers/Offer%20Miller.txt", 200, "Two stands")
+	archive := strings.TrimPrefix(attribute(o.Tab, "#download", "href"), o.c.Peers[0].Gateway)
+	o.visitorsGet(archive, 200, "PK\x03\x04")
 	o.picture("name-folder", "Guests.csv")
 }
 
@@ -219,7 +221,6 @@ func (o office) invites() {
 	o.Click("#new-user summary")
 	o.Type("#user-name", "Ben")
 	o.Type("#user-password", password)
-	fill(o.Tab, "#user-may", "add,pin")
 	o.Click("#new-user button")
 	o.sees(".notice.fine", "Ben can sign in now.")
 	within(o.Tab, "give a colleague access", 3)
