@@ -121,6 +121,7 @@ func TestAdoptRepository(t *testing.T) {
 	old.ipfs("", "config", "Ipns.RecordLifetime", "72h")
 	name := old.ipfs("", "key", "gen", "site")
 	old.ipfs("", "name", "publish", "--allow-offline", "--key=site", roots[0])
+	old.ipfs("", "name", "publish", "--allow-offline", roots[1]) // older versions do so at init
 	before := answers(func(args ...string) string { return old.ipfs("", args...) }, name)
 	identity, untouched := old.ipfs("", "config", "Identity.PeerID"), old.state()
 
@@ -128,7 +129,7 @@ func TestAdoptRepository(t *testing.T) {
 	p, last := c.Peers[0], c.Peers[len(c.Peers)-1]
 	op := operator{t: t, on: p}
 	pins := strings.Count(strings.Join(before, "\n"), "pin ls")
-	all := fmt.Sprintf("%d pins, 1 item of the files, 2 keys, 1 name, 1 setting", pins)
+	all := fmt.Sprintf("%d pins, 1 item of the files, 2 keys, 2 names, 1 setting", pins)
 	measure(t, p, "dry run", func() { op.move(all, "adopt", "--dry-run", old.dir) })
 	op.move("no pins", "adopt", "--blocks-only", old.dir)
 	stop := keepReading(t, c.Peers, roots)
@@ -140,7 +141,7 @@ func TestAdoptRepository(t *testing.T) {
 		t.Errorf("kubo answered\n%.5000s\nand the cluster answers\n%.5000s", strings.Join(before, "\n"),
 			strings.Join(after, "\n"))
 	}
-	op.move(fmt.Sprintf("%s, %d of them there already", all, pins+5), "adopt", old.dir)
+	op.move(fmt.Sprintf("%s, %d of them there already", all, pins+6), "adopt", old.dir)
 	op.must("gc")
 	if packed, err := p.NodeRPC("refs/local"); err != nil || strings.Count(packed, "\n") > 9 {
 		t.Errorf("blocks were copied: %v %.500s", err, packed)
