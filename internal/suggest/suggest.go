@@ -1,7 +1,10 @@
 // Package suggest guesses the correct form of a misspelled name.
 package suggest
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Closest returns the candidate that is most similar to name, or "" if none is similar.
 func Closest(name string, candidates []string) string {
@@ -19,11 +22,11 @@ func Closest(name string, candidates []string) string {
 // separators or capitals, or, in a longer name, by one letter. It returns "" if name is itself a
 // candidate.
 func Misspelled(name string, candidates []string) string {
+	if slices.Contains(candidates, name) {
+		return ""
+	}
 	found := ""
 	for _, c := range candidates {
-		if c == name {
-			return ""
-		}
 		if d := distance(plain(name), plain(c)); d == 0 || d == 1 && len(c) > 5 {
 			found = c
 		}
