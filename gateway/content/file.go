@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
-// smallAnswer is the length up to which an answer is sent with one system call.
+// smallAnswer is the length up to which sending an answer never waits for the reader.
 const smallAnswer = 12 << 10
 
 // serveFile completes the header for a file or symbolic link, sends the answer and caches it.
@@ -120,12 +120,19 @@ func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
 	write := func(piece []byte) error {
 		if !begun {
 			begun = true
-			if h := v.setHeader(a.Header); status == http.StatusPartialContent {
+			h := v.setHeader(nil)
+			switch whole := int64(len(piece)) == p.length; {
+			case whole && local: // no timeout replaces such an answer
+				httpserver.GatherHeader(v.r, h, a.Header)
+			case whole && p.length <= smallAnswer:
+				httpserver.Gather(v.r)
+				fallthrough
+			default:
+				maps.Copy(h, a.Header)
+			}
+			if status == http.StatusPartialContent {
 				h["Content-Length"] = []string{strconv.FormatInt(p.length, 10)}
 				h["Content-Range"] = []string{p.contentRange(a.Size)}
-			}
-			if p.length <= smallAnswer && int64(len(piece)) == p.length {
-				httpserver.Gather(v.r)
 			}
 			v.w.WriteHeader(status)
 		}

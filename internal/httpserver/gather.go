@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -20,9 +21,17 @@ type connKey struct{}
 // it only in handlers that have the whole answer ready, because no part of it is sent early. It
 // only works for plain HTTP/1.
 func Gather(r *http.Request) {
-	if c, ok := r.Context().Value(connKey{}).(*conn); ok && r.ProtoMajor == 1 {
+	if c := plainConn(r); c != nil {
 		c.gather()
 	}
+}
+
+// plainConn returns the connection of a request in plain HTTP/1, or nil.
+func plainConn(r *http.Request) *conn {
+	if c, ok := r.Context().Value(connKey{}).(*conn); ok && r.ProtoMajor == 1 {
+		return c
+	}
+	return nil
 }
 
 // gathered is a listener whose connections can gather answers.
@@ -60,6 +69,7 @@ type conn struct {
 	gathering bool
 	buffer    *[gatherLimit]byte // nil: nothing is held
 	held      int                // bytes in buffer
+	fields    []byte             // to insert after the next status line
 }
 
 // withConn is an http.Server.ConnContext.
@@ -80,15 +90,20 @@ func (c *conn) gather() {
 func (c *conn) release() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.releaseLocked()
+	return c.releaseLocked(nil)
 }
 
-func (c *conn) releaseLocked() error {
-	c.gathering = false
+// releaseLocked sends the held bytes, if there are any, and the rest in the same system call.
+func (c *conn) releaseLocked(rest []byte) (err error) {
+	c.gathering, c.fields = false, c.fields[:0]
 	if c.buffer == nil {
 		return nil
 	}
-	_, err := c.tcpConn.Write(c.buffer[:c.held])
+	if len(rest) == 0 {
+		_, err = c.tcpConn.Write(c.buffer[:c.held])
+	} else {
+		_, err = (&net.Buffers{c.buffer[:c.held], rest}).WriteTo(c.tcpConn)
+	}
 	c.buffers.Put(c.buffer)
 	c.buffer, c.held = nil, 0
 	return err
@@ -113,16 +128,25 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	return c.tcpConn.ReadFrom(r)
 }
 
-// hold keeps written bytes while an answer is gathered. If they no longer fit, it sends the held
-// bytes, and the caller must write the new ones.
+// hold keeps written bytes while an answer is gathered. If they no longer fit, it sends all.
+// Otherwise it returns false, and the caller must write them.
 func (c *conn) hold(p []byte) (held bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.gathering || c.held+len(p) > gatherLimit {
-		return false, c.releaseLocked()
+	if !c.gathering {
+		return false, nil
 	}
 	if c.buffer == nil {
 		c.buffer = c.buffers.Get().(*[gatherLimit]byte)
+	}
+	if len(c.fields) > 0 { // p is the beginning of the answer
+		status := bytes.IndexByte(p, '\n') + 1
+		c.held += copy(c.buffer[c.held:], p[:status])
+		c.held += copy(c.buffer[c.held:], c.fields)
+		p, c.fields = p[status:], c.fields[:0]
+	}
+	if c.held+len(p) > gatherLimit {
+		return true, c.releaseLocked(p)
 	}
 	c.held += copy(c.buffer[c.held:], p)
 	return true, nil
@@ -145,7 +169,7 @@ func (c *conn) sendHeld() error {
 	if c.buffer == nil {
 		return nil
 	}
-	return c.releaseLocked()
+	return c.releaseLocked(nil)
 }
 
 // CloseWrite sends the held bytes, closes the sending side and reads the rest of the request. The

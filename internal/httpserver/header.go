@@ -1,0 +1,50 @@
+package httpserver
+
+import (
+	"maps"
+	"net/http"
+	"strings"
+)
+
+// GatherHeader adds fields to the header of an answer, which it gathers. The answer must follow at
+// once, and no wrapper may replace it.
+//
+// net/http clones and sorts each header, which is a large part of a small answer's cost. Fields
+// that mean nothing to the server therefore leave h, and the connection inserts them itself.
+func GatherHeader(r *http.Request, h, more http.Header) {
+	c := plainConn(r)
+	if c == nil {
+		maps.Copy(h, more)
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.gathering = true
+	for name, values := range h {
+		if _, replaced := more[name]; replaced || c.takeField(name, values) {
+			delete(h, name)
+		}
+	}
+	for name, values := range more {
+		if !c.takeField(name, values) {
+			h[name] = values
+		}
+	}
+}
+
+// takeField encodes a header field, unless net/http has to interpret or clean it.
+func (c *conn) takeField(name string, values []string) bool {
+	switch name {
+	case "Accept-Ranges", "Access-Control-Allow-Headers", "Access-Control-Allow-Methods",
+		"Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "Cache-Control",
+		"Cross-Origin-Resource-Policy", "Etag", "Ipfs-Uri", "Vary", "X-Ipfs-Path", "X-Ipfs-Roots":
+	default:
+		return false
+	}
+	if len(values) != 1 || len(c.fields)+len(values[0]) > gatherLimit/4 ||
+		strings.Contains(values[0], "\n") || strings.Contains(values[0], "\r") {
+		return false
+	}
+	c.fields = append(append(append(append(c.fields, name...), ": "...), values[0]...), "\r\n"...)
+	return true
+}
