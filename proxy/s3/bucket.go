@@ -94,6 +94,9 @@ func (store) CreateBucket(ctx context.Context, in *s3.CreateBucketInput, acl []b
 	}
 	if err = c.o.Buckets.Create(c.ctx, name, with); errors.Is(err, buckets.ErrExists) {
 		if b, err := c.bucket(name); err == nil && b.Account == c.key.Owner.Name {
+			if c.o.Region == "us-east-1" && grants+with.Versioning == "" && tags == nil {
+				return nil // as S3 does in this region, but never for settings that were not applied
+			}
 			return s3err.GetBucketErr(s3err.ErrBucketAlreadyOwnedByYou, name)
 		}
 	}
@@ -120,7 +123,9 @@ func (store) PutBucketVersioning(ctx context.Context, name string,
 	return change(ctx, name, func(s *buckets.Settings) error {
 		if s.Versioning = string(status); s.Versioning == buckets.Suspended &&
 			s.Documents[docLock] != "" {
-			return s3err.GetAPIError(s3err.ErrSuspendedVersioningNotAllowed)
+			locked := s3err.GetAPIError(s3err.ErrSuspendedVersioningNotAllowed)
+			locked.HTTPStatusCode = http.StatusConflict
+			return locked
 		}
 		return nil
 	})

@@ -123,6 +123,8 @@ func differences() map[string]string {
 			PutObject_conditional_writes CompleteMultipartUpload_conditional_writes`,
 		"lists have an empty Prefix and Marker, as s3-tests requires": `
 			ListObjects_list_all_objs ListObjectsV2_list_all_objs`,
+		"the owner may create a bucket again, as s3-tests requires": `
+			CreateBucket_owned_by_you`,
 		"an ACL turns ACLs on, as s3-tests requires": `
 			PutBucketAcl_disabled`,
 		"the code is right, and the message is our own": `
