@@ -179,6 +179,8 @@ func sectionDoc(path string) string {
 		return "Sign-in to the console with OpenID Connect. The same on all peers."
 	case "psa":
 		return "The pinning service. The settings of the private APIs also apply to it."
+	case "s3":
+		return "The S3 API. Its requests need an S3 key, unless a bucket is public."
 	case "cluster":
 		return "The cluster: the other peers, and how many of them hold a pin."
 	case "storage":
