@@ -19,7 +19,7 @@ const (
 	// entriesShown is how many names, or entries of a folder, a page lists.
 	entriesShown = 100
 	// previewTimeout is how long a page waits for a text or for the entries of a folder.
-	previewTimeout = 10 * time.Second
+	previewTimeout = time.Minute
 	// previewText is how many bytes of a text the preview shows.
 	previewText = 1500
 )

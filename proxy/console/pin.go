@@ -126,7 +126,9 @@ func (c *Console) describe(r *http.Request, d *pinData, pin api.Pin) (err error)
 	}
 	d.Link, _ = c.o.Gateway.links(r, d.CID, pin.Name, isFolder(about.Kind))
 	if at := (located{entry{Hash: d.CID}, c.pinPlace(d.Title(), d.CID), "/"}); !d.Stuck {
-		d.Preview = c.previewOf(r, at, c.rows(r, at)[0])
+		ctx, cancel := context.WithTimeout(r.Context(), scanTimeout) // the state matters more
+		defer cancel()
+		d.Preview = c.previewOf(r.WithContext(ctx), at, c.rows(r, at)[0])
 	}
 	d.Names, err = c.namesOf(r, pin.Cid)
 	return err
