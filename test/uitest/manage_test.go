@@ -23,6 +23,7 @@ func TestContentTasks(t *testing.T) {
 	t.Run("upload and share", func(t *testing.T) { uploadsIntoProject(b.In(t), page) })
 	t.Run("replace a website", func(t *testing.T) { replacesWebsite(b.In(t), c, page) })
 	t.Run("add again", func(t *testing.T) { addsAgain(b.In(t), c, page) })
+	t.Run("publish a pin", func(t *testing.T) { publishesPin(b.In(t), c, page) })
 	fillCluster(t, b.In(t), page)
 	shot{"content", page, "Festival photos", script}.check(t, b)
 	shot{"content-project", page + "?project=Festival+photos", "12 found", script}.check(t, b)
@@ -66,7 +67,7 @@ func pinNamed(t testing.TB, c *itest.Cluster, name string) string {
 }
 
 // replacesWebsite uploads a new version of a website. It keeps the name, the labels and the number
-// of copies. Then it gets a published name.
+// of copies.
 func replacesWebsite(b *browser.Tab, c *itest.Cluster, page string) {
 	old := pinNamed(b.T, c, "harbour-festival")
 	if _, err := c.Peers[0].Do(http.MethodPost, "/pins/"+old+"?name=harbour-festival&"+
@@ -89,10 +90,6 @@ func replacesWebsite(b *browser.Tab, c *itest.Cluster, page string) {
 	if _, err := c.Peers[2].Allocation(old); err == nil {
 		b.T.Error("the old version is still pinned")
 	}
-	b.Click("#publish")
-	says(b, time.Minute, "#done", "published harbour-festival")
-	b.Goto(attribute(b, "#open", "href"), wide, "light")
-	says(b, live, "h1", "Harbour festival, second edition")
 	c.Acked(next)
 }
 
@@ -104,14 +101,25 @@ func addsAgain(b *browser.Tab, c *itest.Cluster, page string) {
 		b.T.Fatal(err)
 	}
 	dir := writeTree(b.T, website(b.T, "second edition"))
-	b.Goto(page+"?project=Festival", wide, "light")
-	b.Drop("main", filepath.Join(dir, "harbour-festival"))
+	b.Goto(c.Peers[0].API+"/ui/add", wide, "light")
+	b.Choose("#upload-folder", filepath.Join(dir, "harbour-festival"))
+	says(b, live, ".chosen", "Selected: 4 files")
+	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	pin, err := c.Peers[1].Allocation(cid)
 	if err != nil || pin.Name != "The festival" || pin.Metadata["project"] != "Festival" ||
 		pin.ReplicationFactorMin != 2 {
 		b.T.Errorf("after adding it again the pin is %+v, %v", pin, err)
 	}
+}
+
+// publishesPin gives a pin a name.
+func publishesPin(b *browser.Tab, c *itest.Cluster, page string) {
+	b.Goto(page+"/"+pinNamed(b.T, c, "The festival"), wide, "light")
+	b.Click("#publish")
+	says(b, time.Minute, "#done", "published The festival")
+	b.Goto(attribute(b, "#open", "href"), wide, "light")
+	says(b, live, "h1", "Harbour festival, second edition")
 }
 
 // fillCluster uploads photos into a project, and a dataset.
