@@ -14,7 +14,15 @@ import (
 func (b *Tab) Choose(selector string, paths ...string) {
 	b.T.Helper()
 	b.clicks++ // a user clicks to open the dialog
-	b.Do(chromedp.SetUploadFiles(selector, paths))
+	b.Loaded()
+	b.onElement(selector, chromedp.SetUploadFiles(selector, paths))
+}
+
+// Loaded waits for the page with its scripts.
+func (b *Tab) Loaded() {
+	b.T.Helper()
+	Evaluate[bool](b, `document.readyState === 'complete' ||
+		new Promise(done => addEventListener('load', () => done(true)))`)
 }
 
 // Drop drops local files and folders on an element.
@@ -54,20 +62,25 @@ func (b *Tab) NoScripts() {
 	b.T.Cleanup(func() { set(false) })
 }
 
-// Click clicks on an element. If the page replaces the element before the click, Click finds it
-// again.
+// Click clicks on an element.
 func (b *Tab) Click(selector string) {
 	b.T.Helper()
 	b.clicks++
+	b.onElement(selector, chromedp.Click(selector))
+}
+
+// onElement runs a step, and repeats it if the page has replaced its element meanwhile.
+func (b *Tab) onElement(selector string, step chromedp.Action[chromedp.Void]) {
+	b.T.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	for {
-		err := chromedp.Do(ctx, chromedp.Click(selector))
+		err := chromedp.Do(ctx, step)
 		if err == nil {
 			return
 		}
 		if !strings.Contains(err.Error(), "Could not find node with given id") {
-			b.T.Fatalf("click on %s: %v", selector, err)
+			b.T.Fatalf("use %s: %v", selector, err)
 		}
 	}
 }
@@ -82,7 +95,7 @@ func (b *Tab) Clicks() int {
 // Type types into an element.
 func (b *Tab) Type(selector, text string) {
 	b.T.Helper()
-	b.Do(chromedp.SendKeys(selector, text))
+	b.onElement(selector, chromedp.SendKeys(selector, text))
 }
 
 // TabTo presses the tab key until an element has the focus.

@@ -82,7 +82,7 @@ func (o office) keepsEarlierLinks() {
 	o.Goto(o.ui+"pins/"+publish("first"), wide, "light")
 	o.Click("#share a.name")
 	o.sees("#open", key.ID)
-	o.loaded()
+	o.Loaded()
 	publish("second")
 	o.Choose("#replace-file", o.file("Handbook.txt", "third"))
 	o.sees("#outcome", "Error")

@@ -80,20 +80,14 @@ func (o office) open(label string) {
 	o.T.Helper()
 	o.Click("#name-" + label + " a.pin")
 	o.sees("#versions", "current")
-	o.loaded()
-}
-
-// loaded waits for the scripts of the page.
-func (o office) loaded() {
-	browser.Evaluate[bool](o.Tab, `document.readyState === 'complete' ||
-		new Promise(done => addEventListener('load', () => done(true)))`)
+	o.Loaded()
 }
 
 // did waits for the notice of a change.
 func (o office) did(text string) {
 	o.T.Helper()
 	o.sees("#done", text)
-	o.loaded()
+	o.Loaded()
 }
 
 // picture checks the current page in all sizes and colours.
