@@ -71,19 +71,24 @@ func (s *server) busy(b *testing.B) (sum time.Duration) {
 // measure prints the rate of n calls, each of so many units.
 func (s *server) measure(b *testing.B, what string, clients, n, units int, call func(int) error) {
 	var g errgroup.Group
-	var next atomic.Int64
+	var next, retries atomic.Int64
 	began, busy := time.Now(), s.busy(b)
 	for range clients {
 		g.Go(func() (err error) {
 			for i := int(next.Add(1)); i <= n && err == nil; i = int(next.Add(1)) {
 				err = call(i - 1)
+				for try := 0; err != nil && try < 10; try++ { // SeaweedFS fails some under load
+					retries.Add(1)
+					err = call(i - 1)
+				}
 			}
 			return err
 		})
 	}
 	check(b, g.Wait())
-	fmt.Printf("%-22s %-22s %6.0f/s, %9s of the servers' processors each\n", s.name, what,
-		float64(n*units)/time.Since(began).Seconds(), (s.busy(b)-busy)/time.Duration(n*units))
+	fmt.Printf("%-22s %-22s %6.0f/s, %9s of the servers' processors each, %d retries\n", s.name, what,
+		float64(n*units)/time.Since(began).Seconds(), (s.busy(b)-busy)/time.Duration(n*units),
+		retries.Load())
 }
 
 func (s *server) write(b *testing.B, objects, mib int) {
