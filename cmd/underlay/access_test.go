@@ -91,7 +91,7 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	client := writeCertificate(t, cert, key, 1)
 	conf := serveOne(t, func(c *config.Config) {
-		c.API.TLSCert, c.API.TLSKey = cert, key
+		c.API.TLSCert, c.API.TLSKey, c.S3.Listen = cert, key, freeAddr(t)
 		c.API.AdminToken = testAdminToken
 	})
 	eventually(t, time.Minute, func() error {
@@ -124,13 +124,17 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 		strings.Repeat("content ", 1<<18)); err != nil || status != http.StatusOK {
 		t.Errorf("an upload over HTTP/2: %d, %v", status, err)
 	}
-	gateway, err := http.Get("http://" + conf.Gateway.Listen + "/healthz")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gateway.Body.Close()
-	if gateway.StatusCode != http.StatusOK {
-		t.Errorf("gateway: %s", gateway.Status)
+	for url, want := range map[string]int{
+		"http://" + conf.Gateway.Listen + "/healthz": http.StatusOK,
+		"https://" + conf.S3.Listen + "/no-bucket":   http.StatusNotFound,
+	} {
+		resp, err := client.Get(url)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Body.Close(); resp.StatusCode != want {
+			t.Errorf("%s: %s, want %d", url, resp.Status, want)
+		}
 	}
 	client.CloseIdleConnections()
 	client = writeCertificate(t, cert, key, 2)

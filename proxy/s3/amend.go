@@ -2,6 +2,7 @@ package s3
 
 import (
 	"errors"
+	"io"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
@@ -24,8 +25,7 @@ func (outcomes) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
 // around runs the library's route of a request, and then amends its answer.
 func around(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
-	// The library would read the rest of a refused upload, and so ask the client to send it.
-	defer func() { c.body.from = http.NoBody }()
+	defer c.dropBody()
 	if err := ctx.Next(); err != nil {
 		return err
 	}
@@ -35,6 +35,20 @@ func around(ctx fiber.Ctx) error {
 	}
 	ctx.Response().ResetBody()
 	return controllers.ProcessController(ctx, amend, c.action, &controllers.Services{})
+}
+
+// maxDropped is more than the size of the parts that SDKs send by default.
+const maxDropped = 16 << 20
+
+// dropBody ends a refused upload, all of which the library would ask for and read. It reads only
+// small ones with a key: boto3 misreads the next answer on a connection after a refusal without
+// 100 Continue, and balancers keep that connection open.
+func (c *call) dropBody() {
+	if c.key.ID != "" && c.body.err == nil && c.r.ContentLength != 0 &&
+		c.r.ContentLength <= maxDropped {
+		_, _ = io.CopyN(io.Discard, c.body.from, maxDropped) // the answer is decided
+	}
+	c.body.from = http.NoBody
 }
 
 // amendment returns the controller that answers instead of the library, or nil. In all these cases

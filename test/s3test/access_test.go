@@ -84,7 +84,7 @@ func quota(t *testing.T, c *cluster, _ user) {
 // send sends the text of a request for a link to a peer, and returns the status and the body of the
 // first answer. The link's host is only named in the request.
 func (c *cluster) send(t *testing.T, method, link, rest string, hangUp bool) string {
-	conn := must(net.Dial("tcp", strings.TrimPrefix(c.Peers[1].S3, "http://")))(t)
+	conn := must(net.Dial("tcp", strings.TrimPrefix(c.Peers[1%len(c.Peers)].S3, "http://")))(t)
 	defer conn.Close()
 	to := must(url.Parse(link))(t)
 	must(fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: %s\r\n%s", method, to.RequestURI(), to.Host,
