@@ -97,6 +97,10 @@ func (h *Handler) Target(r *http.Request) string {
 
 // ServeHTTP implements http.Handler. Bodies stream in both directions.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// net/http sends this only for a body. Without it, boto3 misreads the connection's next answer.
+	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
+		w.WriteHeader(http.StatusContinue)
+	}
 	c := &call{Handler: h, ctx: r.Context(), r: r, header: w.Header(),
 		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
 	err := c.upgrade()

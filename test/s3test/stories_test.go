@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -33,7 +35,8 @@ func TestStories(t *testing.T) {
 	}{
 		{"content", content}, {"multipart", multipart}, {"one winner", oneWinner}, {"car", importCAR},
 		{"website", website}, {"expiry", expiry}, {"accounts", accounts}, {"quota", quota},
-		{"links", links}, {"bad requests", badRequests}, {"backup", backup}, {"outage", outage},
+		{"links", links}, {"bad requests", badRequests}, {"backup", backup}, {"empty body", emptyBody},
+		{"outage", outage},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, c, u) })
 	}
@@ -137,6 +140,24 @@ func importCAR(t *testing.T, c *cluster, u user) {
 		right.RawData())
 	must(u.remove(t, b, "tree"))(t)
 	refused(c.Peers[0].Allocation(root.Cid().String()))(t, "404")
+}
+
+func emptyBody(t *testing.T, c *cluster, u user) {
+	link := must(s3.NewPresignClient(u.at(c.Peers[0].S3).Client).PresignPutObject(t.Context(),
+		&s3.PutObjectInput{Bucket: u.makeBucket(t, "empty-body"), Key: new("folder/")}))(t)
+	continued := false
+	ctx := httptrace.WithClientTrace(t.Context(),
+		&httptrace.ClientTrace{Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
+			continued = status == http.StatusContinue
+			return nil
+		}})
+	r := must(http.NewRequestWithContext(ctx, http.MethodPut, link.URL, nil))(t)
+	r.Header.Set("Expect", "100-continue")
+	answer := must(http.DefaultClient.Do(r))(t)
+	defer answer.Body.Close()
+	if !continued || answer.StatusCode != http.StatusOK {
+		t.Errorf("got %s, continued: %v, want 100 and then 200", answer.Status, continued)
+	}
 }
 
 func website(t *testing.T, c *cluster, u user) {
