@@ -24,6 +24,9 @@ const (
 	mostDelay = 5 * time.Minute
 )
 
+// errLater keeps a note, which is due again after the next pause.
+var errLater = errors.New("the work has to wait")
+
 func (b *Bucket) note(kind string) consensus.Op { return consensus.SetValueOp(kind+b.Name, nil) }
 
 // Duties returns the work of the leader for the buckets.
@@ -60,6 +63,9 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 			b, failed := s.Bucket(ctx, note.Key[len(kind):])
 			if failed == nil {
 				failed = work(b, ctx)
+			}
+			if errors.Is(failed, errLater) {
+				continue
 			}
 			if failed == nil || errors.Is(failed, ErrNoBucket) {
 				_, failed = s.o.State.Commit(ctx, consensus.DelValueOp(note.Key).IfRevision(note.Revision))

@@ -3,7 +3,6 @@ package buckets
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -30,10 +29,16 @@ func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
 // Publish publishes the bucket as a name of its account. The leader publishes later changes.
 func (b *Bucket) Publish(ctx context.Context) error {
 	name, err := b.Website(ctx)
+	if err != nil && fault.Status(err) == http.StatusNotFound {
+		name, err = b.s.o.Names.Get(b.acting(ctx), label.Of(b.Name))
+	}
 	if err != nil && fault.Status(err) != http.StatusNotFound {
 		return err
 	}
-	if name, err = b.publish(ctx, cmp.Or(name.IPNS, label.Of(b.Name))); err != nil {
+	if err := b.checkFree(ctx, name); err != nil {
+		return err
+	}
+	if name, err = b.publish(ctx, name); err != nil {
 		return err
 	}
 	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
@@ -42,18 +47,36 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	return records.Commit(ctx, b.s.o.State, b.note(siteNotes)) // for writes in the meantime
 }
 
+// checkFree refuses a name that shows other content, or follows another bucket.
+func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
+	all, err := b.s.List(b.acting(ctx))
+	taken := name.IPNS != "" && name.IPNS != b.Site.IPNS && name.Gone == nil
+	for _, other := range all {
+		taken = taken || other.ID != b.ID && other.Site.On && other.Site.IPNS == name.IPNS
+	}
+	if taken {
+		return fault.With(http.StatusConflict, fmt.Errorf("the published name %s is in use; take "+
+			"that website down, or choose another bucket", name.Label))
+	}
+	return err
+}
+
 func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	return b.Change(ctx, func(s *Settings) error { edit(&s.Site); return nil })
 }
 
-func (b *Bucket) publish(ctx context.Context, address string) (wire.Name, error) {
+func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 	var root api.Cid
 	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root))
 	if err != nil {
 		return wire.Name{}, err
 	}
 	defer release()
-	name, err := b.s.o.Names.Change(b.acting(ctx), address, wire.NameRequest{Cid: root.String()})
+	address, change := as.IPNS, wire.NameRequest{Cid: root.String()}
+	if address == "" {
+		address, change.Over = label.Of(b.Name), wire.OverNothing
+	}
+	name, err := b.s.o.Names.Change(b.acting(ctx), address, change)
 	if err != nil {
 		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
 	}
@@ -91,18 +114,20 @@ func (b *Bucket) republish(ctx context.Context) error {
 		return nil
 	}
 	name, err := b.Website(ctx)
-	if err == nil && name.Gone != nil {
-		err = fault.With(http.StatusGone, errors.New("its name was taken down"))
+	var problem string
+	var later error
+	switch {
+	case lasting(err):
+		problem, err = "its name was removed, or handed over to another account", nil
+	case name.Gone != nil:
+		problem, later = "its name was taken down", errLater
+	case err == nil:
+		if _, err = b.publish(ctx, name); lasting(err) {
+			problem, err = err.Error(), nil
+		}
 	}
-	if err == nil {
-		_, err = b.publish(ctx, name.IPNS)
+	if err == nil && problem != b.Site.Problem {
+		err = b.setSite(ctx, func(s *Site) { s.Problem = problem })
 	}
-	problem := ""
-	if lasting(err) {
-		problem, err = err.Error(), nil
-	}
-	if err != nil || problem == b.Site.Problem {
-		return err
-	}
-	return b.setSite(ctx, func(s *Site) { s.Problem = problem })
+	return cmp.Or(err, later)
 }

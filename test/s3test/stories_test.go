@@ -36,7 +36,7 @@ func TestStories(t *testing.T) {
 		{"content", content}, {"multipart", multipart}, {"one winner", oneWinner}, {"car", importCAR},
 		{"website", website}, {"expiry", expiry}, {"accounts", accounts}, {"quota", quota},
 		{"links", links}, {"bad requests", badRequests}, {"backup", backup}, {"empty body", emptyBody},
-		{"outage", outage},
+		{"name of a website", websiteName}, {"outage", outage},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, c, u) })
 	}
@@ -185,6 +185,43 @@ func website(t *testing.T, c *cluster, u user) {
 	if must(c.api.Name(t.Context(), *b))(t).Gone == nil {
 		t.Error("the name was not taken down")
 	}
+}
+
+func websiteName(t *testing.T, c *cluster, u user) {
+	publish := func(b *string) (any, error) {
+		return u.PutBucketWebsite(t.Context(), &s3.PutBucketWebsiteInput{Bucket: b,
+			WebsiteConfiguration: &types.WebsiteConfiguration{
+				IndexDocument: &types.IndexDocument{Suffix: new("index.html")}}})
+	}
+	listed := func(want string) {
+		itest.Eventually(t, time.Minute, func() error {
+			if out := c.underlay(t, "s3", "ls"); !strings.Contains(out, want) {
+				return fmt.Errorf("got the buckets\n%s\nwant %q", out, want)
+			}
+			return nil
+		})
+	}
+	c.underlay(t, "publish", "--name=by-hand", itest.InlineCID("mine"))
+	refused(publish(u.makeBucket(t, "by-hand")))(t, "in use")
+	b, twin := u.makeBucket(t, "my-web"), u.makeBucket(t, "my.web")
+	must(publish(b))(t)
+	must(publish(b))(t)
+	refused(publish(twin))(t, "in use")
+	c.underlay(t, "names", "down", *b)
+	refused(publish(twin))(t, "in use")
+	must(u.put(t, b, "index.html", []byte("new")))(t)
+	listed("taken down")
+	c.underlay(t, "names", "up", *b)
+	listed("/ipns/my-web")
+	same(t, "the page", string(must(c.Peers[1].Fetch("/ipns/my-web/"))(t)), "new")
+
+	c.newUser(t, "--for=heir")
+	if out := c.underlay(t, "names", "give", *b, "heir"); !strings.Contains(out, "warning") {
+		t.Errorf("got %q, want a warning", out)
+	}
+	c.underlay(t, "names", "rm", *b)
+	must(u.remove(t, b, "index.html"))(t)
+	listed("removed, or handed over")
 }
 
 func expire(t *testing.T, u user, bucket *string, prefix string) (any, error) {

@@ -165,6 +165,14 @@ func (g *globals) changing(cmd *cobra.Command, done func(wire.Name) string,
 		if err != nil {
 			return about(args[0], err)
 		}
+		if request.Account != "" {
+			all, _ := s.api.Buckets(ctx) // only for the warning
+			for _, b := range all {
+				if b.Website == n.IPNS && b.Account != cmp.Or(n.Account, "cluster") {
+					s.note("warning: bucket %s may no longer update it; see \"underlay s3 give\"", b.Name)
+				}
+			}
+		}
 		return s.result(n, n.Label, done(n))
 	})
 }
