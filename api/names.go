@@ -50,6 +50,8 @@ type Version struct {
 	Preview bool   `json:"preview,omitempty"`
 	Label   string `json:"label,omitempty"`
 	URL     string `json:"url,omitempty"`
+	// Undone marks a version that ReturnPrevious has left, and skips from then on.
+	Undone bool `json:"undone,omitempty"`
 	// Denied marks content that was taken down under its CID too.
 	Denied bool `json:"denied,omitempty"`
 }

@@ -240,7 +240,7 @@ paths:
                 over: { type: string, description: "The CID that the caller has seen as current, or `nothing`. Otherwise the answer is 409." }
                 uploaded: { type: boolean, description: The name's pin replaces the caller's own pin if that ends within an hour. }
                 preview: { type: boolean, description: Keep the version without making it current. }
-                return: { type: string, description: "An earlier version to go back to: its CID, or `previous`." }
+                return: { type: string, description: "An earlier version to go back to: its CID, or `previous`, which marks the current one as `undone` and skips such versions." }
                 label: { type: string, description: The new label. The earlier one still leads here. }
                 title: { type: string }
                 account: { type: string, description: Hands the name over to the account with this name or ID. }
@@ -1000,6 +1000,7 @@ components:
         label: { type: string, description: Of a preview. }
         url: { type: string, description: "Of a preview, below `gateway.sites_domain`." }
         denied: { type: boolean, description: Taken down under its CID too. }
+        undone: { type: boolean, description: "A return to `previous` has left it." }
     NameChange:
       type: object
       required: [at, did, title, ipns]

@@ -87,7 +87,7 @@ func (r request) version(n wire.Name) (wire.Version, error) {
 	}
 	for _, old := range n.Versions {
 		if sameCID(r.Return, old.Cid) || r.Return == old.Path ||
-			r.Return == wire.ReturnPrevious && !old.Preview && old != now {
+			r.Return == wire.ReturnPrevious && !old.Preview && !old.Undone && old != now {
 			return wire.Version{Cid: old.Cid, Path: old.Path, File: old.File}, nil
 		}
 	}
@@ -106,6 +106,9 @@ func sameCID(a, b string) bool { return contentKey(a) == contentKey(b) }
 
 // apply makes the changes of the request in a name. v is the result of version.
 func (r request) apply(n *wire.Name, v wire.Version) {
+	if i := slices.Index(n.Versions, n.Current()); i >= 0 && r.Return == wire.ReturnPrevious {
+		n.Versions[i].Undone = true
+	}
 	if v.Target() != "" {
 		v.At, v.By = r.at, r.by
 		addVersion(n, v)

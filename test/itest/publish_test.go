@@ -170,6 +170,26 @@ func TestPublishFromCI(t *testing.T) {
 	}
 }
 
+func TestPublishMistakes(t *testing.T) {
+	c := Start(t, "--peers", "1")
+	u := c.shell()
+	for _, version := range []string{"one", "two", "three"} {
+		writeTree(t, u.dir, map[string]string{"r.txt": version, "r.pdf": "other"})
+		u.must("publish", "r.txt")
+	}
+	if out := u.run("", "publish", "r.pdf"); !strings.Contains(out.stderr, "r shows r.txt") {
+		t.Errorf("another file has replaced the name: %+v", out)
+	}
+	out := u.run("", "publish", "--name=new", "--title="+strings.Repeat("x", 300), "r.pdf")
+	if pins, err := c.Peers[0].Allocations(); out.code == 0 || len(pins) != 3 {
+		t.Errorf("got %d pins, %v after %+v, want a refusal that leaves 3", len(pins), err, out)
+	}
+	for _, want := range []string{"two", "one"} {
+		u.must("names", "rollback", "r")
+		c.must(nil, c.allShow(want, "/ipns/r"))
+	}
+}
+
 func TestNamesInBackups(t *testing.T) {
 	from := Start(t, "--peers", "1")
 	u := from.shell()

@@ -79,6 +79,10 @@ func (o publishOptions) publish(ctx context.Context, s *session, what string) er
 	if err != nil && !isStatus(err, http.StatusNotFound) {
 		return about(name, err)
 	}
+	if v := now.Current(); o.name == "" && v.Cid != "" && v.File != change.File {
+		return usagef("%s shows %s; replace that with --name=%[1]s, or choose another name", name,
+			printable(cmp.Or(v.File, "other content")))
+	}
 	if !o.replace && !o.preview {
 		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
 	}
@@ -89,6 +93,7 @@ func (o publishOptions) publish(ctx context.Context, s *session, what string) er
 	}
 	n, err := s.api.ChangeName(ctx, name, change)
 	if err != nil {
+		dropUpload(ctx, s, name, change)
 		return about(name, err)
 	}
 	address := n.Address(s.gatewayOf(n))
@@ -123,6 +128,14 @@ func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) 
 		return "", fmt.Errorf("add %s: %w", path, err)
 	}
 	return root, nil
+}
+
+// dropUpload removes the pin that uploadFor has made for a change, but no lasting one.
+func dropUpload(ctx context.Context, s *session, name string, change wire.NameRequest) {
+	pin, err := s.api.Allocation(ctx, change.Cid)
+	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
+		_, _ = s.api.Unpin(ctx, change.Cid) // otherwise it expires
+	}
 }
 
 // gatewayOf returns the URL at which the user reaches the gateway of a name.
