@@ -50,7 +50,7 @@ type MoveRequest struct {
 	// These select what is exported.
 	Name    string `json:"name,omitempty"`    // pins whose name begins so
 	Label   string `json:"label,omitempty"`   // a published name, or KEY=VALUE in the metadata
-	Account string `json:"account,omitempty"` // pins and names of the account with this ID
+	Account string `json:"account,omitempty"` // pins and names of the account with this name or ID
 }
 
 // S3Access says how to reach a bucket. Without an endpoint and a key, the peer uses its own account

@@ -13,5 +13,6 @@ func (p *Peer) NewMoves() *moves.Moves {
 		Dials: p.opts.Dials, State: p.consensus, Sealer: p.secrets, Node: p.node, Local: p.pins,
 		Pinset: p.pinset, Keys: p.keys, Names: p.names, Published: p.published, Files: p.files,
 		Settings: p.settings, Logger: p.logger, Recover: p.API().Recover,
+		Account: p.opts.Sites.Account,
 	})
 }

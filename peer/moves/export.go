@@ -132,6 +132,13 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin) error {
 // selected returns the pins, names and files that the request selects.
 func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error) {
 	q := r.request
+	var unknown error // a removed account may still have pins under its ID
+	if !r.selects("") && r.o.Account != nil {
+		var owner consensus.Owner
+		if owner, unknown = r.o.Account(ctx, r.o.State, q.Account); unknown == nil {
+			r.request.Account = cmp.Or(owner.Name, consensus.ByCluster)
+		}
+	}
 	if q.Label == "" || q.Name != "" || strings.Contains(q.Label, "=") {
 		if entries, err = r.selectedPins(ctx); err != nil {
 			return nil, err
@@ -141,19 +148,26 @@ func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error
 	if err != nil {
 		return nil, err
 	}
+	var left []string
 	for _, n := range names {
-		v := n.Current()
-		if (q.Name+q.Label == "" || q.Label == n.Label) && r.selects(n.Account) && !n.Plain &&
-			n.Gone == nil && v.Cid != "" {
+		switch v := n.Current(); {
+		case q.Name+q.Label != "" && q.Label != n.Label, !r.selects(n.Account):
+		case n.Plain || n.Gone != nil || v.Cid == "":
+			left = append(left, n.Label)
+		default:
 			entries = append(entries, &pinlist.Entry{Cid: v.Cid, PinOptions: api.PinOptions{Name: n.Label},
 				Published: &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File}})
 		}
+	}
+	if len(left) > 0 {
+		r.note("names that are down, plain IPNS names or without a current version are left out (%d): %s",
+			len(left), strings.Join(left, ", "))
 	}
 	if q.Name+q.Label == "" {
 		entries, err = r.withFiles(ctx, entries)
 	}
 	if err == nil && len(entries) == 0 && q.Name+q.Label+q.Account != "" {
-		err = errors.New("no pin or published name matches the selection")
+		err = cmp.Or(unknown, errors.New("no pin or published name matches the selection"))
 	}
 	return entries, err
 }
@@ -184,6 +198,7 @@ func (r *run) selects(account string) bool {
 // selectedPins returns an entry for each selected claim, except for the versions of names.
 func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err error) {
 	key, value, labelled := strings.Cut(r.request.Label, "=")
+	objects := false
 	err = r.o.Pinset.EachSaved(ctx, func(saved backup.Pin) error {
 		if saved.Type != api.DataType && saved.Type != api.MetaType {
 			return nil
@@ -196,6 +211,7 @@ func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err e
 			if r.selects(consensus.AccountOf(consensus.Claim{Owner: claim.Owner, Account: claim.Account})) &&
 				strings.HasPrefix(pin.Name, r.request.Name) && (!labelled || pin.Metadata[key] == value) &&
 				!strings.HasPrefix(claim.Owner, consensus.ForName) {
+				objects = objects || strings.HasPrefix(claim.Owner, consensus.ForBucket)
 				entries = append(entries, &pinlist.Entry{Cid: saved.Cid.String(), Timestamp: pin.Timestamp,
 					PinOptions: api.PinOptions{Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata,
 						ExpireAt: pin.ExpireAt}})
@@ -203,5 +219,9 @@ func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err e
 		}
 		return nil
 	})
+	if objects {
+		r.note("buckets and their keys are left out, only their content is exported as pins; " +
+			"copy buckets with an S3 client")
+	}
 	return entries, err
 }

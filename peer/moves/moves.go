@@ -67,6 +67,8 @@ type Options struct {
 	Files     *files.Files
 	Settings  *settings.Settings
 	Logger    *slog.Logger
+	// Account returns the account with a name or ID; may be nil.
+	Account func(context.Context, records.State, string) (consensus.Owner, error)
 	// Recover makes the holders of a pin try again at once.
 	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
 }

@@ -36,7 +36,7 @@ func TestStories(t *testing.T) {
 		{"content", content}, {"multipart", multipart}, {"one winner", oneWinner}, {"car", importCAR},
 		{"website", website}, {"expiry", expiry}, {"accounts", accounts}, {"quota", quota},
 		{"links", links}, {"bad requests", badRequests}, {"backup", backup}, {"empty body", emptyBody},
-		{"name of a website", websiteName}, {"outage", outage},
+		{"name of a website", websiteName}, {"export", export}, {"outage", outage},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, c, u) })
 	}
@@ -222,6 +222,22 @@ func websiteName(t *testing.T, c *cluster, u user) {
 	c.underlay(t, "names", "rm", *b)
 	must(u.remove(t, b, "index.html"))(t)
 	listed("removed, or handed over")
+}
+
+func export(t *testing.T, c *cluster, _ user) {
+	u := c.newUser(t, "--for=mover")
+	must(u.put(t, u.makeBucket(t, "exported"), "a", random(100)))(t)
+	c.underlay(t, "publish", "--name=paused", itest.InlineCID("paused"))
+	c.underlay(t, "names", "give", "paused", "mover")
+	c.underlay(t, "names", "down", "paused")
+	out := c.underlay(t, "export", "--account=mover", t.TempDir())
+	for _, want := range []string{"1 pin", "(1): paused", "copy buckets"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("got %q, want %q", out, want)
+		}
+	}
+	refused(run(t, nil, itest.Underlay(t), "export", "--account=nobody", "--api", c.Peers[0].API,
+		t.TempDir()))(t, "no account")
 }
 
 func expire(t *testing.T, u user, bucket *string, prefix string) (any, error) {

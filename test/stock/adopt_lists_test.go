@@ -84,7 +84,7 @@ func exportStory(t *testing.T, from, to operator) {
 	from.move("1 pin", "export", "--name=rep", dir)
 	from.move("1 pin, 1 of them there already", "export", "--label=year=2026", dir)
 	from.move("1 name", "export", "--label=prices", dir)
-	from.fails("matches", "export", "--account=user nobody", dir)
+	from.fails("matches", "export", "--name=nothing", dir)
 	from.move("2 pins, 1 name, 2 of them there already", "export", "--account=cluster", dir)
 	from.move("2 pins, 1 name, 3 of them there already", "export", dir)
 	newRepo(t, "flatfs").ipfs("", "dag", "import", filepath.Join(dir, report+".car"))
