@@ -230,8 +230,8 @@ func export(t *testing.T, c *cluster, _ user) {
 	c.underlay(t, "publish", "--name=paused", itest.InlineCID("paused"))
 	c.underlay(t, "names", "give", "paused", "mover")
 	c.underlay(t, "names", "down", "paused")
-	out := c.underlay(t, "export", "--account=mover", t.TempDir())
-	for _, want := range []string{"1 pin", "(1): paused", "copy buckets"} {
+	out := c.underlay(t, "export", "--account=mover", t.TempDir()) + c.underlay(t, "s3", "ls")
+	for _, want := range []string{"1 pin", "(1): paused", "copy buckets", " mover "} {
 		if !strings.Contains(out, want) {
 			t.Errorf("got %q, want %q", out, want)
 		}

@@ -36,13 +36,14 @@ func namesListCommand(g *globals) *cobra.Command {
 			return err
 		}
 		l, now := s.list("NAME", "CHANGED", "BY", "VERSIONS", "ADDRESS"), time.Now()
+		called := s.accountNames(ctx)
 		for _, n := range all {
 			current := n.Current()
 			address := n.Address(s.gatewayOf(n))
 			if n.Gone != nil {
 				address = "taken down"
 			}
-			if err := l.add(n, n.Label, n.Label, publishedAgo(current, now), current.By,
+			if err := l.add(n, n.Label, n.Label, publishedAgo(current, now), called(current.By),
 				strconv.Itoa(len(n.Versions)), address); err != nil {
 				return err
 			}
@@ -63,6 +64,7 @@ func namesLogCommand(g *globals) *cobra.Command {
 			return about(args[0], err)
 		}
 		l, now := s.list("CID", "PUBLISHED", "BY", "STATE"), time.Now()
+		called := s.accountNames(ctx)
 		for _, v := range n.Versions {
 			state := ""
 			switch {
@@ -73,12 +75,24 @@ func namesLogCommand(g *globals) *cobra.Command {
 			case v == n.Current() && n.Gone == nil:
 				state = "current"
 			}
-			if err := l.add(v, v.Cid, cmp.Or(v.Path, v.Cid), publishedAgo(v, now), v.By, state); err != nil {
+			if err := l.add(v, v.Cid, cmp.Or(v.Path, v.Cid), publishedAgo(v, now), called(v.By),
+				state); err != nil {
 				return err
 			}
 		}
 		return l.end()
 	})
+}
+
+// accountNames returns a function that gives the name for the ID of an account. Callers who may not
+// list accounts get the ID.
+func (s *session) accountNames(ctx context.Context) func(string) string {
+	all, _ := s.api.Accounts(ctx)
+	names := make(map[string]string)
+	for _, a := range all {
+		names[a.ID] = a.Name
+	}
+	return func(id string) string { return cmp.Or(names[id], id) }
 }
 
 // publishedAgo returns the age of a version. That of an earlier release is unknown.
@@ -101,9 +115,10 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 			return err
 		}
 		l, now := s.list("WHEN", "WHO", "WHAT", "CID"), time.Now()
+		called := s.accountNames(ctx)
 		for _, c := range changes {
 			what := c.Did + " " + printable(c.Title)
-			if err := l.add(c, what, human.Ago(c.At, now), c.By, what, c.Cid); err != nil {
+			if err := l.add(c, what, human.Ago(c.At, now), called(c.By), what, c.Cid); err != nil {
 				return err
 			}
 		}

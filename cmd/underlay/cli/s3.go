@@ -40,6 +40,7 @@ func bucketsCommand(g *globals) *cobra.Command {
 			return err
 		}
 		l := s.list("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "WEBSITE")
+		called := s.accountNames(ctx)
 		for _, listed := range all {
 			b, err := s.api.Bucket(ctx, listed.Name)
 			if err != nil {
@@ -53,7 +54,7 @@ func bucketsCommand(g *globals) *cobra.Command {
 					site = n.Address(s.gatewayURL(ctx))
 				}
 			}
-			if err := l.add(b, b.Name, b.Name, b.Account, strconv.FormatUint(*b.Objects, 10),
+			if err := l.add(b, b.Name, b.Name, called(b.Account), strconv.FormatUint(*b.Objects, 10),
 				human.Size(*b.Bytes), cmp.Or(strings.ToLower(b.Versioning), "off"), site); err != nil {
 				return err
 			}
@@ -88,6 +89,6 @@ func giveBucketCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.result(b, "", b.Name+" belongs to "+b.Account)
+		return s.result(b, "", b.Name+" belongs to "+args[1])
 	})
 }
