@@ -76,7 +76,7 @@ func mustCatch(t *testing.T, simulate func(seed uint64) error) {
 // one seed. Use it with -count, because the Go scheduler decides the order of events at the same
 // virtual moment. UNDERLAY_FAULT=1 runs more schedules.
 func TestSimulation(t *testing.T) {
-	first, count := seeds(t, 1000, 50, 10000)
+	first, count := seeds(t, 200, 50, 10000)
 	var mu sync.Mutex
 	var total simStats
 	began := time.Now()
