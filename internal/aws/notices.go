@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"time"
 )
@@ -70,7 +69,7 @@ func (c *Cloud) rebalance(ctx context.Context) (*Notice, error) {
 func (c *Cloud) termination(ctx context.Context) (*Notice, error) {
 	state, err := c.Metadata(ctx, "autoscaling/target-lifecycle-state")
 	switch {
-	case isAbsent(err): // the machine is in no group
+	case errors.Is(err, ErrNoMetadata): // the machine is in no group
 		return nil, nil
 	case err != nil || state != "Terminated":
 		return nil, err
@@ -83,7 +82,7 @@ func (c *Cloud) termination(ctx context.Context) (*Notice, error) {
 func (c *Cloud) metadataJSON(ctx context.Context, name string, into any) (found bool, err error) {
 	text, err := c.Metadata(ctx, name)
 	switch {
-	case isAbsent(err):
+	case errors.Is(err, ErrNoMetadata):
 		return false, nil
 	case err != nil:
 		return false, err
@@ -92,15 +91,6 @@ func (c *Cloud) metadataJSON(ctx context.Context, name string, into any) (found 
 		return true, fmt.Errorf("read %s of this machine: %w", name, err)
 	}
 	return true, nil
-}
-
-// isAbsent reports whether EC2 has no such key.
-func isAbsent(err error) bool {
-	answer, ok := errors.AsType[interface {
-		error
-		HTTPStatusCode() int
-	}](err)
-	return ok && answer.HTTPStatusCode() == http.StatusNotFound
 }
 
 // CompleteTermination allows the machine's auto scaling group to terminate it now. It needs
