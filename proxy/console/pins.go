@@ -239,8 +239,8 @@ func (c *Console) ownersOf(ctx context.Context, pinned api.Cid) string {
 	}
 	var names []string
 	for _, claim := range claims {
-		if claim.Owner != "" && isOwnClaim(claim) {
-			names = append(names, c.who(claim.Owner))
+		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {
+			names = append(names, c.who(account))
 		}
 	}
 	return strings.Join(names, ", ")
