@@ -17,10 +17,11 @@ type Variables map[string]string
 // Fill replaces names with values. Longer names come first, because they may contain shorter ones.
 func (v Variables) Fill(text string) string {
 	names := slices.SortedFunc(maps.Keys(v), func(a, b string) int { return len(b) - len(a) })
+	var pairs []string
 	for _, name := range names {
-		text = strings.ReplaceAll(text, "$"+name, v[name])
+		pairs = append(pairs, "$"+name, v[name])
 	}
-	return text
+	return strings.NewReplacer(pairs...).Replace(text) // in one pass: a value may contain a name
 }
 
 // Names replaces values with names.

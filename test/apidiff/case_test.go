@@ -14,6 +14,9 @@ func TestVariables(t *testing.T) {
 	if got := v.Fill("$ab $a $c"); got != "22 1 $c" {
 		t.Errorf("fill: got %q, want %q", got, "22 1 $c")
 	}
+	if got := (Variables{"record": "$k", "k": "key"}).Fill("$record"); got != "$k" {
+		t.Errorf("fill has changed a value to %q", got)
+	}
 	if got := v.Names("22 1 3"); got != "$ab $a 3" {
 		t.Errorf("names: got %q, want %q", got, "$ab $a 3")
 	}
