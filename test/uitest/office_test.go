@@ -92,7 +92,8 @@ func (o office) did(text string) {
 
 // picture checks the current page in all sizes and colours.
 func (o office) picture(name, want string) {
-	url := browser.Evaluate[string](o.Tab, "location.href")
+	// With a fragment the browser would not load the page again.
+	url := browser.Evaluate[string](o.Tab, "location.href.split('#')[0]")
 	shot{name, url, want, o.axe}.check(o.T.(*testing.T), o.Tab)
 }
 
