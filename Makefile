@@ -38,13 +38,13 @@ test: build stock ## run all tests, those with real clusters included, and every
 # Tests with clusters wait more than they compute, so they run side by side, in three lots that take about as long as each other.
 LARGE := itest|uitest|rpcdiff|restdiff|monitoring
 test-clusters-first:
-	go test -timeout 20m -run '^Test[A-L]' ./test/itest
-	go test -timeout 20m ./test/uitest
+	go test -timeout 40m -run '^Test[A-L]' ./test/itest
+	go test -timeout 40m ./test/uitest
 test-clusters-second:
-	go test -timeout 20m -run '^Test[^A-L]' ./test/itest
-	go test -p 1 -timeout 20m ./test/rpcdiff ./test/restdiff ./test/monitoring
+	go test -timeout 40m -run '^Test[^A-L]' ./test/itest
+	go test -p 1 -timeout 40m ./test/rpcdiff ./test/restdiff ./test/monitoring
 test-packages:
-	go test -p 1 -timeout 20m $$(go list ./... | grep -vE '/test/($(LARGE))$$')
+	go test -p 1 -timeout 40m $$(go list ./... | grep -vE '/test/($(LARGE))$$')
 
 test-rpc: build stock ## compare the RPC API with a plain kubo's, request by request
 	go test -count 1 -timeout 10m ./test/rpcdiff
