@@ -136,6 +136,7 @@ func (p *Peer) snapshotDir() string { return filepath.Join(p.dir, "snapshot") }
 func (h *hosts) rewind(p *Peer) {
 	h.wipe(p)
 	h.disks[p].command("cp", "-aT", p.snapshotDir(), h.disks[p].dir)
+	h.disks[p].command("sync", "--file-system", h.disks[p].dir) // as a restored volume is
 }
 
 func (h *hosts) restoreOne(p *Peer) {
