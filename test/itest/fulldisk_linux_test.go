@@ -27,7 +27,9 @@ func TestOthersFillTheDisks(t *testing.T) {
 	files := make(map[string][]byte)
 	for round, fill := range []func(*testing.T, string){fillSpace, fillInodes, fillSpace} {
 		content := randomContent(uint64(round), 3<<20)
-		files[c.add(c.Peers[round], content, "cid-version=1")] = content
+		cid := c.add(c.Peers[round], content, "cid-version=1")
+		files[cid] = content
+		Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(cid, len(c.Peers)) })
 		for _, d := range disks {
 			fill(t, d.dir)
 		}
