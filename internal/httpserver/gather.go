@@ -129,7 +129,7 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 }
 
 // hold keeps written bytes while an answer is gathered. If they no longer fit, it sends all.
-// Otherwise it returns false, and the caller must write them.
+// If no answer is gathered, it returns false, and the caller must write them.
 func (c *conn) hold(p []byte) (held bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
