@@ -105,6 +105,7 @@ const (
 	AlertNodes    = "nodes"    // the IPFS nodes of peers do not reach each other
 	AlertSetAside = "setaside" // damaged data was set aside
 	AlertBehind   = "behind"   // a peer has not applied the latest changes
+	AlertExpiry   = "expiry"   // a certificate expires soon
 	AlertVersion  = "version"  // peers run different versions
 )
 

@@ -31,7 +31,24 @@ type Vitals struct {
 
 	// Unmet has the names of the peers whose IPFS nodes are out of reach of this peer's node.
 	Unmet []string `json:"unmet,omitempty"`
+
+	// Expiring has the certificates that expire within two weeks, and that nothing renews.
+	Expiring []Certificate `json:"expiring,omitempty"`
 }
+
+// Certificate says when a TLS certificate expires.
+type Certificate struct {
+	Use  string    `json:"use"`  // one of the Cert constants
+	Name string    `json:"name"` // of the file, or the gateway's host
+	End  time.Time `json:"end"`
+}
+
+// Uses of a Certificate.
+const (
+	CertAPI      = "api"       // api.tls_cert
+	CertClientCA = "client_ca" // the last authority in api.tls_client_ca to expire
+	CertGateway  = "gateway"   // from ACME
+)
 
 // ForeignMark is part of the names of directories with changes that the cluster has lost, because
 // disks were restored from earlier copies.

@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -21,10 +20,7 @@ type TLS struct {
 	Own string
 }
 
-var (
-	errOtherCertificate = errors.New("the server's certificate differs from the one")
-	errNoCertificate    = errors.New("the file has no certificate")
-)
+var errOtherCertificate = errors.New("the server's certificate differs from the one")
 
 // isOwn checks that the server has the certificate in t.Own.
 func (t TLS) isOwn(c tls.ConnectionState) error {
@@ -43,13 +39,9 @@ func (t TLS) isOwn(c tls.ConnectionState) error {
 func (t TLS) config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
-		raw, err := os.ReadFile(t.CA)
-		if err != nil {
+		var err error
+		if c.RootCAs, _, err = tlsfiles.ReadAuthorities(t.CA); err != nil {
 			return nil, fmt.Errorf("read the certificate authorities: %w", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(textfile.Plain(raw)) {
-			return nil, fmt.Errorf("read the certificate authorities in %s: %w", t.CA, errNoCertificate)
 		}
 	}
 	if t.CA == "" && t.Own != "" {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/internal/label"
-	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/internal/tlsfiles"
 )
 
 // checkSites checks the settings for domains and certificates.
@@ -39,13 +39,9 @@ func (g Gateway) ReadACMERoots() (*x509.CertPool, error) {
 	if g.ACMERootsFile == "" {
 		return nil, nil
 	}
-	pem, err := textfile.Read(g.ACMERootsFile)
+	roots, _, err := tlsfiles.ReadAuthorities(g.ACMERootsFile)
 	if err != nil {
 		return nil, fmt.Errorf("gateway.acme_roots_file: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("gateway.acme_roots_file: %s has no PEM certificate", g.ACMERootsFile)
 	}
 	return roots, nil
 }

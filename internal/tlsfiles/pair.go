@@ -3,10 +3,13 @@ package tlsfiles
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
+	"time"
 
 	"github.com/underlay/underlay/internal/textfile"
 )
@@ -25,13 +28,48 @@ func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return tls.Certificate{}, fmt.Errorf("read certificate and key: %w", err)
 	}
-	cert, key = textfile.Plain(cert), textfile.Plain(key)
+	cert, key = tidy(cert), tidy(key)
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		return pair, fmt.Errorf("read certificate %s and key %s: %w", certFile, keyFile,
 			pairFault(cert, key, err))
 	}
 	return pair, nil
+}
+
+// boundary matches the first or last line of a PEM block, with the spaces around it.
+var boundary = regexp.MustCompile(`\s*(-----(?:BEGIN|END) [A-Z0-9 ]+-----)\s*`)
+
+// tidy returns PEM in which each boundary has a line of its own. The decoder silently skips blocks
+// that are indented, or that were joined without a line end.
+func tidy(raw []byte) []byte {
+	return boundary.ReplaceAll(textfile.Plain(raw), []byte("\n$1\n"))
+}
+
+// ReadAuthorities reads the certificates of a PEM file, and returns when the last one expires. It
+// refuses a file with a damaged block.
+func ReadAuthorities(name string) (pool *x509.CertPool, last time.Time, err error) {
+	raw, err := os.ReadFile(name)
+	if err != nil {
+		return nil, last, err
+	}
+	raw, pool = tidy(raw), x509.NewCertPool()
+	left := bytes.Count(raw, []byte("-----BEGIN "))
+	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
+		left--
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			if pool.AddCert(cert); cert.NotAfter.After(last) {
+				last = cert.NotAfter
+			}
+		}
+	}
+	switch {
+	case last.IsZero():
+		return nil, last, fmt.Errorf("%s holds no certificate in PEM form", name)
+	case left > 0:
+		return nil, last, fmt.Errorf("%s has a damaged or incomplete certificate; copy it again", name)
+	}
+	return pool, last, nil
 }
 
 // pairFault returns the reason for two common mistakes that err does not explain, or else err.

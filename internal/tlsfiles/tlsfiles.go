@@ -3,8 +3,6 @@ package tlsfiles
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -12,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/underlay/underlay/internal/textfile"
+	wire "github.com/underlay/underlay/api"
 )
 
 // checkEvery is the shortest interval between two checks of the files.
@@ -46,6 +44,7 @@ type Watched struct {
 type content struct {
 	files   Files
 	config  *tls.Config
+	expiry  []wire.Certificate
 	stamps  []stamp // taken before the files were read, so that later changes are noticed
 	checked time.Time
 }
@@ -55,11 +54,16 @@ type content struct {
 // that fails, the previous content stays in use and the fault is logged once.
 func (w *Watched) Config() *tls.Config {
 	return &tls.Config{
-		MinVersion:         tls.VersionTLS12,
-		NextProtos:         []string{"h2", "http/1.1"},
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return w.current(), nil },
+		MinVersion: tls.VersionTLS12,
+		NextProtos: []string{"h2", "http/1.1"},
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return w.current().config, nil
+		},
 	}
 }
+
+// Certificates returns when the certificates in use expire.
+func (w *Watched) Certificates() []wire.Certificate { return slices.Clone(w.current().expiry) }
 
 // Replace reads other files, or the same ones again. It returns a function that puts them into use.
 func (w *Watched) Replace(f Files) (use func(), err error) {
@@ -80,27 +84,27 @@ type stamp struct {
 	size     int64
 }
 
-func (w *Watched) current() *tls.Config {
+func (w *Watched) current() *content {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if time.Since(w.now.checked) < checkEvery {
-		return w.now.config
+		return w.now
 	}
 	w.now.checked = time.Now()
 	stamps := w.now.files.stamps()
 	if slices.Equal(stamps, w.now.stamps) {
-		return w.now.config
+		return w.now
 	}
 	next, err := w.now.files.read()
 	if err != nil {
 		w.logger.Error("the certificate has changed and cannot be used; the one before it stays in use",
 			"error", err)
 		w.now.stamps = stamps
-		return w.now.config
+		return w.now
 	}
 	w.logger.Info("the certificate was read again", "file", next.files.Cert)
 	w.now = next
-	return next.config
+	return next
 }
 
 // stamps returns the current versions of the files.
@@ -121,28 +125,18 @@ func (f Files) read() (*content, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.expiry = []wire.Certificate{{Use: wire.CertAPI, Name: f.Cert, End: cert.Leaf.NotAfter}}
 	c.config = &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"},
 		Certificates: []tls.Certificate{cert},
 	}
 	if f.ClientCA != "" {
-		if c.config.ClientCAs, err = readAuthorities(f.ClientCA); err != nil {
-			return nil, err
+		var last time.Time
+		if c.config.ClientCAs, last, err = ReadAuthorities(f.ClientCA); err != nil {
+			return nil, fmt.Errorf("read authorities of clients: %w", err)
 		}
+		c.expiry = append(c.expiry, wire.Certificate{Use: wire.CertClientCA, Name: f.ClientCA, End: last})
 		c.config.ClientAuth = tls.RequireAndVerifyClientCert
 	}
 	return c, nil
-}
-
-func readAuthorities(name string) (*x509.CertPool, error) {
-	raw, err := os.ReadFile(name)
-	if err != nil {
-		return nil, fmt.Errorf("read authorities of clients: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(textfile.Plain(raw)) {
-		return nil, fmt.Errorf("read authorities of clients: %w",
-			errors.New(name+" holds no certificate in PEM form"))
-	}
-	return pool, nil
 }
