@@ -8,11 +8,13 @@ import (
 	"math"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/textfile"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -21,8 +23,22 @@ import (
 var quotedInYAMLError = regexp.MustCompile(`'[^']{2,}'|"[^"]{2,}"`)
 
 // parse reads the content of a settings file. It returns an error only if the content is not one
-// YAML document. Other problems become faults.
+// YAML document, or has mistakes of typing or pasting. Other problems become faults.
 func (l *loader) parse(path string, data []byte) error {
+	err := l.decode(path, data)
+	misread := slices.ContainsFunc(l.faults, func(f *Fault) bool {
+		return f.Problem == notMapping || strings.HasSuffix(f.Setting, notName)
+	})
+	if slips := textfile.YAMLSlips(data, err != nil || misread); slips != nil {
+		l.faults = nil // they follow from the slips
+		return fmt.Errorf("read settings file %s:\n%w", path, slips)
+	}
+	return err
+}
+
+const notMapping = "must be a mapping of names to values"
+
+func (l *loader) decode(path string, data []byte) error {
 	d := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, second yaml.Node
 	err := d.Decode(&doc)
@@ -42,7 +58,7 @@ func (l *loader) parse(path string, data []byte) error {
 		return nil
 	}
 	f := fileReader{loader: l, file: filepath.Base(path), byPath: make(map[string]field),
-		sections: make(map[string]bool)}
+		sections: make(map[string]bool), lines: make(map[string]int)}
 	for _, fd := range fields() {
 		f.byPath[fd.Path] = fd
 		if end := strings.LastIndexByte(fd.Path, '.'); end > 0 {
@@ -57,7 +73,7 @@ func (l *loader) parse(path string, data []byte) error {
 // error, because its text would show again.
 func yamlError(path string, err error) error {
 	reason := strings.TrimPrefix(err.Error(), "yaml: ")
-	return fmt.Errorf("read settings file %s: %s", path,
+	return fmt.Errorf("read settings file %s: %s; check the indentation and the quotes there", path,
 		quotedInYAMLError.ReplaceAllString(reason, "'...'"))
 }
 
@@ -67,6 +83,7 @@ type fileReader struct {
 	file     string
 	byPath   map[string]field
 	sections map[string]bool
+	lines    map[string]int // of the settings read so far, by path
 }
 
 func (f *fileReader) at(n *yaml.Node) string { return fmt.Sprintf("%s line %d", f.file, n.Line) }
@@ -88,9 +105,12 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 		case !known:
 			f.fault(p.key, prefix+shownKey(p.key.Value), "unknown setting%s",
 				didYouMean(f.meant(prefix, p.key.Value)))
+		case f.lines[path] != 0: // as a.b and as b below a
+			f.fault(p.key, path, "is set twice, first at line %d", f.lines[path])
 		case path == pathIPFS:
 			f.ipfs(p.value)
 		default:
+			f.lines[path] = p.key.Line
 			f.setting(fd, p.value)
 		}
 	}
@@ -128,7 +148,7 @@ func (f *fileReader) pairs(n *yaml.Node, path string) []pair {
 		shown = "(the whole file)"
 	}
 	if n.Kind != yaml.MappingNode {
-		f.fault(n, shown, "must be a mapping of names to values")
+		f.fault(n, shown, notMapping)
 		return nil
 	}
 	lines := make(map[string]int)

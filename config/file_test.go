@@ -49,6 +49,8 @@ func TestFileStrictness(t *testing.T) {
 			"(underlay.yaml line 2)"}},
 		{"key twice", "log:\n  level: info\n  level: warn\n",
 			[]string{"log.level: is set twice, first at line 2 (underlay.yaml line 3)"}},
+		{"key in both forms", "log.level: info\nlog:\n  level: warn\n",
+			[]string{"log.level: is set twice, first at line 1 (underlay.yaml line 3)"}},
 		{"kubo key twice", "ipfs:\n  Pubsub:\n    Enabled: true\n    Enabled: false\n",
 			[]string{"ipfs.Pubsub.Enabled: is set twice, first at line 3 (underlay.yaml line 4)"}},
 		{"kubo key in both forms", "ipfs:\n  Pubsub: {Enabled: true}\n  Pubsub.Enabled: true\n",
@@ -102,6 +104,36 @@ func TestFileIsNoYAML(t *testing.T) {
 				t.Errorf("error is %v, want one with the file and %q", err, tt.want)
 			}
 		})
+	}
+}
+
+func TestFileWithSlips(t *testing.T) {
+	for content, want := range map[string]string{
+		"log:\n\tlevel: info\n":                "line 2 has a tab at column 1; indent with spaces",
+		"log:\n\u00a0\u00a0level: info\n":      "line 2 has a non-breaking space (U+00A0) at column 1",
+		"name:\u00a0a\n":                       "line 1 has a non-breaking space (U+00A0) at column 6",
+		"name: a\u200b # mine\n":               "line 1 has an invisible character (U+200B) at column 8",
+		"data_dir: “/srv/a”\n":                 "line 1 has a typographic quote (“) at column 11",
+		"name: \"a”\n":                         "line 1 has a typographic quote (”) at column 9",
+		"name: 'a\n":                           "line 1 has the character ' at column 7; close",
+		"```yaml\nname: a\n```\n":              "line 3 is a code fence",
+		"gateway:\n  hosts:\n    *: none\n":    "line 3 has the character * at column 5; put the key",
+		"api:\r\n  hosts: [*.example.org]\r\n": "line 2 has the character * at column 11",
+		"api:\n  listen: [::]:9095\n":          "line 2 has the character [ at column 11; put the address",
+		"cluster:\n  peers:\n  – a:1\n":        "line 3 has a typographic dash or bullet (–) at column 3",
+		"name = a\n":                           "line 1 has the character = at column 6",
+		"cluster:\n  secret:" + testSecret:     "line 2 has the character : at column 9; put a space",
+	} {
+		_, err := loadFile(t, content)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "0011") {
+			t.Errorf("%q: got %v, want %q", content, err, want)
+		}
+	}
+	for _, content := range []string{"# “a”\u00a0\nname: a\t# b\u00a0\n", "data_dir: \"/a, “b”\u00a0\"\n",
+		"data_dir: /srv/ann’s\u00a0disk\n", "cluster:\n  peers: [\n    a:1,\n    b:1]\n"} {
+		if _, err := loadFile(t, content); err != nil && strings.Contains(err.Error(), "column") {
+			t.Errorf("%q: %v", content, err)
+		}
 	}
 }
 

@@ -11,8 +11,10 @@ func shownKey(key string) string {
 	if nameShape.MatchString(key) {
 		return key
 	}
-	return "(a key that is not a name)"
+	return notName
 }
+
+const notName = "(a key that is not a name)"
 
 // didYouMean returns the second half of a message about an unknown name.
 func didYouMean(suggestion string) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
@@ -52,6 +53,10 @@ func openDenials(conf config.Config, p *peer.Peer, env environment,
 
 func policyOptions(c config.Config, lookup func(string) (string, bool),
 	logger *slog.Logger) policy.Options {
+	if _, err := os.Stat(c.Gateway.DenylistDir); err != nil && c.Gateway.DenylistDir != "" {
+		logger.Warn("no list of gateway.denylist_dir is in force; create the directory, or correct "+
+			"the setting", "directory", c.Gateway.DenylistDir, "error", err)
+	}
 	return policy.Options{
 		Dirs:     denylistDirs(c, lookup),
 		URLs:     c.Gateway.Denylists,

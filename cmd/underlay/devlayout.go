@@ -149,6 +149,12 @@ func devSettings(o devOptions,
 			settings = given
 		}
 	}
+	for key, value := range settings { // a dotted key would collide with those of apply
+		if name, below, ok := strings.Cut(key, "."); ok {
+			section(settings, name)[below] = value
+			delete(settings, key)
+		}
+	}
 	return settings, conf.DrainDelay, nil
 }
 

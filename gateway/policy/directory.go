@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +27,7 @@ type directory struct {
 	keep    string // directory for copies of the lists; empty: none
 	log     *slog.Logger
 	trouble complaint.Complaint // about the directory itself
+	ignored []string            // names of the files that are no lists, at the last look
 
 	mu    sync.Mutex // held to change files, and to read it outside of look
 	files []*file    // ordered by name
@@ -108,6 +110,7 @@ func (d *directory) look(first bool) (changed bool) {
 		known[filepath.Base(f.path)] = f
 	}
 	var files []*file
+	d.warnOfOthers(entries)
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != fileSuffix || e.IsDir() {
 			continue
@@ -131,6 +134,22 @@ func (d *directory) look(first bool) (changed bool) {
 	d.files = files
 	d.mu.Unlock()
 	return changed
+}
+
+// warnOfOthers logs new files that may be meant as lists, such as a.deny.txt.
+func (d *directory) warnOfOthers(entries []fs.DirEntry) {
+	var ignored []string
+	for _, e := range entries {
+		name := e.Name()
+		if ext := filepath.Ext(name); ext == fileSuffix || ext == ".tmp" || name[0] == '.' || e.IsDir() {
+			continue
+		}
+		if ignored = append(ignored, name); !slices.Contains(d.ignored, name) {
+			d.log.Warn("a file is not in force as a denylist; its name must end in "+fileSuffix, "file",
+				filepath.Join(d.path, name))
+		}
+	}
+	d.ignored = ignored
 }
 
 // examine reads a file if it has changed, and reports whether the rules have changed.

@@ -3,14 +3,19 @@
 package pasted
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/url"
 	"strings"
+	"unicode"
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/textfile"
 )
 
 // ErrNoContent reports a text that names no content.
@@ -19,12 +24,13 @@ var ErrNoContent = errors.New("names no content: give a CID, a path such as /ipf
 
 // Path returns the content path in a text. If possible, it keeps the root as written.
 func Path(text string) (path.Path, error) {
-	trimmed := strings.Trim(strings.TrimSpace(text), "\"'`<>")
+	trimmed := strings.TrimFunc(text, isWrapping)
 	candidates := []string{trimmed}
 	// A line of `ipfs pin ls`, or of `ipfs add`.
 	if fields := strings.Fields(trimmed); len(fields) > 1 {
-		candidates = append(candidates, strings.Trim(fields[0], "\"'`<>,;"),
-			strings.Trim(fields[1], "\"'`<>,;"))
+		candidates = append(candidates, bare(fields[0]), bare(fields[1]))
+	} else {
+		candidates = append(candidates, bare(trimmed))
 	}
 	for _, candidate := range candidates {
 		if p, ok := named(candidate); ok {
@@ -33,6 +39,15 @@ func Path(text string) (path.Path, error) {
 	}
 	return nil, fmt.Errorf("%q %w", text, ErrNoContent)
 }
+
+// isWrapping reports whether r is a space or a quote, which pasting may add around a text.
+func isWrapping(r rune) bool {
+	return unicode.IsSpace(r) || textfile.IsInvisible(r) ||
+		strings.ContainsRune("\"'`<>"+textfile.TypographicQuotes, r)
+}
+
+// bare returns an item of a list without its quotes and separator.
+func bare(item string) string { return strings.TrimFunc(strings.Trim(item, ",;"), isWrapping) }
 
 // CID returns the CID in a text. It refuses paths below a CID and names, because only the network
 // knows their CIDs.
@@ -46,6 +61,18 @@ func CID(text string) (cid.Cid, error) {
 		return cid.Undef, fmt.Errorf("%q is a path, and a CID is needed here", text)
 	}
 	return cid.Decode(segments[1])
+}
+
+// OtherVersion converts a CID from version 0 to 1 or back, where that is possible. People get both
+// for the same content: add prints version 0, and subdomain gateways show version 1.
+func OtherVersion(c cid.Cid) (other cid.Cid, ok bool) {
+	switch p := c.Prefix(); {
+	case p.Version == 0:
+		return cid.NewCidV1(cid.DagProtobuf, c.Hash()), true
+	case p.Codec == cid.DagProtobuf && p.MhType == multihash.SHA2_256 && p.MhLength == sha256.Size:
+		return cid.NewCidV0(c.Hash()), true
+	}
+	return cid.Undef, false
 }
 
 // named parses one form of a path.

@@ -48,14 +48,16 @@ type Published struct {
 // their own. A faulty entry does not end the list.
 func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	in := bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
-	if isArray(in) {
-		return readArray(in, defaults, f)
+	skipped := skipComments(in)
+	if start, _ := in.Peek(1); string(start) == "[" {
+		return readArray(&lineCounter{in, skipped + 1}, defaults, f)
 	}
 	var columns *table
-	lines, first := textfile.Lines(in), true
+	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the numbers of the lines
+	lines, first := textfile.Lines(io.MultiReader(blank, in)), true
 	for number := 1; lines.Scan(); number++ {
 		line := strings.TrimSpace(lines.Text())
-		if line == "" || line[0] == '#' {
+		if isComment(line) {
 			continue
 		}
 		if first {
@@ -68,7 +70,7 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 		case columns != nil:
 			e.Err = columns.read(&e, lines.Text())
 		case line[0] == '{':
-			e.Err = e.decode([]byte(line))
+			e.Err = explain(e.decode([]byte(line)), []byte(lines.Text()))
 		default:
 			e.readPlain(line)
 		}
@@ -79,16 +81,46 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	return lines.Err()
 }
 
-func isArray(in *bufio.Reader) bool {
+// isComment reports whether a line has no entry: it is empty, a comment, or a code fence.
+func isComment(line string) bool {
+	line = strings.TrimFunc(line, func(r rune) bool { return r <= ' ' || textfile.IsInvisible(r) })
+	return line == "" || line[0] == '#' || textfile.IsFence(line)
+}
+
+// skipComments skips the comments at the start, and the indentation of an array. It returns the
+// number of skipped lines.
+func skipComments(in *bufio.Reader) (lines int) {
 	for n := 1; ; n++ {
 		start, err := in.Peek(n)
-		if start = bytes.TrimSpace(start); err != nil || len(start) > 0 {
-			return string(start) == "["
+		switch {
+		case err != nil:
+			return lines
+		case string(bytes.TrimSpace(start)) == "[":
+			_, _ = in.Discard(n - 1) // they are buffered
+			return lines
+		case start[n-1] != '\n':
+		case !isComment(string(start)) || bytes.ContainsRune(bytes.TrimSpace(start), '\r'):
+			return lines
+		default:
+			_, _ = in.Discard(n)
+			lines, n = lines+1, 0
 		}
 	}
 }
 
-func readArray(in io.Reader, defaults api.PinOptions, f func(Entry) error) error {
+// lineCounter has the number of the line up to which it has read.
+type lineCounter struct {
+	io.Reader
+	line int
+}
+
+func (c *lineCounter) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	c.line += bytes.Count(p[:n], []byte("\n"))
+	return n, err
+}
+
+func readArray(in *lineCounter, defaults api.PinOptions, f func(Entry) error) error {
 	items := json.NewDecoder(in)
 	if _, err := items.Token(); err != nil {
 		return fmt.Errorf("read the array: %w", err)
@@ -96,17 +128,29 @@ func readArray(in io.Reader, defaults api.PinOptions, f func(Entry) error) error
 	for number := 1; items.More(); number++ {
 		var raw json.RawMessage
 		if err := items.Decode(&raw); err != nil {
+			rest, _ := io.ReadAll(items.Buffered())
+			rest = bytes.TrimLeft(rest, ", \t\r\n")
+			if at, problem := syntaxFault(rest); problem != "" {
+				return fmt.Errorf("line %d has %s", in.line-bytes.Count(rest[at:], []byte("\n")), problem)
+			}
 			return fmt.Errorf("read item %d of the array: %w", number, err)
 		}
 		e := Entry{Number: number, PinOptions: defaults}
 		if json.Unmarshal(raw, &e.Cid) != nil {
-			e.Err = e.decode(raw)
+			e.Err = explain(e.decode(raw), raw)
 		}
 		if err := f(e); err != nil {
 			return err
 		}
 	}
-	if _, err := items.Token(); err != nil || items.More() {
+	_, err := items.Token()
+	rest, _ := io.ReadAll(io.LimitReader(io.MultiReader(items.Buffered(), in), 4<<10))
+	for line := range strings.Lines(string(rest)) {
+		if !isComment(line) {
+			err = io.ErrUnexpectedEOF
+		}
+	}
+	if err != nil {
 		return errors.New("the list does not end with the bracket of its array")
 	}
 	return nil

@@ -215,7 +215,10 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	file := settingsFile{path: path}
 	decoder := yaml.NewDecoder(bytes.NewReader(raw))
 	decoder.KnownFields(true)
-	if err := decoder.Decode(&file); err != nil && !errors.Is(err, io.EOF) { // EOF: only comments
+	if err = decoder.Decode(&file); errors.Is(err, io.EOF) { // only comments
+		err = nil
+	}
+	if err := cmp.Or(textfile.YAMLSlips(raw, err != nil), err); err != nil {
 		return file, usagef("%s: %w", path, err)
 	}
 	if (file.Token != "" || file.Auth != "") && info.Mode().Perm()&0o077 != 0 {
