@@ -227,10 +227,8 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit,
 	if err := c.checkInCluster(); err != nil {
 		return Commit{}, err
 	}
-	if c.disk.refuses(func() bool {
-		return !slices.ContainsFunc(ops, func(o Op) bool { return !o.Removes() })
-	}) {
-		return Commit{}, fmt.Errorf("%w on this peer", ErrDiskFull)
+	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, Op.Urgent) {
+		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, freeDisk)
 	}
 	if err := c.spare(ctx, ops); err != nil {
 		return Commit{}, err

@@ -20,9 +20,11 @@ const (
 	hangBeats = 5
 )
 
+// freeDisk is the remedy for ErrDiskFull.
+const freeDisk = "enlarge that disk, delete other files on it, or remove pins"
+
 // diskWatch knows whether the disk of the data directory answers, and its free space. Below min
-// this peer refuses operations that make the state grow, below min/2 all operations. The rest is
-// for raft's own writes and for housekeeping of the state.
+// this peer accepts only urgent calls. They need no space, because the log's file is preallocated.
 type diskWatch struct {
 	dir  string
 	min  int64
@@ -46,13 +48,6 @@ func newDiskWatch(o Options) *diskWatch {
 }
 
 func (w *diskWatch) hasRoom() bool { return w.now.Load() >= w.min }
-
-// refuses reports whether there is too little space. removes reports whether the operations only
-// free space; refuses calls it only when that matters.
-func (w *diskWatch) refuses(removes func() bool) bool {
-	free := w.now.Load()
-	return free < w.min && (free < w.min/2 || !removes())
-}
 
 // write notes the start of a write of the log. The caller must call end. Writes exclude each other.
 func (w *diskWatch) write() (end func()) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus/space"
 )
 
 // Peers with too little space refuse operations that make the state grow, hand over the leadership,
@@ -35,10 +37,8 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("pin on a full follower: %v", err)
 	}
 	mustCommit(t, followers[0], UnpinOp(testCid(1)))
-	set(followers[0], 400)
-	if _, err := followers[0].Commit(limit(t), UnpinOp(testCid(2))); !errors.Is(err, ErrDiskFull) {
-		t.Errorf("unpin without any reserve: %v", err)
-	}
+	set(followers[0], 0)
+	mustCommit(t, followers[0], SetValueOp(space.Deny+"/a", []byte("taken down")))
 	mustCommit(t, leader, PinOp(plainPin(4)))
 
 	// A full leader hands over to the follower with space.
@@ -46,11 +46,13 @@ func TestFullDisk(t *testing.T) {
 	eventually(t, func() bool { return followers[1].Status().State == "Leader" })
 	mustCommit(t, followers[1], PinOp(plainPin(5)))
 
-	// When all are full, writes fail and reads work.
+	// When all are full, only removals and reads work.
 	set(followers[1], 600)
 	if _, err := followers[1].Commit(limit(t), PinOp(plainPin(9))); !errors.Is(err, ErrDiskFull) {
 		t.Errorf("pin on a full leader: %v", err)
 	}
+	mustCommit(t, followers[0], PinOp(plainPin(7)), UnpinOp(testCid(2)),
+		SetValueOp(space.Removed+"/a", []byte("for undo")))
 	set(leader, 1<<40)
 	eventually(t, func() bool { return leader.Status().State == "Leader" })
 	set(leader, 600)

@@ -16,8 +16,8 @@ var (
 	// ErrOverloaded: this peer's bounded queue of operations is full. Nothing
 	// was changed.
 	ErrOverloaded = errors.New("too many operations are waiting")
-	// ErrDiskFull: this peer or the leader has too little free space. Nothing was changed. Unpins are
-	// accepted a little longer than pins, so that space can be freed.
+	// ErrDiskFull: this peer or the leader has too little free space. Nothing was changed. Removals
+	// and takedowns are still accepted.
 	ErrDiskFull = errors.New("disk is full")
 	// ErrClosed: this peer's consensus is closed or closing.
 	ErrClosed = pinset.ErrClosed

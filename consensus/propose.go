@@ -54,7 +54,7 @@ func (c *Consensus) propose(ctx context.Context, entry []byte, of requests) (pro
 		case codeInvalid:
 			return proposal{}, fmt.Errorf("%w: refused by the leader %s", ErrInvalid, leader)
 		case codeDiskFull:
-			err := fmt.Errorf("%w on the leader %s", ErrDiskFull, leader)
+			err := fmt.Errorf("%w on the leader %s; %s", ErrDiskFull, leader, freeDisk)
 			if sent {
 				err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 			}
@@ -90,7 +90,7 @@ func (c *Consensus) proposeHere(entry []byte) proposeReply {
 		return proposeReply{Code: codeClosed}
 	}
 	defer c.gate.leave()
-	if c.disk.refuses(func() bool { return pinset.OnlyRemoves(entry) }) {
+	if !c.disk.hasRoom() && !pinset.Urgent(entry) {
 		return proposeReply{Code: codeDiskFull}
 	}
 	c.nudger.active.Add(1)

@@ -323,6 +323,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.settings.Serve(ctx) })
 	g.Go(func() error { return p.secrets.Serve(ctx) })
 	g.Go(func() error { return p.files.Serve(ctx) })
+	g.Go(func() error { return p.keeper.WatchRoom(ctx, p.reconciler.RetryFull) })
 	g.Go(func() error {
 		return p.keeper.Serve(ctx, p.DropUnwanted, func() time.Duration {
 			return p.tuning.Load().VerifyEvery

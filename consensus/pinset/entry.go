@@ -3,6 +3,7 @@ package pinset
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -136,20 +137,12 @@ func CheckEntry(data []byte) error {
 	return err
 }
 
-// OnlyRemoves reports whether an entry can only make the state smaller.
-func OnlyRemoves(data []byte) bool {
+// Urgent reports whether each call of an entry has an urgent operation, see [Op.Urgent].
+func Urgent(data []byte) bool {
 	e, err := decodeEntry(data)
-	if err != nil {
-		return false
-	}
-	for _, call := range e.calls {
-		for _, op := range call.ops {
-			if !op.kind.removes() && op.key != ByKey {
-				return false
-			}
-		}
-	}
-	return true
+	return err == nil && !slices.ContainsFunc(e.calls, func(call entryCall) bool {
+		return !slices.ContainsFunc(call.ops, func(op entryOp) bool { return op.kind.urgent(op.key) })
+	})
 }
 
 // decodeEntry decodes an entry strictly: every entry that it accepts can be applied and read back.

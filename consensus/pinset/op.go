@@ -6,6 +6,8 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/space"
 )
 
 // OpKind is the kind of an operation. The numbers are part of the log format.
@@ -113,6 +115,14 @@ func (o Op) Recounts() bool { return o.recount }
 
 // Removes reports whether the operation can only make the state smaller.
 func (o Op) Removes() bool { return o.Kind.removes() }
+
+// Urgent reports whether the operation removes something or takes content down. A call with such an
+// operation is accepted on a full disk, because it is the remedy or cannot wait.
+func (o Op) Urgent() bool { return o.Kind.urgent(o.Value.Key) }
+
+func (k OpKind) urgent(key string) bool {
+	return k.removes() || k == OpSetValue && space.Of(key).Urgent
+}
 
 func (k OpKind) removes() bool { return k == OpUnpin || k == OpDelMember || k == OpDelValue }
 

@@ -31,7 +31,7 @@ func TestShares(t *testing.T) {
 		if got.By != "root" || got.Source != "source" || !slices.Equal(got.Shares, step.want) {
 			t.Errorf("step %d has the event %+v, want the shares %+v", i, got, step.want)
 		}
-		if frees := len(step.entry.Claims) == 0; OnlyRemoves(entry.Data) != frees {
+		if frees := len(step.entry.Claims) == 0; Urgent(entry.Data) != frees {
 			t.Errorf("step %d is allowed on a full disk: %t", i, !frees)
 		}
 	}

@@ -22,6 +22,8 @@ type Space struct {
 	Unsaved bool
 	// Sealed values are encrypted with a data key of the cluster.
 	Sealed bool
+	// Urgent values take content down. They can be changed on a full disk.
+	Urgent bool
 }
 
 // The spaces.
@@ -60,12 +62,12 @@ func All() []Space {
 		{Name: Bucket},
 		{Name: By, Usual: true, Initial: true, Unsaved: true},
 		{Name: Cert, Usual: true, Sealed: true},
-		{Name: Deny, Guards: true},
+		{Name: Deny, Guards: true, Urgent: true},
 		{Name: Files},
 		{Name: IPNS},
 		{Name: Key, Sealed: true},
 		{Name: Move, Usual: true, Unsaved: true, Sealed: true},
-		{Name: Name},
+		{Name: Name, Urgent: true},
 		{Name: NameLog, Usual: true},
 		{Name: NameOwner},
 		{Name: Object},

@@ -140,7 +140,8 @@ func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, 
 		if err == nil && reply.Blocks != blocks {
 			blocks, since = reply.Blocks, time.Now()
 		}
-		if time.Since(since) > h.o.Stalled() {
+		// A full holder gets one more round, because its error may be that of an earlier attempt.
+		if idle := time.Since(since); idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {
 			return false, failure
 		}
 		if err != nil && !pause.For(ctx, retryInterval) {

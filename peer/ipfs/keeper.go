@@ -74,8 +74,8 @@ func (k *Keeper) Crowded() (bool, error) {
 	if k.store == nil {
 		return false, nil
 	}
-	short, _, err := k.store.Short()
-	return short > 0, err
+	short, err := k.store.Short()
+	return short.Least > 0, err
 }
 
 const (
@@ -141,7 +141,7 @@ func (k *Keeper) every(ctx context.Context, pause time.Duration, now <-chan stru
 			text = err.Error()
 		}
 		if text != last && text != "" {
-			k.log.Warn("the store of blocks could not be looked after; trying again", "error", err)
+			k.log.Warn("block store maintenance failed; retrying", "error", err)
 		}
 		last = text
 	}

@@ -89,6 +89,22 @@ func TestRecentContentStaysWhileThereIsRoom(t *testing.T) {
 	expect(t, node, added, false, "recent, without room")
 }
 
+// After a refused write its blocks go, although they are recent and have left a little room.
+func TestRefusedContentGoes(t *testing.T) {
+	node := newNode(t)
+	k, _ := newKeeper(t, node)
+	k.Limit(blocks.Limits{Max: 40<<20 + 1<<19})
+	for n := byte(0); node.Blockstore.Put(t.Context(),
+		block.NewBlock(append(make([]byte, 1<<20), n))) == nil; n++ {
+	}
+	if err := k.makeRoom(t.Context(), func(context.Context) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if space, err := k.Space(); err != nil || space.Room < 8<<20 {
+		t.Errorf("room for %d bytes, %v, want a fifth, which ends the alerts", space.Room, err)
+	}
+}
+
 // After an hour, content without a pin is removed when pins have nearly filled the space.
 func TestAges(t *testing.T) {
 	var a ages

@@ -12,6 +12,9 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pause"
 )
 
 // futile records a search that found almost no unneeded blocks. The search is repeated when the
@@ -52,12 +55,13 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 // count as free, because the store removes them by itself.
 func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
-	short, full, err := k.store.Short()
+	lack, err := k.store.Short()
+	short := lack.Least
 	if err != nil || short <= 0 {
 		return err
 	}
 	now := futile{at: time.Now(), kept: k.store.Stats().Kept, pins: k.pins.pinner.table.removed.Load(),
-		all: full || k.store.Relief.Wanted(), wait: futileLeast}
+		all: lack.Full || k.store.Relief.Wanted(), wait: futileLeast}
 	if f := k.futile; f.wait > 0 && now.pins == f.pins && now.kept < f.kept+short/2 &&
 		(f.all || !now.all) {
 		if now.at.Sub(f.at) < f.wait {
@@ -69,16 +73,36 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 		return fmt.Errorf("compare the pins: %w", err)
 	}
 	began := time.Now()
-	freed, err := k.free(ctx, short, now.all)
+	freed, err := k.free(ctx, lack.Most, now.all)
 	if err != nil {
 		return err
 	}
 	if freed > 0 {
-		k.log.Info("removed blocks that nothing needs", "freed", freed, "wanted", short, "took",
+		k.log.Info("removed unreferenced blocks", "freed", freed, "wanted", short, "took",
 			time.Since(began))
 	}
 	if k.futile = now; freed >= short/2 {
 		k.futile = futile{}
+	}
+	return nil
+}
+
+// leastGain is the growth of the space that counts as more room. The space varies a little by
+// itself, with the other files on the disk.
+const leastGain = 16 << 20
+
+// WatchRoom calls gained when pins were removed or the space has grown, until ctx ends. Removing
+// the blocks of a pin that did not fit is no gain.
+func (k *Keeper) WatchRoom(ctx context.Context, gained func()) error {
+	var removed uint64
+	var least int64 // of the space since the last call
+	for k.store != nil && pause.For(ctx, 2*lookEvery) {
+		room, _ := k.store.Room() // Serve logs the error
+		space, pins := room+k.store.Stats().Kept, k.pins.pinner.table.removed.Load()
+		if least = min(least, space); pins != removed || space > least+leastGain {
+			removed, least = pins, space
+			gained()
+		}
 	}
 	return nil
 }
@@ -201,7 +225,9 @@ func (k *Keeper) checkPins(ctx context.Context, dropUnwanted func(context.Contex
 	if err != nil || !doubtful || !k.checking.due() {
 		return err
 	}
-	if err = dropUnwanted(ctx); err == nil {
+	if err = dropUnwanted(ctx); errors.Is(err, consensus.ErrNotMember) {
+		return nil // a new peer waits for its cluster
+	} else if err == nil {
 		err = k.needAll(ctx)
 	}
 	if err != nil {

@@ -27,7 +27,8 @@ import (
 const (
 	retryMin = time.Second
 	retryMax = 5 * time.Minute
-	// retryFull is retryMax for a pin that failed on a full disk.
+	// retryFull is retryMin for a pin that found no room. Its pause grows fourfold, because each
+	// attempt may fill the disk again. RetryFull ends the pause.
 	retryFull = 15 * time.Second
 )
 
@@ -233,8 +234,8 @@ func (r *Reconciler) settle(c cid.Cid, err error) {
 		return
 	}
 	wait := min(retryMin<<min(op.attempts, 20), retryMax)
-	if errors.Is(err, syscall.ENOSPC) { // space may become free at any moment, and a check is cheap
-		wait = min(wait, retryFull)
+	if errors.Is(err, syscall.ENOSPC) {
+		wait = min(retryFull<<min(2*op.attempts, 20), retryMax)
 	}
 	if op.failed != failed {
 		op.since = now
@@ -244,6 +245,17 @@ func (r *Reconciler) settle(c cid.Cid, err error) {
 	r.changes.add(Change{api.NewCid(c), failed, err.Error(), now})
 	r.complaints.add(now, c, op.attempts+1, wait, err)
 	r.queue.addAfter(c, wait)
+}
+
+// RetryFull queues the pins that found no room. Call it when there is more.
+func (r *Reconciler) RetryFull() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c, op := range r.unsettled.operations {
+		if errors.Is(op.err, syscall.ENOSPC) {
+			r.queue.add(c, false)
+		}
+	}
 }
 
 // forget clears the failure of c before a retry that a user has asked for.

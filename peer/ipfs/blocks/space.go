@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -32,9 +33,7 @@ var ErrFull error = full{}
 
 type full struct{}
 
-func (full) Error() string {
-	return "there is no room for more blocks; remove pins or raise storage.max"
-}
+func (full) Error() string        { return "there is no room for more blocks" }
 func (full) Is(target error) bool { return target == syscall.ENOSPC }
 
 // space decides whether blocks may be stored, and removes cached ones to make room.
@@ -46,6 +45,8 @@ type space struct {
 	mu    sync.Mutex // held while measuring and freeing space
 	stats packs.Stats
 	spent int64 // bytes admitted since the measurement
+
+	refused atomic.Bool // kept blocks were refused, and room has been short ever since
 }
 
 func newSpace(o Options) *space {
@@ -57,14 +58,27 @@ func newSpace(o Options) *space {
 // SetLimits changes the limits.
 func (s *Store) SetLimits(l Limits) { s.space.limit.Store(&l) }
 
-// comfort is the share of the space that pins and files should leave free.
-const comfort = 0.05
+// The shares of the space at which the removal of unreferenced blocks begins and ends. It ends
+// above the thresholds of the disk alerts, so that these end too.
+const (
+	lowRoom    = 0.05
+	enoughRoom = 0.25
+)
 
-// Short returns how many bytes of kept blocks should be removed so that there is enough room for
-// new ones. It is 0 or less if there is enough. full reports whether there is no room at all.
-func (s *Store) Short() (short int64, full bool, err error) {
+// Shortage is the number of bytes of kept blocks that should be removed.
+type Shortage struct {
+	Least, Most int64 // Least is 0 or less if there is enough room
+	Full        bool  // there is no room at all, or a write found none
+}
+
+// Short measures the shortage of room.
+func (s *Store) Short() (Shortage, error) {
 	room, total, err := s.space.room()
-	return int64(float64(total)*comfort) - room, room <= 0, err
+	below := func(share float64) int64 { return int64(float64(total)*share) - room }
+	if below(lowRoom) <= 0 {
+		s.space.refused.Store(false)
+	}
+	return Shortage{below(lowRoom), below(enoughRoom), room <= 0 || s.space.refused.Load()}, err
 }
 
 // Room returns how many bytes of kept blocks could be stored now.
@@ -100,11 +114,28 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 			}
 			if freed == 0 {
 				s.spent -= bytes
-				return fmt.Errorf("store blocks in %s: %w", s.dir, ErrFull)
+				if class == packs.Kept {
+					s.refused.Store(true)
+				}
+				return fmt.Errorf("%w in %s: %s", ErrFull, s.dir, s.remedy(bytes))
 			}
 		}
 		s.stats, s.spent, exact = s.store.Stats(), bytes, true
 	}
+}
+
+// remedy names the limit that leaves no room for more bytes, and how to get room.
+func (s *space) remedy(bytes int64) string {
+	switch l := s.limit.Load(); {
+	case l.Max > 0 && s.stats.Used()+s.spent+bytes > l.Max:
+		return fmt.Sprintf("storage.max is %s; raise it, or remove pins", human.Size(uint64(l.Max)))
+	case l.Share > 0 && l.Share < 1:
+		return fmt.Sprintf("the peer fills its disk to %.0f%% (storage.max) and leaves at least %s "+
+			"free; enlarge the disk, delete other files on it, or remove pins", l.Share*100,
+			human.Size(minFree))
+	}
+	return fmt.Sprintf("the peer leaves %s of its disk free; enlarge the disk, delete other files on "+
+		"it, or remove pins", human.Size(minFree))
 }
 
 // missing returns how many bytes must be freed for the admitted blocks, and the total space.
