@@ -45,9 +45,13 @@ func (h *handler) Enabled(_ context.Context, level slog.Level) bool {
 
 // Handle implements slog.Handler.
 func (h *handler) Handle(ctx context.Context, r slog.Record) error {
+	more := h.stream.memberNames(r)
 	if id := request.ID(ctx); id != "" {
+		more = append(more, slog.String(requestKey, id))
+	}
+	if len(more) > 0 {
 		r = r.Clone()
-		r.AddAttrs(slog.String(requestKey, id))
+		r.AddAttrs(more...)
 	}
 	h.stream.follow(ctx, r, h.dress)
 	return h.out.Handle(ctx, r)

@@ -23,6 +23,7 @@ type Options struct {
 type Stream struct {
 	out    slog.Handler // formats and writes; knows no levels
 	recent *recent
+	names  sync.Map // of the members, by ID
 
 	mu        sync.RWMutex
 	followers map[*follower]struct{}

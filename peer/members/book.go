@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/secrets"
@@ -245,6 +246,7 @@ func (p *Others) meetMembers(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, other := range members {
+		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
 		p.bar(other)
 		known := p.at(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||

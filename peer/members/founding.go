@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -139,6 +140,7 @@ func (p *Others) beforeFounding(ctx context.Context) error {
 
 // heard records another peer's greeting.
 func (p *Others) heard(from peer.ID, hello Hello) {
+	logging.NameMember(p.o.Logger, from.String(), hello.Name)
 	p.roster.note(from, hello)
 	learn(p.o.Host, hello)
 	if from == "" || p.o.Consensus.HasState() {

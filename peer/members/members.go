@@ -30,6 +30,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
@@ -93,6 +94,7 @@ func New(o Options) (*Others, error) {
 		client:  rpc.NewClient(o.Host, serviceProtocol),
 		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]acquaintance),
 	}
+	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
 	p.apart.Store(&apart{})
 	p.service = &service{link.NewGate(), p.life, p.greeted, p.admit, p.retired}
 	return p, nil

@@ -223,9 +223,11 @@ func (p *Others) founders() ([]peer.ID, error) {
 	ids := []peer.ID{p.o.Host.ID()}
 	var silent []string
 	var refused error
+	counted := p.o.Expect > 0 // else the count is certain only if this peer is at one address
 	for _, addr := range p.addrs {
 		switch a := p.peers[addr]; {
 		case a.id == p.o.Host.ID():
+			counted = true
 		case a.hello.Node == "":
 			silent = append(silent, addr)
 			if errors.Is(a.err, link.ErrSecretDiffers) {
@@ -248,9 +250,16 @@ func (p *Others) founders() ([]peer.ID, error) {
 		return ids[:expect], nil
 	case refused != nil && len(ids) == 1:
 		return nil, refused
+	case !counted && !p.triedAll():
+		return nil, fmt.Errorf("%w: trying the addresses of cluster.peers", errWaiting)
 	}
-	return nil, fmt.Errorf("%w: waiting for %d peers, have %d%s", errWaiting, expect, len(ids),
+	err := fmt.Errorf("%w: waiting for %d peers, have %d%s", errWaiting, expect, len(ids),
 		noAnswer(silent))
+	if !counted {
+		err = fmt.Errorf("%w; this peer counts as one more, because it answers at no address of "+
+			"cluster.peers; if one is its own, check cluster.listen and the firewall", err)
+	}
+	return nil, err
 }
 
 func noAnswer(addrs []string) string {

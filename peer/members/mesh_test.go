@@ -35,7 +35,10 @@ func TestFounders(t *testing.T) {
 		says  []string
 	}{
 		{"alone", nil, nil, []peer.ID{self}, nil, nil},
-		{"nobody met yet", addrs, nil, nil, errWaiting, []string{"no answer from a:1, b:1, c:1"}},
+		{"nobody met yet", addrs, nil, nil, errWaiting, []string{"trying the addresses"}},
+		{"out of its own reach", addrs,
+			map[string]acquaintance{"a:1": {err: net.ErrClosed}, "b:1": met(one), "c:1": met(two)}, nil,
+			errWaiting, []string{"4 peers, have 3; no answer from a:1", "this peer counts as one more"}},
 		{"only itself", addrs[:1], map[string]acquaintance{"a:1": {id: self}}, []peer.ID{self}, nil, nil},
 		{"all met, itself in the list", addrs,
 			map[string]acquaintance{"a:1": {id: self}, "b:1": met(one), "c:1": met(two)},

@@ -33,8 +33,8 @@ func (p *Others) look(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	keeping := make(map[string]context.CancelFunc)
 	complaint := complaint.Complaint{
-		Logger: p.o.Logger, Fails: "cannot find out where all the other peers may be; will ask again",
-		Works: "found out where the other peers may be",
+		Logger: p.o.Logger, Fails: "peer discovery is incomplete; retrying",
+		Works: "peer discovery works again",
 	}
 	for {
 		addrs, err := p.o.Places.Addrs(ctx)
