@@ -211,6 +211,9 @@ func (a API) RecoverAllLocal(ctx context.Context, out chan<- api.PinInfo) error 
 
 // Recover retries a failed pin on every member.
 func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) {
+	if pin, err := a.PinGet(ctx, c); err == nil { // else the status below has the error
+		c = pin.Cid
+	}
 	asking, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	// Errors of members appear in the status below.

@@ -26,7 +26,7 @@ func (a API) StatusOf(ctx context.Context, pins []api.Pin,
 
 // Status returns the status of a CID on every member, pinned or not.
 func (a API) Status(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
-	pin, _, err := a.PinRevision(ctx, c)
+	pin, err := a.PinGet(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
 		return a.peer.status.Unpinned(ctx, c)
 	}

@@ -13,6 +13,7 @@ package pins
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -99,13 +101,29 @@ func (p *Pinset) ScanPins(ctx context.Context, q consensus.Query,
 	return pins.Scan(ctx, q, f)
 }
 
-// PinGet returns a pin. The error is state.ErrNotFound when there is none.
+// PinGet returns the pin of a CID in either version. The error is state.ErrNotFound when there is
+// none.
 func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
-	pin, _, err := p.PinRevision(ctx, c)
+	return inEitherVersion(ctx, c, p.PinRevision)
+}
+
+// inEitherVersion calls f for a CID, and for its other version if the first has no pin. People copy
+// bafy... from a browser for content that add has pinned as Qm...
+func inEitherVersion(ctx context.Context, c api.Cid,
+	f func(context.Context, api.Cid) (api.Pin, uint64, error)) (api.Pin, error) {
+	pin, _, err := f(ctx, c)
+	if !errors.Is(err, state.ErrNotFound) {
+		return pin, err
+	}
+	if other, ok := pasted.OtherVersion(c.Cid); ok {
+		if found, _, err := f(ctx, api.NewCid(other)); !errors.Is(err, state.ErrNotFound) {
+			return found, err
+		}
+	}
 	return pin, err
 }
 
-// PinRevision is PinGet with the pin's revision, for RepinAt and Remove.
+// PinRevision returns the pin of exactly this CID with its revision, for RepinAt and Remove.
 func (p *Pinset) PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error) {
 	entry, err := p.entryNow(ctx, c)
 	if err == nil && !consensus.OwnerOf(ctx).Sees(entry) {
@@ -160,8 +178,7 @@ func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.P
 }
 
 // Unpin ends the claim of the owner of ctx, and returns the pin as it was. The cluster holds the
-// content while there are other claims.
+// content while there are other claims. It finds the pin as PinGet does.
 func (p *Pinset) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
-	pin, _, err := p.letGo(ctx, c)
-	return pin, err
+	return inEitherVersion(ctx, c, p.letGo)
 }

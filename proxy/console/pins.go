@@ -14,6 +14,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/proxy/access"
@@ -194,7 +195,8 @@ func (c *Console) findPin(ctx context.Context, text string) (api.Cid, error) {
 		return found, err
 	}
 	_, _, err = c.o.Pins.PinRevision(ctx, found)
-	if other, ok := otherVersion(found); ok && errors.Is(err, clusterstate.ErrNotFound) {
+	if v, ok := pasted.OtherVersion(found.Cid); ok && errors.Is(err, clusterstate.ErrNotFound) {
+		other := api.NewCid(v)
 		if _, _, err := c.o.Pins.PinRevision(ctx, other); !errors.Is(err, clusterstate.ErrNotFound) {
 			return other, err
 		}

@@ -1,13 +1,10 @@
 package console
 
 import (
-	"crypto/sha256"
 	"net/url"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
-	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/pasted"
 )
@@ -179,17 +176,4 @@ func findCID(text string) (api.Cid, error) {
 		}
 	}
 	return api.CidUndef, badRequest("%q does not contain a CID", text)
-}
-
-// otherVersion converts a CID from version 0 to 1 or back, where that is possible.
-func otherVersion(c api.Cid) (other api.Cid, ok bool) {
-	prefix := c.Prefix()
-	switch {
-	case prefix.Version == 0:
-		return api.NewCid(cid.NewCidV1(cid.DagProtobuf, c.Hash())), true
-	case prefix.Codec == cid.DagProtobuf && prefix.MhType == multihash.SHA2_256 &&
-		prefix.MhLength == sha256.Size:
-		return api.NewCid(cid.NewCidV0(c.Hash())), true
-	}
-	return api.CidUndef, false
 }

@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pinview"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -127,6 +128,12 @@ func (p *clusterPinner) Unpin(ctx context.Context, c cid.Cid, recursive bool) er
 	case err != nil:
 		return err
 	case mode == pin.NotPinned:
+		// As in kubo, the other version stays: scripts convert pins by adding one and removing the other.
+		if other, ok := pasted.OtherVersion(c); ok {
+			if mode, _ := p.lookup(ctx, other); mode != pin.NotPinned {
+				return fmt.Errorf("the same content is pinned as %s; %s is %w", other, c, pin.ErrNotPinned)
+			}
+		}
 		return pin.ErrNotPinned
 	case mode == pin.Recursive && !recursive:
 		return fmt.Errorf("%s is pinned recursively", c)
