@@ -134,3 +134,11 @@ func (p *Peer) HandOverKeys(ctx context.Context, from string, to consensus.Owner
 // Held fetches blocks from the members' nodes only. They have pinned content, the shared files, and
 // blocks that no collection has removed yet.
 func (p *Peer) Held() exchange.Interface { return p.others.Blocks() }
+
+// Unrenewed returns the gateway's certificates whose renewal has failed or is overdue.
+func (p *Peer) Unrenewed(ctx context.Context) ([]wire.Certificate, error) {
+	if p.certs == nil {
+		return nil, nil
+	}
+	return p.certs.Unrenewed(ctx)
+}

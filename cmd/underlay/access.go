@@ -71,6 +71,7 @@ type entrance struct {
 	registry *access.Registry
 	guard    *access.Guard
 	buckets  *buckets.Store
+	expiry   *expiry
 }
 
 // openEntrance returns an error if other hosts can reach the private APIs and there is no
@@ -81,7 +82,7 @@ func openEntrance(conf config.Config, files accessFiles, p *peer.Peer,
 	if err != nil {
 		return nil, fmt.Errorf("read the node's settings: %w", err)
 	}
-	e := &entrance{}
+	e := &entrance{expiry: &expiry{files: files.certs, unrenewed: p.Unrenewed, logger: logger}}
 	if e.registry, err = access.OpenRegistry(p.Replicated(), p,
 		logging.Named(logger, logging.Access)); err != nil {
 		return nil, err

@@ -48,7 +48,8 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 	}
 	ready, left := readiness(ending, p), unfinished.New(p, p)
 	about := contents.New(p.API(), p)
-	asked := newSurveys(p, gatewayURL(conf.Gateway), env.figures, logging.Named(logger, logging.API))
+	asked := newSurveys(self{p, gatewayURL(conf.Gateway), door.expiry}, env.figures,
+		logging.Named(logger, logging.API))
 	node, err := p.Node().Repo.Config()
 	if err != nil {
 		return apis{}, fmt.Errorf("read the node's settings: %w", err)

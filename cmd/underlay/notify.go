@@ -24,8 +24,9 @@ const (
 // It feeds the watchdog as long as the gateway answers a request and the consensus reports its
 // state. So systemd restarts a peer that hangs, but not one under load or without a quorum.
 type notifier struct {
-	alive    string       // URL
-	ready    func() error // the reason why the peer takes no part in the cluster
+	alive    string        // URL
+	ready    func() error  // the reason why the peer takes no part in the cluster
+	stopping func() string // the status during a stop
 	interval time.Duration
 	client   *http.Client
 	logger   *slog.Logger
@@ -36,7 +37,7 @@ type notifier struct {
 func newNotifier(addr net.Addr, ready func() error, logger *slog.Logger) *notifier {
 	n := &notifier{
 		alive: "http://" + reachable(addr) + "/healthz", ready: ready, interval: notifyInterval,
-		logger: logger,
+		stopping: func() string { return "stopping" }, logger: logger,
 		client: &http.Client{Timeout: aliveTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
 	}
 	if within, err := daemon.SdWatchdogEnabled(false); err == nil && within > 0 {
@@ -67,11 +68,21 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 		if !pause.For(ctx, wait) {
 			// A peer that changes its cluster serves again. Systemd would kill it after this message.
 			if ending.Err() != nil {
-				n.send(daemon.SdNotifyStopping + "\nSTATUS=stopping")
+				n.send(daemon.SdNotifyStopping + "\nSTATUS=" + n.stopping())
 			}
 			return nil
 		}
 	}
+}
+
+// stopStatus says why a stop takes time, and how long.
+func stopStatus(drain, shutdown time.Duration) string {
+	last := fmt.Sprintf("shutting down takes up to %s (shutdown_timeout)", shutdown)
+	if drain == 0 {
+		return "stopping; " + last
+	}
+	return fmt.Sprintf("stopping in %s (drain_delay), so that load balancers can switch to other "+
+		"peers; then %s", drain, last)
 }
 
 // check returns the peer's status in one line, or an error if it makes no progress.

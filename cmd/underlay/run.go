@@ -218,6 +218,9 @@ func serveUntilDone(ctx context.Context, conf config.Config, logger *slog.Logger
 	case <-ctx.Done():
 	}
 	logger.Info("stopping")
+	if delay := env.live.drainDelay(); delay > 0 {
+		logger.Info(stopStatus(delay, conf.ShutdownTimeout), "drain_delay", delay)
+	}
 	timer := time.NewTimer(env.live.drainDelay() + conf.ShutdownTimeout)
 	defer timer.Stop()
 	select {

@@ -62,13 +62,15 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 	}
 
 	env.figures.WatchReady(gw.Ready, func() bool { return private.ready() == nil })
+	env.figures.WatchCertificates(door.expiry.all)
 	withdraw := announce(conf, listeners.api.Addr(), listeners.gateway.Addr(), env, logger)
 	defer func() { err = errors.Join(err, withdraw()) }()
 
 	members := link.FromMembers(member.Handler(door.members(private), private.rest))
 	manager := newNotifier(listeners.gateway.Addr(), p.Ready, logger)
+	manager.stopping = func() string { return stopStatus(env.live.drainDelay(), conf.ShutdownTimeout) }
 	inside := []func(context.Context) error{
-		p.Serve, env.figures.History.Serve, denied.serve, door.registry.Serve,
+		p.Serve, env.figures.History.Serve, denied.serve, door.registry.Serve, door.expiry.Serve,
 		func(ctx context.Context) error {
 			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private, door)...)
 		},

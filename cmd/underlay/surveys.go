@@ -25,11 +25,12 @@ type surveys struct {
 	outages  *member.Survey[[]wire.Outage]
 }
 
-func newSurveys(p *peer.Peer, gateway string, m *meter.Meter, logger *slog.Logger) surveys {
+func newSurveys(own self, m *meter.Meter, logger *slog.Logger) surveys {
+	p := own.Peer
 	hour := func(context.Context) (history.Hour, error) { return m.History.Hour(), nil }
 	copies := overview.NewCounter(p.API(), logger)
 	return surveys{
-		overview: overview.New(self{p, gateway}, p, copies, logger),
+		overview: overview.New(own, p, copies, logger),
 		copies:   copies,
 		found:    p.Found(),
 		links:    member.NewSurvey(p, "/links", time.Second, p.Links, logger),
@@ -38,16 +39,17 @@ func newSurveys(p *peer.Peer, gateway string, m *meter.Meter, logger *slog.Logge
 	}
 }
 
-// self adds the gateway's URL to the vitals of this peer.
+// self adds the gateway's URL and the expiring certificates to the vitals of this peer.
 type self struct {
 	*peer.Peer
 	gateway string // URL
+	expiry  *expiry
 }
 
 // Vitals implements overview.Self.
 func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
-	v.Gateway = s.gateway
+	v.Gateway, v.Expiring = s.gateway, s.expiry.soon()
 	return v, err
 }
 

@@ -1205,7 +1205,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, disk, blocks, public, nodes, setaside, behind, version] }
+              kind: { type: string, enum: [leader, down, vote, pins, disk, blocks, public, nodes, setaside, behind, expiry, version] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1288,6 +1288,16 @@ components:
           description: >-
             A sentence about each peer in the settings that belongs to another cluster, with the fix.
           items: { type: string }
+        expiring:
+          type: array
+          description: Its certificates that expire within two weeks, and that nothing renews.
+          items:
+            type: object
+            required: [use, name, end]
+            properties:
+              use: { type: string, enum: [api, client_ca, gateway] }
+              name: { type: string, description: "The file, or the gateway's host." }
+              end: { type: string, format: date-time }
         unmet:
           type: array
           description: Names of the peers whose IPFS nodes are out of reach of its own.

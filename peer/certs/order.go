@@ -16,6 +16,7 @@ import (
 
 	"github.com/caddyserver/certmagic"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/records"
@@ -63,6 +64,17 @@ func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
 		})
 	}
 	return false, err
+}
+
+// Unrenewed returns the certificates whose renewal has failed or is overdue.
+func (c *Certs) Unrenewed(ctx context.Context) (late []wire.Certificate, err error) {
+	all, _, err := c.hosts.All(consensus.WithStale(ctx))
+	for _, r := range all {
+		if v := r.Value; v.PEM != "" && (v.Failures > 0 || c.o.Now().Sub(v.Due) > orderLimit) {
+			late = append(late, wire.Certificate{Use: wire.CertGateway, Name: r.ID, End: v.End})
+		}
+	}
+	return late, err
 }
 
 // order gets or renews the certificate of a host, and records the result.

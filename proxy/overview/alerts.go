@@ -73,10 +73,12 @@ func (o picture) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 		add(wire.AlertVote, "", "%s has no vote: %s.", p.Label(), p.Waiting)
 	}
 	if n := p.Pins.Failed; n > 0 {
-		add(wire.AlertPins, "Open the failed pins. Upload the missing files again, or add a source "+
-			"for them.", "%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
+		add(wire.AlertPins, "\"underlay pin ls --status=error\" has the reasons. If the disk is full, "+
+			"make room or remove the pins; else upload the missing files again, or add a source for them.",
+			"%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
 	}
 	addDiskAlerts(p, add)
+	addExpiryAlerts(p, add)
 	if p.Public != nil && p.Public.Known == 0 && time.Since(p.Started) > publicTimeout {
 		add(wire.AlertPublic, "Allow connections from its machine to the internet, on TCP and UDP.",
 			"%s knows no node of the public IPFS network, so neither finds the content of the "+
@@ -109,7 +111,7 @@ func (o picture) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 
 // addDiskAlerts adds the problems of a peer's disk.
 func addDiskAlerts(p wire.PeerOverview, add func(kind, repair, format string, args ...any)) {
-	const room = "Remove pins, collect garbage, or install a larger disk."
+	const room = "Remove pins and run \"underlay gc\", raise storage.max, or enlarge the disk."
 	fullIn := time.Duration(p.Disk.FullIn) * time.Second
 	switch all := p.Disk.Used + p.Disk.Free; {
 	case all > 0 && float64(p.Disk.Free) < lowDisk*float64(all):
@@ -121,5 +123,19 @@ func addDiskAlerts(p wire.PeerOverview, add func(kind, repair, format string, ar
 	if n := p.Disk.Damaged; n > 0 {
 		add(wire.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
 			p.Label(), human.Plural(int(n), "damaged block"))
+	}
+}
+
+// addExpiryAlerts adds the certificates of a peer that expire soon.
+func addExpiryAlerts(p wire.PeerOverview, add func(kind, repair, format string, args ...any)) {
+	for _, c := range p.Expiring {
+		repair, when := "Replace the file; the peer reads it without a restart.", "has expired"
+		if c.Use == wire.CertGateway {
+			repair = "Its renewal fails; the leader's log has the reason."
+		}
+		if left := time.Until(c.End); left > 0 {
+			when = "expires in " + human.Span(left)
+		}
+		add(wire.AlertExpiry, repair, "The certificate %s of %s %s.", c.Name, p.Label(), when)
 	}
 }

@@ -2,6 +2,7 @@ package meter
 
 import (
 	"log/slog"
+	"math"
 	"net/http"
 	"runtime"
 	"runtime/debug"
@@ -12,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/internal/metrics/history"
@@ -104,6 +106,25 @@ func (m *Meter) WatchReady(gateway, api func() bool) {
 	m.registry.MustRegister(metrics.NewState(func() struct{} { return struct{}{} },
 		metrics.Gauge(name, help, of(gateway), "listener", "gateway"), metrics.Gauge(name, help, of(api),
 			"listener", "api")))
+}
+
+// WatchCertificates adds the time that certificates have left. It may be called once.
+func (m *Meter) WatchCertificates(all func() []wire.Certificate) {
+	var series []metrics.Series[[]wire.Certificate]
+	for _, use := range []string{wire.CertAPI, wire.CertClientCA, wire.CertGateway} {
+		series = append(series, metrics.Gauge("underlay_certificate_remaining_seconds", "Time until the "+
+			"first certificate expires, by use; +Inf without one. Those of the gateway count only while "+
+			"their renewal fails.", func(all []wire.Certificate) float64 {
+			left := math.Inf(1)
+			for _, c := range all {
+				if c.Use == use {
+					left = min(left, time.Until(c.End).Seconds())
+				}
+			}
+			return left
+		}, "use", use))
+	}
+	m.registry.MustRegister(metrics.NewState(all, series...))
 }
 
 // scrapesAtOnce bounds concurrent scrapes.

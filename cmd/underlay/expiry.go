@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/tlsfiles"
+)
+
+const (
+	expiryWarning  = 14 * 24 * time.Hour // before the end; the alert rule has the same
+	expiryInterval = 10 * time.Second
+	expiryReminder = 24 * time.Hour // between log lines about one certificate
+)
+
+// expiry watches the certificates that the peer does not renew by itself.
+type expiry struct {
+	files     *tlsfiles.Watched // nil: none
+	unrenewed func(context.Context) ([]wire.Certificate, error)
+	logger    *slog.Logger
+
+	mu      sync.Mutex
+	gateway []wire.Certificate // cached, because reading decrypts every certificate
+}
+
+// all returns the watched certificates.
+func (e *expiry) all() (all []wire.Certificate) {
+	if e.files != nil {
+		all = e.files.Certificates()
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return append(all, e.gateway...)
+}
+
+// soon returns the certificates that need a warning.
+func (e *expiry) soon() []wire.Certificate {
+	return slices.DeleteFunc(e.all(),
+		func(c wire.Certificate) bool { return time.Until(c.End) > expiryWarning })
+}
+
+// Serve logs the certificates that expire soon, until ctx ends.
+func (e *expiry) Serve(ctx context.Context) error {
+	logged := make(map[wire.Certificate]time.Time)
+	for ok := true; ok; ok = pause.For(ctx, expiryInterval) {
+		if late, err := e.unrenewed(ctx); err == nil { // else the leader logs the error
+			e.mu.Lock()
+			e.gateway = late
+			e.mu.Unlock()
+		}
+		for _, c := range e.soon() {
+			if time.Since(logged[c]) < expiryReminder {
+				continue
+			}
+			level, text := slog.LevelWarn, "a certificate expires soon; renew it"
+			if logged[c] = time.Now(); time.Now().After(c.End) {
+				level, text = slog.LevelError, "a certificate has expired; renew it"
+			}
+			e.logger.Log(ctx, level, text, "use", c.Use, "name", c.Name, "until", c.End)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,31 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+func TestExpiringCertificatesAreLogged(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	var log strings.Builder
+	e := expiry{logger: slog.New(slog.NewTextHandler(&log, nil))}
+	e.unrenewed = func(context.Context) ([]wire.Certificate, error) {
+		stop()
+		in := func(days time.Duration) time.Time { return time.Now().Add(days * 24 * time.Hour) }
+		return []wire.Certificate{{Name: "past", End: in(-1)}, {Name: "tomorrow", End: in(1)},
+			{Name: "later", End: in(15)}}, nil
+	}
+	if err := e.Serve(ctx); err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
+	if len(lines) != 2 || !strings.Contains(lines[0], "has expired") ||
+		!strings.Contains(lines[1], "name=tomorrow") || len(e.soon()) != 2 || len(e.all()) != 3 {
+		t.Errorf("logged %q; %d of %d expire soon", lines, len(e.soon()), len(e.all()))
+	}
+}
