@@ -37,7 +37,7 @@ func announce(conf config.Config, api, gateway net.Addr, env environment,
 	entry, err := runfile.Announce(dirs[0], runfile.Peer{
 		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: clusterOf(conf),
 		API: scheme + "://" + reachable(api), CertFile: cert, TokenFile: token,
-		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+reachable(gateway)),
+		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+gateway.String()),
 	})
 	if err != nil {
 		logger.Warn("commands need --api to find this peer", "error", err)

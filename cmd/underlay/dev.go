@@ -1,17 +1,22 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 )
@@ -27,6 +32,7 @@ type devOptions struct {
 
 const (
 	devReadyTimeout = 2 * time.Minute
+	devAskTimeout   = 20 * time.Second
 	devStopTimeout  = 15 * time.Second // after the drain delay; then the peers are killed
 )
 
@@ -52,11 +58,17 @@ func devCommand(env environment) *cobra.Command {
 }
 
 func dev(ctx context.Context, o devOptions, env environment) (err error) {
-	if o.dir == "" {
+	temporary := o.dir == ""
+	keep := false
+	if temporary {
 		if o.dir, err = os.MkdirTemp("", "underlay-dev-"); err != nil {
 			return fmt.Errorf("make temporary directory: %w", err)
 		}
-		defer func() { err = errors.Join(err, os.RemoveAll(o.dir)) }()
+		defer func() {
+			if !keep {
+				err = errors.Join(err, os.RemoveAll(o.dir))
+			}
+		}()
 	}
 	if o.dir, err = filepath.Abs(o.dir); err != nil {
 		return fmt.Errorf("find directory: %w", err)
@@ -72,20 +84,66 @@ func dev(ctx context.Context, o devOptions, env environment) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, cluster.stop(), layout.removeClusterFile()) }()
-
 	fmt.Fprintf(env.stdout, "Starting %d peers in %s\n", o.peers, o.dir)
-	if err := cluster.awaitReady(ctx); err != nil {
+	ending := "Ctrl-C stops all peers and keeps their data."
+	if temporary {
+		ending = "Ctrl-C stops all peers and deletes their data. With --dir the data stays."
+	}
+	err = errors.Join(cluster.run(ctx, ending), cluster.stop(), layout.removeClusterFile())
+	if keep = temporary && cluster.ready && askToKeep(env); keep {
+		fmt.Fprint(env.stdout, cli.Pasteable(env.program, "To continue, run:\n  underlay dev --dir "+
+			o.dir+"\nThe system may clear that directory at its next start; move it to keep it longer.\n"))
+	}
+	return err
+}
+
+// askToKeep asks whether to keep the data, if a user is at the terminal. No answer means no.
+func askToKeep(env environment) bool {
+	in, ok := env.stdin.(*os.File)
+	if !ok || !cli.IsTerminal(env.stdout) {
+		return false
+	}
+	// A background job would be suspended if it read from the terminal.
+	if front, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP); err != nil ||
+		front != unix.Getpgrp() {
+		return false
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM,
+		syscall.SIGHUP)
+	defer stop()
+	fmt.Fprintf(env.stdout, "Keep the data? Without an answer it is deleted in %s. [y/N] ",
+		devAskTimeout)
+	answer := make(chan string, 1)
+	go func() { // ends with the process at the latest
+		line, _ := bufio.NewReader(in).ReadString('\n')
+		answer <- line
+	}()
+	select {
+	case line := <-answer:
+		return strings.HasPrefix(strings.ToLower(strings.TrimSpace(line)), "y")
+	case <-ctx.Done():
+	case <-time.After(devAskTimeout):
+	}
+	fmt.Fprintln(env.stdout)
+	return false
+}
+
+// run waits for the peers, describes them, and returns when ctx ends or none is left. ending tells
+// the user the effect of Ctrl-C.
+func (c *devCluster) run(ctx context.Context, ending string) error {
+	if err := c.awaitReady(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil // interrupted
 		}
 		return err
 	}
-	if err := cluster.writeFile(); err != nil {
+	if err := c.writeFile(); err != nil {
 		return err
 	}
-	cluster.describe()
-	return cluster.watch(ctx)
+	c.ready = true
+	c.describe()
+	fmt.Fprintln(c.env.stdout, ending)
+	return c.watch(ctx)
 }
 
 // devCluster is the set of child processes.
@@ -94,6 +152,7 @@ type devCluster struct {
 	peers  []*devProcess
 	env    environment
 	began  time.Time
+	ready  bool // all peers have been in the cluster
 }
 
 func startDevCluster(layout devLayout, env environment) (*devCluster, error) {
@@ -221,7 +280,6 @@ So do clients of S3, with the settings from:
   underlay s3 key create
 
 Data, settings and logs are in %[6]s.
-Ctrl-C stops all peers.
 `, first.apiURL(), cli.Choice(c.env.lookup, first.apiURL()), last.pid(), last.api, first.rest,
 		c.layout.dir, c.layout.network)))
 }

@@ -34,7 +34,7 @@ type Peer struct {
 	TokenFile string `json:"token_file,omitempty"`
 	// CertFile holds the certificate that the API shows; empty: it speaks HTTP.
 	CertFile string `json:"cert_file,omitempty"`
-	// Gateway is the URL under which this machine reaches the gateway.
+	// Gateway is the gateway's URL. Its host is unspecified if it listens on all addresses.
 	Gateway string `json:"gateway,omitempty"`
 }
 

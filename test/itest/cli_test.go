@@ -13,6 +13,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/pasted"
 )
 
 var updateTranscripts = flag.Bool("update", false, "write the transcripts in testdata/cli "+
@@ -208,6 +212,29 @@ func TestCommandLinePins(t *testing.T) {
 	u.sayTo(idCID+"\nnonsense\n\n"+site+"\n", "pin", "add", "--name=many", "-")
 	u.sayTo(u.must("pin", "ls", "-q", "--prefix=many"), "pin", "rm", "--json", "-")
 	u.compare("pins")
+	u.namesAndOtherForms(t, site)
+}
+
+// namesAndOtherForms checks that names, and CIDs in the other version, find the pin of a folder.
+func (u *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
+	v1, _ := pasted.OtherVersion(cid.MustParse(v0))
+	for _, form := range []string{"my site", v1.String(), "https://" + v1.String() + ".ipfs.a.org/"} {
+		u.must("pin", "add", "--name=my site", v0)
+		u.must("ls", form)
+		for _, command := range [][]string{{"status"}, {"pin", "ls"}, {"pin", "recover"}, {"pin", "rm"}} {
+			if got := u.must(append(command, "-q", form)...); !strings.HasPrefix(got, v0) {
+				t.Errorf("%v %s: got %q, want %s", command, form, got, v0)
+			}
+		}
+	}
+	u.must("pin", "add", "--name=twice", v0, v1.String())
+	if got := u.run("", "pin", "rm", "twice"); got.code != 2 || !strings.Contains(got.stderr, v0) {
+		t.Errorf("pin rm of a name with two pins: %+v", got)
+	}
+	u.must("pin", "rm", "--wait", "--timeout=30s", v0)
+	if got := u.must("pin", "ls", "-q", "twice"); got != v1.String()+"\n" {
+		t.Errorf("after pin rm of version 0: got %q, want the pin of version 1", got)
+	}
 }
 
 // The commands about the cluster and its members.

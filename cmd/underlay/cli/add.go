@@ -93,7 +93,11 @@ func (o *addOptions) add(ctx context.Context, s *session, args []string) error {
 		if root {
 			roots = append(roots, added)
 		}
-		return s.added(added, root)
+		err := s.added(added, root)
+		if root && !o.noPin {
+			s.bar.show("waiting for other peers to store it", 0, 0, "")
+		}
+		return err
 	})
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:

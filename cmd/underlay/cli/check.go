@@ -20,6 +20,11 @@ func checkCommand(g *globals) *cobra.Command {
 			"show the step at which that fails.",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: g.completePins,
 	}, func(ctx context.Context, s *session, args []string) error {
+		if _, err := s.api.Name(ctx, args[0]); err != nil { // the peer resolves published names
+			if err := s.replaceNames(ctx, args); err != nil {
+				return err
+			}
+		}
 		s.bar.show("searching", 0, 0, args[0])
 		result, err := s.api.Check(ctx, args[0])
 		if err != nil {

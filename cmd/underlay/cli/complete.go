@@ -44,7 +44,7 @@ func (g *globals) completeEachPeer(cmd *cobra.Command, _ []string,
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// completePins completes CIDs of pins, with their names.
+// completePins completes the CIDs or names of pins.
 func (g *globals) completePins(cmd *cobra.Command, _ []string,
 	begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var cids []cobra.Completion
@@ -55,6 +55,8 @@ func (g *globals) completePins(cmd *cobra.Command, _ []string,
 			}
 			if text := pin.Cid.String(); strings.HasPrefix(text, begun) {
 				cids = append(cids, cobra.CompletionWithDesc(text, printable(pin.Name)))
+			} else if strings.HasPrefix(pin.Name, begun) {
+				cids = append(cids, cobra.CompletionWithDesc(printable(pin.Name), text))
 			}
 			return nil
 		})

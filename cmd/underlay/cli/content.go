@@ -11,13 +11,11 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/tar"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pasted"
 )
 
 func catCommand(g *globals) *cobra.Command {
@@ -136,33 +134,4 @@ func (s *session) entries(entries []client.Entry) error {
 		}
 	}
 	return l.end()
-}
-
-// contentPath returns the path of a CID, a path, a URL or the name of a pin.
-func (s *session) contentPath(ctx context.Context, name string) (string, error) {
-	p, fault := pasted.Path(name)
-	if fault != nil && strings.Contains(name, "/") { // CID/file
-		p, fault = pasted.Path("/ipfs/" + name)
-	}
-	if fault == nil {
-		return p.String(), nil
-	}
-	var found []string
-	err := s.api.Allocations(ctx, client.Selection{NamePrefix: name}, func(pin api.Pin) error {
-		if pin.Name == name {
-			found = append(found, pin.Cid.String())
-		}
-		return nil
-	})
-	switch {
-	case err != nil:
-		return "", err
-	case len(found) > 1:
-		return "", usagef("%d pins have the name %q; use the CID of one of them: %s", len(found), name,
-			strings.Join(found, ", "))
-	case len(found) == 0:
-		return "", fmt.Errorf("%w: %q is neither the name of a pin nor a CID, path or URL", ErrNotFound,
-			name)
-	}
-	return "/ipfs/" + found[0], nil
 }

@@ -20,9 +20,10 @@ func denyCommand(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "deny",
 		Short: "Deny content on all gateways",
-		Long: "Deny content on the gateways of all peers. A RULE is a CID, a path that begins with " +
-			"/ipfs/ or /ipns/, or a hash in the form //HASH, as in denylists. A path includes everything " +
-			"below it. A CID is denied wherever it appears. The private APIs still serve denied content.",
+		Long: "Deny content on the gateways of all peers. A RULE is a CID, the name of a pin, a " +
+			"path that begins with /ipfs/ or /ipns/, or a hash in the form //HASH, as in denylists. A " +
+			"path includes everything below it. A CID is denied wherever it appears. The private APIs " +
+			"still serve denied content.",
 	}, denyAddCommand(g), denyRemoveCommand(g), denyListCommand(g))
 }
 
@@ -46,6 +47,9 @@ func denyAddCommand(g *globals) *cobra.Command {
 	cmd.Flags().BoolVar(&content, "content", false, "also deny the CID that each path leads to now, "+
 		"and that of its index.html")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		if err := s.replaceNames(ctx, args); err != nil {
+			return err
+		}
 		status := 0
 		if legal {
 			status = http.StatusUnavailableForLegalReasons
@@ -116,6 +120,9 @@ func denyRemoveCommand(g *globals) *cobra.Command {
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: g.completeRules,
 	}, func(ctx context.Context, s *session, args []string) error {
+		if err := s.replaceNames(ctx, args); err != nil {
+			return err
+		}
 		for _, rule := range args {
 			if err := s.api.Allow(ctx, rule); err != nil {
 				return about(rule, err)

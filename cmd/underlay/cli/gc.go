@@ -56,7 +56,7 @@ func showCollected(s *session, done api.GlobalRepoGC) error {
 
 // removedBlocks returns the CIDs of the blocks that a peer has removed, and the first error.
 func removedBlocks(one api.RepoGC) (cids []string, fault string) {
-	fault = one.Error
+	fault = brief(one.Error)
 	for _, key := range one.Keys {
 		if key.Error == "" {
 			cids = append(cids, key.Key.String())

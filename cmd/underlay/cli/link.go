@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -10,10 +11,14 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
 )
 
-// linkTimeout bounds the search for the gateway's address after an add.
-const linkTimeout = 2 * time.Second
+const (
+	linkTimeout = 2 * time.Second        // of the search for the gateway's address after an add
+	dialTimeout = 100 * time.Millisecond // within this machine
+)
 
 // showLink prints a link to added content on standard error.
 func (s *session) showLink(ctx context.Context, root api.AddedOutput, dir bool) {
@@ -35,43 +40,80 @@ func (s *session) showLink(ctx context.Context, root api.AddedOutput, dir bool) 
 	fmt.Fprintf(s.notes, "\nOpen it: %s\n", link)
 }
 
-// gatewayURL returns the URL of the peer's gateway as seen from this machine, or "" if it is
-// unknown.
+// gatewayURL returns the URL of the peer's gateway for links, or "" if it is unknown.
 func (s *session) gatewayURL(ctx context.Context) string {
 	if s.gateway != "" {
-		return s.gateway
+		return s.linkTo(s.gateway)
 	}
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
 	seen, _ := s.api.Overview(ctx) // empty on failure
-	for _, p := range seen.Peers {
-		if p.ID == seen.Asked {
-			return reachedFrom(s.api.URL(), p.Gateway)
+	asked, _ := seen.Peer(seen.Asked)
+	return s.linkTo(asked.Gateway)
+}
+
+// gatewayOf returns the URL of the gateway for links to a name.
+func (s *session) gatewayOf(n wire.Name) string { return s.linkTo(cmp.Or(s.gateway, n.Gateway)) }
+
+// linkTo converts the URL that a peer reports for its gateway into one that the user's browser
+// reaches. That may be on another machine than this command.
+func (s *session) linkTo(gateway string) string {
+	if link, ok := s.links[gateway]; ok {
+		return link
+	}
+	there, everywhere := reachedFrom(s.api.URL(), gateway)
+	if there == nil {
+		return ""
+	}
+	ssh := strings.Fields(variable(s.lookup, "SSH_CONNECTION")) // client, port, server, port
+	if host, port := there.Hostname(), there.Port(); isLoopback(host) && everywhere {
+		there.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
+	} else if isLoopback(host) && len(ssh) == 4 {
+		s.note("the link works only on this machine. For others, set gateway.listen or "+
+			"gateway.public_url; for yourself, connect with ssh -L %s:%s", port, there.Host)
+	}
+	s.links[gateway] = there.String()
+	return there.String()
+}
+
+// reachedFrom returns the URL of a peer's listener for a client that uses its API at a URL, or nil.
+// everywhere reports whether the listener is on all addresses of its machine.
+func reachedFrom(api, listener string) (there *url.URL, everywhere bool) {
+	there, err := url.Parse(strings.TrimSuffix(listener, "/"))
+	here, hereErr := url.Parse(api)
+	if err != nil || hereErr != nil || listener == "" {
+		return nil, false
+	}
+	switch ip, _ := netip.ParseAddr(there.Hostname()); {
+	case ip.IsUnspecified():
+		there.Host = net.JoinHostPort(here.Hostname(), there.Port())
+		return there, true
+	case ip.IsLoopback() && !isLoopback(here.Hostname()):
+		return nil, false
+	}
+	return there, false
+}
+
+// ownAddress returns an address of this machine at which a port is open, preferably that of the SSH
+// session. It returns "" if there is none, as when the API is at the end of a tunnel.
+func ownAddress(ssh []string, port string) string {
+	var hosts []string
+	if len(ssh) == 4 {
+		hosts = append(hosts, ssh[2])
+	}
+	all, _ := net.InterfaceAddrs() // empty on failure
+	for _, a := range all {
+		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() {
+			hosts = append(hosts, n.IP.String())
+		}
+	}
+	for _, host := range hosts {
+		if conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, port), dialTimeout); err == nil {
+			_ = conn.Close() // nothing was sent
+			return host
 		}
 	}
 	return ""
-}
-
-// reachedFrom returns the gateway's URL for a client that uses the peer's API at a URL.
-func reachedFrom(api, gateway string) string {
-	there, err := url.Parse(gateway)
-	if err != nil || gateway == "" {
-		return ""
-	}
-	here, err := url.Parse(api)
-	if err != nil {
-		return ""
-	}
-	ip, err := netip.ParseAddr(there.Hostname())
-	switch {
-	case err != nil: // a host name
-		return strings.TrimSuffix(gateway, "/")
-	case ip.IsUnspecified():
-		there.Host = net.JoinHostPort(here.Hostname(), there.Port())
-	case ip.IsLoopback() && !isLoopback(here.Hostname()):
-		return ""
-	}
-	return strings.TrimSuffix(there.String(), "/")
 }
 
 func isLoopback(host string) bool {

@@ -176,6 +176,12 @@ func (g *globals) changing(cmd *cobra.Command, done func(wire.Name) string,
 		if err != nil {
 			return err
 		}
+		if to := args[1:]; request.Return != "" && len(to) == 1 && to[0] != wire.ReturnPrevious {
+			if err := s.replaceNames(ctx, to); err != nil {
+				return err
+			}
+			request.Return = to[0]
+		}
 		n, err := s.api.ChangeName(ctx, args[0], request)
 		if err != nil {
 			return about(args[0], err)

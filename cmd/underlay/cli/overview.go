@@ -217,6 +217,9 @@ func (o overview) print(s *session) error {
 	s.printf("")
 	for _, a := range o.Alerts {
 		s.printf("! %s", printable(a.Text))
+		if a.Repair != "" {
+			s.printf("  %s", printable(a.Repair))
+		}
 	}
 	return nil
 }

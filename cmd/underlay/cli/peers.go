@@ -44,7 +44,7 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 			role = "leader"
 		}
 		if id.Error != "" {
-			state = "down: " + id.Error
+			state = "down"
 		}
 		if len(id.Addresses) > 0 {
 			address = id.Addresses[0].String()
@@ -54,7 +54,16 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 			return err
 		}
 	}
-	return l.end()
+	if err := l.end(); err != nil || l.table == nil {
+		return err
+	}
+	for _, id := range ids {
+		if id.Error != "" {
+			s.printf("\n%s is down: %s", printable(cmp.Or(id.Peername, id.ID.String())),
+				printable(brief(id.Error)))
+		}
+	}
+	return nil
 }
 
 // members returns the members, sorted by name.

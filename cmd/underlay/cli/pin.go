@@ -3,13 +3,11 @@ package cli
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
-
-	"github.com/underlay/underlay/internal/pasted"
 )
 
 func pinCommand(g *globals) *cobra.Command {
@@ -25,7 +23,7 @@ const waitHelp = "wait until all holders have the content; --timeout limits this
 func pinAddCommand(g *globals) *cobra.Command {
 	var wait, direct bool
 	cmd := &cobra.Command{
-		Use:   "add CID|PATH...",
+		Use:   "add NAME|CID|PATH...",
 		Short: "Pin content by CID or path",
 		Long: "Pin content by CID, or by a path such as /ipfs/CID/directory/file. The command returns " +
 			"when the pin is committed; the peers then fetch the blocks. With - it reads CIDs from " +
@@ -41,9 +39,6 @@ func pinAddCommand(g *globals) *cobra.Command {
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
 	ShowFirst(cmd, "", "name", "wait", "replication", "expire-in")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		if err := checkTargets(args); err != nil {
-			return err
-		}
 		query, err := o.query(ctx, s)
 		if err != nil {
 			return err
@@ -54,61 +49,67 @@ func pinAddCommand(g *globals) *cobra.Command {
 		if fromInput(args) {
 			return changeMany(ctx, s, "pin", query, wait)
 		}
-		var pins []api.Pin
-		for _, name := range args {
-			pin, err := s.api.Pin(ctx, name, query)
-			if err != nil {
-				return about(name, err)
-			}
-			pins = append(pins, pin)
-			if err := s.changed("pinned", pin); err != nil {
-				return err
-			}
+		cids, err := s.changeEach(ctx, "pinned", args, func(target string) (api.Pin, error) {
+			return s.api.Pin(ctx, target, query)
+		})
+		if err != nil || !wait {
+			return err
 		}
-		if wait {
-			return awaitHolders(ctx, s, cidsOf(pins))
+		return awaitHolders(ctx, s, cids)
+	})
+}
+
+// changeEach changes the pin of each argument, prints it, and returns the CIDs.
+func (s *session) changeEach(ctx context.Context, did string, args []string,
+	change func(target string) (api.Pin, error)) (cids []string, err error) {
+	if err := s.targets(ctx, args); err != nil {
+		return nil, err
+	}
+	for _, target := range args {
+		pin, err := change(target)
+		if err != nil {
+			return nil, about(target, err)
 		}
-		return nil
+		cid := pin.Cid.String()
+		if err := s.result(pin, cid, joined(did, cid, printable(pin.Name))); err != nil {
+			return nil, err
+		}
+		cids = append(cids, cid)
+	}
+	return cids, nil
+}
+
+// unpin removes the pin of each argument, and returns the CIDs.
+func (s *session) unpin(ctx context.Context, args []string) ([]string, error) {
+	return s.changeEach(ctx, "unpinned", args, func(target string) (api.Pin, error) {
+		return s.api.Unpin(ctx, target)
 	})
 }
 
 func pinRemoveCommand(g *globals) *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
-		Use:        "rm CID|PATH...",
+		Use:        "rm NAME|CID|PATH...",
 		SuggestFor: []string{"remove", "delete", "unpin", "rm"},
 		Short:      "Remove pins",
 		Long: "Remove pins. The blocks stay until the next garbage collection. With - the command reads " +
 			"CIDs from standard input, one per line, and unpins them in batches.",
-		Example: "  underlay pin rm bafybei...\n  underlay pin ls -q --prefix=old- | " +
-			"underlay pin rm -",
+		Example: "  underlay pin rm bafybei... old-website\n" +
+			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: g.completePins,
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
 		"limits this")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		if err := checkTargets(args); err != nil {
-			return err
-		}
 		if fromInput(args) {
 			return changeMany(ctx, s, "unpin", nil, wait)
 		}
-		var pins []api.Pin
-		for _, name := range args {
-			pin, err := s.api.Unpin(ctx, name)
-			if err != nil {
-				return about(name, err)
-			}
-			pins = append(pins, pin)
-			if err := s.changed("unpinned", pin); err != nil {
-				return err
-			}
+		cids, err := s.unpin(ctx, args)
+		if err != nil || !wait {
+			return err
 		}
-		if wait {
-			return awaitGone(ctx, s, cidsOf(pins))
-		}
-		return nil
+		return awaitGone(ctx, s, cids)
 	})
 }
 
@@ -128,75 +129,35 @@ func pinUpdateCommand(g *globals) *cobra.Command {
 		"have NEW")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		old, err := pasted.CID(args[0])
-		if err != nil {
-			return UsageError{err}
-		}
-		if err := checkTargets(args[1:]); err != nil {
+		if err := s.cids(ctx, args[:1]); err != nil {
 			return err
 		}
-		args[0] = old.String()
+		if old, err := s.api.Allocation(ctx, args[0]); err == nil { // else Pin reports the error
+			args[0] = old.Cid.String()
+		}
 		query := url.Values{"pin-update": {args[0]}}
 		if name != "" {
 			query.Set("name", name)
 		}
-		pin, err := s.api.Pin(ctx, args[1], query)
-		if err != nil {
-			return about(args[0], err)
-		}
-		if err := s.changed("pinned", pin); err != nil {
-			return err
-		}
-		if wait {
-			if err := awaitHolders(ctx, s, cidsOf([]api.Pin{pin})); err != nil {
-				return err
+		cids, err := s.changeEach(ctx, "pinned", args[1:], func(target string) (api.Pin, error) {
+			pin, err := s.api.Pin(ctx, target, query)
+			if isStatus(err, http.StatusNotFound) {
+				err = fmt.Errorf("update the pin of %s: %w", args[0], err)
 			}
+			return pin, err
+		})
+		if err == nil && wait {
+			err = awaitHolders(ctx, s, cids)
 		}
-		if !unpin || pin.Cid.String() == args[0] {
-			return nil
+		if err == nil && unpin && cids[0] != args[0] {
+			_, err = s.unpin(ctx, args[:1])
 		}
-		removed, err := s.api.Unpin(ctx, args[0])
-		if err != nil {
-			return about(args[0], err)
-		}
-		return s.changed("unpinned", removed)
+		return err
 	})
-}
-
-// changed prints a change of the pinset.
-func (s *session) changed(what string, pin api.Pin) error {
-	cid := pin.Cid.String()
-	return s.result(pin, cid, joined(what, cid, printable(pin.Name)))
 }
 
 // fromInput reports whether the CIDs come from standard input.
 func fromInput(args []string) bool { return len(args) == 1 && args[0] == "-" }
-
-// checkTargets replaces each argument with its CID or path, or refuses all of them.
-func checkTargets(args []string) error {
-	if fromInput(args) {
-		return nil
-	}
-	for i, name := range args {
-		p, err := pasted.Path(name)
-		if err != nil {
-			return UsageError{err}
-		}
-		args[i] = strings.TrimPrefix(p.String(), "/ipfs/")
-		if strings.Contains(args[i], "/") {
-			args[i] = p.String()
-		}
-	}
-	return nil
-}
-
-func cidsOf(pins []api.Pin) []string {
-	cids := make([]string, len(pins))
-	for i, pin := range pins {
-		cids[i] = pin.Cid.String()
-	}
-	return cids
-}
 
 // about adds the name of the object to an error.
 func about(name string, err error) error { return fmt.Errorf("%s: %w", name, err) }

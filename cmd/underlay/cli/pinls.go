@@ -41,10 +41,10 @@ func (o listOptions) selection() (client.Selection, error) {
 func pinListCommand(g *globals) *cobra.Command {
 	var o listOptions
 	cmd := &cobra.Command{
-		Use:   "ls [CID...]",
+		Use:   "ls [NAME|CID...]",
 		Short: "List pins",
-		Long: "List all pins, or those with the given CIDs. With --status, list the progress of the " +
-			"peers instead. \"underlay status CID\" has the details of one pin.",
+		Long: "List all pins, or those with these names or CIDs. With --status, list the progress of " +
+			"the peers instead. \"underlay status CID\" has the details of one pin.",
 		Example: "  underlay pin ls --prefix=website-\n" +
 			"  underlay pin ls --status=error,queued\n" +
 			"  underlay pin ls --json --meta=owner=ann | jq -r .cid",
@@ -78,7 +78,7 @@ func pinListCommand(g *globals) *cobra.Command {
 }
 
 func listNamed(ctx context.Context, s *session, args []string) error {
-	if err := checkTargets(args); err != nil {
+	if err := s.cids(ctx, args); err != nil {
 		return err
 	}
 	list := newPinList(s, 0)
@@ -168,7 +168,7 @@ func summary(info client.PinStatus) (peers, fault string) {
 	for id, p := range info.Peers {
 		count[string(p.Status)]++
 		if p.Error != "" {
-			fault = peerLabel(id, p) + ": " + p.Error
+			fault = peerLabel(id, p) + ": " + brief(p.Error)
 		}
 	}
 	var parts []string

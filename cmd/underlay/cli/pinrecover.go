@@ -13,7 +13,7 @@ import (
 func pinRecoverCommand(g *globals) *cobra.Command {
 	var wait, all bool
 	cmd := &cobra.Command{
-		Use:   "recover CID...|--all",
+		Use:   "recover NAME|CID...|--all",
 		Short: "Retry failed pins now",
 		Long: "Retry failed pins now, not after the next pause. To repair a cluster that has lost most " +
 			"of its peers, see \"underlay recover-majority\".",
@@ -23,9 +23,9 @@ func pinRecoverCommand(g *globals) *cobra.Command {
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		if all == (len(args) > 0) {
-			return usagef("name CIDs or use --all")
+			return usagef("name pins or use --all")
 		}
-		if err := checkTargets(args); err != nil {
+		if err := s.cids(ctx, args); err != nil {
 			return err
 		}
 		var cids []string

@@ -30,9 +30,9 @@ func publishCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "publish PATH",
 		Short: "Publish a file or folder under a name",
-		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all later " +
-			"versions, and \"underlay names\" goes back to an earlier one. The content is pinned as long as " +
-			"the name keeps the version.",
+		Long: "Publish a file, a folder, a CID or a named pin under a name. The address stays the same " +
+			"for all later versions, and \"underlay names\" goes back to an earlier one. The content is " +
+			"pinned as long as the name keeps the version.",
 		Example: "  underlay publish --name=price-list prices.pdf\n" +
 			"  underlay publish --name=my-site public/\n" +
 			"  underlay publish --name=my-site --preview public/",
@@ -55,8 +55,13 @@ func publishCommand(g *globals) *cobra.Command {
 func (o publishOptions) publish(ctx context.Context, s *session, what string) error {
 	change := wire.NameRequest{Preview: o.preview, Title: o.title}
 	info, missing := os.Stat(what)
-	name := o.name
-	switch c, noCID := pasted.CID(what); {
+	name, source := o.name, []string{what}
+	if missing != nil {
+		if err := s.replaceNames(ctx, source); err != nil {
+			return err
+		}
+	}
+	switch c, noCID := pasted.CID(source[0]); {
 	case missing != nil && noCID != nil:
 		return UsageError{missing}
 	case missing != nil:
@@ -71,6 +76,13 @@ func (o publishOptions) publish(ctx context.Context, s *session, what string) er
 	if label.Of(name) == "" {
 		return usagef("choose a name with --name, such as --name=price-list")
 	}
+	return o.publishAs(ctx, s, what, name, change)
+}
+
+// publishAs makes a change to a name. It first uploads the file or folder at what, unless the
+// change has a CID.
+func (o publishOptions) publishAs(ctx context.Context, s *session, what, name string,
+	change wire.NameRequest) error {
 	now, err := s.api.Name(ctx, name)
 	if isStatus(err, http.StatusNotFound) && name != label.Of(name) { // it is a title
 		change.Title, name = cmp.Or(o.title, name), label.Of(name)
@@ -86,7 +98,7 @@ func (o publishOptions) publish(ctx context.Context, s *session, what string) er
 	if !o.replace && !o.preview {
 		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
 	}
-	if change.Uploaded = missing == nil; change.Uploaded {
+	if change.Uploaded = change.Cid == ""; change.Uploaded {
 		if change.Cid, err = uploadFor(ctx, s, what, name, o.hidden); err != nil {
 			return err
 		}
@@ -136,11 +148,6 @@ func dropUpload(ctx context.Context, s *session, name string, change wire.NameRe
 	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
 		_, _ = s.api.Unpin(ctx, change.Cid) // otherwise it expires
 	}
-}
-
-// gatewayOf returns the URL at which the user reaches the gateway of a name.
-func (s *session) gatewayOf(n wire.Name) string {
-	return cmp.Or(s.gateway, reachedFrom(s.api.URL(), n.Gateway))
 }
 
 // isStatus reports whether the API has answered with a status.

@@ -70,10 +70,11 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 		s.note("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"
 	}
-	if there := reachedFrom(s.api.URL(), key.Endpoint); there != "" && there != key.Endpoint {
-		if key.Endpoint = there; strings.HasPrefix(s.api.URL(), "https:") { // a balancer may add TLS
-			key.Endpoint = strings.Replace(there, "http:", "https:", 1)
+	if there, everywhere := reachedFrom(s.api.URL(), key.Endpoint); everywhere {
+		if strings.HasPrefix(s.api.URL(), "https:") { // a balancer may add TLS
+			there.Scheme = "https"
 		}
+		key.Endpoint = there.String()
 	}
 	if s.json {
 		return s.object(key)

@@ -26,7 +26,10 @@ type session struct {
 	quiet bool
 	bar   *progress
 
-	program string // as in Environment
+	changes bool // the command changes the cluster
+	lookup  func(string) (string, bool)
+	links   map[string]string // results of linkTo
+	program string            // as in Environment
 }
 
 // open chooses the peer, as resolve does, but does not connect.
@@ -41,7 +44,8 @@ func (g *globals) open(changes bool) (*session, error) {
 	}
 	s := &session{
 		settings: found, api: api, in: g.env.Stdin, out: &sink{w: g.env.Stdout}, notes: g.env.Stderr,
-		json: g.json, quiet: g.quiet, program: g.env.Program,
+		json: g.json, quiet: g.quiet, program: g.env.Program, changes: changes, lookup: g.env.Lookup,
+		links: make(map[string]string),
 	}
 	s.bar = newProgress(g.env.Stderr, !s.json && !s.quiet && IsTerminal(g.env.Stderr) &&
 		variable(g.env.Lookup, "TERM") != "dumb")

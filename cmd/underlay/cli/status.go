@@ -19,16 +19,16 @@ var errNotPinned = fmt.Errorf("%w: it is not pinned", ErrNotFound)
 
 func statusCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
-		Use:   "status [CID...]",
+		Use:   "status [NAME|CID...]",
 		Short: "Show the state of the cluster, or of pins",
 		Long: "Show the state of the cluster: its peers, leader, pins and disks, and the log entries " +
-			"that each peer has still to apply. With CIDs, show the status of these pins on every peer.",
+			"that each peer has still to apply. With names or CIDs, show these pins on every peer.",
 		ValidArgsFunction: g.completePins,
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {
 			return showOverview(ctx, s)
 		}
-		if err := checkTargets(args); err != nil {
+		if err := s.cids(ctx, args); err != nil {
 			return err
 		}
 		for i, cid := range args {
@@ -66,7 +66,7 @@ func showStatus(ctx context.Context, s *session, cid string) error {
 	for _, id := range slices.SortedFunc(maps.Keys(info.Peers), byLabel(info)) {
 		p := info.Peers[id]
 		if err := t.row(peerLabel(id, p), string(p.Status), human.Ago(p.Since, now),
-			strconv.Itoa(p.Tries), p.Error); err != nil {
+			strconv.Itoa(p.Tries), brief(p.Error)); err != nil {
 			return err
 		}
 	}

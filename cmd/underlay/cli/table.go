@@ -111,3 +111,15 @@ func printable(text string) string {
 	quoted := strconv.Quote(text)
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
+
+// brief reduces a dial error of libp2p, which has a line for each address, to the last cause.
+func brief(problem string) string {
+	if !strings.Contains(problem, "failed to dial") {
+		return problem
+	}
+	cause := problem[strings.LastIndex(problem, ": ")+1:]
+	if strings.Contains(cause, "backoff") { // an earlier dial has failed
+		return "cannot connect"
+	}
+	return "cannot connect: " + strings.TrimSpace(cause)
+}

@@ -64,7 +64,7 @@ func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) err
 		fault := ""
 		switch {
 		case err != nil:
-			fault = err.Error()
+			fault = brief(err.Error())
 			faults = append(faults, fmt.Errorf("%s: %w", nameOf(p), err))
 		case last.Damaged > 0:
 			faults = append(faults, fmt.Errorf("%s: %w", nameOf(p), errDamaged))

@@ -56,7 +56,14 @@ func awaitHolders(ctx context.Context, s *session, cids []string) error {
 
 // awaitGone returns when no peer protects the content.
 func awaitGone(ctx context.Context, s *session, cids []string) error {
+	removed := make(map[string]bool)
+	for _, c := range cids {
+		removed[c] = true
+	}
 	return await(ctx, s, "unpinning", cids, func(info client.PinStatus) (have, want int, err error) {
+		if !removed[info.Cid] { // the CID's other version has a pin too
+			return 0, 0, nil
+		}
 		for _, p := range info.Peers {
 			want++
 			if p.Status == client.Unpinned || p.Status == client.Remote {
@@ -187,7 +194,7 @@ func peerLabel(id string, p client.PeerStatus) string {
 // reason returns the status of a pin on a peer, with its error.
 func reason(p client.PeerStatus) string {
 	if p.Error != "" {
-		return string(p.Status) + ": " + printable(p.Error)
+		return string(p.Status) + ": " + printable(brief(p.Error))
 	}
 	return string(p.Status)
 }

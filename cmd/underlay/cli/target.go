@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/pasted"
+)
+
+// contentPath returns the path of an argument: a CID, a path, a URL, or the name of a pin. A path
+// may follow a CID or a name.
+func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
+	p, fault := pasted.Path(arg)
+	if fault != nil && strings.Contains(arg, "/") { // CID/file
+		p, fault = pasted.Path("/ipfs/" + arg)
+	}
+	if fault == nil {
+		return p.String(), nil
+	}
+	root, err := s.pinNamed(ctx, arg)
+	if name, below, ok := strings.Cut(arg, "/"); ok && root == "" && err == nil {
+		if root, err = s.pinNamed(ctx, name); root != "" {
+			root = strings.TrimRight(root+"/"+below, "/")
+		}
+	}
+	if root == "" && err == nil {
+		err = fmt.Errorf("%w: %q is neither the name of a pin nor a CID, path or URL", ErrNotFound, arg)
+	}
+	return "/ipfs/" + root, err
+}
+
+// pinNamed returns the CID of the pin with a name, or "" if there is none. Of several pins, a
+// command that only reads takes the current version of the published name; others refuse to choose.
+func (s *session) pinNamed(ctx context.Context, name string) (string, error) {
+	if name == "" { // it would match all unnamed pins
+		return "", nil
+	}
+	var found []string
+	err := s.api.Allocations(ctx, client.Selection{NamePrefix: name}, func(pin api.Pin) error {
+		if pin.Name == name {
+			found = append(found, pin.Cid.String())
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("look for a pin named %q: %w", name, err)
+	case len(found) < 2:
+		return strings.Join(found, ""), nil
+	}
+	if n, err := s.api.Name(ctx, name); err == nil && !s.changes && n.Current().Cid != "" {
+		return n.Current().Cid, nil
+	}
+	return "", usagef("%d pins have the name %q; use the CID of one of them: %s", len(found), name,
+		strings.Join(found, ", "))
+}
+
+// targets replaces each argument with its CID or path. It runs before the first change, so that one
+// wrong argument changes nothing.
+func (s *session) targets(ctx context.Context, args []string) error {
+	for i, arg := range args {
+		p, err := s.contentPath(ctx, arg)
+		if errors.Is(err, ErrNotFound) {
+			return UsageError{err}
+		} else if err != nil {
+			return err
+		}
+		if args[i] = strings.TrimPrefix(p, "/ipfs/"); strings.Contains(args[i], "/") {
+			args[i] = p
+		}
+	}
+	return nil
+}
+
+// cids is targets for routes that take no paths.
+func (s *session) cids(ctx context.Context, args []string) error {
+	if err := s.targets(ctx, args); err != nil {
+		return err
+	}
+	for i, arg := range args {
+		if strings.HasPrefix(arg, "/") {
+			resolved, err := s.api.Resolve(ctx, arg)
+			if err != nil {
+				return about(arg, err)
+			}
+			args[i] = strings.TrimPrefix(resolved, "/ipfs/")
+		}
+	}
+	return nil
+}
+
+// replaceNames replaces the names of pins with their CIDs, in arguments that have other forms too.
+func (s *session) replaceNames(ctx context.Context, args []string) error {
+	for i, arg := range args {
+		if _, err := pasted.Path(arg); err == nil || strings.HasPrefix(arg, "/") {
+			continue
+		}
+		c, err := s.pinNamed(ctx, arg)
+		if errors.As(err, new(UsageError)) { // the command itself reports other errors
+			return err
+		}
+		if c != "" {
+			args[i] = c
+		}
+	}
+	return nil
+}
