@@ -11,13 +11,18 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/ahead"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // Ahead copies running uploads to their future holders. It belongs to the peer.
 func (p *Peer) Ahead() *ahead.Ahead { return p.ahead }
 
 func (p *Peer) openAhead(context.Context) error {
-	p.ahead = ahead.New(ahead.Options{
+	exchange, err := ipfs.Members(p.node)
+	if err != nil {
+		return err
+	}
+	p.ahead = ahead.New(ahead.Options{Offer: exchange.Offer,
 		Blocks: p.node.Blockstore, Members: p.others.Blocks(), Transport: p.Transport(),
 		Holders: func(ctx context.Context) ([]peer.ID, error) {
 			holders, err := p.pinset.Place(ctx, api.PinOptions{})

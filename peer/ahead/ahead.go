@@ -1,4 +1,5 @@
 // Package ahead lets the peers that will hold an upload fetch its blocks while it is still running.
+// It sends them a small root without a request, while the pin is committed.
 //
 // Promise: an upload never waits for another peer, and pins nothing before its end. The blocks of a
 // cancelled upload belong to no pin, so every peer removes them when it needs their space.
@@ -14,13 +15,15 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // Options configure an Ahead.
 type Options struct {
 	Blocks  blockstore.Blockstore
-	Members exchange.SessionExchange // gets blocks from other members only, and stores them
+	Members exchange.SessionExchange      // gets blocks from other members only, and stores them
+	Offer   func(blocks.Block, []peer.ID) // see swap.Exchange.Offer
 	// Carries requests to the member whose ID is the host of the URL.
 	Transport http.RoundTripper
 	// Holders chooses the other peers that fetch an upload while it runs.

@@ -91,6 +91,28 @@ func TestLargeUploadIsAnnounced(t *testing.T) {
 	})
 }
 
+// Only the root goes to the holders, once, and only if it is small.
+func TestSmallRootIsOffered(t *testing.T) {
+	var offered []cid.Cid
+	a := New(Options{Offer: func(b blocks.Block, to []peer.ID) {
+		if offered = append(offered, b.Cid()); !slices.Equal(to, []peer.ID{"a"}) {
+			t.Errorf("offered to %v, want a", to)
+		}
+	}})
+	ctx, end := a.Begin(t.Context())
+	defer end()
+	root, large := blocks.NewBlock([]byte("root")), makeBlocks(1)[0]
+	for _, b := range []blocks.Block{large, root, blocks.NewBlock([]byte("wrapper"))} {
+		store(ctx, b)
+	}
+	for _, c := range []cid.Cid{large.Cid(), root.Cid(), root.Cid(), blocks.NewBlock(nil).Cid()} {
+		Offer(ctx, c, []peer.ID{"a"})
+	}
+	if want := []cid.Cid{root.Cid()}; !slices.Equal(offered, want) {
+		t.Errorf("offered %v, want %v", offered, want)
+	}
+}
+
 func TestSmallUploadIsNotAnnounced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := New(Options{Holders: func(context.Context) ([]peer.ID, error) {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
 	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/pause"
@@ -24,6 +26,8 @@ const (
 	backlog = 1024
 	// restTime is the pause after a peer has failed or refused a list.
 	restTime = time.Second
+	// lastBlocks is the number of small blocks that an upload remembers. Its root is one of the last.
+	lastBlocks = 4
 )
 
 // upload announces the blocks of one request to their future holders.
@@ -35,6 +39,7 @@ type upload struct {
 	mu      sync.Mutex
 	stored  int // bytes
 	holders map[peer.ID]chan []byte
+	small   []blocks.Block // the latest ones, oldest first
 }
 
 type uploadKey struct{}
@@ -68,6 +73,21 @@ func Holders(ctx context.Context) (ids []peer.ID) {
 	return ids
 }
 
+// Offer sends the root of the upload of ctx to its holders, or to all members if there are none.
+// Most uploads have no other block. It does nothing if the upload has not just stored that root.
+func Offer(ctx context.Context, root cid.Cid, holders []peer.ID) {
+	u, ok := ctx.Value(uploadKey{}).(*upload)
+	if !ok {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if i := slices.IndexFunc(u.small, func(b blocks.Block) bool { return b.Cid() == root }); i >= 0 {
+		u.Offer(u.small[i], holders)
+		u.small = slices.Delete(u.small, i, i+1)
+	}
+}
+
 // note announces blocks that were stored. It never waits for another peer.
 func (u *upload) note(fresh []blocks.Block) {
 	size, list := 0, make([]byte, 0, 40*len(fresh))
@@ -77,6 +97,11 @@ func (u *upload) note(fresh []blocks.Block) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	for _, b := range fresh {
+		if len(b.RawData()) <= swap.MaxOffer {
+			u.small = append(u.small[max(0, len(u.small)+1-lastBlocks):], b)
+		}
+	}
 	if u.stored < large && u.stored+size >= large && u.ctx.Err() == nil {
 		u.start(u.choose)
 	}

@@ -159,6 +159,11 @@ func wantedMode(wanted api.Pin) pin.Mode {
 
 // Whole reports whether all blocks of the pin are here, from a single read. False may be wrong.
 func (p *Pins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
+	if c := wanted.Cid.Cid; p.store != nil && c.Type() == cid.Raw {
+		if _, err := p.store.Stored(c.Hash()); err == nil {
+			return true, nil
+		}
+	}
 	root, err := p.local.Get(ctx, wanted.Cid.Cid)
 	if ipld.IsNotFound(err) {
 		return false, nil

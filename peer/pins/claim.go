@@ -68,6 +68,9 @@ func (p *Pinset) claim(ctx context.Context, e consensus.Entry, made consensus.Cl
 	if err != nil {
 		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", wanted.Cid, err)}
 	}
+	if !e.Pin.Defined() {
+		ahead.Offer(ctx, e.Cid.Cid, next.Pin.Allocations)
+	}
 	return next, nil
 }
 

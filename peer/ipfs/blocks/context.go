@@ -14,12 +14,18 @@ import (
 type (
 	visitorKey struct{}
 	codecKey   struct{}
+	noWaitKey  struct{}
 )
 
 // ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
 // other nodes. Blocks that are stored for them are only cached.
 func ForVisitor(ctx context.Context) context.Context {
 	return context.WithValue(ctx, visitorKey{}, true)
+}
+
+// WithoutWaiting marks writes that fail at once in a full store, instead of waiting for room.
+func WithoutWaiting(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noWaitKey{}, true)
 }
 
 func classOf(ctx context.Context) packs.Class {

@@ -146,7 +146,7 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 		if class == packs.Cached {
 			return nil
 		}
-		if s.Relief.await(ctx) {
+		if ctx.Value(noWaitKey{}) == nil && s.Relief.await(ctx) {
 			err = s.Store.Put(class, all...)
 		}
 	}

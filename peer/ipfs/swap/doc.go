@@ -11,5 +11,6 @@
 // Not promised: a member that gets a block later is not asked again. The wider network's exchange
 // notices such blocks.
 //
-// Start reading at exchange.go. wire.go has the protocol, and link.go one member's streams.
+// Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, and
+// offer.go the small blocks that are sent without a request.
 package swap

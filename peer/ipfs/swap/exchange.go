@@ -30,8 +30,8 @@ var _ exchange.SessionExchange = (*Exchange)(nil)
 // them. It owns wider. It has no members before Admit.
 func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Exchange {
 	x := &Exchange{wider: wider, blocks: store, host: h, members: newMembers(h)}
-	x.server = newServer(store, x.members.has)
-	h.SetStreamHandler(Protocol, x.server.handle)
+	x.server = newServer(store, x.members.has, x.storeOffers)
+	x.server.listen(h)
 	return x
 }
 
@@ -39,7 +39,7 @@ func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Ex
 // is called once, before Admit. The host may close before the exchange.
 func (x *Exchange) Spare(h host.Host) {
 	x.members.useSpare(h)
-	h.SetStreamHandler(Protocol, x.server.handle)
+	x.server.listen(h)
 }
 
 // Admit marks a node as a member's, with the ID of its spare host; empty: it has none. The exchange
@@ -59,6 +59,7 @@ func (x *Exchange) Admitted(node peer.ID) bool { return x.members.has(node) }
 // Close implements exchange.Interface. It cancels all requests and waits for them.
 func (x *Exchange) Close() error {
 	x.host.RemoveStreamHandler(Protocol)
+	x.host.RemoveStreamHandler(offerProtocol)
 	x.members.close()
 	x.server.close()
 	return x.wider.Close()

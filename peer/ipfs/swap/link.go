@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 	"golang.org/x/sync/semaphore"
 )
 
@@ -49,6 +50,7 @@ type question struct {
 type link struct {
 	host     host.Host
 	member   peer.ID
+	protocol protocol.ID
 	patience time.Duration
 
 	flight *semaphore.Weighted
@@ -65,8 +67,9 @@ type link struct {
 	running sync.WaitGroup
 }
 
-func newLink(h host.Host, member peer.ID, patience time.Duration) *link {
-	l := &link{host: h, member: member, patience: patience, flight: semaphore.NewWeighted(flightBytes)}
+func newLink(h host.Host, member peer.ID, id protocol.ID, patience time.Duration) *link {
+	l := &link{host: h, member: member, protocol: id, patience: patience,
+		flight: semaphore.NewWeighted(flightBytes)}
 	l.size.Store(256 << 10)
 	return l
 }
@@ -205,7 +208,7 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 	timed, cancel := context.WithTimeout(network.WithNoDial(ctx, "members are connected already"),
 		openTimeout)
 	defer cancel()
-	stream, err := l.host.NewStream(timed, l.member, Protocol)
+	stream, err := l.host.NewStream(timed, l.member, l.protocol)
 	if err != nil {
 		if ctx.Err() == nil {
 			l.rest()

@@ -25,11 +25,12 @@ type member struct {
 	ways []way
 }
 
-// way has two links, so that urgent requests do not queue behind the blocks of a large pin.
-type way struct{ prompt, bulk *link }
+// way has several links, so that urgent requests do not queue behind the blocks of a large pin.
+type way struct{ prompt, bulk, offers *link }
 
 func newWay(h host.Host, id peer.ID) way {
-	return way{newLink(h, id, patience), newLink(h, id, bulkPatience)}
+	return way{newLink(h, id, Protocol, patience), newLink(h, id, Protocol, bulkPatience),
+		newLink(h, id, offerProtocol, patience)}
 }
 
 type bulkKey struct{}
@@ -37,22 +38,24 @@ type bulkKey struct{}
 // Bulk marks a context for large fetches that are not urgent.
 func Bulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
 
-// link returns the link for requests with this context, on the first way with a connection.
+// way returns the first way with a connection, or the preferred one.
+func (m member) way() way {
+	return m.ways[max(0, slices.IndexFunc(m.ways, func(w way) bool { return w.prompt.connected() }))]
+}
+
+// link returns the link for requests with this context.
 func (m member) link(ctx context.Context) *link {
-	open := m.ways[0]
-	if i := slices.IndexFunc(m.ways, func(w way) bool { return w.prompt.connected() }); i > 0 {
-		open = m.ways[i]
-	}
 	if ctx.Value(bulkKey{}) != nil {
-		return open.bulk
+		return m.way().bulk
 	}
-	return open.prompt
+	return m.way().prompt
 }
 
 func (m member) each(f func(*link)) {
 	for _, w := range m.ways {
 		f(w.prompt)
 		f(w.bulk)
+		f(w.offers)
 	}
 }
 

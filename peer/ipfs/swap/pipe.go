@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
@@ -15,13 +17,14 @@ import (
 type pipe struct {
 	link   *link
 	stream network.Stream
-	wake   chan struct{} // has a token while fresh is not empty
+	wake   chan struct{} // has a token while there is something to send
 	ended  chan struct{}
 
-	mu    sync.Mutex
-	fresh []question // not sent yet
-	sent  []question // without an answer, oldest first
-	err   error      // why the stream has ended
+	mu     sync.Mutex
+	fresh  []question     // not sent yet
+	sent   []question     // without an answer, oldest first
+	offers []blocks.Block // not sent yet
+	err    error          // why the stream has ended
 }
 
 func (p *pipe) send(q question) error {
@@ -31,11 +34,15 @@ func (p *pipe) send(q question) error {
 		return p.err
 	}
 	p.fresh = append(p.fresh, q)
+	p.signal()
+	return nil
+}
+
+func (p *pipe) signal() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
 	}
-	return nil
 }
 
 // end closes the stream and fails all questions with the error. It may be called more than once.
@@ -56,16 +63,22 @@ func (p *pipe) end(err error) {
 	}
 }
 
-// write sends questions. Those that arrive together share a write.
+// write sends questions and offers. Those that arrive together share a write.
 func (p *pipe) write() {
-	out := bufio.NewWriterSize(p.stream, 4<<10)
+	out := bufio.NewWriterSize(p.stream, bufferSize)
 	for {
 		select {
 		case <-p.wake:
 		case <-p.ended:
 			return
 		}
-		batch, err := p.take()
+		runtime.Gosched() // so that messages of runnable goroutines share this write
+		batch, offers, err := p.take()
+		for _, block := range offers {
+			if err == nil {
+				err = writeOffer(out, block)
+			}
+		}
 		for _, q := range batch {
 			if err == nil {
 				err = writeRequest(out, q.request)
@@ -81,21 +94,19 @@ func (p *pipe) write() {
 	}
 }
 
-// take returns the next questions and marks them as sent.
-func (p *pipe) take() ([]question, error) {
+// take returns the next questions and offers. It marks the questions as sent.
+func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	batch := p.fresh
-	p.fresh = nil
+	batch, offers = p.fresh, p.offers
+	p.fresh, p.offers = nil, nil
 	idle := len(p.sent) == 0
 	p.sent = append(p.sent, batch...)
-	if err := p.stream.SetWriteDeadline(time.Now().Add(stallTimeout)); err != nil {
-		return batch, err
+	err = p.stream.SetWriteDeadline(time.Now().Add(stallTimeout))
+	if err == nil && idle && len(batch) > 0 {
+		err = p.stream.SetReadDeadline(time.Now().Add(stallTimeout))
 	}
-	if !idle || len(batch) == 0 {
-		return batch, nil
-	}
-	return batch, p.stream.SetReadDeadline(time.Now().Add(stallTimeout))
+	return batch, offers, err
 }
 
 // read delivers answers. Each must arrive in time after the previous one.

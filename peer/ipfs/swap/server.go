@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
+	block "github.com/ipfs/go-block-format"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -19,7 +21,7 @@ import (
 
 const (
 	// maxStreams bounds the open streams of one member.
-	maxStreams = 4
+	maxStreams = 6
 	// writeTimeout bounds a blocked write. Then the stream is reset.
 	writeTimeout = time.Minute
 	bufferSize   = 64 << 10
@@ -30,7 +32,8 @@ const (
 type server struct {
 	blocks  blockstore.Blockstore
 	admits  func(peer.ID) bool
-	ending  context.Context // ends with close
+	keep    func(context.Context, []block.Block) // stores offered blocks
+	ending  context.Context                      // ends with close
 	end     context.CancelFunc
 	running sync.WaitGroup
 
@@ -39,10 +42,16 @@ type server struct {
 	open   map[peer.ID][]network.Stream
 }
 
-func newServer(store blockstore.Blockstore, admits func(peer.ID) bool) *server {
-	s := &server{blocks: store, admits: admits, open: make(map[peer.ID][]network.Stream)}
+func newServer(store blockstore.Blockstore, admits func(peer.ID) bool,
+	keep func(context.Context, []block.Block)) *server {
+	s := &server{blocks: store, admits: admits, keep: keep, open: make(map[peer.ID][]network.Stream)}
 	s.ending, s.end = context.WithCancel(blocks.ForVisitor(context.Background()))
 	return s
+}
+
+func (s *server) listen(h host.Host) {
+	h.SetStreamHandler(Protocol, s.handle)
+	h.SetStreamHandler(offerProtocol, s.handle)
 }
 
 // handle is the handler of the protocol's streams. It returns when the stream has ended.
@@ -93,30 +102,45 @@ func (s *server) drop(node peer.ID) {
 }
 
 // serve answers requests until the stream ends. The error is io.EOF if the other side has closed
-// it. It flushes answers when no further request is waiting.
+// it. It flushes answers and stores offered blocks when no further request is waiting.
 func (s *server) serve(stream network.Stream) error {
-	in, out := bufio.NewReaderSize(stream, 4<<10), bufio.NewWriterSize(stream, bufferSize)
+	in, out := bufio.NewReaderSize(stream, bufferSize), bufio.NewWriterSize(stream, bufferSize)
+	var offered []block.Block
 	for {
+		if len(offered) == maxOffers || in.Buffered() == 0 && len(offered) > 0 {
+			s.keep(blocks.WithoutWaiting(context.Background()), offered)
+			offered = nil
+		}
 		if in.Buffered() == 0 && out.Buffered() > 0 {
 			if err := out.Flush(); err != nil {
 				return err
 			}
 		}
 		r, err := readRequest(in)
+		switch {
+		case err != nil:
+		case r.kind == kindOffer:
+			var b block.Block
+			b, err = readOffer(in, r)
+			offered = append(offered, b)
+		default:
+			err = s.reply(stream, out, r)
+		}
 		if err != nil {
-			return err
-		}
-		a, err := s.answer(r)
-		if err != nil {
-			return err
-		}
-		if err := stream.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-			return err
-		}
-		if err := writeAnswer(out, a); err != nil {
 			return err
 		}
 	}
+}
+
+func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) error {
+	a, err := s.answer(r)
+	if err != nil {
+		return err
+	}
+	if err := stream.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+		return err
+	}
+	return writeAnswer(out, a)
 }
 
 // answer reads the block. An unreadable block counts as absent, because the member may get it

@@ -17,10 +17,15 @@ import (
 //	answer:  kind (1 byte); for a block its length (4 bytes, big endian) and its content
 const Protocol protocol.ID = "/underlay/blocks/1"
 
+// offerProtocol is Protocol with offers, which members of earlier releases refuse. An offer is a
+// request that is followed by its block, in the form of an answer.
+const offerProtocol protocol.ID = "/underlay/blocks/2"
+
 // Kinds of requests.
 const (
-	kindGet = 1 // answered by answerAbsent or answerBlock
-	kindHas = 2 // answered by answerAbsent or answerPresent
+	kindGet   = 1 // answered by answerAbsent or answerBlock
+	kindHas   = 2 // answered by answerAbsent or answerPresent
+	kindOffer = 3 // not answered
 )
 
 // Kinds of answers.
@@ -63,7 +68,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 		return request{}, err
 	}
 	kind, length := head[0], int(head[1])
-	if (kind != kindGet && kind != kindHas) || length == 0 || length > maxCID {
+	if kind < kindGet || kind > kindOffer || length == 0 || length > maxCID {
 		return request{}, fmt.Errorf("%w: request of kind %d with a CID of %d bytes", errMalformed,
 			kind, length)
 	}
