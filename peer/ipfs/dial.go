@@ -1,10 +1,14 @@
 package ipfs
 
 import (
+	"context"
+	"slices"
 	"time"
 
 	"github.com/ipfs/kubo/core/node/libp2p"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
@@ -28,7 +32,7 @@ func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 	var first []network.AddrDelay
 	var others []ma.Multiaddr
 	for _, a := range addrs {
-		if manet.IsPrivateAddr(a) && plainTCP(a) {
+		if privateTCP(a) {
 			first = append(first, network.AddrDelay{Addr: a})
 		} else {
 			others = append(others, a)
@@ -43,6 +47,28 @@ func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 	}
 	return first
 }
+
+// connectByTCP connects to a node, whatever earlier dials have found. If another transport wins
+// against TCP in a private network, it dials once more, because the connection stays for good. That
+// happens when the machine is busy, or both nodes dial at the same moment.
+func connectByTCP(ctx context.Context, h host.Host, other peer.AddrInfo) error {
+	connect := func() error {
+		if s, ok := h.Network().(*swarm.Swarm); ok {
+			s.Backoff().Clear(other.ID)
+		}
+		return h.Connect(ctx, other)
+	}
+	connected := h.Network().Connectedness(other.ID) == network.Connected
+	if err := connect(); err != nil || connected || !slices.ContainsFunc(other.Addrs, privateTCP) ||
+		slices.ContainsFunc(h.Network().ConnsToPeer(other.ID),
+			func(c network.Conn) bool { return plainTCP(c.RemoteMultiaddr()) }) {
+		return err
+	}
+	_ = h.Network().ClosePeer(other.ID) // a failure leaves the connection, which works
+	return connect()
+}
+
+func privateTCP(a ma.Multiaddr) bool { return manet.IsPrivateAddr(a) && plainTCP(a) }
 
 // plainTCP reports whether an address is TCP without another protocol on top.
 func plainTCP(a ma.Multiaddr) bool {

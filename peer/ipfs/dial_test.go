@@ -2,8 +2,15 @@ package ipfs
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/libp2p/go-libp2p"
+	"github.com/libp2p/go-libp2p/core/connmgr"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/p2p/net/conngater"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	ma "github.com/multiformats/go-multiaddr"
 
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -51,6 +58,44 @@ func TestNodesOfOneMachineAreConnectedOverTCP(t *testing.T) {
 		if addr := conn.RemoteMultiaddr().String(); !strings.Contains(addr, "/tcp/") ||
 			conn.ConnState().Security != "/tls/1.0.0" {
 			t.Errorf("the connection is to %s, secured with %s", addr, conn.ConnState().Security)
+		}
+	}
+}
+
+// refusing refuses the first TCP connections.
+type refusing struct {
+	connmgr.ConnectionGater
+	left atomic.Int64
+}
+
+func (r *refusing) InterceptAccept(c network.ConnMultiaddrs) bool {
+	return !plainTCP(c.LocalMultiaddr()) || r.left.Add(-1) < 0
+}
+
+func TestOneFailureOfTCPIsNotForGood(t *testing.T) {
+	open := func(options ...libp2p.Option) host.Host {
+		h, err := libp2p.New(append(options, libp2p.DisableRelay(),
+			libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = h.Close() })
+		return h
+	}
+	for failures, wantTCP := range map[int64]bool{1: true, 100: false} {
+		all, err := conngater.NewBasicConnectionGater(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		gater := &refusing{ConnectionGater: all}
+		gater.left.Store(failures)
+		from := open(libp2p.SwarmOpts(swarm.WithDialRanker(rankDials)))
+		to := open(libp2p.ConnectionGater(gater))
+		if err := connectByTCP(t.Context(), from, *host.InfoFromHost(to)); err != nil {
+			t.Fatal(err)
+		}
+		if got := from.Network().ConnsToPeer(to.ID())[0].RemoteMultiaddr(); plainTCP(got) != wantTCP {
+			t.Errorf("after %d failures of TCP the nodes are connected by %s", failures, got)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs/kubo/core/node/libp2p"
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
@@ -125,10 +124,7 @@ func dropEarlyConnections(node *core.IpfsNode) {
 // seconds.
 func Join(ctx context.Context, node *core.IpfsNode, other peer.AddrInfo) error {
 	node.Peering.AddPeer(other)
-	if s, ok := node.PeerHost.Network().(*swarm.Swarm); ok {
-		s.Backoff().Clear(other.ID) // earlier failures do not count
-	}
-	if err := node.PeerHost.Connect(ctx, other); err != nil {
+	if err := connectByTCP(ctx, node.PeerHost, other); err != nil {
 		return fmt.Errorf("connect to node %s: %w", other.ID, err)
 	}
 	return nil
