@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -15,6 +16,9 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipld/go-car/v2"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/request"
 )
 
 // The layout of `ipfs add --cid-version=1`.
@@ -107,15 +111,25 @@ func (s *strict) Read(p []byte) (n int, _ error) {
 func FromReader(r io.Reader) Source {
 	return func(ctx context.Context, to ipld.DAGService) (Content, error) {
 		in, sum, t := &strict{Reader: r}, md5.New(), &tree{batch: ipld.NewBatch(ctx, to)}
+		var storing errgroup.Group // hashes each leaf while the next one is read
 		for leaves := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
 			data, err := leaves.NextBytes()
 			if err != nil {
 				break
 			}
 			sum.Write(data)
-			if err := t.addLeaf(ctx, data); err != nil {
-				return Content{}, fmt.Errorf("store the upload: %w", err)
+			if storing.Wait() != nil {
+				break
 			}
+			if in.err == io.EOF && len(t.levels) == 0 {
+				return oneLeaf(ctx, to, data, sum)
+			}
+			storing.Go(func() error {
+				return request.Run(ctx, func() error { return t.addLeaf(ctx, data) })
+			})
+		}
+		if err := storing.Wait(); err != nil {
+			return Content{}, fmt.Errorf("store the upload: %w", err)
 		}
 		if in.err != io.EOF {
 			return Content{}, fmt.Errorf("read the upload: %w", in.err)
@@ -124,6 +138,16 @@ func FromReader(r io.Reader) Source {
 		c.ETag = hex.EncodeToString(sum.Sum(nil))
 		return c, err
 	}
+}
+
+// oneLeaf stores a small file without the goroutines of a batch.
+func oneLeaf(ctx context.Context, to ipld.DAGService, data []byte, sum hash.Hash) (Content, error) {
+	leaf := merkledag.NewRawNode(data)
+	if err := to.Add(ctx, leaf); err != nil {
+		return Content{}, fmt.Errorf("store the upload: %w", err)
+	}
+	return Content{Cid: leaf.Cid().String(), Size: int64(len(data)), DAGSize: uint64(len(data)),
+		ETag: hex.EncodeToString(sum.Sum(nil))}, nil
 }
 
 // importCAR stores the blocks of a stored CAR file, and returns its root.

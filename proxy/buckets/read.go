@@ -111,6 +111,14 @@ func (r *reader) fill() error {
 		}
 		cids, parts = append(cids, leaf.cid), append(parts, [2]int64{from, to})
 	}
+	if len(cids) == 1 { // needs no goroutines
+		leaf, err := r.get(cids[0])
+		if err != nil {
+			return fmt.Errorf("read block %s: %w", cids[0], err)
+		}
+		r.ready = append(r.ready, leaf.RawData()[parts[0][0]:parts[0][1]])
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(r.ctx, fetchTimeout)
 	defer cancel()
 	for i, promise := range ipld.GetNodes(ctx, r.dag, cids) {
