@@ -160,6 +160,7 @@ func (c *Consensus) readIndexHere() indexReply {
 			return indexReply{Code: codeNotLeader}
 		}
 		c.barrierTerm.Store(term)
+		c.guard.announce()
 	}
 	index, since := c.machine.Applied(), c.guard.answers.begin()
 	for {

@@ -46,11 +46,11 @@ type Consensus struct {
 	leaders  *leaderWatch
 	forward  *forwarder
 	batcher  *batcher
-	nudger   *nudger
 	elector  *elector
 	disk     *diskWatch
 	rounds   rounds
 	counters counters
+	peerIDs  sync.Map // peer.ID by raft.ServerID
 
 	succession *succession
 
@@ -82,7 +82,7 @@ func Open(o Options) (*Consensus, error) {
 func open(o Options, on medium) (_ *Consensus, err error) {
 	c := &Consensus{
 		opts: o, id: o.Host.ID(), host: o.Host, log: o.Logger,
-		nudger: newNudger(), elector: newElector(), disk: newDiskWatch(o), ready: make(chan struct{}),
+		elector: newElector(), disk: newDiskWatch(o), ready: make(chan struct{}),
 		closing: make(chan struct{}),
 	}
 	c.succession = newSuccession(c)
@@ -109,7 +109,6 @@ func open(o Options, on medium) (_ *Consensus, err error) {
 		},
 	}
 	c.batcher.start(o.InFlight)
-	c.background.start(c.nudge)
 	c.background.start(c.awaitReady)
 	c.background.start(c.superviseMembers)
 	c.background.start(c.hastenElections)
@@ -129,7 +128,7 @@ func (c *Consensus) startRaft() error {
 	conf.LeaderLeaseTimeout = c.opts.Heartbeat / 2
 	conf.HeartbeatTimeout = c.opts.Heartbeat
 	conf.ElectionTimeout = c.opts.Heartbeat
-	conf.CommitTimeout = min(conf.CommitTimeout, c.opts.Heartbeat/4)
+	conf.CommitTimeout = c.opts.Heartbeat / 4 // see notice.go
 	conf.MaxAppendEntries = 512
 	conf.BatchApplyCh = true
 	conf.SnapshotThreshold = c.opts.SnapshotEntries

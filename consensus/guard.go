@@ -30,6 +30,7 @@ type guard struct {
 	*raft.NetworkTransport
 	terms     *terms
 	answers   *answers
+	notices   notices
 	log       raft.LogStore
 	snapshots raft.SnapshotStore
 	applied   func() uint64 // index of the state
@@ -66,7 +67,8 @@ func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal,
 		floor: termOf(time.Now(), s.terms.current.Load()),
 		low:   make(chan struct{}, 1), rpcs: make(chan raft.RPC), handing: make(chan struct{}, 1),
-		stop: make(chan struct{}), hangs: func() bool { return false },
+		notices: notices{followers: make(map[raft.ServerID]*follower)},
+		stop:    make(chan struct{}), hangs: func() bool { return false },
 	}
 }
 
@@ -150,11 +152,18 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return errHangs
 	}
 	asked := g.answers.begin()
-	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
-	if err == nil && resp.Success {
-		g.answers.ack(id, req.Term, asked)
+	if !isHeartbeat(req) {
+		g.notices.sending(id)
 	}
-	return err
+	if err := g.NetworkTransport.AppendEntries(id, target, req, resp); err != nil || !resp.Success {
+		return err
+	}
+	g.answers.ack(id, req.Term, asked)
+	if !isHeartbeat(req) {
+		g.notices.acknowledged(id, target, *req)
+		g.announce()
+	}
+	return nil
 }
 
 // SetHeartbeatHandler implements raft.Transport. Heartbeats of another term than the current one go

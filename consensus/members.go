@@ -28,16 +28,30 @@ func (c *Consensus) servers() []raft.Server {
 	return f.Configuration().Servers
 }
 
+// peerOf decodes the ID of a server. It caches the result, because most requests list the members.
+func (c *Consensus) peerOf(server raft.ServerID) (peer.ID, error) {
+	if id, ok := c.peerIDs.Load(server); ok {
+		return id.(peer.ID), nil
+	}
+	id, err := peer.Decode(string(server))
+	if err == nil {
+		c.peerIDs.Store(server, id)
+	}
+	return id, err
+}
+
 func (c *Consensus) isMember(id peer.ID) bool {
-	want := raft.ServerID(id.String())
-	return slices.ContainsFunc(c.servers(), func(s raft.Server) bool { return s.ID == want })
+	return slices.ContainsFunc(c.servers(), func(s raft.Server) bool {
+		member, err := c.peerOf(s.ID)
+		return err == nil && member == id
+	})
 }
 
 // Voters returns the members that have a vote, by raft's latest configuration.
 func (c *Consensus) Voters() []peer.ID {
 	var ids []peer.ID
 	for _, s := range c.servers() {
-		if id, err := peer.Decode(string(s.ID)); err == nil && s.Suffrage == raft.Voter {
+		if id, err := c.peerOf(s.ID); err == nil && s.Suffrage == raft.Voter {
 			ids = append(ids, id)
 		}
 	}
@@ -49,7 +63,7 @@ func (c *Consensus) Peers(context.Context) ([]peer.ID, error) {
 	var ids []peer.ID
 	member := false
 	for _, s := range c.servers() {
-		id, err := peer.Decode(string(s.ID))
+		id, err := c.peerOf(s.ID)
 		if err != nil {
 			return nil, fmt.Errorf("list members: peer ID %q: %w", s.ID, err)
 		}

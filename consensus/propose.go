@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -93,12 +92,11 @@ func (c *Consensus) proposeHere(entry []byte) proposeReply {
 	if !c.disk.hasRoom() && !pinset.Urgent(entry) {
 		return proposeReply{Code: codeDiskFull}
 	}
-	c.nudger.active.Add(1)
+	c.guard.notices.proposing.Add(1)
 	f := c.raft.Apply(entry, enqueueTimeout)
 	err := f.Error()
-	if c.nudger.active.Add(-1) == 0 && err == nil {
-		c.nudger.signal()
-	}
+	c.guard.notices.proposing.Add(-1)
+	c.guard.announce()
 	if err != nil {
 		return proposeReply{Code: raftCode(err)}
 	}
@@ -125,37 +123,4 @@ func raftCode(err error) int {
 		}
 	}
 	return codeUnknown
-}
-
-// nudger tells followers of a commit at once. They learn of it with raft's next append, which may
-// take CommitTimeout in an idle cluster. An empty entry causes such an append.
-type nudger struct {
-	active atomic.Int64 // proposals in progress, whose appends tell followers too
-	wake   chan struct{}
-}
-
-func newNudger() *nudger { return &nudger{wake: make(chan struct{}, 1)} }
-
-func (n *nudger) signal() {
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
-}
-
-// nudge runs until the consensus closes.
-func (c *Consensus) nudge() {
-	for {
-		select {
-		case <-c.nudger.wake:
-		case <-c.closing:
-			return
-		}
-		if c.nudger.active.Load() > 0 || !c.disk.hasRoom() || len(c.servers()) < 2 || !c.gate.enter() {
-			continue
-		}
-		// An error means that this peer no longer leads, so there is nothing to tell.
-		_ = c.raft.Apply(nil, enqueueTimeout).Error()
-		c.gate.leave()
-	}
 }

@@ -33,8 +33,8 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		index: m.applied.get()}
 	defer a.batch.Close()
 	for i, l := range logs {
-		// Entries without data only carry the commit index to the followers. Those up to the applied
-		// index are replayed after a restart.
+		// Leaders of earlier releases append entries without data, to announce a commit. Those up to
+		// the applied index are replayed after a restart.
 		if l.Type != raft.LogCommand || len(l.Data) == 0 || l.Index <= a.index {
 			continue
 		}

@@ -1,0 +1,78 @@
+package consensus
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// Followers learn of a commit with raft's next append, which an idle leader sends only after its
+// CommitTimeout. A notice tells them at once. It is an append without entries, so it needs no sync.
+//
+// A notice follows the last entry that the follower has acknowledged, and commits nothing beyond
+// that entry. raft does not see it, and a lost one only costs time.
+
+// notices has the state of each follower, as far as the leader's appends show it.
+type notices struct {
+	proposing atomic.Int64 // proposals in progress, whose appends make notices unnecessary
+
+	mu        sync.Mutex
+	followers map[raft.ServerID]*follower
+}
+
+// follower is the last successful append to a member. It is absent while an append is in flight.
+type follower struct {
+	target raft.ServerAddress
+	// notice follows the last entry of that append, and has the commit index that the member knows.
+	notice raft.AppendEntriesRequest
+}
+
+// isHeartbeat reports whether an append says nothing about the log.
+func isHeartbeat(req *raft.AppendEntriesRequest) bool {
+	return req.PrevLogEntry == 0 && len(req.Entries) == 0
+}
+
+// sending records the start of an append.
+func (n *notices) sending(id raft.ServerID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.followers, id)
+}
+
+// acknowledged records a successful append.
+func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
+	req raft.AppendEntriesRequest) {
+	if last := len(req.Entries) - 1; last >= 0 {
+		req.PrevLogEntry, req.PrevLogTerm = req.Entries[last].Index, req.Entries[last].Term
+	}
+	req.Entries, req.LeaderCommitIndex = nil, min(req.LeaderCommitIndex, req.PrevLogEntry)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.followers[id] = &follower{target, req}
+}
+
+// announce sends a notice to each follower that has committed entries without knowing so. It does
+// not wait. Callers are raft's goroutines or inside the gate, so none meets Close.
+func (g *guard) announce() {
+	n := &g.notices
+	if n.proposing.Load() > 0 {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	// The term is read last. If it is still that of a follower, the commit index refers to the same
+	// log as that follower's entries.
+	commit, term := g.raft.CommitIndex(), g.raft.CurrentTerm()
+	for id, f := range n.followers {
+		known := min(commit, f.notice.PrevLogEntry)
+		if f.notice.Term != term || known <= f.notice.LeaderCommitIndex {
+			continue
+		}
+		f.notice.LeaderCommitIndex = known
+		notice := f.notice
+		g.serving.Go(func() {
+			_ = g.NetworkTransport.AppendEntries(id, f.target, &notice, new(raft.AppendEntriesResponse))
+		})
+	}
+}
