@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -58,6 +59,7 @@ func (b *batcher) work() {
 			b.queue.signal()
 			continue // closing, or still no leader
 		}
+		runtime.Gosched() // so that calls of runnable goroutines share this entry
 		if calls, ops := b.queue.take(b.maxOps, batchBytes); len(calls) > 0 {
 			b.send(calls, ops)
 		}

@@ -3,6 +3,7 @@ package holdings
 import (
 	"bufio"
 	"io"
+	"runtime"
 	"sync"
 	"time"
 
@@ -48,6 +49,7 @@ func (o *outbox) run() {
 		case <-o.ended:
 			return
 		}
+		runtime.Gosched() // so that messages of runnable goroutines share this write
 		o.mu.Lock()
 		batch := o.bytes
 		o.bytes = spare[:0]

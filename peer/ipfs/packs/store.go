@@ -171,7 +171,7 @@ func (s *Store) with(f func(*pebble.DB) error, replace func(*index, error) error
 		}
 		err = f(x.db)
 		release()
-		damaged := pebble.IsCorruptionError(err)
+		damaged := err != ErrNotFound && pebble.IsCorruptionError(err) // which is slow
 		if damaged || x.damaged.Load() {
 			if err := replace(x, err); err != nil {
 				return err

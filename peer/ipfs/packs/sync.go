@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -19,6 +20,7 @@ func (s *Store) Sync() error {
 	if err := s.failure(); err != nil || s.synced >= goal {
 		return err
 	}
+	runtime.Gosched() // so that blocks of runnable goroutines share this sync
 	s.mu.Lock()
 	upTo, fresh := s.written, s.fresh
 	ends := make(map[*pack]int64, len(s.dirty))
