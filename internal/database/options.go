@@ -21,6 +21,10 @@ func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error)) 
 	}
 	l := logger{log: log.With("database", name), name: name, fatal: fatal}
 	o.Logger, o.FS = l, newDisk(o.FS, l)
+	// The default scheduler wakes ten times a second to see whether more compactions may run at once.
+	// That number is always one here.
+	o.Experimental.CompactionScheduler =
+		pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	if o.EventListener == nil {
 		o.EventListener = &pebble.EventListener{}
 	}
