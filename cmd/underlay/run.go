@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -126,7 +127,7 @@ func daemonCommand(env environment) *cobra.Command {
 			if err := os.Setenv("IPFS_PATH", filepath.Join(conf.DataDir, "ipfs")); err != nil {
 				return fmt.Errorf("set IPFS_PATH: %w", err)
 			}
-			limitMemory(env.lookup)
+			defer tuneMemory(env.lookup)()
 			hangups := make(chan os.Signal, 1)
 			signal.Notify(hangups, syscall.SIGHUP)
 			defer signal.Stop(hangups)
@@ -138,15 +139,20 @@ func daemonCommand(env environment) *cobra.Command {
 	return cmd
 }
 
-// limitMemory sets a soft memory limit of four fifths of the control group's limit, unless
-// GOMEMLIMIT is set. The rest is for stacks and for mapped or cached files.
-func limitMemory(lookup func(string) (string, bool)) {
-	if _, set := lookup("GOMEMLIMIT"); set {
-		return
-	}
-	if limit := memlimit.Of(os.DirFS("/")); limit > 0 {
+// tuneMemory sets a soft memory limit of four fifths of the control group's limit, unless
+// GOMEMLIMIT is set. The rest is for stacks and for mapped or cached files. Unless GOGC is set, it
+// also paces the garbage collector until stop is called.
+func tuneMemory(lookup func(string) (string, bool)) (stop func()) {
+	limit := memlimit.Of(os.DirFS("/"))
+	if _, set := lookup("GOMEMLIMIT"); !set && limit > 0 {
 		debug.SetMemoryLimit(limit / 5 * 4)
 	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var pacing sync.WaitGroup
+	if _, set := lookup("GOGC"); !set {
+		pacing.Go(func() { memlimit.Pace(ctx, limit) })
+	}
+	return func() { cancel(); pacing.Wait() }
 }
 
 func configCommand(env environment) *cobra.Command {

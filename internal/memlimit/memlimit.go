@@ -1,7 +1,7 @@
-// Package memlimit reads the memory limit of the process from its control groups. Beyond that limit
-// the kernel or the service manager would act.
+// Package memlimit fits the garbage collector to the memory limit of the process's control groups.
+// Beyond that limit the kernel or the service manager would act.
 //
-// Start reading at [Of].
+// Start reading at [Of], which reads the limit.
 package memlimit
 
 import (

@@ -1,0 +1,58 @@
+package memlimit
+
+import (
+	"context"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+const (
+	// mostGarbage bounds the garbage that Pace allows beside a small heap.
+	mostGarbage = 96 << 20
+	// gatherSeconds is the time between two collections that Pace aims at.
+	gatherSeconds = 4
+	// limitShare bounds it on small hosts: it is at most this fraction of the memory limit.
+	limitShare = 32
+	// defaultPercent is Go's default, which lets the heap double between two collections.
+	defaultPercent = 100
+)
+
+// Pace adjusts the garbage collector until ctx ends. limit is the result of [Of].
+//
+// By default a busy process with a small heap collects many times a second, and requests wait for
+// that. Pace lets the garbage of a few seconds gather, within a bound. An idle process, and one
+// with a large heap, keeps the default.
+func Pace(ctx context.Context, limit int64) {
+	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/stack:bytes"},
+		{Name: "/gc/heap/live:bytes"}}
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	defer debug.SetGCPercent(defaultPercent)
+	metrics.Read(samples)
+	for current := defaultPercent; ; {
+		before := samples[0].Value.Uint64()
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		metrics.Read(samples)
+		live := samples[1].Value.Uint64() + samples[2].Value.Uint64()
+		if wanted := percent(samples[0].Value.Uint64()-before, live, limit); wanted != current {
+			current = wanted
+			debug.SetGCPercent(current)
+		}
+	}
+}
+
+// percent returns the value of GOGC for the bytes allocated in a second and the live ones. It
+// changes in steps, because each change stops the world.
+func percent(allocated, live uint64, limit int64) int {
+	garbage := min(allocated*gatherSeconds, mostGarbage)
+	if limit > 0 {
+		garbage = min(garbage, uint64(limit)/limitShare)
+	}
+	const leastHeap = 4 << 20 // as in the runtime
+	return defaultPercent * max(1, int(garbage/max(live, leastHeap)))
+}
