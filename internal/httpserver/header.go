@@ -4,6 +4,8 @@ import (
 	"maps"
 	"net/http"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // GatherHeader adds fields to the header of an answer, which it gathers. The answer must follow at
@@ -35,14 +37,13 @@ func GatherHeader(r *http.Request, h, more http.Header) {
 // takeField encodes a header field, unless net/http has to interpret or clean it.
 func (c *conn) takeField(name string, values []string) bool {
 	switch name {
-	case "Accept-Ranges", "Access-Control-Allow-Headers", "Access-Control-Allow-Methods",
-		"Access-Control-Allow-Origin", "Access-Control-Expose-Headers", "Cache-Control",
-		"Cross-Origin-Resource-Policy", "Etag", "Ipfs-Uri", "Vary", "X-Ipfs-Path", "X-Ipfs-Roots":
-	default:
+	case "Connection", "Content-Encoding", "Content-Length", "Content-Range", "Content-Type", "Date",
+		"Trailer", "Transfer-Encoding", "Upgrade":
 		return false
 	}
-	if len(values) != 1 || len(c.fields)+len(values[0]) > gatherLimit/4 ||
-		strings.Contains(values[0], "\n") || strings.Contains(values[0], "\r") {
+	if len(values) != 1 || len(c.fields)+len(name)+len(values[0]) > gatherLimit/4 ||
+		!httpguts.ValidHeaderFieldName(name) ||
+		strings.IndexByte(values[0], '\n') >= 0 || strings.IndexByte(values[0], '\r') >= 0 {
 		return false
 	}
 	c.fields = append(append(append(append(c.fields, name...), ": "...), values[0]...), "\r\n"...)

@@ -15,6 +15,7 @@ func TestGatheredHeader(t *testing.T) {
 	for _, size := range []int{0, 4 << 10, gatherLimit, 64 << 10} {
 		body := strings.Repeat("x", size)
 		more := http.Header{"Etag": {`"new"`}, "X-Ipfs-Path": {"/a\r\nSet-Cookie: b"},
+			"Bad Name": {"x"}, "X-Own": {"y"},
 			"X-Ipfs-Roots": {strings.Repeat("r", size+1)}, "Content-Length": {strconv.Itoa(size)}}
 		s := serve(t, listenLoopback(t), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			h := w.Header()

@@ -3,6 +3,7 @@ package metrics
 import (
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,6 +18,7 @@ type Requests struct {
 	bytes    *prometheus.CounterVec
 	inFlight *prometheus.GaugeVec
 	panics   *prometheus.CounterVec
+	series   sync.Map // *series by labels
 }
 
 // NewRequests returns the counters, registered with to.
@@ -55,26 +57,52 @@ func (q *Requests) Wrap(route Route, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
 		api, handler := route(r)
-		method := methodOf(r)
-		inFlight := q.inFlight.WithLabelValues(api)
-		inFlight.Inc()
+		s := q.seriesOf(labels{api, handler, methodOf(r)})
+		s.inFlight.Inc()
 		a := &request.Recorder{ResponseWriter: w}
 		class := "aborted" // unless the handler returns
 		defer func() {
-			inFlight.Dec()
-			q.bytes.WithLabelValues(api).Add(float64(a.Bytes))
-			q.total.WithLabelValues(api, handler, method, class).Inc()
-			q.seconds.WithLabelValues(api, handler).Observe(time.Since(began).Seconds())
+			s.inFlight.Dec()
+			s.bytes.Add(float64(a.Bytes))
+			if class == success {
+				s.successes().Inc()
+			} else {
+				q.total.WithLabelValues(api, handler, methodOf(r), class).Inc()
+			}
+			s.seconds.Observe(time.Since(began).Seconds())
 		}()
 		next.ServeHTTP(a, r)
 		class = classOf(a.Status)
 	})
 }
 
+type labels struct{ api, handler, method string }
+
+// series are the metrics of one kind of request. They are cached, because each lookup by labels
+// hashes these and takes a lock.
+type series struct {
+	inFlight  prometheus.Gauge
+	bytes     prometheus.Counter
+	seconds   prometheus.Observer
+	successes func() prometheus.Counter
+}
+
+func (q *Requests) seriesOf(l labels) *series {
+	if s, ok := q.series.Load(l); ok {
+		return s.(*series)
+	}
+	s := &series{q.inFlight.WithLabelValues(l.api), q.bytes.WithLabelValues(l.api),
+		q.seconds.WithLabelValues(l.api, l.handler), sync.OnceValue(func() prometheus.Counter {
+			return q.total.WithLabelValues(l.api, l.handler, l.method, success)
+		})}
+	q.series.Store(l, s)
+	return s
+}
+
 // Expect creates the series for successful requests of a route before the first one arrives, so
 // that alerts notice if none comes.
 func (q *Requests) Expect(api, handler, method string) {
-	q.total.WithLabelValues(api, handler, method, "2xx")
+	q.total.WithLabelValues(api, handler, method, success)
 }
 
 // Panics returns a function that counts a panic in a server.
@@ -90,10 +118,12 @@ func methodOf(r *http.Request) string {
 	return "other"
 }
 
+const success = "2xx"
+
 // classOf returns the class of a status, such as 4xx.
 func classOf(status int) string {
-	if status == 0 {
-		return "2xx" // the server sends 200 if the handler sets no status
+	if status == 0 || status/100 == 2 { // the server sends 200 if the handler sets no status
+		return success
 	}
 	return strconv.Itoa(status/100) + "xx"
 }

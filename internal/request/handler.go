@@ -34,9 +34,10 @@ func Handler(o Options, next http.Handler) http.Handler {
 		if id == "" {
 			id = newID()
 		}
-		w.Header().Set(Header, id)
-		ctx, seen := context.WithValue(WithID(r.Context(), id), reportKey{}, report),
-			&recorder{Recorder: Recorder{ResponseWriter: w}}
+		seen := &recorder{Recorder: Recorder{ResponseWriter: w},
+			served: served{r.Context(), [1]string{id}, report}}
+		w.Header()[Header] = seen.served.id[:]
+		var ctx context.Context = &seen.served
 		logged := o.Logger.Enabled(ctx, slog.LevelDebug)
 		if o.Tracer == nil && !logged {
 			o.serve(next, seen, r.WithContext(ctx))
@@ -56,6 +57,24 @@ func Handler(o Options, next http.Handler) http.Handler {
 		seen.begin()
 		seen.ended = true
 	})
+}
+
+// served is the context of a request. It saves the allocations of a context for each value.
+type served struct {
+	context.Context
+	id     [1]string // in the form of a header
+	report func(context.Context, any)
+}
+
+// Value implements context.Context.
+func (s *served) Value(key any) any {
+	switch key.(type) {
+	case idKey:
+		return s.id[0]
+	case reportKey:
+		return s.report
+	}
+	return s.Context.Value(key)
 }
 
 type accountKey struct{}
@@ -109,6 +128,7 @@ func route(path string) string {
 // recorder is the answer of Handler.
 type recorder struct {
 	Recorder
+	served  served
 	ended   bool // false: the answer was interrupted
 	account string
 }

@@ -35,6 +35,9 @@ func newID() string { return rand.Text() }
 
 // given returns the ID that a request came with, if any.
 func given(h http.Header) string {
+	if h[Header] == nil && h["X-Amzn-Trace-Id"] == nil && h["Traceparent"] == nil {
+		return ""
+	}
 	if id := h.Get(Header); valid(id) {
 		return id
 	}
