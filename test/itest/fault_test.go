@@ -9,7 +9,89 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 )
+
+// faultRow is a row of the table of fault tests.
+type faultRow struct {
+	name   string
+	start  func(*trial) workload
+	faults []fault // strike in turn
+	rounds int     // faults per epoch
+	epochs int     // each has a new workload
+	timed  bool    // has time limits, so it does not run beside other rows
+}
+
+func faultRows() []faultRow {
+	const large = 256 << 10
+	return []faultRow{
+		{"no clients, failover and restarts", noClients, []fault{failover, restartInTurn,
+			startInOrder(2, 0, 1), startInOrder(0, 1, 2), startInOrder(0, 2, 1), startInOrder(1, 0, 2),
+			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, scaled(4, 8), 1, true},
+		{"pins, long absence", pinsOnly, []fault{victimAbsent, othersAbsent}, 2, 1, true},
+		{"pins and files, all killed", pinsAndFiles, []fault{within(15*time.Second, allKilled)},
+			scaled(3, 50), 1, true},
+		{"pins and files, leader stops", writesThatNeverFail, []fault{leaderStops},
+			1, scaled(2, 10), true},
+		{"linearizable pins, leader killed or frozen", pinHistory,
+			[]fault{leaderRestarts, leaderRestarts, leaderRestarts, leaderFrozen},
+			scaled(4, 12), scaled(1, 20), false},
+		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, scaled(2, 10), 1, false},
+		{"names, leader killed", publications, []fault{leaderDown}, scaled(3, 30), 1, false},
+		{"settings, leader killed", settingChanges, []fault{leaderDown}, scaled(1, 5), 1, false},
+		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
+			scaled(2, 6), 1, false},
+		{"quota, leader killed", quotaChurn, []fault{leaderDown}, 2, 1, false},
+		{"add, peer killed", single(addFile, dagShape{roots: 1, branches: 1, leaves: scaled(60, 800),
+			size: large}), []fault{victimRestarts}, scaled(2, 10), 1, false},
+		{"import, peer killed", single(importCAR, dagShape{roots: 2, branches: 1,
+			leaves: scaled(30, 400), size: large}), []fault{victimRestarts}, scaled(2, 10), 1, false},
+		{"pin, peer killed", single(pinFromOther, dagShape{roots: 1, branches: scaled(2, 500),
+			leaves: 200, size: 100}), []fault{victimRestarts}, 2, 1, false},
+	}
+}
+
+// TestFaults runs each workload while faults strike the cluster. The workloads and the faults state
+// their invariants.
+func TestFaults(t *testing.T) {
+	for _, row := range faultRows() {
+		t.Run(row.name, func(t *testing.T) {
+			if !row.timed {
+				t.Parallel()
+			}
+			row.play(t, Start(t), seed(t))
+		})
+	}
+}
+
+// trial is a running row.
+type trial struct {
+	*Cluster
+	t            *testing.T
+	seed         uint64
+	random       *rand.Rand
+	epoch, round int
+	work         workload
+	victim       *Peer // the leader when the epoch began, unless the workload chooses another
+}
+
+func (row faultRow) play(t *testing.T, c *Cluster, seed uint64) {
+	r := &trial{Cluster: c, t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0))}
+	for r.epoch = 0; r.epoch < row.epochs && !t.Failed(); r.epoch++ {
+		r.victim = c.leader()
+		r.work = row.start(r)
+		for r.round = range row.rounds {
+			r.work.progress()
+			row.faults[r.round%len(row.faults)](r)
+			c.AwaitReady(c.Peers...)
+			if r.work.verify(); t.Failed() {
+				t.Fatalf("after fault %d of epoch %d", r.round+1, r.epoch+1)
+			}
+		}
+		r.work.progress()
+		r.work.finish()
+	}
+}
 
 // faultMode reports whether the long versions of fault tests run, as in `make fault`.
 func faultMode() bool { return os.Getenv("UNDERLAY_FAULT") == "1" }

@@ -3,6 +3,7 @@ package itest
 import (
 	"fmt"
 	"math"
+	"testing"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -88,4 +89,55 @@ func linearOperation(client int, in linearInput, out linearOutput, called,
 	}
 	return porcupine.Operation{ClientId: client, Input: in, Output: out, Call: called,
 		Return: returned}, true
+}
+
+// Tests the model itself, because a model that accepts every history would prove nothing.
+func TestLinearModel(t *testing.T) {
+	const c = "a CID"
+	pin := func(name string) linearInput { return linearInput{linearPin, c, name} }
+	unpin, read := linearInput{linearUnpin, c, ""}, linearInput{linearRead, c, ""}
+	type step struct {
+		in             linearInput
+		out            linearOutput
+		call, returned int64
+	}
+	for _, test := range []struct {
+		name  string
+		steps []step
+		want  bool
+	}{
+		{"read what was pinned", []step{{pin("a"), linearOutput{}, 0, 1},
+			{read, linearOutput{name: "a"}, 2, 3}}, true},
+		{"lost write", []step{{pin("a"), linearOutput{}, 0, 1}, {read, linearOutput{outcome: absent}, 2,
+			3}}, false},
+		{"stale read", []step{{pin("a"), linearOutput{}, 0, 1}, {pin("b"), linearOutput{}, 2, 3},
+			{read, linearOutput{name: "a"}, 4, 5}}, false},
+		{"concurrent", []step{{pin("a"), linearOutput{}, 0, 9}, {read, linearOutput{outcome: absent}, 1,
+			2}, {read, linearOutput{name: "a"}, 3, 4}}, true},
+		{"read goes back", []step{{pin("a"), linearOutput{}, 0, 9}, {read, linearOutput{name: "a"}, 1, 2},
+			{read, linearOutput{outcome: absent}, 3, 4}}, false},
+		{"unknown pin seen", []step{{pin("a"), linearOutput{outcome: unknown}, 0, 1},
+			{read, linearOutput{name: "a"}, 8, 9}}, true},
+		{"unknown pin not seen", []step{{pin("a"), linearOutput{outcome: unknown}, 0, 1},
+			{read, linearOutput{outcome: absent}, 8, 9}}, true},
+		{"unknown pin applied twice", []step{
+			{pin("a"), linearOutput{outcome: unknown}, 0, 1}, {read, linearOutput{name: "a"}, 2, 3},
+			{unpin, linearOutput{}, 4, 5}, {read, linearOutput{name: "a"}, 6, 7},
+		}, false},
+		{"unpin of nothing", []step{{unpin, linearOutput{}, 0, 1}}, false},
+		{"two unpins succeed", []step{{pin("a"), linearOutput{}, 0, 1}, {unpin, linearOutput{}, 2, 5},
+			{unpin, linearOutput{}, 2, 5}}, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			var history []porcupine.Operation
+			for i, s := range test.steps {
+				if op, informative := linearOperation(i, s.in, s.out, s.call, s.returned); informative {
+					history = append(history, op)
+				}
+			}
+			if got := porcupine.CheckOperations(linearModel(), history); got != test.want {
+				t.Errorf("linearizable: %t, want %t", got, test.want)
+			}
+		})
+	}
 }

@@ -8,26 +8,17 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// load keeps writing to a cluster, and records acknowledged writes. Each CID has one writer, which
-// pins it once and unpins it at most once. So the expected state does not depend on an order.
+// load pins, unpins and adds files. Each CID has one writer, which pins it once and unpins it at
+// most once, so the expected state does not depend on an order.
 type load struct {
-	t       testing.TB
-	label   string // makes the content differ from that of other loads
-	began   time.Time
-	quit    chan struct{}
-	writers sync.WaitGroup
-
-	mu       sync.Mutex
-	want     map[string]bool // whether a CID is pinned
-	added    []addition
-	acks     []time.Duration // times of acknowledged writes, since began
-	failures map[string][]error
+	*clients
+	want  map[string]bool // whether a CID is pinned
+	added []addition
 }
 
 // addition is an acknowledged add of a file.
@@ -59,175 +50,84 @@ func through(peers []*Peer, adds bool, pace time.Duration) (writers []writer) {
 	return writers
 }
 
+// startLoad starts the writers. label makes the content differ from that of other loads.
 func startLoad(t testing.TB, label string, writers ...writer) *load {
-	l := &load{
-		t: t, label: label, began: time.Now(), quit: make(chan struct{}),
-		want: make(map[string]bool), failures: make(map[string][]error),
-	}
+	l := &load{clients: newClients(t, 0), want: make(map[string]bool)}
 	for _, w := range writers {
-		l.writers.Go(func() { l.write(w) })
+		var pinned []string // by this writer
+		l.run(w.name, w.pace, func(n int) error {
+			text := fmt.Sprintf("%s, %s, %d", label, w.name, n)
+			switch {
+			case w.adds && n%3 == 2:
+				return l.add(w, n, text)
+			case n%8 == 7 && len(pinned) > 0:
+				cid := pinned[0]
+				pinned = pinned[1:]
+				return l.change(w, n, http.MethodDelete, cid)
+			}
+			err := l.change(w, n, http.MethodPost, InlineCID(text))
+			if err == nil {
+				pinned = append(pinned, InlineCID(text))
+			}
+			return err
+		})
 	}
-	t.Cleanup(l.stop)
 	return l
 }
 
-// stop waits until the writers have finished their requests. Further calls do nothing.
-func (l *load) stop() {
-	select {
-	case <-l.quit:
-	default:
-		close(l.quit)
-	}
-	l.writers.Wait()
-}
-
-func (l *load) write(w writer) {
-	tick := time.NewTicker(w.pace)
-	defer tick.Stop()
-	var pinned []string // CIDs that this writer has pinned
-	for n := 0; ; n++ {
-		<-tick.C
-		select {
-		case <-l.quit:
-			return
-		default:
-		}
-		label := fmt.Sprintf("%s, %s, %d", l.label, w.name, n)
-		switch {
-		case w.adds && n%3 == 2:
-			l.add(w, n, label)
-		case n%8 == 7 && len(pinned) > 0:
-			l.unpin(w, n, pinned[0])
-			pinned = pinned[1:]
-		default:
-			if cid := InlineCID(label); l.pin(w, n, cid) {
-				pinned = append(pinned, cid)
-			}
-		}
-	}
-}
-
-func (l *load) pin(w writer, n int, cid string) bool {
-	if !l.attempt(w, n, func(p *Peer) error {
-		_, err := p.Do(http.MethodPost, "/pins/"+cid+"?name=load")
-		return err
-	}) {
-		return false
-	}
-	l.expect(cid, true)
-	return true
-}
-
-func (l *load) unpin(w writer, n int, cid string) {
+// change pins a CID with POST, or unpins it with DELETE.
+func (l *load) change(w writer, n int, method, cid string) error {
 	l.mu.Lock()
 	delete(l.want, cid) // both states are correct until the answer
 	l.mu.Unlock()
-	if l.attempt(w, n, func(p *Peer) error {
-		_, err := p.Do(http.MethodDelete, "/pins/"+cid)
-		return err
-	}) {
-		l.expect(cid, false)
+	url := "/pins/" + cid
+	if method == http.MethodPost {
+		url += "?name=load"
 	}
+	err := w.send(n, func(p *Peer) error { _, err := p.Do(method, url); return err })
+	if err == nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.want[cid] = method == http.MethodPost
+	}
+	return err
 }
 
 // add adds a file. Every second one has several blocks.
-func (l *load) add(w writer, n int, label string) {
-	content := []byte(label)
+func (l *load) add(w writer, n int, text string) error {
+	content := []byte(text)
 	if n%2 == 0 {
 		content = bytes.Repeat(content, 600_000/len(content))
 	}
-	var a addition
-	if !l.attempt(w, n, func(p *Peer) (err error) {
-		a = addition{peer: p, content: content}
-		a.cid, err = p.Add(content, "cid-version=1")
+	return w.send(n, func(p *Peer) error {
+		cid, err := p.Add(content, "cid-version=1")
+		if err == nil {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.want[cid], l.added = true, append(l.added, addition{cid, p, content})
+		}
 		return err
-	}) {
-		return
-	}
-	l.expect(a.cid, true)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.added = append(l.added, a)
+	})
 }
 
-func (l *load) expect(cid string, pinned bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.want[cid] = pinned
-}
-
-// attempt makes a request, and records its result.
-func (l *load) attempt(w writer, n int, request func(*Peer) error) bool {
-	var err error
+// send makes the n-th request. It tries the next peer only after errors for which a load balancer
+// may repeat a write.
+func (w writer) send(n int, request func(*Peer) error) (err error) {
 	for i := range w.peers {
 		err = request(w.peers[(n+i)%len(w.peers)])
-		if !unavailable(err) {
+		if !errors.Is(err, syscall.ECONNREFUSED) && !isStatus(err, http.StatusServiceUnavailable) {
 			break
 		}
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err != nil {
-		l.failures[w.name] = append(l.failures[w.name],
-			fmt.Errorf("after %s: %w", time.Since(l.began).Round(time.Millisecond), err))
-		return false
-	}
-	l.acks = append(l.acks, time.Since(l.began))
-	return true
-}
-
-// unavailable reports errors after which a load balancer may send even a write to another peer.
-func unavailable(err error) bool {
-	status, ok := errors.AsType[*StatusError](err)
-	return errors.Is(err, syscall.ECONNREFUSED) || (ok && status.Code == http.StatusServiceUnavailable)
-}
-
-// mixed returns writers that keep every peer busy with pins and files. Peers acknowledge pins
-// faster than nodes fetch them, and adds wait behind these. So the pace has limits.
-func mixed(peers []*Peer) []writer {
-	return append(through(peers, true, 15*time.Millisecond),
-		through(peers, false, 60*time.Millisecond)...)
+	return err
 }
 
 // awaitAcks waits for n more acknowledged writes, of which at least so many are adds of files.
 func (l *load) awaitAcks(n, files int) {
 	l.t.Helper()
-	count := func() (writes, added int) {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return len(l.acks), len(l.added)
-	}
-	writes, added := count()
-	Eventually(l.t, time.Minute, func() error {
-		if w, a := count(); w < writes+n || a < added+files {
-			return fmt.Errorf("%d writes acknowledged, want %d; %d files, want %d; failures: %v", w,
-				writes+n, a, added+files, l.failed())
-		}
-		return nil
-	})
-}
-
-// failed returns the latest failure of each writer that had any.
-func (l *load) failed() (latest []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(l.failures)) {
-		errs := l.failures[name]
-		latest = append(latest, fmt.Sprintf("%s: %d failures, the latest: %v", name, len(errs),
-			errs[len(errs)-1]))
-	}
-	return latest
-}
-
-// longestGap returns the longest time between two successive acknowledged writes.
-func (l *load) longestGap() (longest time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	slices.Sort(l.acks)
-	for i := 1; i < len(l.acks); i++ {
-		longest = max(longest, l.acks[i]-l.acks[i-1])
-	}
-	return longest
+	before := l.locked(l.succeeded)
+	l.await("adds", files, func() int { return len(l.added) })
+	l.await("writes", before+n-l.locked(l.succeeded), l.succeeded)
 }
 
 // acknowledged returns the expected pins and the added files so far.
@@ -291,5 +191,58 @@ func (l *load) handOver(c *Cluster) {
 		if pinned {
 			c.Acked(cid)
 		}
+	}
+}
+
+// pinLoad is a load as a workload. No acknowledged write may be lost.
+type pinLoad struct {
+	*load
+	c             *Cluster
+	writes, files int  // count as progress
+	flawless      bool // no write may fail
+	verified      int  // files
+}
+
+// pinsAndFiles keeps every peer busy. Peers acknowledge pins faster than nodes fetch them, and adds
+// wait behind these, so the pace is limited.
+func pinsAndFiles(r *trial) workload {
+	return &pinLoad{c: r.Cluster, writes: 50, files: 5, load: startLoad(r.t, fmt.Sprint(r.seed),
+		append(through(r.Peers, true, 15*time.Millisecond),
+			through(r.Peers, false, 60*time.Millisecond)...)...)}
+}
+
+func pinsOnly(r *trial) workload {
+	return &pinLoad{c: r.Cluster, writes: 20,
+		load: startLoad(r.t, "pins", through(r.Peers, false, 10*time.Millisecond)...)}
+}
+
+// writesThatNeverFail writes through the peers other than the victim, and through a load balancer
+// that skips closed ports.
+func writesThatNeverFail(r *trial) workload {
+	others := r.others(r.victim)
+	return &pinLoad{c: r.Cluster, writes: 100, files: 3, flawless: true,
+		load: startLoad(r.t, fmt.Sprint("epoch ", r.epoch), slices.Concat(
+			through(others, false, 5*time.Millisecond), through(others, true, 20*time.Millisecond),
+			[]writer{{"pins through a load balancer", r.Peers, false, 5 * time.Millisecond}})...)}
+}
+
+func (l *pinLoad) progress() { l.awaitAcks(l.writes, l.files) }
+
+func (l *pinLoad) verify() {
+	l.load.verify(l.c.Peers...)
+	l.verified = l.verifyBlocks(l.verified)
+}
+
+// finish also checks with some twenty files that every peer holds and serves them.
+func (l *pinLoad) finish() {
+	l.stop()
+	l.verified = 0
+	l.verify()
+	l.handOver(l.c)
+	if failed := l.failed(); l.flawless && failed != nil {
+		l.t.Errorf("writes failed: %s", strings.Join(failed, "\n"))
+	}
+	for i := 0; i < len(l.added); i += max(1, len(l.added)/20) {
+		l.c.expectEverywhere(l.added[i].cid, l.added[i].content)
 	}
 }

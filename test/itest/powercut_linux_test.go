@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -166,55 +164,36 @@ func TestPowerCuts(t *testing.T) {
 	seed := seed(t)
 	for n := range uint64(clusters) {
 		t.Run(fmt.Sprint("cluster ", n+1), func(t *testing.T) {
-			cutPowerAgain(t, rand.New(rand.NewPCG(seed, n)), cuts)
+			dir := t.TempDir()
+			disks := make(map[string]*disk)
+			for _, name := range []string{"peer1", "peer2", "peer3"} {
+				disks[name] = newDisk(t, filepath.Join(dir, name+".image"),
+					filepath.Join(dir, name, "data"), diskSize)
+			}
+			row := faultRow{start: pinsAndFiles, faults: []fault{powerCut(disks)}, rounds: cuts, epochs: 1}
+			row.play(t, Start(t, "--dir", dir), seed+n)
 		})
 	}
 }
 
-func cutPowerAgain(t *testing.T, random *rand.Rand, cuts int) {
-	dir := t.TempDir()
-	disks := make(map[string]*disk)
-	for _, name := range []string{"peer1", "peer2", "peer3"} {
-		disks[name] = newDisk(t, filepath.Join(dir, name+".image"),
-			filepath.Join(dir, name, "data"), diskSize)
-	}
-	c := Start(t, "--dir", dir)
-	l := startLoad(t, fmt.Sprint("power cuts ", random.Uint64()), mixed(c.Peers)...)
-	files := 0
-	var took []time.Duration
-	for n := range cuts {
-		l.awaitAcks(30+random.IntN(60), 1+random.IntN(10))
-		victims := c.Peers // every second time
-		if n%2 == 0 {
-			victims = []*Peer{c.Peers[random.IntN(len(c.Peers))]}
+// powerCut strikes one peer and all peers in turn, after a random number of writes.
+func powerCut(disks map[string]*disk) fault {
+	return func(r *trial) {
+		r.work.(*pinLoad).awaitAcks(r.random.IntN(60), r.random.IntN(6))
+		victims := r.Peers
+		if r.round%2 == 0 {
+			victims = []*Peer{r.Peers[r.random.IntN(len(r.Peers))]}
 		}
-		frozen := random.IntN(2) == 0
-		c.cutPower(disks, victims, frozen)
-		began := time.Now()
-		for _, p := range victims {
-			c.Restart(p)
-		}
-		c.AwaitReady(c.Peers...)
-		took = append(took, time.Since(began))
-		if n%10 < 2 { // a cut may have damaged the table of local pins, which protects the blocks
+		frozen := r.random.IntN(2) == 0
+		r.t.Logf("power cut of %d peers, suspended before: %t", len(victims), frozen)
+		r.cutPower(disks, victims, frozen)
+		r.RestartReady(victims...)
+		if r.round%10 < 2 { // a cut may have damaged the table of local pins, which protects the blocks
 			for _, p := range victims {
-				c.collectEventually(p)
+				r.collectEventually(p)
 			}
 		}
-		l.verify(c.Peers...)
-		files = l.verifyBlocks(files)
-		if t.Failed() {
-			t.Fatalf("after power cut %d, of %d peers, suspended before: %t", n+1, len(victims), frozen)
-		}
 	}
-	l.stop()
-	l.verifyBlocks(0)
-	l.handOver(c)
-	want, _ := l.acknowledged()
-	slices.Sort(took)
-	t.Logf("%d power cuts, %d CIDs and %d files acknowledged: ready after p50 %s, max %s", cuts,
-		len(want), files, took[len(took)/2].Round(time.Millisecond),
-		took[len(took)-1].Round(time.Millisecond))
 }
 
 // collectEventually runs a garbage collection on the peer as soon as it permits one.

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -251,95 +250,5 @@ func TestRequestRightAfterUnpin(t *testing.T) {
 		if _, err := r.Allocation(content); !isStatus(err, 404) {
 			t.Fatalf("round %d: pin after the last request: %v, want status 404", n, err)
 		}
-	}
-}
-
-// Acknowledged requests survive a kill of the leader while clients create more, and a kill of all
-// peers.
-func TestRequestsSurvive(t *testing.T) {
-	c := Start(t)
-	leader := c.leader()
-	acked := c.requestDuringKill(leader)
-	t.Logf("%d requests were acknowledged", len(acked))
-	c.checkRequests(acked, c.others(leader)...)
-
-	c.RestartReady(leader)
-	c.KillAll(c.Peers...)
-	c.RestartReady(c.Peers...)
-	c.checkRequests(acked, c.Peers...)
-	for id := range acked {
-		if err := c.Peers[0].DeleteRequest(id); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, p := range c.Peers {
-		for id := range acked {
-			if _, err := p.PinRequest(id); !isStatus(err, 404) {
-				t.Fatalf("deleted request %s on %s: %v, want status 404", id, p.Name, err)
-			}
-		}
-	}
-}
-
-// requestDuringKill creates requests through all peers, and kills one peer meanwhile. It returns
-// the CIDs of the acknowledged requests, by request ID.
-func (c *Cluster) requestDuringKill(victim *Peer) map[string]string {
-	c.t.Helper()
-	const clients, before, after = 8, 50, 25
-	var mu sync.Mutex
-	acked := make(map[string]string)
-	killed := make(chan struct{})
-	var wg sync.WaitGroup
-	for client := range clients {
-		p := c.Peers[client%len(c.Peers)]
-		wg.Go(func() {
-			for n, left := 0, after; left > 0; n++ {
-				name := fmt.Sprintf("client %d request %d", client, n)
-				if made, err := p.RequestPin(InlineCID(name), name); err == nil {
-					mu.Lock()
-					acked[made.RequestID] = InlineCID(name)
-					mu.Unlock()
-				}
-				select {
-				case <-killed: // a few more requests, which may fail
-					left--
-				default:
-				}
-			}
-		})
-	}
-	Eventually(c.t, 30*time.Second, func() error {
-		mu.Lock()
-		defer mu.Unlock()
-		if len(acked) < before {
-			return fmt.Errorf("%d requests acknowledged, want %d", len(acked), before)
-		}
-		return nil
-	})
-	c.Kill(victim)
-	close(killed)
-	wg.Wait()
-	return acked
-}
-
-// checkRequests checks that every peer has all requests with their pins.
-func (c *Cluster) checkRequests(acked map[string]string, peers ...*Peer) {
-	c.t.Helper()
-	for _, p := range peers {
-		Eventually(c.t, time.Minute, func() error {
-			pins, err := p.Allocations()
-			if err != nil {
-				return err
-			}
-			for id, cid := range acked {
-				if got, err := p.PinRequest(id); err != nil || got.Pin.Cid != cid || got.Status != "pinned" {
-					return fmt.Errorf("request %s on %s: %+v, %v, want status pinned", id, p.Name, got, err)
-				}
-				if pins[cid] == "" {
-					return fmt.Errorf("%s has no pin of the request for %s", p.Name, cid)
-				}
-			}
-			return nil
-		})
 	}
 }

@@ -2,15 +2,12 @@ package itest
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -153,130 +150,6 @@ func TestSettingsOutliveRestarts(t *testing.T) {
 		}
 	}
 	c.checkEqualSettings()
-}
-
-// Clients change settings through all peers while the leader is killed. All peers have the
-// acknowledged changes in the end, and no refused ones.
-func TestConcurrentSettings(t *testing.T) {
-	const clients, each = 6, 8
-	c := Start(t)
-	var mu sync.Mutex
-	acked, unknown := make(map[string]bool), 0
-	values := make(map[string]bool) // of a setting that all clients change
-	var running sync.WaitGroup
-	for n := range clients {
-		running.Go(func() {
-			for i := range each {
-				p, text := c.Peers[(n+i)%len(c.Peers)], bootstrapAddr(1+n*each+i)
-				if _, err := p.RPC("bootstrap/add", text); err == nil {
-					mu.Lock()
-					acked[text] = true
-					mu.Unlock()
-				} else if refused(err) {
-					t.Errorf("bootstrap/add: %v", err)
-				}
-				value := fmt.Sprintf("%d-%d", n, i)
-				_, err := p.RPC("config", "Gateway.RootRedirect", value)
-				mu.Lock()
-				if values[value] = true; err != nil {
-					unknown++
-				}
-				mu.Unlock()
-				if _, err := p.RPC("config", "Addresses.NoAnnounce", `["/ip4/192.0.2.0/ipcidr/24"]`,
-					"json=true"); err == nil {
-					t.Error("a change of Addresses, which each peer has for itself, succeeds")
-				}
-			}
-		})
-	}
-	Eventually(t, time.Minute, func() error {
-		mu.Lock()
-		defer mu.Unlock()
-		if len(acked) < clients {
-			return fmt.Errorf("%d changes acknowledged, want %d", len(acked), clients)
-		}
-		return nil
-	})
-	dead := c.leader()
-	c.Kill(dead)
-	running.Wait()
-	c.Restart(dead)
-	c.AwaitReady(c.Peers...)
-
-	for _, p := range c.Peers {
-		p.checkConcurrent(t, acked, values)
-	}
-	c.checkEqualSettings()
-	t.Logf("%d of %d additions to a list acknowledged; %d of as many changes of one value failed",
-		len(acked), clients*each, unknown)
-}
-
-// checkConcurrent checks the settings of a peer after concurrent changes: it has all acknowledged
-// elements of a list, one of the values of a setting, and no refused change.
-func (p *Peer) checkConcurrent(t *testing.T, acked, values map[string]bool) {
-	t.Helper()
-	list, err := p.RPC("bootstrap/list")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var now struct{ Peers []string }
-	if err := json.Unmarshal([]byte(list), &now); err != nil {
-		t.Fatal(err)
-	}
-	for text := range acked {
-		if !slices.Contains(now.Peers, text) {
-			t.Errorf("%s lacks the acknowledged bootstrap address %s", p.Name, text)
-		}
-	}
-	if conf, err := p.RPC("config", "Addresses.NoAnnounce"); err != nil ||
-		strings.Contains(conf, "192.0.2.0") {
-		t.Errorf("Addresses.NoAnnounce on %s: %s, %v, want no refused value", p.Name, conf, err)
-	}
-	gateway, _ := p.sharedSettings(t)["Gateway"].(map[string]any)
-	if value, _ := gateway["RootRedirect"].(string); !values[value] {
-		t.Errorf("Gateway.RootRedirect on %s: %q, want a value of a client", p.Name, value)
-	}
-}
-
-// refused reports whether err is a 4xx: the request itself is invalid, on any peer.
-func refused(err error) bool {
-	status, ok := asStatus(err)
-	return ok && status < 500
-}
-
-// Without a quorum, changes and reads of settings fail with 503. Stale reads succeed.
-func TestSettingsWithoutMajority(t *testing.T) {
-	t.Parallel() // it waits most of the time
-	c := Start(t)
-	c.must(c.Peers[0].RPC("config", "Pubsub.Router", "floodsub"))
-	c.Kill(c.Peers[1])
-	c.Kill(c.Peers[2])
-	p := c.Peers[0]
-	var asked sync.WaitGroup
-	for _, args := range [][]string{{"Pubsub.Router"}, {"Pubsub.Router", "gossipsub"}} {
-		asked.Go(func() {
-			_, err := p.RPC("config", args...)
-			var status *StatusError
-			if !errors.As(err, &status) || status.Code != http.StatusServiceUnavailable ||
-				!strings.Contains(status.Body, `"Type":"error"`) {
-				t.Errorf("config %q without a quorum: %v, want status 503 and an error of kubo", args, err)
-			}
-		})
-	}
-	asked.Wait()
-	if got, err := p.RPC("config", "Pubsub.Router", "consistency=stale"); err != nil ||
-		!strings.Contains(got, "floodsub") {
-		t.Errorf("stale read without a quorum: %s, %v, want floodsub", got, err)
-	}
-	c.Restart(c.Peers[1])
-	c.Restart(c.Peers[2])
-	c.AwaitReady(c.Peers...)
-	for _, p := range c.Peers {
-		if got, err := p.RPC("config", "Pubsub.Router"); err != nil ||
-			!strings.Contains(got, "floodsub") {
-			t.Errorf("Pubsub.Router on %s: %s, %v, want floodsub", p.Name, got, err)
-		}
-	}
 }
 
 // Secrets in settings are in the clear only in kubo's configuration file.

@@ -76,7 +76,6 @@ func TestRollingUpgrade(t *testing.T) {
 	if failed := l.failed(); failed != nil {
 		t.Errorf("writes failed during the upgrade: %s", strings.Join(failed, "\n"))
 	}
-	t.Logf("%d writes; longest time without one %s", len(l.acks), l.longestGap())
 }
 
 // signing changes each request before it is sent.

@@ -6,9 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
-	"testing"
 	"time"
 )
 
@@ -17,92 +14,62 @@ const gone = ""
 
 // filesClient changes files of its own, one after the other, and records their possible contents.
 type filesClient struct {
-	run    *filesRun
-	number int
-	random *rand.Rand
-	files  map[string][]string  // possible contents by name; several after an unknown outcome
-	moves  map[string][2]string // moves with an unknown outcome, by content
+	run     *filesRun
+	number  int
+	random  *rand.Rand
+	files   map[string][]string  // possible contents by name; several after an unknown outcome
+	moves   map[string][2]string // moves with an unknown outcome, by content
+	failure error                // of the current step
 }
 
-// filesRun is a run of several clients while leaders are killed.
+// filesRun changes files through all peers. The final tree is the same on all peers. It has all
+// acknowledged changes and no others, and of several clients that create the same directory one
+// succeeds.
 type filesRun struct {
-	t     *testing.T
-	c     *Cluster
-	kills atomic.Int32
-	over  func(done int) bool
-
-	mu            sync.Mutex
-	created       map[string]int             // acknowledged creations of shared directories
-	unsure        map[string]bool            // shared directories with a creation of unknown outcome
-	shared        map[string]map[string]bool // contents that clients have written to shared files
-	acked, failed int
+	*clients
+	c       *Cluster
+	people  []*filesClient
+	created map[string]int             // acknowledged creations of shared directories
+	unsure  map[string]bool            // shared directories with a creation of unknown outcome
+	shared  map[string]map[string]bool // contents that clients have written to shared files
 }
 
-// Clients change files through all peers while leaders are killed. The final tree is the same on
-// all peers. It has all acknowledged changes and no others, and of several clients that create the
-// same directory one succeeds.
-func TestFilesWhileLeadersDie(t *testing.T) {
-	c := Start(t)
-	clients, operations, kills := scaled(12, 100), scaled(25, 100), int32(scaled(2, 10))
-	run := &filesRun{t: t, c: c, created: make(map[string]int), unsure: make(map[string]bool),
+func fileChanges(r *trial) workload {
+	run := &filesRun{clients: newClients(r.t, scaled(100, 910)), c: r.Cluster,
+		created: make(map[string]int), unsure: make(map[string]bool),
 		shared: make(map[string]map[string]bool)}
-	run.over = func(done int) bool {
-		return t.Failed() || done >= operations && run.kills.Load() >= kills
+	for i := range scaled(12, 100) {
+		f := &filesClient{run: run, number: i, random: rand.New(rand.NewPCG(r.seed, uint64(i))),
+			files: make(map[string][]string), moves: make(map[string][2]string)}
+		run.people = append(run.people, f)
+		run.run(fmt.Sprint("client ", i), 100*time.Millisecond, f.step)
 	}
-	s := seed(t)
-	var all sync.WaitGroup
-	people := make([]*filesClient, clients)
-	for i := range people {
-		people[i] = &filesClient{run, i, rand.New(rand.NewPCG(s, uint64(i))), make(map[string][]string),
-			make(map[string][2]string)}
-		all.Go(people[i].work)
-	}
-	ended := make(chan struct{})
-	go func() { defer close(ended); all.Wait() }()
-	run.killLeaders(ended, time.Duration(scaled(1000, 5000))*time.Millisecond)
-	<-ended
-	c.AwaitReady(c.Peers...)
-	t.Logf("%d changes acknowledged, %d failed, %d leaders killed", run.acked, run.failed,
-		run.kills.Load())
-	Eventually(t, time.Minute, c.checkFilesHeld)
-	for _, p := range c.Peers {
-		run.check(p, people)
+	return run
+}
+
+func (r *filesRun) finish() {
+	r.stop()
+	Eventually(r.t, time.Minute, r.c.checkFilesHeld)
+	for _, p := range r.c.Peers {
+		r.check(p)
 	}
 }
 
-// killLeaders kills and restarts the leader at each interval until the clients have ended.
-func (r *filesRun) killLeaders(ended <-chan struct{}, every time.Duration) {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ended:
-			return
-		case <-tick.C:
-		}
-		leader := r.c.leader()
-		r.c.Kill(leader)
-		r.c.Restart(leader)
-		r.c.AwaitReady(leader)
-		r.kills.Add(1)
+func (f *filesClient) step(n int) error {
+	f.failure = nil
+	switch f.random.IntN(10) {
+	case 0:
+		f.makeShared()
+	case 1:
+		f.writeShared(n)
+	case 2:
+		f.remove()
+	case 3, 4:
+		f.move(n)
+	default:
+		f.write(n)
 	}
-}
-
-func (f *filesClient) work() {
-	for n := 0; !f.run.over(n); n++ {
-		switch f.random.IntN(10) {
-		case 0:
-			f.makeShared()
-		case 1:
-			f.writeShared(n)
-		case 2:
-			f.remove()
-		case 3, 4:
-			f.move(n)
-		default:
-			f.write(n)
-		}
-	}
+	return f.failure
 }
 
 func (f *filesClient) name() string {
@@ -121,25 +88,14 @@ func (f *filesClient) try(refusal string, do func(*Peer) error) outcome {
 			f.run.t.Errorf("client %d: %v", f.number, err)
 			return unknown
 		}
-		learned, err := outcomeOf(err)
-		if err != nil {
-			f.run.t.Errorf("client %d: %v", f.number, err)
+		learned, invalid := outcomeOf(err)
+		if invalid != nil {
+			f.run.t.Errorf("client %d: %v", f.number, invalid)
 		}
-		if learned == unsent {
-			continue
+		if learned != unsent {
+			f.failure = err
+			return learned
 		}
-		f.run.count(learned == done)
-		return learned
-	}
-}
-
-func (r *filesRun) count(acked bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if acked {
-		r.acked++
-	} else {
-		r.failed++
 	}
 }
 
@@ -241,9 +197,9 @@ func (f *filesClient) writeShared(n int) {
 }
 
 // check compares the tree of a peer with the records of the clients.
-func (r *filesRun) check(p *Peer, people []*filesClient) {
+func (r *filesRun) check(p *Peer) {
 	r.t.Helper()
-	for _, f := range people {
+	for _, f := range r.people {
 		now := make(map[string]string)
 		for _, name := range slices.Sorted(maps.Keys(f.files)) {
 			got, err := p.ReadFile(name)

@@ -1,12 +1,13 @@
 package itest
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
+	"syscall"
 	"time"
 )
 
@@ -17,16 +18,14 @@ const (
 	raceBytes = 30 * raceSize
 )
 
-// quotaRace is a load of many clients with the same credential.
+// quotaRace pins and unpins through all peers with one credential. Its clients never exceed the
+// quota, and can use all of it. Unpins free it again, and the usage survives a kill of all peers.
 type quotaRace struct {
-	t       *testing.T
-	c       *Cluster
-	next    atomic.Int64
-	added   atomic.Int64
-	refused atomic.Int64
-
-	mu   sync.Mutex
-	cids []string // acknowledged pins
+	*clients
+	c                    *trial
+	admin                string // token
+	next, added, refused atomic.Int64
+	cids                 []string // acknowledged pins
 }
 
 // content returns new bytes.
@@ -79,8 +78,8 @@ func (r *quotaRace) everywhere(do func(p *Peer, n int)) {
 	running.Wait()
 }
 
-// checkLimits checks that no running peer has applied more pins than the quota allows.
-func (r *quotaRace) checkLimits() {
+// verify checks that no running peer has applied more pins than the quota allows.
+func (r *quotaRace) verify() {
 	for _, p := range r.c.running() {
 		if pins, err := p.Allocations(); err == nil && len(pins) > racePins {
 			r.t.Errorf("%s has %d pins, want at most %d", p.Name, len(pins), racePins)
@@ -118,20 +117,20 @@ func (r *quotaRace) usage() (kept usage) {
 	return kept
 }
 
-// Many clients on all peers never exceed a quota, and can use all of it. Unpins free it again. This
-// holds after failures and with a new leader too.
-func TestQuotaIsNeverExceeded(t *testing.T) {
-	c := startWithAdmin(t, "")
+// quotaChurn fills the quota twice, and then starts clients that pin and unpin.
+func quotaChurn(c *trial) workload {
+	t := c.t
+	r := &quotaRace{clients: newClients(t, 30), c: c, admin: mustToken(t, c.Peers[0], `"admin"`)}
+	c.As(r.admin)
 	_, token := c.Peers[0].makeLimited(t, fmt.Sprintf(`"max_pins": %d, "max_bytes": %d`, racePins,
 		raceBytes))
 	c.As(token)
-	r := &quotaRace{t: t, c: c}
 	fill := func() {
 		r.everywhere(func(p *Peer, n int) {
 			for range 6 {
 				_ = r.try(p, n%2 == 0)
 			}
-			r.checkLimits()
+			r.verify()
 		})
 	}
 	fill()
@@ -150,46 +149,28 @@ func TestQuotaIsNeverExceeded(t *testing.T) {
 	if kept := r.usage(); kept.Pins != racePins {
 		t.Errorf("usage after unpins and new pins: %+v, want %d pins", kept, racePins)
 	}
-	r.churn()
-	kept := r.usage()
-	c.KillAll(c.Peers...)
-	c.RestartReady(c.Peers...)
-	if again := r.usage(); again != kept {
-		t.Errorf("usage after a restart of all peers: %+v, want %+v", again, kept)
-	}
-	r.checkLimits()
-	c.As(adminToken)
-}
-
-// churn pins and unpins while leaders are killed.
-func (r *quotaRace) churn() {
-	var stop atomic.Bool
-	var running sync.WaitGroup
-	running.Go(func() {
-		r.everywhere(func(p *Peer, n int) {
-			for !stop.Load() {
-				_ = r.try(p, n%2 == 0)
-				if cid := r.take(); cid != "" {
-					_, _ = p.Do(http.MethodDelete, "/pins/"+cid) // may fail while a leader is killed
-				}
+	r.everywhere(func(p *Peer, n int) {
+		r.run(fmt.Sprint(p.Name, " ", n), 100*time.Millisecond, func(int) error {
+			err := r.try(p, n%2 == 0)
+			if errors.Is(err, syscall.ECONNREFUSED) {
+				return err
 			}
+			if cid := r.take(); cid != "" {
+				_, _ = p.Do(http.MethodDelete, "/pins/"+cid) // may fail during a fault
+			}
+			return err
 		})
 	})
-	for range 2 {
-		done := r.added.Load()
-		Eventually(r.t, time.Minute, func() error {
-			if got := r.added.Load() - done; got < 30 {
-				return fmt.Errorf("%d further pins acknowledged, want 30", got)
-			}
-			return nil
-		})
-		leader := r.c.leader()
-		r.c.Kill(leader)
-		r.checkLimits()
-		r.c.Restart(leader)
-		r.c.AwaitReady(leader)
-		r.checkLimits()
+	return r
+}
+
+func (r *quotaRace) finish() {
+	r.stop()
+	kept := r.usage()
+	allKilled(r.c)
+	if again := r.usage(); again != kept {
+		r.t.Errorf("usage after a restart of all peers: %+v, want %+v", again, kept)
 	}
-	stop.Store(true)
-	running.Wait()
+	r.verify()
+	r.c.As(r.admin)
 }
