@@ -65,6 +65,10 @@ func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
 		if page, err := c.Peers[2].Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(page, content) {
 			t.Errorf("gateway, %d bytes of another peer: %d bytes, %v", size, len(page), err)
 		}
+		if st, err := c.Peers[2].Status(cid); err != nil ||
+			st.PeerMap[c.Peers[2].ID].Status.String() != "unpinned" {
+			t.Errorf("status after a read: %v, %v, want unpinned", st, err)
+		}
 	}
 	c.Peers[1].expectNoBitswap(t)
 	c.Peers[2].expectNoBitswap(t)

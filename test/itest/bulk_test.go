@@ -147,31 +147,3 @@ func TestBulkAnswersAtOnce(t *testing.T) {
 		t.Errorf("unexpected last answer: %s", answers.Text())
 	}
 }
-
-// Measures the rate of POST /pins. The test logs it, and does not check it.
-func TestBulkIsFast(t *testing.T) {
-	c := Start(t)
-	const pins = 20000
-	var request strings.Builder
-	for i := range pins {
-		fmt.Fprintf(&request, "{\"cid\":%q,\"name\":\"pin %d\"}\n",
-			InlineCID(fmt.Sprint("bulk ", i)), i)
-	}
-	began := time.Now()
-	answers, err := c.Peers[1].bulk(strings.NewReader(request.String()))
-	if err != nil || len(answers) != pins {
-		t.Fatalf("%d answers, %v, want %d", len(answers), err, pins)
-	}
-	took := time.Since(began)
-	for _, a := range answers {
-		if a.Status != http.StatusOK {
-			t.Fatalf("pin in bulk: %+v, want status 200", a)
-		}
-		c.Acked(a.Cid)
-	}
-	Eventually(t, time.Minute, func() error {
-		return c.Peers[0].PinnedOn(answers[pins-1].Cid, len(c.Peers))
-	})
-	t.Logf("%d pins accepted in %s, %.0f/s; all peers hold the last one after %s", pins,
-		took.Round(time.Millisecond), pins/took.Seconds(), time.Since(began).Round(time.Millisecond))
-}

@@ -86,7 +86,8 @@ func TestDevKeepsDataAndAppliesSettings(t *testing.T) {
 	}
 }
 
-// `underlay dev` names the ports in use before it starts or writes anything.
+// `underlay dev` names the ports in use before it starts or writes anything. Its peers end if it
+// is killed.
 func TestDevNamesTakenPorts(t *testing.T) {
 	c := Start(t)
 	port := func(url string) string { return url[strings.LastIndex(url, ":")+1:] }
@@ -108,11 +109,6 @@ func TestDevNamesTakenPorts(t *testing.T) {
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
 		t.Errorf("underlay dev has written %v, %v, want nothing", entries, err)
 	}
-}
-
-// The peers end if `underlay dev` is killed.
-func TestDevChildrenEndWithTheirParent(t *testing.T) {
-	c := Start(t)
 	if err := c.dev.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

@@ -132,6 +132,13 @@ func sameChanges(t *testing.T, n int, followers ...*follower) []clusterEvent {
 // report the progress of every peer and the leader.
 func TestEvents(t *testing.T) {
 	c := Start(t)
+	for query, want := range map[string]int{"?since=x": 400, "?since=1-": 400, "?since=-1": 400,
+		"?type=pinned,nonsense": 400} {
+		_, err := c.Peers[0].Do(http.MethodGet, "/events"+query)
+		if status, ok := asStatus(err); !ok || status != want {
+			t.Errorf("GET /events%s: %v, want status %d", query, err, want)
+		}
+	}
 	followers := make([]*follower, len(c.Peers))
 	for i, p := range c.Peers {
 		followers[i] = p.follow(t, "")
@@ -198,15 +205,4 @@ func TestEvents(t *testing.T) {
 	})
 	c.Restart(leader)
 	c.AwaitReady(c.Peers...)
-}
-
-func TestEventsRefuseBadRequests(t *testing.T) {
-	c := Start(t)
-	for query, want := range map[string]int{"?since=x": 400, "?since=1-": 400, "?since=-1": 400,
-		"?type=pinned,nonsense": 400} {
-		_, err := c.Peers[0].Do(http.MethodGet, "/events"+query)
-		if status, ok := asStatus(err); !ok || status != want {
-			t.Errorf("GET /events%s: %v, want status %d", query, err, want)
-		}
-	}
 }

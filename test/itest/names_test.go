@@ -148,6 +148,9 @@ func TestPublishThroughTheBalancer(t *testing.T) {
 			t.Fatalf("round %d: the record of %s has the sequence number %d, want %d", i, key, sequence, i/2)
 		}
 	}
+	cid := c.add(all, []byte("with the stock client"), "")
+	c.expectName(lastLine(IPFS(t, "--api", Multiaddr(all.API), "name", "publish", "-Q", "/ipfs/"+cid)),
+		cid, []byte("with the stock client"))
 }
 
 // Names survive a kill of the leader and of all peers. The new leader republishes them.

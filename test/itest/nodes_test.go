@@ -37,12 +37,12 @@ func nodeID(t *testing.T, through *Peer, node string) (id, answeredBy string) {
 func TestAPeerIsAddressedThroughTheBalancer(t *testing.T) {
 	c := Start(t)
 	b := c.Balance()
-	seen := make(map[string]bool)
+	seen, nodes := make(map[string]bool), make(map[string]bool)
 	for range 2 * len(c.Peers) {
-		_, answeredBy := nodeID(t, b, "")
-		seen[answeredBy] = true
+		id, answeredBy := nodeID(t, b, "")
+		seen[answeredBy], nodes[id] = true, true
 	}
-	if len(seen) != len(c.Peers) {
+	if len(seen) != len(c.Peers) || len(nodes) != len(c.Peers) {
 		t.Errorf("requests without a selected peer were answered by %v, want all peers", seen)
 	}
 	for _, p := range c.Peers {

@@ -176,3 +176,26 @@ func (c *Cluster) spread() map[string]int {
 	}
 	return counts
 }
+
+// The replication factor limits the holders of a pin. The gateways of all peers serve it.
+func TestReplicationFactor(t *testing.T) {
+	c := Start(t)
+	Eventually(t, time.Minute, func() error { // allocation needs the metrics of all peers
+		_, err := c.Peers[0].Do("POST", "/pins/"+missingCID+"?replication=3")
+		return err
+	})
+	c.must(c.Peers[0].Do("DELETE", "/pins/"+missingCID))
+	cid := c.Peers[1].mustAdd(t, []byte("on two of three"), "pin=false")
+	c.must(c.Peers[0].Do("POST", "/pins/"+cid+"?replication=2"))
+	c.Acked(cid)
+	pin, err := c.Peers[2].Allocation(cid)
+	if err != nil || len(pin.Allocations) != 2 {
+		t.Fatalf("allocations with replication=2: %v, %v, want two peers", pin.Allocations, err)
+	}
+	Eventually(t, 30*time.Second, func() error { return c.Peers[2].PinnedOn(cid, 2) })
+	for _, p := range c.Peers {
+		if _, err := p.Fetch("/ipfs/" + cid); err != nil {
+			t.Errorf("gateway of %s: %v", p.Name, err)
+		}
+	}
+}

@@ -66,8 +66,10 @@ func TestStatusOfAllPins(t *testing.T) {
 		lines = append(lines, fmt.Sprintf(`{"cid":%q,"name":%q}`, InlineCID(name), name))
 		want = append(want, name+": peer1 pinned, peer2 pinned, peer3 pinned")
 	}
-	if _, err := c.Peers[0].bulk(strings.NewReader(strings.Join(lines, "\n"))); err != nil {
-		t.Fatal(err)
+	answers, err := c.Peers[0].bulk(strings.NewReader(strings.Join(lines, "\n")))
+	if failed := func(a bulkAnswer) bool { return a.Status != http.StatusOK }; err != nil ||
+		len(answers) != many || slices.ContainsFunc(answers, failed) {
+		t.Fatalf("%d answers to a bulk request, %v, want %d with status 200", len(answers), err, many)
 	}
 	one := InlineCID("on one peer")
 	c.must(c.Peers[1].Do(http.MethodPost,

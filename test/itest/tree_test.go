@@ -55,6 +55,10 @@ func TestTreeThroughStockClients(t *testing.T) {
 
 	for _, p := range c.Peers {
 		Eventually(t, 30*time.Second, func() error { return p.PinnedOn(root, len(c.Peers)) })
+		if got := Ctl(t, "--host", Multiaddr(p.REST), "peers", "ls"); strings.Count(got,
+			"Sees 2 other peers") != len(c.Peers) {
+			t.Errorf("peers ls on %s: %s, want three peers that see each other", p.Name, got)
+		}
 		status := Ctl(t, "--host", Multiaddr(p.REST), "status", root)
 		if strings.Count(status, ": PINNED") != len(c.Peers) {
 			t.Errorf("ipfs-cluster-ctl status on %s, want pinned on %d peers:\n%s", p.Name,
@@ -64,6 +68,11 @@ func TestTreeThroughStockClients(t *testing.T) {
 	listing, err := c.Peers[2].Fetch("/ipfs/" + root + "/http/")
 	if err != nil || !bytes.Contains(listing, []byte("server.go")) {
 		t.Errorf("listing of a subdirectory: %v, want server.go\n%.300s", err, listing)
+	}
+	target := filepath.Join(t.TempDir(), "got")
+	IPFS(t, "--api", Multiaddr(c.Peers[0].API), "get", "-o", target, root+"/http")
+	if out, err := exec.Command("diff", "-r", target, tree+"/http").CombinedOutput(); err != nil {
+		t.Errorf("ipfs get through another peer: %v: %.500s", err, out)
 	}
 }
 
