@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,7 +23,6 @@ import (
 const (
 	adminToken   = "the-administrator-of-this-cluster-of-a-test"
 	metricsToken = "the-monitoring-system-of-this-cluster"
-	loadTime     = time.Minute
 	absentCID    = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 )
 
@@ -71,7 +71,7 @@ func load(ctx context.Context, peers []*itest.Peer) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for i, p := range peers {
 		g.Go(func() error {
-			for ctx.Err() == nil {
+			for tick := time.Tick(300 * time.Millisecond); ctx.Err() == nil; <-tick {
 				if err := work(p, peers[(i+1)%len(peers)]); err != nil {
 					return fmt.Errorf("%s: %w", p.Name, err)
 				}
@@ -97,42 +97,40 @@ func TestDashboardAndAlertsHaveData(t *testing.T) {
 	tool(t, "prometheus")
 	c, token := startCluster(t)
 	p := startPrometheus(t, c.Peers, token)
-	ctx, cancel := context.WithTimeout(t.Context(), loadTime)
-	defer cancel()
-	if err := load(ctx, c.Peers); err != nil {
-		t.Fatal(err)
-	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var loading sync.WaitGroup
+	loading.Go(func() {
+		if err := load(ctx, c.Peers); err != nil {
+			t.Error(err)
+		}
+	})
+	stop := func() { cancel(); loading.Wait() }
+	defer stop()
 
 	var expressions []string
 	for _, a := range alerts(t) {
 		expressions = append(expressions, a.Expr)
 	}
-	for title, queries := range panels(t) {
+	for _, queries := range panels(t) {
 		expressions = append(expressions, queries...)
 		for _, e := range queries {
-			if n, err := p.query(e); err != nil || n == 0 {
-				t.Errorf("panel %q: query %s: got no data: %v", title, e, err)
-			}
+			p.await(t, e, 1)
 		}
 	}
 	for _, s := range selectors(expressions...) {
-		if n, err := p.query(s); err != nil || n == 0 {
-			t.Errorf("query %s: got no series: %v", s, err)
-		}
-	}
-	if n, err := p.query(`up{job="underlay"} == 1`); err != nil || n != len(c.Peers) {
-		t.Errorf("got %d scraped peers, want %d: %v", n, len(c.Peers), err)
+		p.await(t, s, 1)
 	}
 	for _, positive := range []string{
-		"underlay_gc_runs_total", "underlay_gc_freed_bytes_total",
+		`up{job="underlay"}`, "underlay_gc_runs_total", "underlay_gc_freed_bytes_total",
 		`underlay_state_operations_total{outcome="committed"}`,
 		`underlay_http_requests_total{api="rest",handler="/backup",code="2xx"}`,
 		"underlay_pinset_pins + underlay_raft_applied_index", "underlay_blocks_bytes",
 	} {
-		if n, err := p.query(positive + " > 0"); err != nil || n != len(c.Peers) {
-			t.Errorf("got %s > 0 on %d peers, want %d: %v", positive, n, len(c.Peers), err)
+		if n := p.await(t, positive+" > 0", len(c.Peers)); n != len(c.Peers) {
+			t.Errorf("got %d series of %s > 0, want one for each peer", n, positive)
 		}
 	}
+	stop()
 	good, broken, err := p.brokenRules()
 	if good != len(alerts(t)) || len(broken) > 0 || err != nil {
 		t.Errorf("got %d working alerts, want %d; broken: %v; %v", good, len(alerts(t)), broken, err)
@@ -163,6 +161,9 @@ func checkOutput(t *testing.T, p *itest.Peer) {
 		}
 	}
 	t.Logf("%s has %d series in %d KiB", p.Name, series, len(out)>>10)
+	if bytes.Contains(out, []byte("bafk")) {
+		t.Errorf("the metrics of %s contain a CID, so their number grows with the content", p.Name)
+	}
 	if series > 5000 {
 		t.Errorf("%s has %d series, want at most 5000", p.Name, series)
 	}

@@ -89,6 +89,18 @@ func (p *prometheus) query(expr string) (series int, err error) {
 	return len(found.Result), err
 }
 
+// await waits until an expression has at least so many series, and returns their number.
+func (p *prometheus) await(t *testing.T, expr string, least int) (series int) {
+	t.Helper()
+	itest.Eventually(t, 90*time.Second, func() (err error) {
+		if series, err = p.query(expr); err == nil && series < least {
+			err = fmt.Errorf("query %s: got %d series, want at least %d", expr, series, least)
+		}
+		return err
+	})
+	return series
+}
+
 // brokenRules returns the number of working rules, and the broken ones with their errors.
 func (p *prometheus) brokenRules() (good int, broken []string, err error) {
 	var found struct {
