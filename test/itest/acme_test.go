@@ -44,7 +44,7 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, base := t.TempDir(), FreePorts(t)
+	dir, base := t.TempDir(), portsFor(t, 1)
 	listen, manage := fmt.Sprint("127.0.0.1:", base+94), fmt.Sprint("127.0.0.1:", base+95)
 	writeTree(t, dir, map[string]string{
 		"cert": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE",

@@ -27,7 +27,7 @@ func daemon(t *testing.T, flags ...string) (int, string) {
 
 // flagsFor returns flags for a single peer on free ports.
 func flagsFor(t *testing.T, dir string) []string {
-	base := FreePorts(t)
+	base := portsFor(t, 1)
 	port := func(offset int) string { return localAddr(base + offset) }
 	return []string{
 		"--data-dir", dir, "--public-network=false", "--gateway-listen", port(80),

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -202,18 +201,4 @@ uwsgi_temp_path DIR/uwsgi;
 scgi_temp_path DIR/scgi;
 `, "DIR", dir) + http + "}\n"
 	return os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(text), 0o600)
-}
-
-// freeAddress returns an unused address on loopback.
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	for port := 19000 + os.Getpid()%100*10; port < 20000; port++ {
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		if l, err := net.Listen("tcp", addr); err == nil {
-			l.Close()
-			return addr
-		}
-	}
-	t.Fatal("no free port between 19000 and 20000")
-	return ""
 }

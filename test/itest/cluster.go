@@ -1,7 +1,6 @@
 package itest
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -300,22 +299,19 @@ func (p *Peer) log(t testing.TB) string {
 	return string(raw)
 }
 
-// Eventually calls f until it returns nil. After limit the test fails with f's last error.
+// Eventually calls f until it returns nil. After limit the test fails with f's last error. The
+// pauses grow with the wait, so that a long one leaves the processors to other tests.
 func Eventually(t testing.TB, limit time.Duration, f func() error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for began := time.Now(); ; {
 		err := f()
 		if err == nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		waited := time.Since(began)
+		if waited > limit {
 			t.Fatalf("after %s: %v", limit, err)
-		case <-tick.C:
 		}
+		time.Sleep(min(max(waited/10, 20*time.Millisecond), 500*time.Millisecond))
 	}
 }

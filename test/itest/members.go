@@ -39,7 +39,7 @@ func (c *Cluster) prepare(name string, contacts ...int) *Peer {
 	for _, n := range contacts {
 		addrs = append(addrs, c.clusterAddr(n))
 	}
-	base := FreePorts(c.t)
+	base := portsFor(c.t, 1)
 	p := &Peer{Name: name, dir: filepath.Join(c.Dir, name), http: newClient(),
 		Gateway: localURL(base + 80), API: localURL(base + 95), REST: localURL(base + 94),
 		PSA: localURL(base + 97)}

@@ -86,6 +86,6 @@ func TestNewAddresses(t *testing.T) {
 func (c *Cluster) move(p *Peer) {
 	c.t.Helper()
 	changeSettings(c.t, p, func(settings map[string]any) {
-		set(settings, "cluster", "listen", localAddr(FreePorts(c.t)+96))
+		set(settings, "cluster", "listen", localAddr(portsFor(c.t, 1)+96))
 	})
 }

@@ -8,62 +8,77 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 )
 
-// Test clusters use these ports, which are below the range of outgoing connections. A cluster gets
-// portsOfCluster of them, enough for five peers.
+// Test clusters use these ports, which are below the range of outgoing connections. Each peer gets
+// portsOfPeer of them.
 const (
-	firstPort      = 20000
-	lastPort       = 32000
-	portsOfCluster = 500
+	firstPort   = 20000
+	lastPort    = 32000
+	portsOfPeer = 100
 )
 
 // FreePorts returns a base port for `underlay dev`, and reserves the ports of five peers until the
 // test ends. Concurrent tests get others, in other processes too.
-func FreePorts(t testing.TB) int {
+func FreePorts(t testing.TB) int { t.Helper(); return portsFor(t, 5) }
+
+// portsFor reserves the ports of some peers. If all are in use, it waits for other tests to end.
+func portsFor(t testing.TB, peers int) (base int) {
 	t.Helper()
-	const blocks = (lastPort - firstPort) / portsOfCluster
-	for i := range blocks {
-		base := firstPort + (os.Getpid()+i)%blocks*portsOfCluster
-		if reserve(t, base) && free(base) {
-			return base
+	size := peers * portsOfPeer
+	blocks := (lastPort - firstPort) / size
+	Eventually(t, 5*time.Minute, func() error {
+		for i := range blocks {
+			if base = firstPort + i*size; reserve(t, base, peers) {
+				return nil
+			}
 		}
-	}
-	t.Fatalf("all ports between %d and %d are in use", firstPort, lastPort)
-	return 0
+		return fmt.Errorf("all ports between %d and %d are in use", firstPort, lastPort)
+	})
+	return base
 }
 
-// reserve reports whether the test got the lock on the ports from base on. The lock ends with the
-// process at the latest.
-func reserve(t testing.TB, base int) bool {
+// reserve reports whether the test got the ports of some peers. Their locks end with the process at
+// the latest.
+func reserve(t testing.TB, base, peers int) bool {
 	t.Helper()
-	lock, err := os.OpenFile(filepath.Join(os.TempDir(), fmt.Sprintf("underlay-itest-ports-%d", base)),
-		os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		t.Fatal(err)
+	var locks []*os.File
+	release := func() {
+		for _, lock := range locks {
+			lock.Close()
+		}
 	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		lock.Close()
-		return false
+	for port := base; port < base+peers*portsOfPeer; port += portsOfPeer {
+		lock, err := os.OpenFile(filepath.Join(os.TempDir(), fmt.Sprint("underlay-itest-ports-", port)),
+			os.O_CREATE|os.O_RDWR, 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		locks = append(locks, lock)
+		if syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil || !free(port) {
+			release()
+			return false
+		}
 	}
-	t.Cleanup(func() { lock.Close() })
+	t.Cleanup(release)
 	return true
 }
+
+// freeAddress reserves an address on loopback until the test ends.
+func freeAddress(t testing.TB) string { t.Helper(); return localAddr(portsFor(t, 1) + 80) }
 
 func localAddr(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 func localURL(port int) string  { return "http://" + localAddr(port) }
 
-// free reports whether nobody listens on the ports from base on. Each peer has 100 of them, and
-// uses those at the offsets of `underlay dev`.
+// free reports whether nobody listens on the ports of a peer, at the offsets of `underlay dev`.
 func free(base int) bool {
-	for port := base; port < base+portsOfCluster; port += 100 {
-		for _, offset := range []int{1, 80, 94, 95, 96, 97, 98} {
-			l, err := net.Listen("tcp", localAddr(port+offset))
-			if err != nil {
-				return false
-			}
-			l.Close()
+	for _, offset := range []int{1, 80, 94, 95, 96, 97, 98} {
+		l, err := net.Listen("tcp", localAddr(base+offset))
+		if err != nil {
+			return false
 		}
+		l.Close()
 	}
 	return true
 }
