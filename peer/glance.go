@@ -10,10 +10,10 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Glance returns the size and the kind of the content below a CID. The kind is "file", "folder",
-// "website" for a folder with an index.html, or "data". Glance reads only the root block, and known
+// Describe returns the size and the kind of the content below a CID. The kind is "file", "folder",
+// "website" for a folder with an index.html, or "data". Describe reads only the root block, and known
 // is false if that is not on this peer.
-func (a API) Glance(ctx context.Context, c api.Cid) (bytes uint64, kind string, known bool) {
+func (a API) Describe(ctx context.Context, c api.Cid) (bytes uint64, kind string, known bool) {
 	block, err := a.peer.node.Blockstore.Get(ctx, c.Cid)
 	if err != nil {
 		return 0, "", false
@@ -22,12 +22,12 @@ func (a API) Glance(ctx context.Context, c api.Cid) (bytes uint64, kind string, 
 	case cid.Raw:
 		return uint64(len(block.RawData())), "file", true
 	case cid.DagProtobuf:
-		return glanceAt(block)
+		return describeUnixFS(block)
 	}
 	return 0, "data", true // its links contain no sizes
 }
 
-func glanceAt(block blocks.Block) (bytes uint64, kind string, known bool) {
+func describeUnixFS(block blocks.Block) (bytes uint64, kind string, known bool) {
 	root, err := merkledag.DecodeProtobufBlock(block)
 	if err != nil {
 		return 0, "", false

@@ -29,9 +29,12 @@ func (p *Peer) openCalls(context.Context) error {
 	return nil
 }
 
-// Calls listens for HTTP requests of the members, this peer included. Their server must end before
-// Close.
-func (p *Peer) Calls() net.Listener { return p.calls }
+// Calls returns the listener and the handler for HTTP requests of the members, this peer included.
+// Their server must end before Close.
+func (p *Peer) Calls() (net.Listener, http.Handler) { return p.calls, link.FromMembers(&p.routes) }
+
+// Handle adds a route for the requests of members.
+func (p *Peer) Handle(pattern string, h http.Handler) { p.routes.Handle(pattern, h) }
 
 // Transport sends HTTP requests to the member whose ID is the host of the URL; see link.Calls.
 func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -18,8 +20,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/sync/errgroup"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
@@ -126,6 +126,7 @@ type Peer struct {
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
 	calls      *link.Calls
+	routes     http.ServeMux // for the requests of members
 	files      *files.Files
 	found      *found.Found
 	ahead      *ahead.Ahead

@@ -28,7 +28,7 @@ const (
 
 func (p *Peer) openFound(context.Context) error {
 	p.found = found.New(found.Options{Public: p.opts.Public, Node: p.node, Pins: p.pins,
-		Mine: p.announces, Name: p.published.Get, Logger: p.logger})
+		Members: p, Mine: p.announces, Name: p.published.Get, Logger: p.logger})
 	return nil
 }
 

@@ -49,11 +49,11 @@ func TestConditionalChanges(t *testing.T) {
 	if err != nil || pin.Name != "second" || now == old {
 		t.Errorf("the pin is %+v, %v", pin, err)
 	}
-	if size, kind, known := a.Glance(ctx, c); !known || kind != "data" ||
+	if size, kind, known := a.Describe(ctx, c); !known || kind != "data" ||
 		size <= uint64(len(leaf.RawData())) {
 		t.Errorf("it is a %s of %d bytes, %t", kind, size, known)
 	}
-	if _, _, known := a.Glance(ctx, api.NewCid(nowhere.Cid())); known {
+	if _, _, known := a.Describe(ctx, api.NewCid(nowhere.Cid())); known {
 		t.Error("the size of what is not here is known")
 	}
 	if err := a.Remove(ctx, "removal", c, now); err != nil {

@@ -48,7 +48,7 @@ func newFilePeer(t testing.TB, dir, listen string, peers []string) *filePeer {
 func (p *filePeer) start(t testing.TB) {
 	p.running = startPeer(t, p.options)
 	p.server = &http.Server{Handler: p.Files()}
-	calls := p.Calls()
+	calls, _ := p.Calls()
 	p.served.Go(func() { _ = p.server.Serve(calls) }) // until it is stopped
 	t.Cleanup(p.stop)
 }

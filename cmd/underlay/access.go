@@ -15,8 +15,6 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/console"
-	"github.com/underlay/underlay/proxy/contents"
-	"github.com/underlay/underlay/proxy/unfinished"
 )
 
 // accessFiles has the contents of the files named in the access settings.
@@ -164,14 +162,3 @@ func (e *entrance) clients(h http.Handler) http.Handler {
 
 // pinning protects the pinning service on its own listener.
 func (e *entrance) pinning(h http.Handler) http.Handler { return e.guard.WrapPinning(h) }
-
-// members returns the API that members of the cluster use among themselves.
-func (e *entrance) members(private apis) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", private.rpc.Members)
-	private.surveys.serve(mux)
-	mux.Handle(unfinished.Path, private.unfinished)
-	mux.Handle(contents.Path, private.contents)
-	mux.Handle(access.KnownPath, e.registry.Known())
-	return mux
-}

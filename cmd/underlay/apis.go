@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/console"
 	"github.com/underlay/underlay/proxy/contents"
+	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/psa"
 	"github.com/underlay/underlay/proxy/rest"
 	"github.com/underlay/underlay/proxy/rpc"
@@ -33,9 +34,6 @@ type apis struct {
 	surveys surveys
 	moves   *moves.Moves
 	ready   func() error // the reason why this peer wants no requests
-	// unfinished and contents answer other members, for their console.
-	unfinished http.Handler
-	contents   http.Handler
 }
 
 // openAPIs creates the private APIs of a peer whose RPC API listens on l. They are not ready after
@@ -47,7 +45,7 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 		return apis{}, err
 	}
 	ready, left := readiness(ending, p), unfinished.New(p, p)
-	about := contents.New(p.API(), p)
+	about := contents.New(p.API().Describe, p)
 	asked := newSurveys(self{p, gatewayURL(conf.Gateway), door.expiry}, env.figures,
 		logging.Named(logger, logging.API))
 	node, err := p.Node().Repo.Config()
@@ -68,6 +66,10 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 	}
 	cluster.Buckets = door.buckets
 	clusterAPI := rest.New(cluster)
+	for _, forwarded := range []string{member.ConsensusPath, member.VerifyPath,
+		"GET /moves/{id}/problems"} {
+		p.Handle(forwarded, clusterAPI)
+	}
 	pages, err := console.New(console.Options{
 		Buckets:  door.buckets,
 		Overview: asked.overview, Pins: p.API(), Contents: about, Unfinished: left,
@@ -84,8 +86,7 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 	}
 	return apis{
 		rpc: api, rest: clusterAPI, moves: moving, pinning: psa.New(pinning), s3: objects,
-		console: pages, surveys: asked, unfinished: left.Handler(),
-		contents: about.Handler(), ready: ready,
+		console: pages, surveys: asked, ready: ready,
 	}, nil
 }
 

@@ -15,9 +15,7 @@ import (
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/peer"
-	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy"
-	"github.com/underlay/underlay/proxy/member"
 )
 
 // serve runs one peer with its gateway and APIs until ctx ends or one of them fails.
@@ -66,7 +64,7 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 	withdraw := announce(conf, listeners.api.Addr(), listeners.gateway.Addr(), env, logger)
 	defer func() { err = errors.Join(err, withdraw()) }()
 
-	members := link.FromMembers(member.Handler(door.members(private), private.rest))
+	calls, members := p.Calls()
 	manager := newNotifier(listeners.gateway.Addr(), p.Ready, logger)
 	manager.stopping = func() string { return stopStatus(env.live.drainDelay(), conf.ShutdownTimeout) }
 	inside := []func(context.Context) error{
@@ -75,7 +73,7 @@ func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
 			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private, door)...)
 		},
 		private.surveys.copies.Serve, private.moves.Serve,
-		proxy.NewServer(p.Calls(), nil, env.requests("members", false, logger, members),
+		proxy.NewServer(calls, nil, env.requests("members", false, logger, members),
 			conf.ShutdownTimeout/4, logger).Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
 		func(ctx context.Context) error { return greet(ctx, conf, listeners, p.Ready, env) },

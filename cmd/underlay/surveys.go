@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -12,14 +11,12 @@ import (
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/overview"
-	"github.com/underlay/underlay/proxy/rest"
 )
 
 // surveys collect the state of all members, for the console and the overview.
 type surveys struct {
 	overview *overview.Collector
 	copies   *overview.Counter
-	found    rest.Found
 	links    *member.Survey[wire.Links]
 	hours    *member.Survey[history.Hour]
 	outages  *member.Survey[[]wire.Outage]
@@ -30,12 +27,11 @@ func newSurveys(own self, m *meter.Meter, logger *slog.Logger) surveys {
 	hour := func(context.Context) (history.Hour, error) { return m.History.Hour(), nil }
 	copies := overview.NewCounter(p.API(), logger)
 	return surveys{
-		overview: overview.New(own, p, copies, logger),
+		overview: overview.New(own, p, copies),
 		copies:   copies,
-		found:    p.Found(),
-		links:    member.NewSurvey(p, "/links", time.Second, p.Links, logger),
-		hours:    member.NewSurvey(p, "/hour", history.Interval/2, hour, logger),
-		outages:  member.NewSurvey(p, "/outages", time.Second, p.Outages, logger),
+		links:    member.NewSurvey(p, "/node/links", time.Second, p.Links),
+		hours:    member.NewSurvey(p, "/node/hour", history.Interval/2, hour),
+		outages:  member.NewSurvey(p, "/node/outages", time.Second, p.Outages),
 	}
 }
 
@@ -51,13 +47,4 @@ func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
 	v.Gateway, v.Expiring = s.gateway, s.expiry.soon()
 	return v, err
-}
-
-// serve adds the routes for the other members.
-func (s surveys) serve(mux *http.ServeMux) {
-	mux.Handle(overview.Path, s.overview.Handler())
-	mux.Handle(rest.Announced(s.found))
-	mux.Handle(s.links.Path(), s.links.Handler())
-	mux.Handle(s.hours.Path(), s.hours.Handler())
-	mux.Handle(s.outages.Path(), s.outages.Handler())
 }

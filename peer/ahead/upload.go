@@ -1,11 +1,7 @@
 package ahead
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/swap"
@@ -142,29 +139,11 @@ func (u *upload) announce(id peer.ID, lists <-chan []byte) error {
 	for {
 		select {
 		case list := <-lists:
-			if u.send(id, list) != nil { // nothing depends on it
+			if _, err := ask.Post(u.ctx, u.Transport, id, Path, list); err != nil { // nothing depends on it
 				pause.For(u.ctx, restTime)
 			}
 		case <-u.ctx.Done():
 			return u.ctx.Err()
 		}
 	}
-}
-
-func (u *upload) send(id peer.ID, list []byte) error {
-	target := url.URL{Scheme: "http", Host: id.String(), Path: Path}
-	req, err := http.NewRequestWithContext(u.ctx, http.MethodPost, target.String(),
-		bytes.NewReader(list))
-	if err != nil {
-		return fmt.Errorf("announce blocks to peer %s: %w", id, err)
-	}
-	resp, err := u.Transport.RoundTrip(req)
-	if err != nil {
-		return fmt.Errorf("announce blocks to peer %s: %w", id, err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusNoContent {
-		return fmt.Errorf("announce blocks to peer %s: %s", id, resp.Status)
-	}
-	return nil
 }

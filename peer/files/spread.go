@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/ask"
 )
 
 const (
@@ -174,21 +175,7 @@ func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []b
 func (s *system) sendHoldOnce(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, spreadLimit)
 	defer cancel()
-	target := url.URL{Scheme: "http", Host: id.String(), Path: HoldPath,
-		RawQuery: url.Values{"base": {strconv.FormatUint(base, 10) + s.id}}.Encode()}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target.String(),
-		bytes.NewReader(list))
-	if err != nil {
-		return fmt.Errorf("send blocks to peer %s: %w", id, err)
-	}
-	resp, err := s.opts.Transport.RoundTrip(req)
-	if err != nil {
-		return fmt.Errorf("send blocks to peer %s: %w", id, err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusNoContent {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024)) // as much as arrived
-		return fmt.Errorf("send blocks to peer %s: %s: %s", id, resp.Status, text)
-	}
-	return nil
+	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
+	_, err := ask.Post(ctx, s.opts.Transport, id, target, list)
+	return err
 }

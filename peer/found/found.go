@@ -15,12 +15,12 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p-kad-dht/amino"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -35,10 +35,11 @@ const (
 
 // Options are all required.
 type Options struct {
-	Public bool // the node joins the public network
-	Node   *core.IpfsNode
-	Pins   *ipfs.Pins
-	Mine   func(cid.Cid) bool // reports whether this member announces a pin
+	Public  bool // the node joins the public network
+	Node    *core.IpfsNode
+	Pins    *ipfs.Pins
+	Members ask.Members
+	Mine    func(cid.Cid) bool // reports whether this member announces a pin
 	// Name returns the published name with a label or host name.
 	Name   func(ctx context.Context, address string) (wire.Name, error)
 	Logger *slog.Logger
@@ -49,10 +50,19 @@ type Found struct {
 	o         Options
 	strangers chan struct{} // has a token for each running check
 	overdue   atomic.Int64
+	announced *ask.Question[aboutPin, *wire.Announcement]
+}
+
+type aboutPin struct {
+	Cid api.Cid `json:"cid"`
 }
 
 // New returns a Found, whose reviews run in Serve.
-func New(o Options) *Found { return &Found{o: o, strangers: make(chan struct{}, 2)} }
+func New(o Options) *Found {
+	f := &Found{o: o, strangers: make(chan struct{}, 2)}
+	f.announced = ask.New(o.Members, "/node/announced", ask.Timeout, f.announcement)
+	return f
+}
 
 // watched reports whether the node announces its pins regularly, in a way that it can observe.
 func (f *Found) watched() bool {
@@ -63,9 +73,26 @@ func (f *Found) watched() bool {
 		!conf.Routing.AcceleratedDHTClient.WithDefault(kuboconfig.DefaultAcceleratedDHTClient)
 }
 
-// Announcement returns this member's last announcement of a pin, or nil if there is none and that
+// Announcements returns the last announcement of a pin by each member that makes them.
+func (f *Found) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error) {
+	answers, err := f.announced.All(ctx, aboutPin{c})
+	all := []*wire.Announcement{}
+	for _, a := range answers {
+		if a.Fault != nil {
+			a.Said = &wire.Announcement{Error: a.Fault.Error()}
+		}
+		if a.Said != nil {
+			a.Said.Peer, a.Said.PeerName = a.ID.String(), a.Name
+			all = append(all, a.Said)
+		}
+	}
+	return all, err
+}
+
+// announcement returns this member's last announcement of a pin, or nil if there is none and that
 // is not its task.
-func (f *Found) Announcement(ctx context.Context, c cid.Cid) (*wire.Announcement, error) {
+func (f *Found) announcement(ctx context.Context, pin aboutPin) (*wire.Announcement, error) {
+	c := pin.Cid.Cid
 	at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
 	switch {
 	case err != nil:

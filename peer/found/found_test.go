@@ -56,7 +56,7 @@ func TestOverdueAfterTwoReviews(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f, late := New(Options{Node: node, Pins: pins, Mine: mine.Cid().Equals}), cid.NewSet()
+	f, late := &Found{o: Options{Node: node, Pins: pins, Mine: mine.Cid().Equals}}, cid.NewSet()
 	for want := range int64(2) {
 		if late, err = f.review(t.Context(), late); err != nil || f.Overdue() != want {
 			t.Errorf("got %d overdue pins, want %d: %v", f.Overdue(), want, err)

@@ -4,17 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
-	"strconv"
+	"slices"
 	"time"
-
-	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/ask"
 )
 
 // change commits the operations that decide returns for the current credentials. It calls decide
@@ -73,59 +68,19 @@ func (r *Registry) settle(ctx context.Context, index uint64) error {
 func (r *Registry) allKnow(ctx context.Context, index uint64, deadline time.Time) bool {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	members, err := r.peers.Names(ctx)
-	if err != nil {
-		return false
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	for id := range members {
-		if id != r.peers.ID() {
-			g.Go(func() error { return r.knows(ctx, id, index) })
-		}
-	}
-	return g.Wait() == nil
+	answers, err := r.applied.Others(ctx, logIndex{index})
+	return err == nil &&
+		!slices.ContainsFunc(answers, func(a ask.Answer[struct{}]) bool { return a.Fault != nil })
 }
 
-// KnownPath is the path of [Registry.Known] on the private network.
-const KnownPath = "/node/access/known"
-
-// knows returns nil when another peer has applied an entry.
-func (r *Registry) knows(ctx context.Context, id peer.ID, index uint64) error {
-	target := url.URL{
-		Scheme: "http", Host: id.String(), Path: KnownPath,
-		RawQuery: url.Values{"index": {strconv.FormatUint(index, 10)}}.Encode(),
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), nil)
-	if err != nil {
-		return fmt.Errorf("ask peer %s: %w", id, err)
-	}
-	resp, err := r.peers.Transport().RoundTrip(req)
-	if err != nil {
-		return fmt.Errorf("ask peer %s: %w", id, err)
-	}
-	defer resp.Body.Close()
-	_, _ = io.Copy(io.Discard, resp.Body)
-	if resp.StatusCode != http.StatusNoContent {
-		return fmt.Errorf("ask peer %s: status %s", id, resp.Status)
-	}
-	return nil
+type logIndex struct {
+	Index uint64 `json:"index,string"`
 }
 
-// Known answers other peers with 204 when this one has applied an entry. Only members may reach it.
-func (r *Registry) Known() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		index, err := strconv.ParseUint(req.URL.Query().Get("index"), 10, 64)
-		if err != nil || index == 0 {
-			http.Error(w, "index: must be the number of an entry", http.StatusBadRequest)
-			return
-		}
-		if _, err = r.values.NextValues(req.Context(), space.Access, index-1); err == nil {
-			_, err = r.read(req.Context(), time.Time{})
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		w.WriteHeader(http.StatusNoContent)
-	})
+// awaitApplied returns when this peer has applied an entry.
+func (r *Registry) awaitApplied(ctx context.Context, at logIndex) (none struct{}, err error) {
+	if _, err = r.values.NextValues(ctx, space.Access, max(at.Index, 1)-1); err == nil {
+		_, err = r.read(ctx, time.Time{})
+	}
+	return none, err
 }

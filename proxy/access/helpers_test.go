@@ -28,6 +28,7 @@ type rig struct {
 	registry *Registry
 	guard    *Guard
 	handler  http.Handler
+	members  http.Handler // answers the other peers
 	log      *lockedBuffer
 	others   *[]*rig
 	ahead    *atomic.Int64 // of the members' clocks before this machine's
@@ -94,6 +95,8 @@ func (r *rig) Names(context.Context) (map[peer.ID]string, error) {
 
 func (r *rig) Transport() http.RoundTripper { return r }
 
+func (r *rig) Handle(_ string, h http.Handler) { r.members = h }
+
 func (r *rig) Now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
 
 // RoundTrip implements http.RoundTripper. A disconnected peer does not answer.
@@ -106,7 +109,7 @@ func (r *rig) RoundTrip(req *http.Request) (*http.Response, error) {
 			return nil, fmt.Errorf("no route to %s", other.id)
 		}
 		w := httptest.NewRecorder()
-		other.registry.Known().ServeHTTP(w, req)
+		other.members.ServeHTTP(w, req)
 		return w.Result(), nil
 	}
 	return nil, fmt.Errorf("no peer %s", req.URL.Host)

@@ -5,17 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/ask"
 )
 
 const (
@@ -37,12 +36,7 @@ type Values interface {
 
 // Peers connects to the members of the cluster.
 type Peers interface {
-	// ID returns the ID of this peer.
-	ID() peer.ID
-	// Names returns all members with their names, including this one.
-	Names(ctx context.Context) (map[peer.ID]string, error)
-	// Transport sends a request to the member whose ID is the host of the URL.
-	Transport() http.RoundTripper
+	ask.Members
 	// Now returns the time at which credentials expire, by the clocks of all members.
 	Now() time.Time
 }
@@ -65,6 +59,7 @@ type Registry struct {
 	aged  chan struct{} // tells Serve to query the leader before the trust ends
 
 	running running
+	applied *ask.Question[logIndex, struct{}]
 
 	asks    atomic.Bool   // this peer's settings ask for tenants
 	compare chan struct{} // tells Serve to compare that with the cluster's record
@@ -86,6 +81,7 @@ func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, e
 	if _, err := r.read(context.Background(), time.Time{}); err != nil {
 		return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
 	}
+	r.applied = ask.New(peers, "/node/access/known", 0, r.awaitApplied)
 	return r, nil
 }
 

@@ -5,17 +5,13 @@
 package contents
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"net/http"
 	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/internal/ask"
 )
 
 const (
@@ -26,11 +22,7 @@ const (
 	maxCached = 100_000
 	// maxCids is the maximum number of CIDs in a request.
 	maxCids = 10_000
-	path    = "/contents"
 )
-
-// Path is the route for requests of other members.
-const Path = member.NodePath + path
 
 // About describes the content of a CID.
 type About struct {
@@ -38,40 +30,33 @@ type About struct {
 	Kind  string `json:"kind"` // "file", "folder", "website" or "data"; empty: unknown
 }
 
-// Self is this peer.
-type Self interface {
-	// Glance describes content whose root block is on this peer. known is false if the block is
-	// absent.
-	Glance(ctx context.Context, c api.Cid) (bytes uint64, kind string, known bool)
-}
+// Describer describes content whose root block is on this peer. known is false if the block is
+// absent.
+type Describer func(ctx context.Context, c api.Cid) (bytes uint64, kind string, known bool)
 
 // Contents describes content, and caches the descriptions. It is safe for concurrent use.
 type Contents struct {
-	self  Self
-	peers member.Peers
+	describe Describer
+	question *ask.Question[[]api.Cid, map[string]About]
 
 	mu    sync.Mutex
 	cache map[api.Cid]About
 }
 
-// New returns Contents with an empty cache.
-func New(self Self, peers member.Peers) *Contents {
-	return &Contents{self: self, peers: peers, cache: make(map[api.Cid]About)}
+// New returns Contents with an empty cache, which answer the other members too.
+func New(describe Describer, peers ask.Members) *Contents {
+	s := &Contents{describe: describe, cache: make(map[api.Cid]About)}
+	s.question = ask.New(peers, "/node/contents", timeout, s.answer)
+	return s
 }
 
-// Handler answers requests of other members at Path. The body is a JSON list of CIDs.
-func (s *Contents) Handler() http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Body = http.MaxBytesReader(w, r.Body, 1<<20)
-		var cids []api.Cid
-		if err := json.NewDecoder(r.Body).Decode(&cids); err != nil || len(cids) > maxCids {
-			http.Error(w, "the body is not a list of CIDs", http.StatusBadRequest)
-			return
-		}
-		found, _ := s.local(r.Context(), cids)
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(found) // fails only if the member has disconnected
-	})
+func (s *Contents) answer(ctx context.Context, cids []api.Cid) (map[string]About, error) {
+	found, _ := s.local(ctx, cids)
+	byText := make(map[string]About, len(found))
+	for c, about := range found {
+		byText[c.String()] = about
+	}
+	return byText, nil
 }
 
 // Look describes the content of the CIDs, as far as it is known. It waits at most a second for
@@ -82,24 +67,10 @@ func (s *Contents) Look(ctx context.Context, cids []api.Cid) map[api.Cid]About {
 	if len(missing) == 0 {
 		return found
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	group := member.Group{Peers: s.peers}
-	others, err := group.Others(ctx)
-	if err != nil {
-		return found
-	}
-	request, _ := json.Marshal(missing) // never fails for CIDs
-	answers := member.Each(others, func(id peer.ID) (known map[string]About) {
-		answer, err := group.Ask(ctx, id, path, nil, bytes.NewReader(request))
-		if err != nil || json.Unmarshal(answer, &known) != nil {
-			return nil // the member is down, or runs an earlier release
-		}
-		return known
-	})
-	for _, known := range answers {
+	answers, _ := s.question.Others(ctx, missing) // on an error the content stays unknown
+	for _, a := range answers {
 		for _, c := range missing {
-			if about, ok := known[c.String()]; ok {
+			if about, ok := a.Said[c.String()]; ok {
 				found[c] = about
 				s.store(c, about)
 			}
@@ -117,7 +88,7 @@ func (s *Contents) local(ctx context.Context,
 		about, ok := s.cache[c]
 		s.mu.Unlock()
 		if !ok {
-			if about.Bytes, about.Kind, ok = s.self.Glance(ctx, c); ok {
+			if about.Bytes, about.Kind, ok = s.describe(ctx, c); ok {
 				s.store(c, about)
 			}
 		}

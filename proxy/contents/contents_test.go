@@ -22,8 +22,7 @@ type roots struct {
 	asked int
 }
 
-// Glance implements contents.Self.
-func (r *roots) Glance(_ context.Context, c api.Cid) (bytes uint64, kind string, known bool) {
+func (r *roots) describe(_ context.Context, c api.Cid) (bytes uint64, kind string, known bool) {
 	r.asked++
 	bytes, known = r.sizes[c]
 	return bytes, "file", known
@@ -42,11 +41,9 @@ func TestLook(t *testing.T) {
 	var here *contents.Contents
 	for i, r := range held {
 		m := network.Join(t, fmt.Sprint("peer", i))
-		c := contents.New(r, m)
-		mux := http.NewServeMux()
-		mux.Handle(contents.Path, c.Handler())
+		c := contents.New(r.describe, m)
 		if i < 2 { // the third is down
-			network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), mux, time.Second).Addr)
+			network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		}
 		if i == 0 {
 			here = c
@@ -66,10 +63,11 @@ func TestLook(t *testing.T) {
 
 // Invalid requests get the status 400.
 func TestRefuses(t *testing.T) {
-	h := contents.New(&roots{}, nil).Handler()
+	h := proxytest.NewNetwork().Join(t, "alone")
+	contents.New(new(roots).describe, h)
 	for body, status := range map[string]int{"[]": 200, "": 400, "{}": 400, `["x"]`: 400} {
 		w := httptest.NewRecorder()
-		if h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, contents.Path,
+		if h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/node/contents",
 			strings.NewReader(body))); w.Code != status {
 			t.Errorf("%q: %d %s", body, w.Code, w.Body)
 		}

@@ -12,16 +12,6 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Peers gives access to the members of the cluster.
-type Peers interface {
-	// ID returns this peer's ID.
-	ID() peer.ID
-	// Names returns the names of all members, this peer included.
-	Names(ctx context.Context) (map[peer.ID]string, error)
-	// Transport sends a request to the member whose ID is the host of the URL. It may be this peer.
-	Transport() http.RoundTripper
-}
-
 // Header names a peer, by ID or name. In a request it selects the peer that answers, for its own
 // node alone. In an answer it names the peer that gave it.
 const Header = "X-Underlay-Peer"

@@ -1,7 +1,7 @@
-// Package member sends requests to the other members of the cluster: questions about their nodes,
-// and client requests that name a peer.
+// Package member lets the private APIs answer for the whole cluster. It forwards requests that name
+// a peer, reports the peers that are missing from an answer, and caches surveys of all members.
 //
 // Members trust each other. The peer that a client connects to authorizes its requests.
 //
-// Start reading at [Address] and [Group].
+// Start reading at [Address]. Package ask has the questions between members.
 package member

@@ -3,13 +3,12 @@ package member
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"net/http"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/test/proxytest"
 )
 
@@ -36,10 +35,8 @@ func respondents(t *testing.T, fresh time.Duration, names ...string) (all []*res
 				return "", errors.New("out of order")
 			}
 			return name, nil
-		}, slog.New(slog.DiscardHandler))
-		mux := http.NewServeMux()
-		mux.Handle(r.survey.Path(), r.survey.Handler())
-		n.Reach(r.Member, proxytest.Serve(t, proxytest.Listen(t), mux, time.Second).Addr)
+		})
+		n.Reach(r.Member, proxytest.Serve(t, proxytest.Listen(t), r.Member, time.Second).Addr)
 		all = append(all, r)
 	}
 	return all
@@ -66,7 +63,7 @@ func TestSurvey(t *testing.T) {
 			t.Errorf("answer %d is %+v", i, a)
 		}
 	}
-	if !errors.Is(got.All[0].Fault, ErrUnreachable) ||
+	if !errors.Is(got.All[0].Fault, ask.ErrUnreachable) ||
 		!errors.Is(got.All[3].Fault, context.DeadlineExceeded) {
 		t.Errorf("faults: %v, %v", got.All[0].Fault, got.All[3].Fault)
 	}
@@ -93,7 +90,7 @@ func TestSurveyAsksAgain(t *testing.T) {
 		asked := 0
 		alone := proxytest.NewNetwork().Join(t, "alone")
 		s := NewSurvey(alone, "/question", time.Second,
-			func(context.Context) (int, error) { asked++; return asked, nil }, slog.New(slog.DiscardHandler))
+			func(context.Context) (int, error) { asked++; return asked, nil })
 		for i, pause := range []time.Duration{0, time.Second - 1, 1} {
 			<-time.After(pause)
 			if got, err := s.Ask(t.Context()); err != nil || got.All[0].Said != []int{1, 1, 2}[i] {

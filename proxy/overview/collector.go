@@ -2,8 +2,6 @@ package overview
 
 import (
 	"context"
-	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
@@ -13,15 +11,8 @@ import (
 	"github.com/underlay/underlay/proxy/member"
 )
 
-const (
-	// maxAge is how long an overview is cached.
-	maxAge = time.Second
-	// path is the route for the state of a member, below member.NodePath.
-	path = "/vitals"
-)
-
-// Path is the route where a peer reports its state to other members.
-const Path = member.NodePath + path
+// maxAge is how long an overview is cached.
+const maxAge = time.Second
 
 // Self is this peer.
 type Self interface {
@@ -48,16 +39,13 @@ type sighting struct {
 }
 
 // New creates a collector. It sends no requests yet.
-func New(self Self, peers member.Peers, copies *Counter, logger *slog.Logger) *Collector {
+func New(self Self, peers member.Peers, copies *Counter) *Collector {
 	return &Collector{
 		self: self, peers: peers, copies: copies,
-		survey: member.NewSurvey(peers, path, maxAge, self.Vitals, logger),
+		survey: member.NewSurvey(peers, "/node/vitals", maxAge, self.Vitals),
 		seen:   make(map[peer.ID]sighting),
 	}
 }
-
-// Handler serves the state of this peer at Path.
-func (c *Collector) Handler() http.Handler { return c.survey.Handler() }
 
 // Overview returns an overview that is at most a second old. It fails only if this peer does not
 // know the members of the cluster.

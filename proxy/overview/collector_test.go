@@ -2,8 +2,6 @@ package overview_test
 
 import (
 	"context"
-	"log/slog"
-	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -49,10 +47,8 @@ func join(t *testing.T, names ...string) (nodes []node) {
 		m := network.Join(t, name)
 		b := &self{vitals: wire.Vitals{ID: m.ID().String(), Name: name, Version: "1",
 			Consensus: wire.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
-		c := overview.New(b, m, counter(t, nil), slog.New(slog.DiscardHandler))
-		mux := http.NewServeMux()
-		mux.Handle(overview.Path, c.Handler())
-		network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), mux, time.Second).Addr)
+		c := overview.New(b, m, counter(t, nil))
+		network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		nodes = append(nodes, node{b, m, c})
 	}
 	for _, p := range nodes {

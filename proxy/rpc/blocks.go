@@ -2,38 +2,55 @@ package rpc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/proxy/member"
 )
 
 // clusterBlocks is a blockstore with the blocks of all peers. It reads a missing block from all
 // other peers at once. Commands that write must not use it, because they would skip blocks that
 // only another peer has.
+//
+// It does not use the block exchange, which carries no blocks above 4 MiB and names no unreachable
+// peers.
 type clusterBlocks struct {
 	blockstore.GCBlockstore // this node's
-	members                 members
+	peers                   member.Peers
 	asking                  chan struct{} // has a token for every block that is asked for
+
+	get    *ask.Question[blockArg, []byte]
+	remove *ask.Question[blockArg, struct{ Error string }]
+	has    *ask.Question[[]byte, []byte] // a CID in each line; the answer has 1 or 0 for each
+}
+
+// blockArg is the argument of a command about a block.
+type blockArg struct {
+	Cid api.Cid `json:"arg"`
 }
 
 // maxAsking limits the blocks that are requested from other peers at a time.
 const maxAsking = 64
 
 func newClusterBlocks(own blockstore.GCBlockstore, peers member.Peers) *clusterBlocks {
-	return &clusterBlocks{GCBlockstore: own, members: members{member.Group{Peers: peers}},
-		asking: make(chan struct{}, maxAsking)}
+	b := &clusterBlocks{GCBlockstore: own, peers: peers, asking: make(chan struct{}, maxAsking)}
+	b.get = ask.New[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true", ask.Timeout, nil)
+	b.remove = ask.New[blockArg, struct{ Error string }](peers,
+		"/node/api/v0/block/rm?force=true", ask.Timeout, nil) // no error without the block
+	b.has = ask.New(peers, "/node/has", ask.Timeout, b.answerHas)
+	return b
 }
 
 // Get returns a block that any peer has.
@@ -43,8 +60,7 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 		return block, err
 	}
 	return askOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
-		query := url.Values{"arg": {c.String()}, "offline": {"true"}}
-		data, err := b.members.Ask(ctx, id, "/api/v0/block/get", query, nil)
+		data, err := b.get.Ask(ctx, id, blockArg{api.NewCid(c)})
 		if err != nil {
 			return nil, err
 		}
@@ -75,8 +91,8 @@ func (b *clusterBlocks) Has(ctx context.Context, c cid.Cid) (bool, error) {
 		return here, err
 	}
 	_, err = askOthers(ctx, b, errNoBlock, func(ctx context.Context, id peer.ID) (bool, error) {
-		has, err := b.members.has(ctx, id, []cid.Cid{c})
-		if err == nil && !has[0] {
+		absent, err := b.absentOn(ctx, id, []cid.Cid{c})
+		if len(absent) > 0 {
 			err = errNoBlock
 		}
 		return err == nil, err
@@ -87,15 +103,59 @@ func (b *clusterBlocks) Has(ctx context.Context, c cid.Cid) (bool, error) {
 	return err == nil, err
 }
 
+// absentOn returns the blocks of a batch that a peer lacks.
+func (b *clusterBlocks) absentOn(ctx context.Context, id peer.ID,
+	batch []cid.Cid) (absent []cid.Cid, err error) {
+	if len(batch) == 0 {
+		return nil, nil
+	}
+	var lines []byte
+	for _, c := range batch {
+		lines = fmt.Appendln(lines, c)
+	}
+	marks, err := b.has.Ask(ctx, id, lines)
+	if err != nil {
+		return nil, err
+	}
+	if len(marks) != len(batch) {
+		return nil, fmt.Errorf("peer %s answers for %d of %d blocks", id, len(marks), len(batch))
+	}
+	for i, mark := range marks {
+		if mark != '1' {
+			absent = append(absent, batch[i])
+		}
+	}
+	return absent, nil
+}
+
+func (b *clusterBlocks) answerHas(ctx context.Context, lines []byte) (marks []byte, err error) {
+	for text := range strings.FieldsSeq(string(lines)) {
+		has := false
+		c, err := cid.Decode(text)
+		if err == nil {
+			has, err = b.GCBlockstore.Has(ctx, c)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("look for block %s: %w", text, err)
+		}
+		mark := byte('0')
+		if has {
+			mark = '1'
+		}
+		marks = append(marks, mark)
+	}
+	return marks, nil
+}
+
 // errNoBlock means that a peer does not have a block.
 var errNoBlock = errors.New("the block is not on this peer")
 
-// askOthers calls ask for all other peers at once and returns the first success. Without any it
+// askOthers calls f for all other peers at once and returns the first success. Without any it
 // returns absent, and reports unreachable peers as missing.
 func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
-	ask func(context.Context, peer.ID) (T, error)) (T, error) {
+	f func(context.Context, peer.ID) (T, error)) (T, error) {
 	var none T
-	others, err := b.members.Others(ctx)
+	others, err := member.Others(ctx, b.peers)
 	if err != nil {
 		return none, err
 	}
@@ -108,35 +168,35 @@ func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan T, len(others))
-	member.Each(others, func(id peer.ID) error {
-		answer, err := ask(ctx, id)
+	ask.Each(others, func(id peer.ID) error {
+		answer, err := f(ctx, id)
 		switch {
 		case err == nil:
 			found <- answer
 			cancel() // the other requests
-		case ctx.Err() == nil && errors.Is(err, member.ErrUnreachable):
+		case ctx.Err() == nil && errors.Is(err, ask.ErrUnreachable):
 			member.ReportMissing(ctx, id)
 		}
 		return nil
 	})
-	select {
-	case answer := <-found:
-		return answer, nil
-	default:
+	if len(found) > 0 {
+		return <-found, nil
 	}
-	if ctx.Err() != nil {
-		return none, ctx.Err()
-	}
-	return none, absent
+	return none, cmp.Or(ctx.Err(), absent)
 }
 
 // DeleteBlock removes the block from every peer. Each peer refuses if the pinset needs the block.
 func (b *clusterBlocks) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	ids, err := member.Everyone(ctx, b.members.Peers)
-	if err != nil {
-		return err
+	answers, err := b.remove.All(ctx, blockArg{api.NewCid(c)})
+	errs := []error{err}
+	for _, a := range answers {
+		if a.Fault != nil {
+			errs = append(errs, fmt.Errorf("a peer may still have the block: %w", a.Fault))
+		} else if a.Said.Error != "" {
+			errs = append(errs, errors.New(a.Said.Error))
+		}
 	}
-	return joinTexts(member.Each(ids, func(id peer.ID) error { return b.deleteOn(ctx, id, c) }))
+	return joinTexts(errs)
 }
 
 // joinTexts joins errors in one line, without duplicates.
@@ -151,22 +211,6 @@ func joinTexts(errs []error) error {
 		return nil
 	}
 	return errors.New(strings.Join(texts, "; "))
-}
-
-func (b *clusterBlocks) deleteOn(ctx context.Context, id peer.ID, c cid.Cid) error {
-	query := url.Values{"arg": {c.String()}, "force": {"true"}} // no error without the block
-	answer, err := b.members.Ask(ctx, id, "/api/v0/block/rm", query, nil)
-	if err != nil {
-		return fmt.Errorf("a peer may still have the block: %w", err)
-	}
-	var removed struct{ Error string }
-	if err := json.Unmarshal(answer, &removed); err != nil {
-		return fmt.Errorf("read the answer of peer %s: %w", id, err)
-	}
-	if removed.Error != "" {
-		return errors.New(removed.Error)
-	}
-	return nil
 }
 
 // GCLock does nothing, because each peer takes its own lock for its own blocks. Holding one peer's

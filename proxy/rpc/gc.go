@@ -14,6 +14,7 @@ import (
 	corecommands "github.com/ipfs/kubo/core/commands"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -67,7 +68,7 @@ func (c *collection) run(id peer.ID) error {
 	req.Body, req.ContentLength = http.NoBody, 0
 	resp, err := c.peers.Transport().RoundTrip(req)
 	if err != nil {
-		return fmt.Errorf("%w: %w", member.ErrUnreachable, err)
+		return fmt.Errorf("%w: %w", ask.ErrUnreachable, err)
 	}
 	defer resp.Body.Close()
 	switch {

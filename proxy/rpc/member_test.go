@@ -56,7 +56,7 @@ func TestAuthorizationsHoldForTheWholeCluster(t *testing.T) {
 		{"garbage collection", here.Command("repo/gc", nil), []string{"Authorization", "Bearer token"},
 			http.StatusOK},
 		{"garbage collection without token", here.Command("repo/gc", nil), nil, http.StatusForbidden},
-		{"path for members", here.URL + member.NodePath + "/api/v0/id", nil, http.StatusUnauthorized},
+		{"path for members", here.URL + nodePath + "/api/v0/id", nil, http.StatusUnauthorized},
 	} {
 		if reply := proxytest.Ask(t, http.MethodPost, c.target, nil,
 			c.header...); reply.StatusCode != c.want {

@@ -6,9 +6,6 @@ import (
 	"github.com/underlay/underlay/proxy/member"
 )
 
-// members calls the other members of the cluster.
-type members struct{ member.Group }
-
 // named returns the peer that a request names. For repo/stat a query parameter may name it too.
 func named(r *http.Request) string {
 	name := member.Named(r)
@@ -16,4 +13,17 @@ func named(r *http.Request) string {
 		name = r.URL.Query().Get("peer")
 	}
 	return name
+}
+
+// nodePath is the prefix under which members run commands on each other's own node.
+const nodePath = "/node"
+
+// serveMembers serves other members: the requests of their clients, and commands on this peer's
+// own node.
+func serveMembers(o Options, forClients, own http.Handler) {
+	o.Peers.Handle("/", forClients)
+	o.Peers.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
+	o.Peers.Handle(nodePath+"/", http.StripPrefix(nodePath, own))
+	o.Peers.Handle(filesPath, o.Files)
+	o.Peers.Handle(aheadPath, o.Ahead)
 }

@@ -42,10 +42,9 @@ type Options struct {
 // the client connects to.
 type API struct {
 	Clients http.Handler // for authorized clients
-	Members http.Handler // for members of the cluster only, which may act for their clients
 }
 
-// New makes the RPC API of a peer.
+// New makes the RPC API of a peer, and serves it to the other members.
 func New(o Options) (*API, error) {
 	kubo, err := newKubo(o)
 	if err != nil {
@@ -68,7 +67,7 @@ func New(o Options) (*API, error) {
 	own = withKeys(kubo, nodes, o.Keys, own)
 	files := &filesAPI{files: o.Files, kubo: kubo, node: nodes.own, all: nodes.cluster}
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
-		members: blocks.members}
+		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
 		return settings.use(consistency.With(
 			withAcks(announceUploads(o.Ahead, requirePinset(o.Pinset, files.use(next))))))
@@ -88,31 +87,9 @@ func New(o Options) (*API, error) {
 	whole["stats/repo"] = whole["repo/stat"]
 	whole[""] = common(byBlocks(own, withLinkCache(cluster)))
 	addressed := member.Address(o.Peers, named, alone, whole, o.Logger)
-	return &API{
-		Clients: checkOptions(checkDials(o.Dials, o.Node.DNSResolver,
-			blocks.members.routeReplace(routeFiles(o.Files, addressed)))),
-		Members: memberMux(o, addressed, map[string]http.Handler{
-			"/":          withLinkCache(members),
-			statPath:     alone["repo/stat"],
-			hasPath:      serveHas(o.Node.Blockstore),
-			linksPath:    serveLinks(links.own),
-			settingsPath: serveSync(o.Settings),
-		}),
-	}, nil
-}
-
-// memberMux serves requests of other members: those of their clients, and those for this peer's own
-// node, below member.NodePath.
-func memberMux(o Options, forClients http.Handler, node map[string]http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", forClients)
-	mux.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
-	mux.Handle(filesPath, o.Files)
-	mux.Handle(aheadPath, o.Ahead)
-	for path, handler := range node {
-		mux.Handle(member.NodePath+path, http.StripPrefix(member.NodePath, handler))
-	}
-	return mux
+	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
+	return &API{Clients: checkOptions(checkDials(o.Dials, o.Node.DNSResolver,
+		routeReplace(o.Peers, routeFiles(o.Files, addressed))))}, nil
 }
 
 // nodes are copies of the embedded node. Kubo's commands run on them, and see the blocks and pins

@@ -96,7 +96,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	if err != nil {
 		t.Fatalf("make RPC API: %v", err)
 	}
-	proxytest.Serve(t, calls, rpc.Members, time.Second)
+	proxytest.Serve(t, calls, r.self, time.Second)
 	network.Reach(r.self, calls.Addr().String())
 	guard := proxytest.NewGuard(t, r.self, access.Options{Kubo: conf.API.Authorizations,
 		Terms: access.Terms{Open: true}})

@@ -9,10 +9,9 @@ import (
 	"time"
 
 	"github.com/ipfs/kubo/core"
-	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/proxy/consistency"
-	"github.com/underlay/underlay/proxy/member"
 )
 
 // Settings is the configuration of this peer's node. Most of it is shared by all peers.
@@ -25,7 +24,6 @@ type Settings interface {
 }
 
 const (
-	settingsPath     = "/settings"     // makes a peer sync its settings
 	settingsPatience = 2 * time.Second // longest wait of a change for the other peers
 	maxSettings      = 4 << 20         // bytes in the body of a change
 )
@@ -37,7 +35,7 @@ type settingsAPI struct {
 	node     *core.IpfsNode
 	own      http.Handler // serves reads
 	settings Settings
-	members  members
+	sync     *ask.Question[struct{}, struct{}]
 }
 
 // use serves commands that read or change the settings, and passes the others to next.
@@ -87,7 +85,7 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if changed {
-		s.syncOthers(r.Context())
+		_, _ = s.sync.Others(r.Context(), struct{}{})
 	}
 	done.replay(w)
 }
@@ -114,26 +112,9 @@ func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording
 	return record(s.own, dry)
 }
 
-// syncOthers waits until the other peers have the new settings, up to settingsPatience. Peers that
-// miss it sync before their next read of settings.
-func (s settingsAPI) syncOthers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, settingsPatience)
-	defer cancel()
-	others, err := s.members.Others(ctx)
-	if err != nil {
-		return // the others sync later
-	}
-	member.Each(others, func(id peer.ID) error {
-		_, err := s.members.Ask(ctx, id, settingsPath, nil, nil)
-		return err
-	})
-}
-
-// serveSync answers syncOthers.
-func serveSync(s Settings) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := s.Sync(r.Context()); err != nil {
-			writeFailure(w, err)
-		}
-	})
+// newSync returns the question that a peer answers when it has the newest settings. Peers that miss
+// it sync before their next read of settings.
+func newSync(o Options) *ask.Question[struct{}, struct{}] {
+	return ask.New(o.Peers, "/node/settings", settingsPatience,
+		func(ctx context.Context, none struct{}) (struct{}, error) { return none, o.Settings.Sync(ctx) })
 }

@@ -11,13 +11,14 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/proxy/member"
 )
 
 // routeReplace sends a configuration for config/replace to the peer that it came from, because it
 // contains settings of that peer alone. Otherwise a client that reads, edits and replaces it could
 // hit two different peers. A request that names a peer goes there.
-func (m members) routeReplace(next http.Handler) http.Handler {
+func routeReplace(peers member.Peers, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if commandOf(r) != "config/replace" || r.Header.Get(member.Header) != "" {
 			next.ServeHTTP(w, r)
@@ -29,7 +30,8 @@ func (m members) routeReplace(next http.Handler) http.Handler {
 			return
 		}
 		r = r.Clone(r.Context())
-		if owner := m.memberOfNode(r.Context(), nodeOf(r.Header.Get("Content-Type"), body)); owner != "" {
+		node := nodeOf(r.Header.Get("Content-Type"), body)
+		if owner := memberOfNode(r.Context(), peers, node); owner != "" {
 			r.Header.Set(member.Header, owner.String())
 		}
 		if len(body) > 0 {
@@ -56,18 +58,15 @@ func nodeOf(contentType string, body []byte) string {
 
 // memberOfNode returns the other member whose node has the given ID, or "". A peer and its node
 // have different IDs.
-func (m members) memberOfNode(ctx context.Context, node string) peer.ID {
-	others, err := m.Others(ctx)
-	if node == "" || err != nil {
+func memberOfNode(ctx context.Context, peers member.Peers, node string) peer.ID {
+	if node == "" {
 		return ""
 	}
-	for i, is := range member.Each(others, func(id peer.ID) bool {
-		raw, err := m.Ask(ctx, id, "/api/v0/id", nil, nil)
-		var answer struct{ ID string }
-		return err == nil && json.Unmarshal(raw, &answer) == nil && answer.ID == node
-	}) {
-		if is {
-			return others[i]
+	id := ask.New[struct{}, struct{ ID string }](peers, "/node/api/v0/id", ask.Timeout, nil)
+	answers, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
+	for _, a := range answers {
+		if a.Said.ID == node {
+			return a.ID
 		}
 	}
 	return ""

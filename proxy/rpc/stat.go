@@ -2,26 +2,21 @@ package rpc
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/bits"
 	"net/http"
-	"net/url"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/ipfs/kubo/repo"
-	"github.com/libp2p/go-libp2p/core/peer"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/nodecopy"
 	"github.com/underlay/underlay/proxy/member"
 )
-
-const statPath = "/api/v0/repo/stat"
 
 // Sizer returns the size of a repository and the size it can grow to, which kubo takes from its
 // settings.
@@ -67,8 +62,10 @@ func statHere(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
 // statCluster serves repo/stat for the cluster: the sizes and blocks of all peers as those of one
 // node.
 func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
+	size := ask.New[struct{}, corerepo.SizeStat](o.Peers, "/node/api/v0/repo/stat?size-only=true",
+		ask.Timeout, nil)
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
-		sizes, err := blocks.members.sizes(r.Context(), o.Copies)
+		sizes, err := askSizes(r.Context(), size, o.Copies)
 		if err != nil {
 			return nil, err
 		}
@@ -79,32 +76,18 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 	})
 }
 
-// sizes returns the combined size of all peers. It reports peers that do not answer as missing.
-func (m members) sizes(ctx context.Context, copies int) (corerepo.SizeStat, error) {
-	ids, err := member.Everyone(ctx, m.Peers)
-	if err != nil {
-		return corerepo.SizeStat{}, err
-	}
-	type answer struct {
-		corerepo.SizeStat
-		err error
-	}
-	answers := member.Each(ids, func(id peer.ID) (a answer) {
-		raw, err := m.Ask(ctx, id, statPath, url.Values{"size-only": {"true"}}, nil)
-		if err == nil {
-			err = json.Unmarshal(raw, &a.SizeStat)
-		}
-		a.err = err
-		return a
-	})
+// askSizes returns the combined size of all peers. It reports peers that do not answer as missing.
+func askSizes(ctx context.Context, size *ask.Question[struct{}, corerepo.SizeStat],
+	copies int) (corerepo.SizeStat, error) {
+	answers, err := size.All(ctx, struct{}{})
 	var known []corerepo.SizeStat
-	for i, a := range answers {
-		if a.err != nil {
-			member.ReportMissing(ctx, ids[i])
-			err = a.err
+	for _, a := range answers {
+		if a.Fault != nil {
+			member.ReportMissing(ctx, a.ID)
+			err = a.Fault
 			continue
 		}
-		known = append(known, a.SizeStat)
+		known = append(known, a.Said)
 	}
 	if len(known) == 0 {
 		return corerepo.SizeStat{}, fmt.Errorf("measure the peers' repositories: %w", err)

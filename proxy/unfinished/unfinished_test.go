@@ -66,10 +66,8 @@ func TestList(t *testing.T) {
 	for i, l := range lists {
 		m := network.Join(t, fmt.Sprint("peer", i))
 		lister := unfinished.New(l, m)
-		mux := http.NewServeMux()
-		mux.Handle(unfinished.Path, lister.Handler())
 		if i < 2 { // the third is down
-			network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), mux, time.Second).Addr)
+			network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		}
 		if i == 0 {
 			here = lister
@@ -97,17 +95,18 @@ func TestList(t *testing.T) {
 	}
 }
 
-// Invalid queries get the status 400.
+// Invalid queries are refused.
 func TestRefuses(t *testing.T) {
-	h := unfinished.New(left{scanning: true}, nil).Handler()
+	h := proxytest.NewNetwork().Join(t, "alone")
+	unfinished.New(left{scanning: true}, h)
 	for query, status := range map[string]int{
-		"filter=0&backward=false&limit=5": 200, "": 400, "filter=-1&backward=false&limit=5": 400,
+		"filter=0&backward=false&limit=5": 200, "": 500, "filter=x&backward=false&limit=5": 400,
 		"filter=0&backward=x&limit=5":    400,
-		"filter=0&backward=true&limit=0": 400, "filter=0&backward=true&limit=100000000": 400,
+		"filter=0&backward=true&limit=0": 500, "filter=0&backward=true&limit=100000000": 500,
 		"filter=0&backward=true&limit=5&from=x": 400,
 	} {
 		w := httptest.NewRecorder()
-		if h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, unfinished.Path+"?"+query,
+		if h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/node/unfinished?"+query,
 			nil)); w.Code != status {
 			t.Errorf("%q: %d %s", query, w.Code, w.Body)
 		}

@@ -36,7 +36,7 @@ func (n *Network) Join(t testing.TB, name string) Member {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.names[id] = name
-	return Member{id, n}
+	return Member{id, new(sync.Map), n}
 }
 
 // Reach sets the address at which a member serves the others. Without one it is down.
@@ -62,7 +62,8 @@ func (n *Network) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 
 // Member is one peer's view of the network.
 type Member struct {
-	id peer.ID
+	id     peer.ID
+	routes *sync.Map // handlers by pattern
 	*Network
 }
 
@@ -82,4 +83,16 @@ func (Member) Now() time.Time { return time.Now() }
 // Transport implements member.Peers.
 func (m Member) Transport() http.RoundTripper {
 	return &http.Transport{DialContext: m.dial, DisableKeepAlives: true, DisableCompression: true}
+}
+
+// Handle implements member.Peers. A later handler of a pattern replaces the earlier one.
+func (m Member) Handle(pattern string, h http.Handler) { m.routes.Store(pattern, h) }
+
+// ServeHTTP answers the other members.
+func (m Member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	mux := http.NewServeMux()
+	for pattern, h := range m.routes.Range {
+		mux.Handle(pattern.(string), h.(http.Handler))
+	}
+	mux.ServeHTTP(w, r)
 }
