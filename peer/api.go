@@ -84,11 +84,10 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	added := &api.ID{}
-	if err := a.peer.cluster.CallContext(ctx, id, "Cluster", "ID", struct{}{}, added); err != nil {
-		return &api.ID{ID: id, ClusterPeers: members,
-			Error: fmt.Sprintf("a member, but not reached: %v", err)}, nil
+	added, err := a.peer.ask.id.Ask(ctx, id, struct{}{})
+	if err != nil {
+		added = api.ID{ID: id, Error: fmt.Sprintf("a member, but not reached: %v", err)}
 	}
 	added.ClusterPeers = members
-	return added, nil
+	return &added, nil
 }

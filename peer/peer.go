@@ -14,7 +14,6 @@ import (
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -28,6 +27,7 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ahead"
 	"github.com/underlay/underlay/peer/certs"
+	"github.com/underlay/underlay/peer/compat"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/files"
@@ -134,7 +134,7 @@ type Peer struct {
 	pinset     *pins.Pinset
 	placement  *placement.Placement
 	others     *members.Others
-	cluster    *rpc.Client // of ClusterService
+	ask        questions
 	tuning     atomic.Pointer[Tuning]
 
 	collections collections
@@ -190,7 +190,7 @@ func open(ctx context.Context, o Options) (_ *Peer, err error) {
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
 		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
 		p.openPlacement, p.answerOthers, p.openFound,
-		p.openCalls, p.openAhead, p.openFiles, p.openClusterCalls, p.openLeaving, p.openOutages,
+		p.openCalls, p.openAhead, p.openFiles, p.openQuestions, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -315,6 +315,7 @@ func (p *Peer) openPins(context.Context) error {
 func (p *Peer) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.others.Serve(ctx) })
+	g.Go(func() error { return compat.Gossip(ctx, p.host, p.others, p.logger) })
 	g.Go(func() error { return p.awaitForeign(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })

@@ -191,7 +191,12 @@ func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func inURL[Q any]() bool   { return reflect.TypeFor[Q]().Kind() == reflect.Struct }
+// inURL reports whether Q is a struct without a JSON form of its own, as CIDs have.
+func inURL[Q any]() bool {
+	t := reflect.TypeFor[Q]()
+	return t.Kind() == reflect.Struct && !t.Implements(reflect.TypeFor[json.Marshaler]())
+}
+
 func isEmpty[A any]() bool { return reflect.TypeFor[A]() == reflect.TypeFor[struct{}]() }
 
 func encode(v any) ([]byte, error) {

@@ -2,12 +2,11 @@ package ipfs
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
-	blocks "github.com/ipfs/go-block-format"
+	kubopath "github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/coreapi"
@@ -16,8 +15,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"golang.org/x/sys/unix"
-
-	kubopath "github.com/ipfs/boxo/path"
 )
 
 // Connector describes the embedded node in the types of IPFS Cluster.
@@ -121,54 +118,4 @@ func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
 			"be pinned", path)
 	}
 	return api.NewCid(resolved.RootCid()), nil
-}
-
-// putBatch is the number of blocks per write in BlockStream. Each batch costs one sync of the disk.
-const putBatch = 64
-
-// BlockStream stores blocks as they arrive. It checks every block against its CID.
-func (c *Connector) BlockStream(ctx context.Context, in <-chan api.NodeWithMeta) error {
-	defer c.node.Blockstore.PinLock(ctx).Unlock(ctx)
-	err := c.storeBlocks(ctx, in)
-	if err != nil {
-		for range in { // the sender waits until its channel is drained
-		}
-	}
-	return err
-}
-
-func (c *Connector) storeBlocks(ctx context.Context, in <-chan api.NodeWithMeta) error {
-	batch := make([]blocks.Block, 0, putBatch)
-	flush := func() error {
-		if err := c.node.Blocks.AddBlocks(ctx, batch); err != nil {
-			return fmt.Errorf("store blocks: %w", err)
-		}
-		batch = batch[:0]
-		return nil
-	}
-	for n := range in {
-		block, err := verifiedBlock(n)
-		if err != nil {
-			return err
-		}
-		if batch = append(batch, block); len(batch) == putBatch {
-			if err := flush(); err != nil {
-				return err
-			}
-		}
-	}
-	return flush()
-}
-
-var errBlockMismatch = errors.New("the content does not hash to the CID")
-
-func verifiedBlock(n api.NodeWithMeta) (blocks.Block, error) {
-	sum, err := n.Cid.Prefix().Sum(n.Data)
-	if err != nil {
-		return nil, fmt.Errorf("hash block %s: %w", n.Cid, err)
-	}
-	if !sum.Equals(n.Cid.Cid) {
-		return nil, fmt.Errorf("store block %s: %w", n.Cid, errBlockMismatch)
-	}
-	return blocks.NewBlockWithCid(n.Data, n.Cid.Cid)
 }

@@ -166,6 +166,11 @@ func (p *Others) LatestMetrics(ctx context.Context, name string) []api.Metric {
 	return found
 }
 
+// OwnMetrics returns the metrics of this peer.
+func (p *Others) OwnMetrics(ctx context.Context) []api.Metric {
+	return sign{p.hello(ctx), time.Now()}.metrics(p.o.Host.ID())
+}
+
 // pingMetric shows that a member is alive, and names its node.
 const pingMetric = "ping"
 

@@ -19,6 +19,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/peer/compat/blockfiles"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -147,7 +148,7 @@ func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int
 // read returns a block after checking its hash. A damaged one is recorded as missing.
 func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, error) {
 	data, err := repo.Get(hash)
-	if err != nil || check(hash, data) == nil {
+	if err != nil || blockfiles.Check(hash, data) == nil {
 		return data, err
 	}
 	a.damaged.Store(copyIn{repo.Dir, string(hash)}, true)

@@ -6,6 +6,6 @@
 // is needed it removes cached blocks, oldest first. A block is cached if only contexts of
 // ForVisitor have used it.
 //
-// Start reading at store.go. space.go has the limits, older.go the earlier formats, and adopted.go
-// the repositories of kubo.
+// Start reading at store.go. space.go has the limits, and adopted.go the repositories of kubo.
+// Package blockfiles reads the earlier formats.
 package blocks

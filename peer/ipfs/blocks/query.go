@@ -37,8 +37,8 @@ func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result)
 		}
 		return send(r)
 	}
-	if s.older.any() {
-		err := s.older.from.Each(ctx, func(key datastore.Key, size int) error {
+	if s.older.Any() {
+		err := s.older.Each(ctx, func(key datastore.Key, size int) error {
 			hash, err := hashOf(key)
 			if err != nil {
 				return err
@@ -48,7 +48,7 @@ func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result)
 			}
 			return sendOne(key, size)
 		})
-		if err != nil && s.older.any() { // otherwise all have moved
+		if err != nil && s.older.Any() { // otherwise all have moved
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/peer/compat/blockfiles"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -35,7 +36,7 @@ type Store struct {
 	Relief  Relief // for writers of kept blocks
 	space   *space
 	note    func(context.Context, error) error
-	older   *older // nil when everything is in packs
+	older   *blockfiles.Mover // nil when everything is in packs
 }
 
 var (
@@ -55,7 +56,7 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s.space.store = s.Store
-	if s.older, err = openOlder(o, s.Store); err != nil {
+	if s.older, err = blockfiles.Move(o.Repo, s.Store, o.Logger); err != nil {
 		return nil, errors.Join(err, s.Store.Close())
 	}
 	s.Adopted = openAdopted(o, s.Store)
@@ -64,7 +65,7 @@ func Open(o Options) (*Store, error) {
 
 // Close syncs and closes the store. It may be called twice.
 func (s *Store) Close() error {
-	return errors.Join(s.older.close(), s.Adopted.close(), s.Store.Close())
+	return errors.Join(s.older.Close(), s.Adopted.close(), s.Store.Close())
 }
 
 func hashOf(key datastore.Key) (multihash.Multihash, error) {
@@ -87,7 +88,7 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	}
 	return look(s, hash, func() ([]byte, error) {
 		return s.Store.Get(classOf(ctx), hash)
-	}, s.older.get, s.Adopted.get)
+	}, s.older.Get, s.Adopted.get)
 }
 
 // GetSize returns the block's size, or datastore.ErrNotFound.
@@ -96,7 +97,7 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	return look(s, hash, func() (int, error) { return s.Size(classOf(ctx), hash) }, s.older.size,
+	return look(s, hash, func() (int, error) { return s.Size(classOf(ctx), hash) }, s.older.Size,
 		s.Adopted.size)
 }
 
@@ -105,8 +106,8 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	older, adopted func(multihash.Multihash) (T, error)) (T, error) {
 	v, err := packed()
-	if errors.Is(err, packs.ErrNotFound) && s.older.any() {
-		if v, err = older(hash); errors.Is(err, datastore.ErrNotFound) || !s.older.any() {
+	if errors.Is(err, packs.ErrNotFound) && s.older.Any() {
+		if v, err = older(hash); errors.Is(err, datastore.ErrNotFound) || !s.older.Any() {
 			v, err = packed()
 		}
 	}
@@ -168,7 +169,7 @@ func (s *Store) Delete(_ context.Context, key datastore.Key) error {
 	if err := s.Adopted.refuseDelete(hash); err != nil {
 		return err
 	}
-	return s.older.remove(hash, s.Store.Delete)
+	return s.older.Remove(hash, s.Store.Delete)
 }
 
 // Sync returns when every block that was put before is on the disk.
@@ -185,6 +186,6 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 
 // DiskUsage returns how many bytes the blocks take.
 func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
-	older, err := s.older.usage(ctx)
+	older, err := s.older.Usage(ctx)
 	return uint64(s.Stats().Used()) + older, err
 }

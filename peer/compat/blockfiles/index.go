@@ -103,7 +103,7 @@ func checkNoFiles(dir string) error {
 }
 
 // find returns the entry of a block, or datastore.ErrNotFound.
-func (s *Store) find(key datastore.Key) (entry, error) {
+func (s *store) find(key datastore.Key) (entry, error) {
 	raw, closer, err := s.db.Get(blockKey(key))
 	if errors.Is(err, pebble.ErrNotFound) || pebble.IsCorruptionError(err) {
 		return entry{}, datastore.ErrNotFound
@@ -116,7 +116,7 @@ func (s *Store) find(key datastore.Key) (entry, error) {
 }
 
 // eachEntry calls f for every block in the index.
-func (s *Store) eachEntry(f func(datastore.Key, int) error) error {
+func (s *store) eachEntry(f func(datastore.Key, int) error) error {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyBlock},
 		UpperBound: []byte{keyBlock + 1}})
 	if err != nil {

@@ -32,7 +32,7 @@ func Exists(repo string) (bool, error) {
 
 // Remove closes a store without blocks and removes its files. It first renames each directory,
 // because the next start would refuse one with missing files.
-func (s *Store) Remove() error {
+func (s *store) Remove() error {
 	err := s.Close()
 	for _, dir := range dirs(s.dir) {
 		if err == nil {

@@ -1,5 +1,5 @@
-// Package blockfiles reads the blocks that builds of format 1 have stored, until they have moved to
-// another store. It removes blocks, but stores none.
+// Package blockfiles reads the blocks that builds of format 1 have stored, and moves them into
+// packs in the background.
 //
 // Large blocks are in a few long files, small ones in Pebble, which also knows where the large ones
 // are. Still earlier builds have stored blocks in flatfs.
@@ -7,7 +7,7 @@
 // Promise: a block that cannot be read counts as absent. Files that lack their index are left
 // alone.
 //
-// Start reading at store.go; index.go has the format.
+// Start reading at [Move]. store.go reads the blocks, and index.go has their format.
 package blockfiles
 
 import (
@@ -36,8 +36,8 @@ const (
 
 var errClosed = errors.New("the store of earlier blocks is closed")
 
-// Store has the blocks of an earlier build. Its methods may be called from any goroutine.
-type Store struct {
+// store has the blocks of an earlier build. Its methods may be called from any goroutine.
+type store struct {
 	dir  string
 	flat *flatfs.Datastore
 	db   *pebble.DB
@@ -47,8 +47,8 @@ type Store struct {
 	users  sync.WaitGroup
 }
 
-// Open opens the blocks of the repository in dir.
-func Open(dir string) (*Store, error) {
+// open opens the blocks of the repository in dir.
+func open(dir string) (*store, error) {
 	flat, err := flatfs.CreateOrOpen(filepath.Join(dir, flatDir), flatfs.IPFS_DEF_SHARD, false)
 	if err != nil {
 		return nil, fmt.Errorf("open flatfs: %w", err)
@@ -57,11 +57,11 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open index: %w", err), flat.Close())
 	}
-	return &Store{dir: dir, flat: flat, db: db}, nil
+	return &store{dir: dir, flat: flat, db: db}, nil
 }
 
 // Close waits for the store's users. It may be called twice.
-func (s *Store) Close() error {
+func (s *store) Close() error {
 	s.mu.Lock()
 	closed := s.closed
 	s.closed = true
@@ -74,7 +74,7 @@ func (s *Store) Close() error {
 }
 
 // use returns errClosed, or calls f while the store stays open.
-func (s *Store) use(f func() error) error {
+func (s *store) use(f func() error) error {
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *Store) use(f func() error) error {
 }
 
 // Get returns a block, or datastore.ErrNotFound. Its content may be damaged.
-func (s *Store) Get(ctx context.Context, key datastore.Key) (value []byte, err error) {
+func (s *store) Get(ctx context.Context, key datastore.Key) (value []byte, err error) {
 	err = s.use(func() error {
 		e, err := s.find(key)
 		if errors.Is(err, datastore.ErrNotFound) {
@@ -103,7 +103,7 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) (value []byte, err e
 }
 
 // GetSize returns the size of a block, or datastore.ErrNotFound.
-func (s *Store) GetSize(ctx context.Context, key datastore.Key) (size int, err error) {
+func (s *store) GetSize(ctx context.Context, key datastore.Key) (size int, err error) {
 	err = s.use(func() error {
 		e, err := s.find(key)
 		if errors.Is(err, datastore.ErrNotFound) {
@@ -117,7 +117,7 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (size int, err e
 }
 
 // read returns the content of an entry.
-func (s *Store) read(e entry) ([]byte, error) {
+func (s *store) read(e entry) ([]byte, error) {
 	if e.at.length == 0 {
 		return e.content, nil
 	}
@@ -135,13 +135,13 @@ func (s *Store) read(e entry) ([]byte, error) {
 	return nil, err
 }
 
-func (s *Store) path(file uint32) string {
+func (s *store) path(file uint32) string {
 	return filepath.Join(s.dir, fileDir, fmt.Sprintf("%08d%s", file, fileSuffix))
 }
 
 // Delete removes a block, if it is here, and frees its space. After a power cut it may be back
 // without content.
-func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
+func (s *store) Delete(ctx context.Context, key datastore.Key) error {
 	return s.use(func() error {
 		e, err := s.find(key)
 		if errors.Is(err, datastore.ErrNotFound) {
@@ -167,7 +167,7 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 }
 
 // Each calls f for the blocks that exist at its start, with their sizes. f may remove them.
-func (s *Store) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
+func (s *store) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
 	return s.use(func() error {
 		if err := s.eachEntry(f); err != nil {
 			return err
@@ -193,7 +193,7 @@ func (s *Store) Each(ctx context.Context, f func(key datastore.Key, size int) er
 }
 
 // DiskUsage returns how many bytes the blocks take on the disk.
-func (s *Store) DiskUsage(ctx context.Context) (usage uint64, err error) {
+func (s *store) DiskUsage(ctx context.Context) (usage uint64, err error) {
 	err = s.use(func() error {
 		if usage, err = s.flat.DiskUsage(ctx); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package blocks
+package blockfiles
 
 import (
 	"bytes"
@@ -9,20 +9,20 @@ import (
 	"sync"
 
 	"github.com/ipfs/boxo/datastore/dshelp"
+	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/time/rate"
 
-	"github.com/underlay/underlay/peer/ipfs/blockfiles"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // movePace bounds the bytes per second that move into packs.
 const movePace = 64 << 20
 
-// older holds the blocks of formats before packs, until all have moved. A nil *older has none.
-type older struct {
-	from  *blockfiles.Store
+// Mover holds the blocks of formats before packs, until all have moved. A nil *Mover has none.
+type Mover struct {
+	from  *store
 	to    *packs.Store
 	log   *slog.Logger
 	stop  context.CancelFunc
@@ -35,17 +35,17 @@ type older struct {
 	empty bool
 }
 
-// openOlder opens the blocks of earlier formats in a repository, and starts to move them.
-func openOlder(o Options, to *packs.Store) (*older, error) {
-	if exists, err := blockfiles.Exists(o.Repo); !exists || err != nil {
+// Move opens the blocks of earlier formats in a repository, and starts to move them.
+func Move(repo string, to *packs.Store, logger *slog.Logger) (*Mover, error) {
+	if exists, err := Exists(repo); !exists || err != nil {
 		return nil, err
 	}
-	from, err := blockfiles.Open(o.Repo)
+	from, err := open(repo)
 	if err != nil {
 		return nil, fmt.Errorf("open blocks of an earlier format: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &older{from: from, to: to, log: o.Logger, stop: stop}
+	s := &Mover{from: from, to: to, log: logger, stop: stop}
 	s.moved.Go(func() {
 		if err := s.move(ctx); err != nil && ctx.Err() == nil {
 			s.log.Error("blocks of an earlier format stay where they are until the next start", "error", err)
@@ -54,8 +54,8 @@ func openOlder(o Options, to *packs.Store) (*older, error) {
 	return s, nil
 }
 
-// close stops the move. The next start continues it.
-func (s *older) close() error {
+// Close stops the move. The next start continues it.
+func (s *Mover) Close() error {
 	if s == nil {
 		return nil
 	}
@@ -64,8 +64,8 @@ func (s *older) close() error {
 	return s.from.Close()
 }
 
-// any reports whether blocks are left.
-func (s *older) any() bool {
+// Any reports whether blocks are left.
+func (s *Mover) Any() bool {
 	if s == nil {
 		return false
 	}
@@ -74,37 +74,23 @@ func (s *older) any() bool {
 	return !s.empty
 }
 
-// get returns a block after checking its hash, because the earlier formats have no checksums.
-func (s *older) get(hash multihash.Multihash) ([]byte, error) {
+// Get returns a block after checking its hash, because the earlier formats have no checksums.
+func (s *Mover) Get(hash multihash.Multihash) ([]byte, error) {
 	data, err := s.from.Get(context.Background(), dshelp.MultihashToDsKey(hash))
 	if err != nil {
 		return nil, err
 	}
-	return data, check(hash, data)
+	return data, Check(hash, data)
 }
 
-func check(hash multihash.Multihash, data []byte) error {
-	decoded, err := multihash.Decode(hash)
-	if err != nil {
-		return err
-	}
-	sum, err := multihash.Sum(data, decoded.Code, decoded.Length)
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(sum, hash) {
-		return datastore.ErrNotFound // a damaged block counts as absent
-	}
-	return nil
-}
-
-func (s *older) size(hash multihash.Multihash) (int, error) {
+// Size returns the size of a block.
+func (s *Mover) Size(hash multihash.Multihash) (int, error) {
 	return s.from.GetSize(context.Background(), dshelp.MultihashToDsKey(hash))
 }
 
-// remove deletes a block here and in the packs.
-func (s *older) remove(hash multihash.Multihash, packed func(multihash.Multihash) error) error {
-	if !s.any() {
+// Remove deletes a block here and in the packs.
+func (s *Mover) Remove(hash multihash.Multihash, packed func(multihash.Multihash) error) error {
+	if !s.Any() {
 		return packed(hash)
 	}
 	s.moving.Lock()
@@ -113,15 +99,21 @@ func (s *older) remove(hash multihash.Multihash, packed func(multihash.Multihash
 		packed(hash))
 }
 
-func (s *older) usage(ctx context.Context) (uint64, error) {
-	if !s.any() {
+// Each calls f for the blocks that have not moved yet, with their sizes.
+func (s *Mover) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
+	return s.from.Each(ctx, f)
+}
+
+// Usage returns the bytes on the disk.
+func (s *Mover) Usage(ctx context.Context) (uint64, error) {
+	if !s.Any() {
 		return 0, nil
 	}
 	return s.from.DiskUsage(ctx)
 }
 
 // move stores all blocks in packs, after checking their hashes, and then removes the earlier files.
-func (s *older) move(ctx context.Context) error {
+func (s *Mover) move(ctx context.Context) error {
 	s.log.Info("moving blocks of an earlier format into packs")
 	pace := rate.NewLimiter(movePace, movePace)
 	total := 0
@@ -143,7 +135,7 @@ func (s *older) move(ctx context.Context) error {
 }
 
 // pass moves the blocks of one listing and returns their number.
-func (s *older) pass(ctx context.Context, pace *rate.Limiter) (moved int, err error) {
+func (s *Mover) pass(ctx context.Context, pace *rate.Limiter) (moved int, err error) {
 	var some []datastore.Key
 	err = s.from.Each(ctx, func(key datastore.Key, _ int) error {
 		moved++
@@ -158,7 +150,7 @@ func (s *older) pass(ctx context.Context, pace *rate.Limiter) (moved int, err er
 }
 
 // moveSome removes blocks only after they are on the disk in a pack.
-func (s *older) moveSome(ctx context.Context, pace *rate.Limiter, some []datastore.Key) error {
+func (s *Mover) moveSome(ctx context.Context, pace *rate.Limiter, some []datastore.Key) error {
 	for _, key := range some {
 		if err := s.moveOne(ctx, pace, key); err != nil {
 			return fmt.Errorf("move block %s: %w", key, err)
@@ -177,12 +169,12 @@ func (s *older) moveSome(ctx context.Context, pace *rate.Limiter, some []datasto
 
 // moveOne stores a block in a pack, unless it was deleted meanwhile. A damaged one is recorded as
 // missing.
-func (s *older) moveOne(ctx context.Context, pace *rate.Limiter, key datastore.Key) error {
-	hash, err := hashOf(key)
+func (s *Mover) moveOne(ctx context.Context, pace *rate.Limiter, key datastore.Key) error {
+	hash, err := dshelp.DsKeyToMultihash(key)
 	if err != nil {
 		return err
 	}
-	size, err := s.copyOne(ctx, hash)
+	size, err := s.copyOne(hash)
 	if err != nil {
 		return err
 	}
@@ -190,19 +182,35 @@ func (s *older) moveOne(ctx context.Context, pace *rate.Limiter, key datastore.K
 }
 
 // copyOne returns the size of the block.
-func (s *older) copyOne(ctx context.Context, hash multihash.Multihash) (size int, err error) {
+func (s *Mover) copyOne(hash multihash.Multihash) (size int, err error) {
 	s.moving.Lock()
 	defer s.moving.Unlock()
-	if _, err := s.size(hash); errors.Is(err, datastore.ErrNotFound) {
+	if _, err := s.Size(hash); errors.Is(err, datastore.ErrNotFound) {
 		return 0, nil
 	}
-	data, err := s.get(hash)
+	data, err := s.Get(hash)
 	if errors.Is(err, datastore.ErrNotFound) {
 		s.log.Warn("a block of an earlier format is damaged", "block", hash.B58String())
-		return 0, s.to.Miss(codecOf(ctx), hash)
+		return 0, s.to.Miss(cid.Raw, hash)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return len(data), s.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: codecOf(ctx), Data: data})
+	return len(data), s.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
+}
+
+// Check returns datastore.ErrNotFound if data does not have the hash.
+func Check(hash multihash.Multihash, data []byte) error {
+	decoded, err := multihash.Decode(hash)
+	if err != nil {
+		return err
+	}
+	sum, err := multihash.Sum(data, decoded.Code, decoded.Length)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(sum, hash) {
+		return datastore.ErrNotFound // a damaged block counts as absent
+	}
+	return nil
 }

@@ -1,0 +1,19 @@
+// Package compat has the code that only members and data of earlier releases need.
+//
+// Peers of two successive releases form one cluster, so code for members can go one release after
+// the commit that replaced it. Code for stored data can go when a release stops opening that data.
+//
+//	part         needed for                                 of releases      can go
+//	calls.go     RPC calls in the form of IPFS Cluster      up to 9726211    after the next release
+//	upload.go    uploads that stream their blocks to us     before 68e77c9   now, with gossip.go
+//	gossip.go    members that learn our room by gossip      before 68e77c9   now, with upload.go
+//	blockfiles   blocks of format 1, see docs/concepts.md   before 68e77c9   with that format
+//
+// Some readers of old data need the private state of their package, and stay there:
+//
+//	upgradeSpec in peer/ipfs        repositories of format 1            before 68e77c9
+//	peer/pins/sharded.go            content that was added in shards    before 68e77c9
+//	Files.kubos in peer/files       the root of the node's own files    before db60209
+//	proxy/psa/earlier.go            pin requests without claims         before 3cfca05
+//	cmd/underlay/gatewaydefault.go  gateways that are public by default before 46713bc
+package compat
