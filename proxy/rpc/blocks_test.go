@@ -95,9 +95,11 @@ func TestOfflineReadsWhatAnyPeerHas(t *testing.T) {
 	if err := dir.AddNodeLink("leaf", leaf); err != nil {
 		t.Fatal(err)
 	}
-	rigs[2].store(leaf, dir)
+	huge := branch(t, strings.Repeat("x", 5<<20)+"end") // too large for the block exchange
+	rigs[2].store(leaf, dir, huge)
 	for _, c := range []reader{
 		{"block/get", leaf.Cid(), nil, "some content"},
+		{"block/get", huge.Cid(), nil, "xend"},
 		{"block/stat", leaf.Cid(), nil, `"Size":`},
 		{"cat", leaf.Cid(), nil, "some content"},
 		{"get", dir.Cid(), nil, "some content"},

@@ -65,6 +65,9 @@ func TestRollingUpgrade(t *testing.T) {
 		p.program = step.program
 		c.RestartReady(p)
 		l.awaitAcks(12, 2)
+		if n == 0 {
+			c.checkQuestions(things[0].cid)
+		}
 		for i, thing := range things {
 			c.endThing(thing, job[(i+1)%3], anna[(i+2)%3])
 		}
