@@ -1,25 +1,23 @@
 package holdings
 
 import (
-	"context"
-	"fmt"
+	"bufio"
+	"errors"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/pinstatus"
-	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
 // account is one member's answer to a survey. It is read in the order of the CIDs' bytes.
 type account struct {
-	id    peer.ID
-	name  string // the ID as text
-	self  api.PinInfoShort
-	next  func() (surveyRecord, error) // an error ends the account
-	close func()
+	id   peer.ID
+	name string // the ID as text
+	self api.PinInfoShort
+	in   *bufio.Reader
 
 	ahead surveyRecord // the latest record that was read
 	whole bool         // the last record was read
@@ -30,7 +28,9 @@ type account struct {
 func (a *account) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
 	key := pin.Cid.KeyString()
 	for a.err == nil && !a.whole && a.ahead.key < key {
-		a.ahead, a.err = a.next()
+		if a.ahead, a.err = readSurveyRecord(a.in); a.err == nil && a.ahead.kind == surveyFailed {
+			a.err = errors.New(a.ahead.Error)
+		}
 		a.whole = a.ahead.kind == surveyEnd
 	}
 	status = a.self
@@ -48,21 +48,4 @@ func (a *account) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pr
 		}
 	}
 	return status, fetched
-}
-
-// openAccount asks a member. A failure becomes the account's error.
-func (h *Holdings) openAccount(ctx context.Context, id peer.ID,
-	question reconcile.Survey) *account {
-	a := &account{id: id, name: id.String(), close: func() {}}
-	var stream *surveyStream
-	err := request.Run(ctx, func() (err error) {
-		stream, err = h.askSurvey(ctx, id, question)
-		return err
-	})
-	if err != nil {
-		a.self, a.err = h.o.LastKnown(ctx, id), fmt.Errorf("peer %s: %w", id, err)
-		return a
-	}
-	a.self, a.next, a.close = stream.self, stream.next, stream.close
-	return a
 }

@@ -2,7 +2,6 @@ package holdings
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,38 +21,24 @@ import (
 // sends one line with the origin of its request, see request.Pack.
 const changesProtocol protocol.ID = "/underlay/changes/1"
 
-// maxChange bounds the bytes of one change.
-const maxChange = 1 << 16
-
 // Follow calls f with the status changes of a member, which may be this peer, from now on. It
 // returns when f fails, ctx ends or the member is lost.
 func (h *Holdings) Follow(ctx context.Context, id peer.ID, f func(reconcile.Change) error) error {
 	if id == h.o.Host.ID() {
 		return h.o.Local.Follow(ctx, f)
 	}
-	stream, err := h.o.Host.NewStream(network.WithNoDial(ctx, "members stay connected"), id,
-		changesProtocol)
-	if err != nil {
-		return fmt.Errorf("follow peer %s: %w", id, err)
-	}
-	end := func() { _ = stream.Reset() }
-	defer end()
-	defer context.AfterFunc(ctx, end)()
-	if _, err := stream.Write([]byte(request.Pack(ctx) + "\n")); err != nil {
-		return fmt.Errorf("follow peer %s: %w", id, err)
-	}
-	lines := bufio.NewScanner(stream)
-	lines.Buffer(nil, maxChange)
-	for lines.Scan() {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := h.open(ctx, id, changesProtocol, []byte(request.Pack(ctx)+"\n"))
+	for lines := json.NewDecoder(stream); err == nil; {
 		var change reconcile.Change
-		if err := json.Unmarshal(lines.Bytes(), &change); err != nil {
-			return fmt.Errorf("follow peer %s: %w", id, err)
-		}
-		if err := f(change); err != nil {
-			return err
+		if err = lines.Decode(&change); err == nil {
+			if err := f(change); err != nil {
+				return err
+			}
 		}
 	}
-	return fmt.Errorf("follow peer %s: %w", id, cmp.Or(lines.Err(), errStreamEnded))
+	return fmt.Errorf("follow peer %s: %w", id, err)
 }
 
 // sendChanges sends this peer's status changes until the other side ends the stream.

@@ -55,7 +55,7 @@ func (settled) Unsettled(context.Context, reconcile.Survey,
 	return nil
 }
 
-func open(t *testing.T, h host.Host, log slog.Handler) *Holdings {
+func open(t testing.TB, h host.Host, log slog.Handler) *Holdings {
 	t.Helper()
 	opened := Open(Options{Host: h, Local: settled{}, Logger: slog.New(log)})
 	t.Cleanup(func() {
@@ -67,16 +67,13 @@ func open(t *testing.T, h host.Host, log slog.Handler) *Holdings {
 }
 
 // survey reads a whole answer.
-func survey(t *testing.T, from *Holdings, to host.Host, id string) {
+func survey(t testing.TB, from *Holdings, to host.Host, id string) {
 	t.Helper()
-	answer, err := from.askSurvey(request.WithID(t.Context(), id), to.ID(), reconcile.Survey{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.close()
-	if record, err := answer.next(); err != nil || record.kind != surveyEnd ||
-		answer.self.PeerName != "settled" {
-		t.Fatalf("got %+v of %+v, %v", record, answer.self, err)
+	ctx, cancel := context.WithCancel(request.WithID(t.Context(), id))
+	defer cancel()
+	answer := from.askSurvey(ctx, to.ID(), reconcile.Survey{}, nil)
+	if answer.of(api.PinCid(someCID(t))); !answer.whole || answer.self.PeerName != "settled" {
+		t.Fatalf("got %+v", answer)
 	}
 }
 

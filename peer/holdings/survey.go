@@ -11,13 +11,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// surveyPage is how many pins are read from the pinset at a time. So no view of the state stays
-// open for long.
+// surveyPage is how many pins are read from the pinset at a time, so that no view of the state
+// stays open for long.
 const surveyPage = 1024
 
 // MaxStatusOf is the greatest number of pins for StatusOf.
@@ -134,18 +135,11 @@ func (h *Holdings) openAccounts(ctx context.Context,
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	question := reconcile.Survey{Index: h.o.Pinset.Applied(), Cids: cids}
-	accounts = make([]*account, len(members))
-	var asked sync.WaitGroup
-	for i, id := range members {
-		asked.Go(func() { accounts[i] = h.openAccount(ctx, id, question) })
-	}
-	asked.Wait()
-	return accounts, func() {
-		cancel()
-		for _, a := range accounts {
-			a.close()
-		}
-	}, nil
+	var running sync.WaitGroup
+	accounts = ask.Each(members, func(id peer.ID) *account {
+		return h.askSurvey(ctx, id, question, &running)
+	})
+	return accounts, func() { cancel(); running.Wait() }, nil
 }
 
 // merge combines the members' status of one pin. It reports whether one of them matches the filter.

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -47,16 +48,9 @@ func accountOf(t *testing.T, end error, records ...surveyRecord) *account {
 	for _, r := range records {
 		raw = r.append(raw)
 	}
-	in := bufio.NewReader(bytes.NewReader(raw))
 	id := testID(t)
 	return &account{id: id, name: id.String(), self: api.PinInfoShort{PeerName: "name"},
-		next: func() (surveyRecord, error) {
-			r, err := readSurveyRecord(in)
-			if errors.Is(err, io.EOF) {
-				err = end
-			}
-			return r, err
-		}}
+		in: bufio.NewReader(io.MultiReader(bytes.NewReader(raw), iotest.ErrReader(end)))}
 }
 
 func differing(pin api.Pin, status api.TrackerStatus) surveyRecord {

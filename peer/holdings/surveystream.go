@@ -12,89 +12,78 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// surveyPatience bounds the wait for a member's next record. A member checks a thousand pins in
-// some milliseconds.
-const surveyPatience = 10 * time.Second
+// surveyTimeout bounds the wait for a member's next record. A member checks a thousand pins in some
+// milliseconds.
+const surveyTimeout = 10 * time.Second
 
-// surveyStream is one member's answer to a survey.
-type surveyStream struct {
-	self  api.PinInfoShort
-	next  func() (surveyRecord, error)
-	close func()
-}
-
-// askSurvey asks a member, which may be this peer, until ctx ends or close is called.
-func (h *Holdings) askSurvey(ctx context.Context, id peer.ID,
-	s reconcile.Survey) (*surveyStream, error) {
-	if id == h.o.Host.ID() {
-		here, there := io.Pipe()
-		var running sync.WaitGroup
-		running.Go(func() { there.CloseWithError(writeSurvey(ctx, there, h.o.Local, s)) })
-		return readAccount(here, func() error { return nil }, func() {
-			here.Close() // it never fails
-			running.Wait()
-		})
-	}
-	stream, err := h.o.Host.NewStream(network.WithNoDial(ctx, "members stay connected"), id,
-		surveyProtocol)
+// open sends a question to another member. The stream has its answer, and ends with ctx.
+func (h *Holdings) open(ctx context.Context, id peer.ID, over protocol.ID,
+	question []byte) (network.Stream, error) {
+	stream, err := h.o.Host.NewStream(network.WithNoDial(ctx, "members stay connected"), id, over)
 	if err != nil {
-		return nil, fmt.Errorf("open survey: %w", err)
-	}
-	release := context.AfterFunc(ctx, func() { _ = stream.Reset() })
-	end := func() {
-		release()
-		_ = stream.Reset()
-	}
-	if err = stream.SetDeadline(time.Now().Add(surveyPatience)); err == nil {
-		_, err = stream.Write(appendText(appendSurvey(nil, s), request.Pack(ctx)))
-	}
-	if err != nil {
-		end()
-		return nil, fmt.Errorf("open survey: %w", err)
-	}
-	return readAccount(stream, func() error {
-		return stream.SetReadDeadline(time.Now().Add(surveyPatience))
-	}, end)
-}
-
-// readAccount reads an answer. extend moves the deadline before each read.
-func readAccount(from io.Reader, extend func() error, end func()) (*surveyStream, error) {
-	in := bufio.NewReader(from)
-	self, err := readSelf(in)
-	if err != nil {
-		end()
 		return nil, err
 	}
-	next := func() (surveyRecord, error) {
-		if in.Buffered() == 0 {
-			if err := extend(); err != nil {
-				return surveyRecord{}, err
-			}
-		}
-		record, err := readSurveyRecord(in)
-		switch {
-		case err != nil:
-			return record, fmt.Errorf("read survey: %w", err)
-		case record.kind == surveyFailed:
-			return record, errors.New(record.Error)
-		default:
-			return record, nil
-		}
+	context.AfterFunc(ctx, func() { _ = stream.Reset() })
+	if err = stream.SetWriteDeadline(time.Now().Add(surveyTimeout)); err == nil {
+		_, err = stream.Write(question)
 	}
-	return &surveyStream{self, next, end}, nil
+	return stream, err
+}
+
+// askSurvey returns the answer of a member, which may be this peer. The caller must cancel ctx, and
+// then wait for running.
+func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
+	running *sync.WaitGroup) *account {
+	a := &account{id: id, name: id.String()}
+	var err error
+	if id == h.o.Host.ID() {
+		here, there := io.Pipe()
+		context.AfterFunc(ctx, func() { here.CloseWithError(ctx.Err()) })
+		running.Go(func() { there.CloseWithError(writeSurvey(ctx, there, h.o.Local, s)) })
+		a.in = bufio.NewReader(here)
+	} else {
+		var from surveyReader
+		question := appendText(appendSurvey(nil, s), request.Pack(ctx))
+		if from.Stream, err = h.open(ctx, id, surveyProtocol, question); err != nil {
+			err = fmt.Errorf("open survey: %w", err)
+		}
+		a.in = bufio.NewReader(from)
+	}
+	if err == nil {
+		a.self, err = readSelf(a.in)
+	}
+	if err != nil {
+		a.self, a.err = h.o.LastKnown(ctx, id), fmt.Errorf("peer %s: %w", id, err)
+	}
+	return a
+}
+
+// surveyReader limits each read to surveyTimeout.
+type surveyReader struct{ network.Stream }
+
+// Read implements io.Reader.
+func (r surveyReader) Read(p []byte) (n int, err error) {
+	if err = r.SetReadDeadline(time.Now().Add(surveyTimeout)); err == nil {
+		n, err = r.Stream.Read(p)
+	}
+	if err != nil {
+		err = fmt.Errorf("read survey: %w", err)
+	}
+	return n, err
 }
 
 // answerSurvey sends the status of the pins on this peer.
 func (h *Holdings) answerSurvey(ctx context.Context, stream network.Stream) {
 	var question reconcile.Survey
 	var origin []byte
-	in, err := bufio.NewReader(stream), stream.SetReadDeadline(time.Now().Add(surveyPatience))
+	in, err := bufio.NewReader(stream), stream.SetReadDeadline(time.Now().Add(surveyTimeout))
 	if err == nil {
 		question, err = readSurvey(in)
 	}
@@ -108,7 +97,7 @@ func (h *Holdings) answerSurvey(ctx context.Context, stream network.Stream) {
 		span.Done(err)
 	}
 	if err != nil {
-		_ = stream.Reset() // so the other side gets an error
+		_ = stream.Reset() // the other side gets an error
 		return
 	}
 	_ = stream.Close() // the answer is complete

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"runtime"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -25,15 +27,16 @@ import (
 )
 
 // BenchmarkQuestion compares the ways in which a member could ask another one: a message on a long
-// stream, as holdings does, a call of the RPC library, as greetings and forwarded entries are,
-// HTTP/1 on a stream of its own, as link.Calls does, and HTTP/2 on a long stream. cpu-µs/op is the
-// processor time of both members.
+// stream, as awaits are, a stream of its own, as surveys have, a call of the RPC library, as
+// greetings and forwarded entries are, HTTP/1 on a stream of its own, as link.Calls does, and
+// HTTP/2 on a long stream. cpu-µs/op is the processor time of both members.
 func BenchmarkQuestion(b *testing.B) {
 	for _, way := range []struct {
 		name string
 		open func(testing.TB) func(context.Context) error
 	}{
-		{"stream", overStream}, {"rpc", overRPC}, {"http1", overHTTP1}, {"http2", overHTTP2},
+		{"stream", overStream}, {"survey", overSurvey}, {"rpc", overRPC},
+		{"http1", overHTTP1}, {"http2", overHTTP2},
 	} {
 		ask := way.open(b)
 		b.Run(way.name+"/one", func(b *testing.B) {
@@ -87,6 +90,19 @@ func overStream(t testing.TB) func(context.Context) error {
 	return func(ctx context.Context) error {
 		_, err := client.ask(ctx, there.ID(), q)
 		return err
+	}
+}
+
+func overSurvey(t testing.TB) func(context.Context) error {
+	here, there := membersOn(t)
+	from, pin := open(t, here, slog.DiscardHandler), api.PinCid(someCID(t))
+	open(t, there, slog.DiscardHandler)
+	return func(ctx context.Context) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		answer := from.askSurvey(ctx, there.ID(), reconcile.Survey{Cids: []api.Cid{pin.Cid}}, nil)
+		answer.of(pin)
+		return answer.err
 	}
 }
 
