@@ -13,10 +13,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// DropUnwanted removes the local pins that the pinset no longer wants on this node. It includes
-// everything that was acknowledged before the call on any peer. So a following collection frees the
-// blocks of these pins. It also waits until this node has the cluster's files, which a collection
-// must spare.
+// DropUnwanted removes the local pins that the pinset no longer assigns to this node, so that a
+// collection frees their blocks. It sees every change that was acknowledged before the call. It
+// waits until this node has the cluster's files, which a collection must keep.
 func (p *Peer) DropUnwanted(ctx context.Context) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return fmt.Errorf("learn what is pinned: %w", err)

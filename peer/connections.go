@@ -23,7 +23,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 	}
 	swarm, err := p.connector.SwarmPeers(ctx)
 	if err != nil {
-		return found, fmt.Errorf("list whom the node is connected to: %w", err)
+		return found, fmt.Errorf("list the connections of the node: %w", err)
 	}
 	for _, id := range swarm {
 		found.Swarm = append(found.Swarm, id.String())

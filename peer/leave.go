@@ -8,9 +8,9 @@ import (
 // handoverLimit bounds the transfer of leadership.
 const handoverLimit = 3 * time.Second
 
-// Yield hands over leadership if this peer has it. So the cluster keeps a leader when this peer
-// stops. The peer stays a member and may lead again. Yield blocks until another peer leads, for
-// some seconds at most.
+// Yield hands over leadership if this peer has it, so that the cluster keeps a leader when this
+// peer stops. The peer stays a member and may lead again. Yield blocks until another peer leads,
+// for some seconds at most.
 func (p *Peer) Yield(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
 	defer cancel()

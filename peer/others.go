@@ -14,11 +14,11 @@ import (
 	"github.com/underlay/underlay/peer/members"
 )
 
-// openWord reads this peer's vote for the first members.
-func (p *Peer) openWord() (*genesis.Word, error) {
-	word, err := genesis.Open(p.dir.Genesis(), p.ID(), privatefile.Write)
+// openBallot reads this peer's vote for the first members.
+func (p *Peer) openBallot() (*genesis.Ballot, error) {
+	ballot, err := genesis.Open(p.dir.Genesis(), p.ID(), privatefile.Write)
 	if err == nil || !p.consensus.HasState() {
-		return word, err
+		return ballot, err
 	}
 	// The cluster exists, so a damaged vote is no longer needed.
 	if err := os.Remove(p.dir.Genesis()); err != nil {
@@ -28,7 +28,7 @@ func (p *Peer) openWord() (*genesis.Word, error) {
 }
 
 func (p *Peer) openOthers(context.Context) error {
-	word, err := p.openWord()
+	ballot, err := p.openBallot()
 	if err != nil {
 		return err
 	}
@@ -37,8 +37,8 @@ func (p *Peer) openOthers(context.Context) error {
 		Places: p.opts.Places, Expect: p.opts.Expect, Stays: p.opts.Stays,
 		Host: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network, Node: p.node,
 		Consensus: p.consensus, Dir: p.dir.Cluster(),
-		Word: word, Record: p.opts.Record, Damaged: p.dir.Damaged,
-		FoundingReached: p.opts.FoundingReached, Standing: p.standing, Waiting: p.setWaiting,
+		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
+		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity, Waiting: p.setWaiting,
 		Inherit: func(ctx context.Context, from, to peer.ID) error {
 			return p.placement.Inherit(ctx, from, to)
 		},

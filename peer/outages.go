@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/peer/outages"
 )
 
-// rollCallInterval is the interval of the checks for absent members.
-const rollCallInterval = time.Second
+// outageInterval is the interval of the checks for absent members.
+const outageInterval = time.Second
 
 func (p *Peer) openOutages(context.Context) (err error) {
 	p.outages, err = outages.Open(p.dir.Outages(), p.ID().String(), time.Now())
@@ -23,9 +23,9 @@ func (p *Peer) Outages(context.Context) ([]wire.Outage, error) { return p.outage
 
 // watchOutages records absent members until ctx ends.
 func (p *Peer) watchOutages(ctx context.Context) error {
-	unwritten := complaint.Complaint{Logger: p.logger, Fails: "cannot write down who is away",
-		Works: "can write down again who is away"}
-	for pause.For(ctx, rollCallInterval) {
+	unsaved := complaint.Complaint{Logger: p.logger, Fails: "cannot save the outage log",
+		Works: "the outage log is saved again"}
+	for pause.For(ctx, outageInterval) {
 		members, err := p.consensus.Peers(ctx)
 		if err != nil {
 			continue // outside a cluster
@@ -39,7 +39,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 		if p.consensus.Status().Leader == "" {
 			away = append(away, "")
 		}
-		unwritten.Note(p.outages.Note(time.Now(), away))
+		unsaved.Note(p.outages.Note(time.Now(), away))
 	}
 	return nil
 }

@@ -13,9 +13,9 @@ import (
 
 // A peer whose consensus data is damaged may have forgotten its vote, or entries that it has
 // acknowledged. It must not take part as the same member again: with its help others could elect a
-// leader that lacks these entries. Nor can a peer that holds foreign entries undo them. So it asks
+// leader that lacks these entries. Nor can a peer with foreign entries undo them. Such a peer asks
 // the other members to remove it, and joins them under a new identity. Until they have committed
-// that, nothing changes on its disk: the data may be all that is left.
+// that, nothing changes on its disk: its data may be the last copy.
 
 // succeed gives the data directory a new identity as soon as the other members have removed the old
 // one.
@@ -85,9 +85,9 @@ func (p *Peer) awaitForeign(ctx context.Context) error {
 	}
 }
 
-// Vacate makes the data directory of a peer that Serve has left with members.ErrMoves, and that is
-// closed, that of a peer in no cluster. The peer keeps its ID and its blocks. It changes nothing
-// when the cluster has got something meanwhile: the error is consensus.ErrOccupied then.
+// Vacate takes a closed peer out of its empty cluster, after Serve has returned members.ErrMoves.
+// The peer keeps its ID and its blocks. If the cluster is no longer empty, Vacate changes nothing
+// and returns consensus.ErrOccupied.
 func Vacate(root string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {

@@ -13,5 +13,5 @@
 // only after a member of that set has voted for a lower one. If every member has voted for a set,
 // no member can have been the first to leave it.
 //
-// Start reading at [Word], which is a peer's vote, then [Record].
+// Start reading at [Ballot], which is a peer's vote, then [Record].
 package genesis

@@ -116,8 +116,8 @@ func (c *Calls) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 		}
 		return here, nil
 	}
-	// The mesh keeps members connected. So a member without a connection is down, and a dial would
-	// only take long.
+	// The mesh keeps members connected, so a member without a connection is down. A dial would only
+	// waste time.
 	s, err := c.host.NewStream(network.WithNoDial(ctx, "members stay connected"), id, callProtocol)
 	if err != nil {
 		return nil, fmt.Errorf("call peer %s: %w", id, err)

@@ -18,8 +18,8 @@ import (
 // later, they stay apart, because raft cannot merge clusters. A peer leaves an empty cluster and
 // joins the other one. All others report that they are apart, and how an operator joins them.
 
-// ErrMoves ends Serve when this peer leaves its empty cluster for another one.
-// After that, peer.Vacate makes it ready to join that when it is opened again.
+// ErrMoves ends Serve when this peer leaves its empty cluster for another one. peer.Vacate then
+// prepares it to join that cluster at the next Open.
 var ErrMoves = errors.New("this peer leaves its empty cluster and joins another one")
 
 // apart describes the peers that the settings name and that are in another cluster.
@@ -29,9 +29,9 @@ type apart struct {
 	refusedSince time.Time // start of the refusals of the secret; zero: none
 }
 
-// refusalPatience is how long peers must refuse the secret before this peer reports it. It is
+// refusalGrace is how long peers must refuse the secret before this peer reports it. It is
 // longer than a start or stop.
-const refusalPatience = 5 * time.Second
+const refusalGrace = 5 * time.Second
 
 // size decides which of two clusters yields.
 type size struct {
@@ -61,7 +61,7 @@ func (s size) yields(other size) bool {
 
 // neighbour is a peer of another cluster.
 type neighbour struct {
-	acquaintance
+	contact
 	addr string
 }
 
@@ -125,7 +125,7 @@ func (p *Others) lookApart(ctx context.Context, members []peer.ID) error {
 		now.refusedSince = time.Time{}
 	case now.refusedSince.IsZero():
 		now.refusedSince = time.Now()
-	case time.Since(now.refusedSince) > refusalPatience:
+	case time.Since(now.refusedSince) > refusalGrace:
 		now.texts = append(now.texts, fmt.Sprintf("No peer with the secret of this one answers at %s. "+
 			"Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
 	}

@@ -125,7 +125,7 @@ func (p *Others) Names(ctx context.Context) (map[peer.ID]string, error) {
 	return names, nil
 }
 
-// Count is the number of the other peers of the address book by their state.
+// Count is the number of other peers in the address book, by state.
 type Count struct{ Connected, Unreachable, Removed int }
 
 // Count counts the other peers of the address book.
@@ -154,7 +154,7 @@ func (p *Others) announce(ctx context.Context) error {
 	}
 	for {
 		if err := p.Announce(ctx); err != nil && ctx.Err() == nil {
-			p.o.Logger.Debug("could not announce this peer's addresses; will try again", "error", err)
+			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 		}
 		if !pause.For(ctx, announceInterval) {
 			return nil
@@ -165,7 +165,7 @@ func (p *Others) announce(ctx context.Context) error {
 // Announce updates this peer's own record. Without a change it writes nothing.
 func (p *Others) Announce(ctx context.Context) error { return p.setMember(ctx, p.self(ctx)) }
 
-// SecretsOfMembers says which cluster secret each member has, by this peer's applied state.
+// SecretsOfMembers reports the cluster secret of each member, by this peer's applied state.
 func (p *Others) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
 	ids, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
@@ -288,10 +288,10 @@ func (p *Others) bar(other member) {
 	}
 }
 
-func (p *Others) meetMember(ctx context.Context, other member) acquaintance {
+func (p *Others) meetMember(ctx context.Context, other member) contact {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
-	a := acquaintance{id: other.ID}
+	a := contact{id: other.ID}
 	if p.o.Host.Network().Connectedness(other.ID) != network.Connected {
 		if a.err = p.connectTo(ctx, peer.AddrInfo{ID: other.ID, Addrs: other.Addrs}); a.err != nil {
 			return a

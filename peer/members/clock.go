@@ -8,14 +8,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Now returns the time at which pins, credentials and names of the cluster end: the median of the
-// members' clocks, or the earlier one of two. So one wrong clock ends nothing early, whoever has
-// it.
+// Now returns the time by which pins, credentials and names expire: the median of the members'
+// clocks, or the earlier of two. One wrong clock therefore expires nothing early.
 //
-// A member's clock is that of its latest greeting, and goes on by the time that has passed here
-// since. Setting this machine's clock does not change that. So a greeting counts for as long as
-// its sender is a member. A peer that is alone has only its own clock, and so has a peer that has
-// not been greeted since its start.
+// A member's clock is the time in its latest greeting plus the time that has passed here since.
+// Setting this machine's clock does not change it, so a greeting counts as long as its sender is a
+// member. A peer that is alone, or has not been greeted since its start, has only its own clock.
 func (p *Others) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}
@@ -29,7 +27,7 @@ func (p *Others) Now() time.Time {
 	return median(clocks)
 }
 
-// KnowsTime reports whether Now rests on a majority of the voters. A peer may be elected before
+// KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
 // anybody has greeted it.
 func (p *Others) KnowsTime() bool {
 	return p.roster.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
@@ -46,8 +44,8 @@ func (r *roster) hasMajority(self peer.ID, voters []peer.ID) bool {
 	return heard > len(voters)/2
 }
 
-// clock returns what the sender's clock shows now.
-func (s sign) clock(now time.Time) time.Time { return s.Time.Add(now.Sub(s.at)) }
+// clock returns the current time on the sender's clock.
+func (s greeting) clock(now time.Time) time.Time { return s.Time.Add(now.Sub(s.at)) }
 
 // median returns the median, or the earlier one of two, by the wall clock alone.
 func median(clocks []time.Time) time.Time {

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// secretPatience is how long all answering peers must refuse the secret before a first start
+	// secretGrace is how long all answering peers must refuse the secret before a first start
 	// fails. It is longer than a peer takes to start or stop.
-	secretPatience = 3 * time.Second
+	secretGrace = 3 * time.Second
 	// agreeInterval is the pause between steps towards the first members. With a record, which may be
 	// far away, it is longer.
 	agreeInterval       = 100 * time.Millisecond
@@ -53,7 +53,7 @@ func (p *Others) begin(ctx context.Context) error {
 			refusedSince = time.Time{}
 		case refusedSince.IsZero():
 			refusedSince = time.Now()
-		case time.Since(refusedSince) > secretPatience:
+		case time.Since(refusedSince) > secretGrace:
 			return fmt.Errorf("cluster.secret or cluster.peers: %w", err)
 		}
 		select {
@@ -67,7 +67,7 @@ func (p *Others) begin(ctx context.Context) error {
 // errStorage reports that this peer cannot store its vote.
 var errStorage = errors.New("the data directory cannot be written")
 
-// agree makes a step towards the first members. It returns them when the cluster may be founded.
+// agree takes a step towards the first members. It returns them when the cluster may be founded.
 // Until then the error says what is missing.
 func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 	if damaged, err := p.o.Damaged(); err != nil || len(damaged) > 0 {
@@ -77,20 +77,20 @@ func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 	if p.o.Record != nil {
 		return p.agreeByRecord(ctx)
 	}
-	if len(p.o.Word.Given()) == 0 {
+	if len(p.o.Ballot.Vote()) == 0 {
 		founders, err := p.nameFounders()
 		if err != nil {
 			return nil, err
 		}
-		if _, err := p.o.Word.Give(founders); err != nil {
+		if _, err := p.o.Ballot.Cast(founders); err != nil {
 			return nil, fmt.Errorf("%w: %w", errStorage, err)
 		}
 	}
-	if missing := p.o.Word.Missing(); len(missing) > 0 {
+	if missing := p.o.Ballot.Missing(); len(missing) > 0 {
 		p.greetAll(ctx, missing)
 	}
-	set := p.o.Word.Given() // a greeting may have changed it
-	if missing := p.o.Word.Missing(); len(missing) > 0 {
+	set := p.o.Ballot.Vote() // a greeting may have changed it
+	if missing := p.o.Ballot.Missing(); len(missing) > 0 {
 		return nil, fmt.Errorf("%w: waiting for %v to agree that the first members are %v", errWaiting,
 			missing, set)
 	}
@@ -146,7 +146,7 @@ func (p *Others) heard(from peer.ID, hello Hello) {
 	if from == "" || p.o.Consensus.HasState() {
 		return
 	}
-	if err := p.o.Word.Hear(from, genesis.NewSet(hello.Genesis)); err != nil {
+	if err := p.o.Ballot.Receive(from, genesis.NewSet(hello.Genesis)); err != nil {
 		p.o.Logger.Error("cannot agree on the first members of the cluster", "error", err)
 	}
 }

@@ -89,7 +89,7 @@ func (p *Others) admit(ctx context.Context, caller peer.ID, in JoinRequest) (Joi
 	}
 	for _, m := range members {
 		if m.ID == caller && m.Removed {
-			return JoinReply{Refused: "said by " + p.o.Name}, nil
+			return JoinReply{Refused: "according to " + p.o.Name}, nil
 		}
 	}
 	joining := member{ID: caller, Name: in.Name, Version: in.Version, Slot: in.Slot,

@@ -21,10 +21,10 @@ import (
 // the old connection. And bitswap only asks some peers for rare blocks, those in its peering among
 // them. It does not ask a peer again that it passed over before the peering.
 //
-// Only peers with the cluster secret can greet, and a greeting names their node. So these nodes
-// belong to members, and may use the cluster's own block exchange, see package swap. Between nodes
-// that do not reach each other it uses the private network. An operator's removal bars a node,
-// because a removed peer still knows the secret.
+// Only peers with the cluster secret can greet, and a greeting names their node. These nodes may
+// therefore use the cluster's own block exchange, see package swap. Between nodes that cannot reach
+// each other it uses the private network. An operator's removal bars a node, because a removed peer
+// still knows the secret.
 type links struct {
 	node   *core.IpfsNode
 	blocks *swap.Exchange
@@ -35,9 +35,9 @@ type links struct {
 	unmet     map[peer.ID]time.Time // start of the failures to connect to a node
 }
 
-// unmetPatience is how long a node must be out of reach before this peer reports it, and tries to
-// reach it less often. It is longer than a start.
-const unmetPatience = 10 * time.Second
+// unreachableAfter is how long a node must be out of reach before this peer reports it, and tries
+// to reach it less often. It is longer than a start.
+const unreachableAfter = 10 * time.Second
 
 // newLinks connects a node. h is the host of the private network.
 func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
@@ -111,7 +111,7 @@ func (l *links) unreachable(other Hello) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	since, failed := l.unmet[other.Node]
-	return failed && time.Since(since) > unmetPatience && !l.joined(other)
+	return failed && time.Since(since) > unreachableAfter && !l.joined(other)
 }
 
 // joined reports whether the nodes are connected.

@@ -112,7 +112,7 @@ func TestNodesOutOfReach(t *testing.T) {
 	if err := l.join(ctx, "", hello); err == nil || l.unreachable(hello) {
 		t.Errorf("after the first failure, %v, it is reported: %t", err, l.unreachable(hello))
 	}
-	l.unmet[there.Identity] = time.Now().Add(-2 * unmetPatience)
+	l.unmet[there.Identity] = time.Now().Add(-2 * unreachableAfter)
 	if !l.unreachable(hello) {
 		t.Error("after a long time it is not reported")
 	}

@@ -1,15 +1,3 @@
-// Package members knows the other peers: who is a member of the cluster, at which address, and how
-// much room it has.
-//
-// Promise: peers that know one address of each other, and the secret, connect and stay connected.
-// They found exactly one cluster, and a peer that lacks one joins it. Only an operator keeps a peer
-// out.
-//
-// Not promised: who holds a pin. Members report their room, and package placement chooses.
-//
-// Start reading at mesh.go, which finds and greets the peers. founding.go agrees on the first
-// members, join.go lets others in, and book.go is the replicated address book. service.go has the
-// messages, which members of earlier versions must keep understanding.
 package members
 
 import (
@@ -52,13 +40,13 @@ type Options struct {
 	Consensus *consensus.Consensus
 	Dir       string // of the consensus data
 
-	Word    *genesis.Word            // this peer's vote for the first members
+	Ballot  *genesis.Ballot          // this peer's vote for the first members
 	Record  *genesis.Record          // decides about them; nil: the votes do
 	Damaged func() ([]string, error) // lists damaged consensus data
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
 
-	Standing func(context.Context) *Standing // of this peer
+	Capacity func(context.Context) *Capacity // of this peer
 	// Inherit gives the pins of one member to another.
 	Inherit func(ctx context.Context, from, to peer.ID) error
 	// Waiting receives the reason why this peer is in no cluster yet, nil when there is none.
@@ -78,9 +66,9 @@ type Others struct {
 	apart   atomic.Pointer[apart]
 
 	mu    sync.Mutex
-	asked bool                    // o.Places has answered
-	addrs []string                // its latest answer
-	peers map[string]acquaintance // by address, or by the ID of a member
+	asked bool               // o.Places has answered
+	addrs []string           // its latest answer
+	peers map[string]contact // by address, or by the ID of a member
 }
 
 // New returns the peers, of which none is known yet.
@@ -92,7 +80,7 @@ func New(o Options) (*Others, error) {
 	p := &Others{
 		o: o, life: Life{Process: rand.Text(), Started: time.Now()}, links: links,
 		client:  rpc.NewClient(o.Host, serviceProtocol),
-		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]acquaintance),
+		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]contact),
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
 	p.apart.Store(&apart{})
@@ -150,7 +138,7 @@ func (p *Others) hello(ctx context.Context) Hello {
 		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node),
 		HasState:  p.o.Consensus.HasState(), HasLeader: p.o.Consensus.Status().Leader != "",
-		Members: members, Genesis: p.o.Word.Given(), Standing: p.o.Standing(ctx), Time: time.Now(),
-		Pins: pins, Vacant: vacant, Addrs: p.roster.whereabouts(p.o.Host),
+		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.o.Capacity(ctx), Time: time.Now(),
+		Pins: pins, Vacant: vacant, Addrs: p.roster.knownAddrs(p.o.Host),
 	}
 }

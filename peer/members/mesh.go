@@ -25,8 +25,8 @@ const (
 	greetTimeout  = 5 * time.Second
 )
 
-// acquaintance is the knowledge about another peer.
-type acquaintance struct {
+// contact is the state of the connection to another peer.
+type contact struct {
 	id    peer.ID // empty before the first handshake
 	hello Hello   // the latest greeting; without a Node before the first
 	err   error   // of the latest attempt
@@ -34,7 +34,7 @@ type acquaintance struct {
 	greeted time.Time
 }
 
-// keep keeps the connection to the peer at one address until ctx ends. An error means that this
+// keep maintains the connection to the peer at one address until ctx ends. An error means that this
 // peer must stop.
 func (p *Others) keep(ctx context.Context, addr string) error {
 	tick := time.NewTicker(dialInterval)
@@ -65,13 +65,13 @@ func (p *Others) keep(ctx context.Context, addr string) error {
 
 // connected reports whether this peer and its node are connected to the other peer and its node. A
 // node that was out of reach for long does not count, and is tried again with the next greeting.
-func (p *Others) connected(a acquaintance) bool {
+func (p *Others) connected(a contact) bool {
 	return a.err == nil && a.id != "" && p.o.Host.Network().Connectedness(a.id) == network.Connected &&
 		(p.links.joined(a.hello) || p.links.unreachable(a.hello))
 }
 
 // meet identifies, connects and greets the peer at addr, as far as necessary.
-func (p *Others) meet(ctx context.Context, addr string, a acquaintance) (acquaintance, error) {
+func (p *Others) meet(ctx context.Context, addr string, a contact) (contact, error) {
 	if a.id == "" || p.o.Host.Network().Connectedness(a.id) != network.Connected {
 		id, err := link.Identify(ctx, addr, p.o.Key, p.o.Secrets)
 		if err != nil {
@@ -81,9 +81,9 @@ func (p *Others) meet(ctx context.Context, addr string, a acquaintance) (acquain
 			if err := p.checkTwin(ctx, addr); err != nil {
 				return a, err
 			}
-			return acquaintance{id: id}, nil
+			return contact{id: id}, nil
 		}
-		a = acquaintance{id: id}
+		a = contact{id: id}
 	}
 	if err := p.connect(ctx, addr, a.id); err != nil {
 		return a, err
@@ -141,7 +141,7 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 
 // join connects the nodes. A failure is only logged, because the peer is a member without that, and
 // the next greeting retries it.
-func (p *Others) join(ctx context.Context, a acquaintance) {
+func (p *Others) join(ctx context.Context, a contact) {
 	if err := p.links.join(ctx, a.id, a.hello); err != nil {
 		p.o.Logger.Debug("cannot join the other peer's IPFS node yet", "error", err)
 	}
@@ -160,13 +160,13 @@ func (p *Others) report(addr string, before, now error) {
 	}
 }
 
-func (p *Others) at(addr string) acquaintance {
+func (p *Others) at(addr string) contact {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.peers[addr]
 }
 
-func (p *Others) note(addr string, a acquaintance) {
+func (p *Others) note(addr string, a contact) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.peers[addr] = a
@@ -175,16 +175,16 @@ func (p *Others) note(addr string, a acquaintance) {
 // errWaiting reports a peer that is not in a cluster yet.
 var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
 
-// stranger returns a member of a cluster with a leader that lacks this peer. known are the members
-// of this peer's last cluster. A cluster without any of them is another one and is ignored.
-// Of several clusters it chooses the one that the others should join.
+// stranger returns a peer whose cluster has a leader and lacks this peer. known are the members of
+// this peer's last cluster; a cluster without any of them is ignored. Among several clusters it
+// chooses the one that the others should join.
 func (p *Others) stranger(known []peer.ID) (peer.ID, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(known) == 0 && !p.triedAll() {
 		return "", false // a better one may be there
 	}
-	var best acquaintance
+	var best contact
 	for _, a := range p.peers {
 		if a.err == nil && a.hello.HasLeader &&
 			!slices.Contains(a.hello.Members, p.o.Host.ID()) && sameCluster(known, a.hello.Members) &&
@@ -195,7 +195,7 @@ func (p *Others) stranger(known []peer.ID) (peer.ID, bool) {
 	return best.id, best.id != ""
 }
 
-// triedAll tells whether every place was tried at least once. m.mu must be held.
+// triedAll reports whether every address was tried at least once. p.mu must be held.
 func (p *Others) triedAll() bool {
 	return !slices.ContainsFunc(p.addrs, func(addr string) bool {
 		_, tried := p.peers[addr]

@@ -17,10 +17,10 @@ func TestFounders(t *testing.T) {
 	h := newHost(t)
 	self, one, two := h.ID(), testID(t), testID(t)
 	refused := fmt.Errorf("greet: %w", link.ErrSecretDiffers)
-	met := func(id peer.ID) acquaintance {
-		return acquaintance{id: id, hello: Hello{Node: "node of " + id}}
+	met := func(id peer.ID) contact {
+		return contact{id: id, hello: Hello{Node: "node of " + id}}
 	}
-	member := func(id peer.ID, members ...peer.ID) acquaintance {
+	member := func(id peer.ID, members ...peer.ID) contact {
 		a := met(id)
 		a.hello.HasState, a.hello.Members = true, members
 		return a
@@ -29,7 +29,7 @@ func TestFounders(t *testing.T) {
 	for _, r := range []struct {
 		name  string
 		addrs []string
-		peers map[string]acquaintance
+		peers map[string]contact
 		want  []peer.ID // or else
 		err   error
 		says  []string
@@ -37,43 +37,43 @@ func TestFounders(t *testing.T) {
 		{"alone", nil, nil, []peer.ID{self}, nil, nil},
 		{"nobody met yet", addrs, nil, nil, errWaiting, []string{"trying the addresses"}},
 		{"out of its own reach", addrs,
-			map[string]acquaintance{"a:1": {err: net.ErrClosed}, "b:1": met(one), "c:1": met(two)}, nil,
+			map[string]contact{"a:1": {err: net.ErrClosed}, "b:1": met(one), "c:1": met(two)}, nil,
 			errWaiting, []string{"4 peers, have 3; no answer from a:1", "this peer counts as one more"}},
-		{"only itself", addrs[:1], map[string]acquaintance{"a:1": {id: self}}, []peer.ID{self}, nil, nil},
+		{"only itself", addrs[:1], map[string]contact{"a:1": {id: self}}, []peer.ID{self}, nil, nil},
 		{"all met, itself in the list", addrs,
-			map[string]acquaintance{"a:1": {id: self}, "b:1": met(one), "c:1": met(two)},
+			map[string]contact{"a:1": {id: self}, "b:1": met(one), "c:1": met(two)},
 			[]peer.ID{self, one, two}, nil, nil},
 		{"all met, itself not in the list", addrs[1:],
-			map[string]acquaintance{"b:1": met(one), "c:1": met(two)}, []peer.ID{self, one, two}, nil, nil},
+			map[string]contact{"b:1": met(one), "c:1": met(two)}, []peer.ID{self, one, two}, nil, nil},
 		{"two addresses of one peer", addrs,
-			map[string]acquaintance{"a:1": {id: self}, "b:1": met(one), "c:1": met(one)},
+			map[string]contact{"a:1": {id: self}, "b:1": met(one), "c:1": met(one)},
 			[]peer.ID{self, one}, nil, nil},
 		{"one missing", addrs,
-			map[string]acquaintance{"a:1": {id: self}, "b:1": met(one)}, nil, errWaiting,
+			map[string]contact{"a:1": {id: self}, "b:1": met(one)}, nil, errWaiting,
 			[]string{"3 peers", "have 2", "no answer from c:1"}},
 		{"known but not greeted", addrs[1:2],
-			map[string]acquaintance{"b:1": {id: one}}, nil, errWaiting, []string{"no answer from b:1"}},
+			map[string]contact{"b:1": {id: one}}, nil, errWaiting, []string{"no answer from b:1"}},
 		{"met once, lost now", addrs[1:2],
-			map[string]acquaintance{"b:1": {id: one, hello: Hello{Node: "n"}, err: net.ErrClosed}},
+			map[string]contact{"b:1": {id: one, hello: Hello{Node: "n"}, err: net.ErrClosed}},
 			[]peer.ID{self, one}, nil, nil},
 		{"all refuse the secret", addrs[1:],
-			map[string]acquaintance{"b:1": {err: refused}, "c:1": {err: refused}}, nil,
+			map[string]contact{"b:1": {err: refused}, "c:1": {err: refused}}, nil,
 			link.ErrSecretDiffers,
 			[]string{"c:1"}},
 		{"one refuses, one is absent", addrs[1:],
-			map[string]acquaintance{"b:1": {err: refused}, "c:1": {err: net.ErrClosed}}, nil,
+			map[string]contact{"b:1": {err: refused}, "c:1": {err: net.ErrClosed}}, nil,
 			link.ErrSecretDiffers, []string{"b:1"}},
 		{"one refuses, one accepts", addrs[1:],
-			map[string]acquaintance{"b:1": {err: refused}, "c:1": met(two)}, nil, errWaiting,
+			map[string]contact{"b:1": {err: refused}, "c:1": met(two)}, nil, errWaiting,
 			[]string{"no answer from b:1"}},
 		{"a cluster without this peer", addrs[1:],
-			map[string]acquaintance{"b:1": member(one, one, two), "c:1": met(two)}, nil, errWaiting,
+			map[string]contact{"b:1": member(one, one, two), "c:1": met(two)}, nil, errWaiting,
 			[]string{"b:1", "leader"}},
 		{"a cluster with this peer", addrs[1:2],
-			map[string]acquaintance{"b:1": member(one, one, self)}, nil, errWaiting,
+			map[string]contact{"b:1": member(one, one, self)}, nil, errWaiting,
 			[]string{"b:1", "leader"}},
 		{"state, but no members known", addrs[1:2],
-			map[string]acquaintance{"b:1": member(one)}, nil, errWaiting, []string{"b:1", "leader"}},
+			map[string]contact{"b:1": member(one)}, nil, errWaiting, []string{"b:1", "leader"}},
 	} {
 		t.Run(r.name, func(t *testing.T) {
 			m := &Others{o: Options{Host: h}, addrs: r.addrs, peers: r.peers}
@@ -96,13 +96,13 @@ func TestFounders(t *testing.T) {
 func TestStranger(t *testing.T) {
 	h := newHost(t)
 	one, two := testID(t), testID(t)
-	of := func(leader bool, members ...peer.ID) map[string]acquaintance {
-		return map[string]acquaintance{"b:1": {id: one, hello: Hello{HasState: true, HasLeader: leader,
+	of := func(leader bool, members ...peer.ID) map[string]contact {
+		return map[string]contact{"b:1": {id: one, hello: Hello{HasState: true, HasLeader: leader,
 			Members: members}}}
 	}
 	for _, r := range []struct {
 		name  string
-		peers map[string]acquaintance
+		peers map[string]contact
 		want  bool
 	}{
 		{"nobody met", nil, false},
@@ -110,7 +110,7 @@ func TestStranger(t *testing.T) {
 		{"a cluster with this peer", of(true, one, h.ID()), false},
 		{"no leader", of(false, one, two), false},
 		{"out of reach",
-			map[string]acquaintance{"b:1": {id: one, err: net.ErrClosed, hello: Hello{HasLeader: true}}},
+			map[string]contact{"b:1": {id: one, err: net.ErrClosed, hello: Hello{HasLeader: true}}},
 			false},
 	} {
 		t.Run(r.name, func(t *testing.T) {

@@ -32,8 +32,8 @@ func (p *Others) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
 
 // Unmet returns the names of the connected members whose nodes this peer's node cannot reach.
 func (p *Others) Unmet(ctx context.Context) (names []string) {
-	ids, signs := p.memberSigns(ctx)
-	for i, s := range signs {
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
 		if p.links.unreachable(s.Hello) && p.Connected(ids[i]) {
 			names = append(names, cmp.Or(s.Name, ids[i].String()))
 		}

@@ -15,8 +15,8 @@ import (
 )
 
 // A copy of a running peer has its identity, and would vote in its name. Each member that is
-// connected to both refuses the process that started later, and tells both. Both must answer, each
-// on its own connection, so a restarted peer is no copy, wherever it returns.
+// connected to both refuses the process that started later, and notifies both. Both must answer,
+// each on its own connection, so a restarted peer is not taken for a copy.
 //
 // If the copy started first, the original is refused, because the copy has voted since.
 
@@ -39,22 +39,22 @@ type refusal struct {
 }
 
 // refuse records a refusal, and reports whether it is the first one for a while.
-func (r *roster) refuse(id peer.ID, from string) (news bool) {
-	news = r.refused(id) == nil
+func (r *roster) refuse(id peer.ID, from string) (first bool) {
+	first = r.refused(id) == nil
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.refusals == nil {
 		r.refusals = make(map[peer.ID]refusal)
 	}
 	r.refusals[id] = refusal{from, time.Now()}
-	return news
+	return first
 }
 
 // refused returns the twin of a peer that was refused lately, or nil.
 func (r *roster) refused(id peer.ID) *Twin {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if last, ok := r.refusals[id]; ok && time.Since(last.at) < signTime {
+	if last, ok := r.refusals[id]; ok && time.Since(last.at) < greetingTTL {
 		return &Twin{At: last.from}
 	}
 	return nil
@@ -90,7 +90,7 @@ func (p *Others) examine(ctx context.Context, id peer.ID, process string) *Twin 
 			first = there
 		}
 	}
-	if !answers { // the next greeting will tell
+	if !answers { // the next greeting decides
 		return nil
 	}
 	for _, conn := range silent {

@@ -33,7 +33,7 @@ func (p *Others) retired(ctx context.Context, caller peer.ID,
 	}
 	switch i := record(caller); {
 	case i >= 0 && book[i].Removed:
-		return RetireReply{Refused: "said by " + p.o.Name}, nil
+		return RetireReply{Refused: "according to " + p.o.Name}, nil
 	case i >= 0:
 		successor := book[i]
 		successor.ID = in.Successor

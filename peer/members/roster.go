@@ -15,53 +15,53 @@ import (
 	"github.com/underlay/underlay/peer/placement"
 )
 
-// signTime is how long a greeting shows that a member is alive. Members greet each other more
+// greetingTTL is how long a greeting shows that a member is alive. Members greet each other more
 // often.
-const signTime = 2*greetInterval + greetTimeout
+const greetingTTL = 2*greetInterval + greetTimeout
 
-// Standing is what decides how many new pins a member gets. Each greeting carries it.
-type Standing struct {
+// Capacity decides how many new pins a member gets. Each greeting carries it.
+type Capacity struct {
 	Room  uint64 // bytes of blocks that it could still store
 	Queue int    // pins that wait to be fetched
-	// Fetching: it is new, and still fetching its pins. Earlier versions leave it out.
+	// Fetching is set while a new member fetches its pins. Earlier versions leave it out.
 	Fetching bool
 	Tags     map[string]string // such as its zone
 }
 
-// sign is the latest greeting of a peer.
-type sign struct {
+// greeting is the latest greeting of a peer.
+type greeting struct {
 	Hello
 	at time.Time
 }
 
 // end returns when the greeting is no longer recent.
-func (s sign) end() time.Time { return s.at.Add(signTime) }
+func (s greeting) end() time.Time { return s.at.Add(greetingTTL) }
 
 // roster keeps the latest greetings of the other peers.
 type roster struct {
-	mu       sync.Mutex
-	signs    map[peer.ID]sign
-	refusals map[peer.ID]refusal // of other processes with an identity, see refuse.go
+	mu        sync.Mutex
+	greetings map[peer.ID]greeting
+	refusals  map[peer.ID]refusal // of other processes with an identity, see refuse.go
 }
 
 func (r *roster) note(id peer.ID, hello Hello) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.signs == nil {
-		r.signs = make(map[peer.ID]sign)
+	if r.greetings == nil {
+		r.greetings = make(map[peer.ID]greeting)
 	}
-	r.signs[id] = sign{hello, time.Now()}
+	r.greetings[id] = greeting{hello, time.Now()}
 }
 
-func (r *roster) latest(id peer.ID) (sign, bool) {
+func (r *roster) latest(id peer.ID) (greeting, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, known := r.signs[id]
+	s, known := r.greetings[id]
 	return s, known
 }
 
-// memberSigns returns the latest greetings of the members, this peer included, sorted by ID.
-func (p *Others) memberSigns(ctx context.Context) (ids []peer.ID, signs []sign) {
+// memberGreetings returns the latest greetings of the members, this peer included, sorted by ID.
+func (p *Others) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
 	members, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
 		members = []peer.ID{p.o.Host.ID()}
@@ -70,25 +70,25 @@ func (p *Others) memberSigns(ctx context.Context) (ids []peer.ID, signs []sign) 
 	for _, id := range members {
 		s, known := p.roster.latest(id)
 		if id == p.o.Host.ID() {
-			s, known = sign{p.hello(ctx), time.Now()}, true
+			s, known = greeting{p.hello(ctx), time.Now()}, true
 		}
 		if known {
-			ids, signs = append(ids, id), append(signs, s)
+			ids, greetings = append(ids, id), append(greetings, s)
 		}
 	}
-	return ids, signs
+	return ids, greetings
 }
 
 // Fetching reports whether a new member is still fetching its pins.
 func (p *Others) Fetching(id peer.ID) bool {
 	s, _ := p.roster.latest(id)
-	return s.Standing != nil && s.Standing.Fetching
+	return s.Capacity != nil && s.Capacity.Fetching
 }
 
 // Alive lists the members with a recent greeting.
 func (p *Others) Alive(ctx context.Context) (ids []peer.ID) {
-	members, signs := p.memberSigns(ctx)
-	for i, s := range signs {
+	members, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
 		if time.Now().Before(s.end()) {
 			ids = append(ids, members[i])
 		}
@@ -99,16 +99,16 @@ func (p *Others) Alive(ctx context.Context) (ids []peer.ID) {
 // Candidates lists the connected members with room.
 func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 	var all []placement.Candidate
-	ids, signs := p.memberSigns(ctx)
-	for i, s := range signs {
-		standing := s.Standing
-		if standing == nil { // earlier versions do not report it; such a member counts like this one
-			standing = p.o.Standing(ctx)
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
+		capacity := s.Capacity
+		if capacity == nil { // earlier versions do not report it; such a member counts like this one
+			capacity = p.o.Capacity(ctx)
 		}
-		if standing.Room > 0 && p.Connected(ids[i]) {
+		if capacity.Room > 0 && p.Connected(ids[i]) {
 			all = append(all, placement.Candidate{
-				ID: ids[i], Group: fmt.Sprint(standing.Tags), // sorted by name
-				Share: placement.Share(standing.Room, standing.Queue),
+				ID: ids[i], Group: fmt.Sprint(capacity.Tags), // sorted by name
+				Share: placement.Share(capacity.Room, capacity.Queue),
 			})
 		}
 	}
@@ -118,10 +118,10 @@ func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 // Room returns the free bytes of each member that reports them.
 func (p *Others) Room(ctx context.Context) map[peer.ID]int64 {
 	free := make(map[peer.ID]int64)
-	ids, signs := p.memberSigns(ctx)
-	for i, s := range signs {
-		if s.Standing != nil {
-			free[ids[i]] = int64(s.Standing.Room) // no disk overflows it
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
+		if s.Capacity != nil {
+			free[ids[i]] = int64(s.Capacity.Room) // no disk overflows it
 		}
 	}
 	return free
@@ -142,8 +142,8 @@ func (p *Others) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 // of IPFS Cluster.
 func (p *Others) MetricNames(ctx context.Context) []string {
 	var names []string
-	_, signs := p.memberSigns(ctx)
-	for _, s := range signs {
+	_, greetings := p.memberGreetings(ctx)
+	for _, s := range greetings {
 		for _, metric := range s.metrics("") {
 			names = append(names, metric.Name)
 		}
@@ -155,8 +155,8 @@ func (p *Others) MetricNames(ctx context.Context) []string {
 // LatestMetrics returns one metric of every member that has sent it recently.
 func (p *Others) LatestMetrics(ctx context.Context, name string) []api.Metric {
 	found := []api.Metric{}
-	ids, signs := p.memberSigns(ctx)
-	for i, s := range signs {
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
 		for _, metric := range s.metrics(ids[i]) {
 			if metric.Name == name && time.Now().Before(s.end()) {
 				found = append(found, metric)
@@ -168,23 +168,23 @@ func (p *Others) LatestMetrics(ctx context.Context, name string) []api.Metric {
 
 // OwnMetrics returns the metrics of this peer.
 func (p *Others) OwnMetrics(ctx context.Context) []api.Metric {
-	return sign{p.hello(ctx), time.Now()}.metrics(p.o.Host.ID())
+	return greeting{p.hello(ctx), time.Now()}.metrics(p.o.Host.ID())
 }
 
 // pingMetric shows that a member is alive, and names its node.
 const pingMetric = "ping"
 
 // metrics converts a greeting to the metrics of IPFS Cluster.
-func (s sign) metrics(id peer.ID) []api.Metric {
+func (s greeting) metrics(id peer.ID) []api.Metric {
 	all := []api.Metric{{Name: pingMetric, Value: s.pingValue()}}
-	if s.Standing != nil {
+	if s.Capacity != nil {
 		all = append(all,
 			// The conversion cannot overflow with real disks.
-			api.Metric{Name: "freespace", Value: strconv.FormatUint(s.Standing.Room, 10),
-				Weight: int64(s.Standing.Room)},
-			api.Metric{Name: "pinqueue", Value: strconv.Itoa(s.Standing.Queue),
-				Weight: -int64(s.Standing.Queue)})
-		for tag, value := range s.Standing.Tags {
+			api.Metric{Name: "freespace", Value: strconv.FormatUint(s.Capacity.Room, 10),
+				Weight: int64(s.Capacity.Room)},
+			api.Metric{Name: "pinqueue", Value: strconv.Itoa(s.Capacity.Queue),
+				Weight: -int64(s.Capacity.Queue)})
+		for tag, value := range s.Capacity.Tags {
 			all = append(all, api.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
 		}
 	}
@@ -195,7 +195,7 @@ func (s sign) metrics(id peer.ID) []api.Metric {
 	return all
 }
 
-func (s sign) pingValue() string {
+func (s greeting) pingValue() string {
 	value, err := json.Marshal(struct {
 		Name  string          `json:"peer_name"`
 		Node  peer.ID         `json:"ipfs_id"`
@@ -208,11 +208,11 @@ func (s sign) pingValue() string {
 }
 
 // Alerts lists the members without a recent greeting, latest first.
-func (p *Others) Alerts() []api.Alert { return silent(p.memberSigns(context.Background())) }
+func (p *Others) Alerts() []api.Alert { return silent(p.memberGreetings(context.Background())) }
 
-func silent(ids []peer.ID, signs []sign) []api.Alert {
+func silent(ids []peer.ID, greetings []greeting) []api.Alert {
 	alerts := []api.Alert{}
-	for i, s := range signs {
+	for i, s := range greetings {
 		if time.Now().After(s.end()) {
 			alerts = append(alerts, api.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.end()})
 		}

@@ -11,13 +11,13 @@ import (
 // A member that falls silent is an alert, and its metrics expire.
 func TestSilentMembers(t *testing.T) {
 	ids, now := []peer.ID{"a", "b"}, time.Now()
-	signs := []sign{{Hello{Name: "a"}, now}, {Hello{Name: "b"}, now.Add(-signTime)}}
-	alerts := silent(ids, signs)
+	greetings := []greeting{{Hello{Name: "a"}, now}, {Hello{Name: "b"}, now.Add(-greetingTTL)}}
+	alerts := silent(ids, greetings)
 	if len(alerts) != 1 || alerts[0].Peer != ids[1] || alerts[0].Name != pingMetric ||
-		time.Since(alerts[0].TriggeredAt) > signTime {
+		time.Since(alerts[0].TriggeredAt) > greetingTTL {
 		t.Errorf("alerts: %+v", alerts)
 	}
-	for i, s := range signs {
+	for i, s := range greetings {
 		ping := s.metrics(ids[i])[0]
 		if !strings.Contains(ping.Value, `"peer_name":"`+s.Name+`"`) || ping.Expired() != (i == 1) {
 			t.Errorf("ping: %+v", ping)

@@ -30,7 +30,7 @@ type Hello struct {
 
 	// Members of the first release leave out the following fields.
 
-	Standing *Standing
+	Capacity *Capacity `codec:"Standing"`
 	Time     time.Time // by the clock of its machine
 	Pins     uint64    // in that cluster
 	Vacant   bool      // that cluster is empty, and has no other member

@@ -76,7 +76,7 @@ func (m *machine) name(ctx context.Context) string {
 	if m.known, err = m.of.Machine(ctx); err != nil && !m.told && ctx.Err() == nil {
 		m.told = true
 		m.logger.Warn("cannot find out which machine this is, so no new peer can take this one's place "+
-			"by itself; will try again", "error", err)
+			"by itself; retrying", "error", err)
 	}
 	return m.known
 }

@@ -29,17 +29,17 @@ type Collector interface {
 	Collecting() pin.Pinner
 }
 
-// uploadPatience is the longest wait of a collection for running uploads and pins. It exceeds the
+// uploadTimeout is the longest wait of a collection for running uploads and pins. It exceeds the
 // time after which a stalled upload fails.
-const uploadPatience = upload.Stall + 10*time.Second
+const uploadTimeout = upload.Stall + 10*time.Second
 
 // collectHere serves repo/gc for this peer's node.
-func collectHere(k kubo, o Options, patience time.Duration) http.Handler {
+func collectHere(k kubo, o Options, timeout time.Duration) http.Handler {
 	return withAcks(k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		if err := o.Collect.DropUnwanted(r.Context()); err != nil {
 			return nil, NoteFailure(r.Context(), err)
 		}
-		lock, err := lockForGC(r.Context(), o.Node.Blockstore, patience)
+		lock, err := lockForGC(r.Context(), o.Node.Blockstore, timeout)
 		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
 		}
@@ -62,9 +62,9 @@ func collectHere(k kubo, o Options, patience time.Duration) http.Handler {
 // lock. Kubo's own command would wait without a limit, and delay the collections of the other
 // peers.
 func lockForGC(ctx context.Context, locker blockstore.GCLocker,
-	patience time.Duration) (blockstore.Unlocker, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fault.With(http.StatusServiceUnavailable,
-		fmt.Errorf("an upload or a pin has been running for %s; try again when it is done", patience)))
+	timeout time.Duration) (blockstore.Unlocker, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fault.With(http.StatusServiceUnavailable,
+		fmt.Errorf("an upload or a pin has been running for %s; try again when it is done", timeout)))
 	defer cancel()
 	locks := make(chan blockstore.Unlocker)
 	go func() { // GCLock cannot be cancelled, so a lock that comes too late is released

@@ -73,7 +73,7 @@ func New(o Options) (*API, error) {
 			withAcks(announceUploads(o.Ahead, requirePinset(o.Pinset, files.use(next))))))
 	}
 	alone := commandMux{
-		"repo/gc":   collectHere(kubo, o, uploadPatience),
+		"repo/gc":   collectHere(kubo, o, uploadTimeout),
 		"repo/stat": statHere(kubo, nodes.own, o.Size),
 		"shutdown":  refuseShutdown(kubo),
 		"log/tail":  withLogs(o.Logs, own),

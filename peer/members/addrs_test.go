@@ -10,8 +10,8 @@ import (
 func TestGreetingsCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met roster
-	met.note(one.ID(), Hello{Addrs: none.whereabouts(one)})
-	learn(two, Hello{Addrs: met.whereabouts(third)})
+	met.note(one.ID(), Hello{Addrs: none.knownAddrs(one)})
+	learn(two, Hello{Addrs: met.knownAddrs(third)})
 	for _, h := range []peer.ID{one.ID(), third.ID()} {
 		if err := two.Connect(t.Context(), peer.AddrInfo{ID: h}); err != nil {
 			t.Error(err)
@@ -23,9 +23,9 @@ func TestGreetingsCarryAddresses(t *testing.T) {
 func TestHearsayIsNotPassedOn(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met, last roster
-	met.note(one.ID(), Hello{Addrs: none.whereabouts(one)})
-	last.note(two.ID(), Hello{Addrs: met.whereabouts(two)})
-	for _, a := range last.whereabouts(third) {
+	met.note(one.ID(), Hello{Addrs: none.knownAddrs(one)})
+	last.note(two.ID(), Hello{Addrs: met.knownAddrs(two)})
+	for _, a := range last.knownAddrs(third) {
 		if _, id := peer.SplitAddr(a.Value()); id == one.ID() {
 			t.Errorf("passed on %s", a)
 		}

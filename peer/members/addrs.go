@@ -12,14 +12,14 @@ import (
 // The replicated address book reaches a member through the leader. If both have new addresses, they
 // find each other by the greetings of a third member.
 
-// whereabouts returns the addresses of this host and of the peers that greeted it recently, each
+// knownAddrs returns the addresses of this host and of the peers that greeted it recently, each
 // with its ID.
-func (r *roster) whereabouts(h host.Host) []api.Multiaddr {
+func (r *roster) knownAddrs(h host.Host) []api.Multiaddr {
 	self := peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 	all, _ := peer.AddrInfoToP2pAddrs(&self) // it fails only without an ID
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for id, s := range r.signs {
+	for id, s := range r.greetings {
 		if time.Now().After(s.end()) {
 			continue
 		}
@@ -40,7 +40,7 @@ func (r *roster) whereabouts(h host.Host) []api.Multiaddr {
 func learn(h host.Host, hello Hello) {
 	for _, a := range hello.Addrs {
 		if addr, id := peer.SplitAddr(a.Value()); addr != nil && id != "" && id != h.ID() {
-			h.Peerstore().AddAddrs(id, []ma.Multiaddr{addr}, signTime)
+			h.Peerstore().AddAddrs(id, []ma.Multiaddr{addr}, greetingTTL)
 		}
 	}
 }

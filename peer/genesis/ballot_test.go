@@ -28,7 +28,7 @@ func ids(t testing.TB, n int) []peer.ID {
 
 func writeFile(file string, data []byte) error { return os.WriteFile(file, data, 0o600) }
 
-func open(t testing.TB, file string, self peer.ID) *Word {
+func open(t testing.TB, file string, self peer.ID) *Ballot {
 	t.Helper()
 	w, err := Open(file, self, writeFile)
 	if err != nil {
@@ -37,26 +37,26 @@ func open(t testing.TB, file string, self peer.ID) *Word {
 	return w
 }
 
-func TestWordIsKept(t *testing.T) {
+func TestVoteIsKept(t *testing.T) {
 	all, file := ids(t, 3), filepath.Join(t.TempDir(), "genesis.json")
 	w := open(t, file, all[0])
-	if got := w.Given(); len(got) != 0 {
-		t.Errorf("a new peer has given its word for %v", got)
+	if got := w.Vote(); len(got) != 0 {
+		t.Errorf("a new peer has given its vote for %v", got)
 	}
 	set := NewSet([]peer.ID{all[2], all[0], all[1], all[0]})
-	if got, err := w.Give(set); err != nil || !got.Equal(Set(all)) {
-		t.Fatalf("give: %v, %v", got, err)
+	if got, err := w.Cast(set); err != nil || !got.Equal(Set(all)) {
+		t.Fatalf("cast: %v, %v", got, err)
 	}
 	again := open(t, file, all[0])
-	if got := again.Given(); !got.Equal(set) {
+	if got := again.Vote(); !got.Equal(set) {
 		t.Errorf("after a restart it is given for %v", got)
 	}
-	if got, err := again.Give(NewSet(all[:1])); err != nil || !got.Equal(set) {
-		t.Errorf("a second word is given: %v, %v", got, err)
+	if got, err := again.Cast(NewSet(all[:1])); err != nil || !got.Equal(set) {
+		t.Errorf("a second vote is given: %v, %v", got, err)
 	}
 }
 
-func TestDamagedWordIsRefused(t *testing.T) {
+func TestDamagedVoteIsRefused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "genesis.json")
 	for _, content := range []string{"", "{", `{"members":["x"]}`} {
 		if err := writeFile(file, []byte(content)); err != nil {
@@ -69,18 +69,18 @@ func TestDamagedWordIsRefused(t *testing.T) {
 }
 
 // A vote counts only after it is stored.
-func TestWordThatCannotBeKeptIsNotGiven(t *testing.T) {
+func TestUnsavedVoteIsNotCast(t *testing.T) {
 	all, full := ids(t, 2), errors.New("disk full")
 	w, err := Open(filepath.Join(t.TempDir(), "genesis.json"), all[0],
 		func(string, []byte) error { return full })
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.Give(NewSet(all)); !errors.Is(err, full) || len(w.Given()) != 0 {
-		t.Errorf("give: %v, given %v", err, w.Given())
+	if _, err := w.Cast(NewSet(all)); !errors.Is(err, full) || len(w.Vote()) != 0 {
+		t.Errorf("cast: %v, given %v", err, w.Vote())
 	}
-	if err := w.Hear(all[1], NewSet(all)); !errors.Is(err, full) || len(w.Given()) != 0 {
-		t.Errorf("hear: %v, given %v", err, w.Given())
+	if err := w.Receive(all[1], NewSet(all)); !errors.Is(err, full) || len(w.Vote()) != 0 {
+		t.Errorf("hear: %v, given %v", err, w.Vote())
 	}
 }
 
@@ -94,7 +94,7 @@ func TestHearing(t *testing.T) {
 		from         peer.ID
 		theirs, want Set
 	}{
-		{"the first word", nil, all[0], low, low},
+		{"the first vote", nil, all[0], low, low},
 		{"a set without this peer", nil, all[3], NewSet(all[2:]), nil},
 		{"a lower one of a member", high, all[2], low, low},
 		{"a lower one of somebody else", high, all[0], low, high},
@@ -106,12 +106,12 @@ func TestHearing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := open(t, filepath.Join(t.TempDir(), "genesis.json"), self)
 			if len(c.own) > 0 {
-				if _, err := w.Give(c.own); err != nil {
+				if _, err := w.Cast(c.own); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if err := w.Hear(c.from, c.theirs); err != nil || !w.Given().Equal(c.want) {
-				t.Errorf("given for %v, %v; want %v", w.Given(), err, c.want)
+			if err := w.Receive(c.from, c.theirs); err != nil || !w.Vote().Equal(c.want) {
+				t.Errorf("given for %v, %v; want %v", w.Vote(), err, c.want)
 			}
 		})
 	}
@@ -121,7 +121,7 @@ func TestHearing(t *testing.T) {
 type cluster struct {
 	dir     string
 	all     []peer.ID
-	words   []*Word
+	ballots []*Ballot
 	founded map[string]Set
 }
 
@@ -129,7 +129,7 @@ type cluster struct {
 // founds.
 func (c *cluster) step(t *testing.T, rng *rand.Rand, expect int) {
 	i := rng.IntN(len(c.all))
-	switch w := c.words[i]; rng.IntN(5) {
+	switch w := c.ballots[i]; rng.IntN(5) {
 	case 0:
 		some := []peer.ID{c.all[i]}
 		for _, n := range rng.Perm(len(c.all)) {
@@ -137,18 +137,18 @@ func (c *cluster) step(t *testing.T, rng *rand.Rand, expect int) {
 				some = append(some, c.all[n])
 			}
 		}
-		if _, err := w.Give(NewSet(some)); err != nil {
+		if _, err := w.Cast(NewSet(some)); err != nil {
 			t.Fatal(err)
 		}
 	case 1:
-		c.words[i] = open(t, c.file(i), c.all[i])
+		c.ballots[i] = open(t, c.file(i), c.all[i])
 	default:
-		if err := c.words[rng.IntN(len(c.all))].Hear(c.all[i], w.Given()); err != nil {
+		if err := c.ballots[rng.IntN(len(c.all))].Receive(c.all[i], w.Vote()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, w := range c.words {
-		if set := w.Given(); len(set) > 0 && len(w.Missing()) == 0 {
+	for _, w := range c.ballots {
+		if set := w.Vote(); len(set) > 0 && len(w.Missing()) == 0 {
 			c.founded[fmt.Sprint(set)] = set
 		}
 	}
@@ -164,7 +164,7 @@ func TestOneClusterIsFounded(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		c := &cluster{dir: t.TempDir(), all: ids(t, peers), founded: make(map[string]Set)}
 		for i, id := range c.all {
-			c.words = append(c.words, open(t, c.file(i), id))
+			c.ballots = append(c.ballots, open(t, c.file(i), id))
 		}
 		for range 200 {
 			c.step(t, rng, expect)
