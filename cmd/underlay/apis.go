@@ -108,7 +108,8 @@ func (a apis) servers(conf config.Config, files accessFiles, p *peer.Peer, liste
 		Metrics: env.figures.Handler(logger), REST: a.rest,
 	})
 	for l, h := range map[net.Listener]http.Handler{
-		listeners.api:  env.figures.Private(door.guard, door.clients(health.Handler(a.ready, own))),
+		listeners.api: env.figures.Private(door.guard,
+			console.FromRoot(door.clients(health.Handler(a.ready, own)))),
 		listeners.rest: env.figures.Private(door.guard, door.clients(health.Handler(a.ready, a.rest))),
 		listeners.psa: env.figures.Pinning(door.guard,
 			door.pinning(health.Handler(a.ready, a.pinning.Handler()))),

@@ -215,22 +215,23 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", fault.RetryAfter)
 	}
-	c.show(w, r, status, "error", failureTitle(status), err.Error())
+	title, advice := explain(status)
+	c.show(w, r, status, "error", title, struct{ Fault, Advice string }{err.Error(), advice})
 }
 
-// failureTitle is the heading of the error page for an HTTP status.
-func failureTitle(status int) string {
+// explain returns the heading of the error page for an HTTP status, and the next step.
+func explain(status int) (title, advice string) {
 	switch status {
 	case http.StatusNotFound:
-		return "Not found"
+		return "Not found", "Check the address, or search for it in Content."
 	case http.StatusForbidden:
-		return "Not allowed"
+		return "Not allowed", "Ask an administrator for access."
 	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return "Not available"
+		return "Not available", "Try again in a moment. The overview shows what is wrong."
 	case http.StatusBadRequest, http.StatusConflict:
-		return "Request refused"
+		return "Request refused", "Go back, correct your input, and try again."
 	}
-	return "Something went wrong"
+	return "Something went wrong", "Try again. If it still fails, check the log of this peer."
 }
 
 // logFailure logs the error of a page or form, and returns its HTTP status.

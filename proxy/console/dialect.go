@@ -13,7 +13,8 @@ import (
 const refusedPage = `<!DOCTYPE html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <title>Access denied - underlay</title>
-<main><h1>Access denied</h1><p>{{.}}</p><p><a href="` + Root + `">Try again</a></p></main></html>
+<main><h1>Access denied</h1><p>{{.}}</p><p><a href="` + Root + `">Try again</a>, or ask an
+administrator for access.</p></main></html>
 `
 
 // Dialect refuses requests for the console with an HTML page, and all others in the given dialect.
@@ -30,4 +31,16 @@ func Dialect(others access.Dialect) access.Dialect {
 		w.WriteHeader(status)
 		_ = page.Execute(w, text) // fails only if the browser has disconnected
 	}
+}
+
+// FromRoot redirects browsers from / to the console. All other requests go to next.
+func FromRoot(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/" && r.Method == http.MethodGet &&
+			strings.Contains(r.Header.Get("Accept"), "text/html") {
+			http.Redirect(w, r, Root, http.StatusSeeOther)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }

@@ -22,6 +22,7 @@ const (
 type graphData struct {
 	Width, Height int
 	Summary       string // the same in words
+	Missing       bool   // some connections are missing
 	Peers         []graphPeer
 	Links         []graphLink
 }
@@ -86,6 +87,7 @@ func newGraph(links member.Answers[wire.Links]) graphData {
 		g.Summary = fmt.Sprintf("All %d peers and their IPFS nodes are connected.",
 			len(g.Peers))
 	default:
+		g.Missing = true
 		g.Summary = fmt.Sprintf("%d of %d connections are missing, or reported by one side only: %s.",
 			len(missing), len(g.Peers)*(len(g.Peers)-1), strings.Join(missing, "; "))
 	}

@@ -28,7 +28,7 @@ func (o picture) alerts() []wire.Alert {
 		all = append(all, wire.Alert{Grave: true, Kind: wire.AlertLeader,
 			Text: "The cluster has no leader: nothing can be pinned or unpinned.",
 			Repair: "Start the peers that are down, or repair the network between them. If most of them " +
-				"are lost for good, run \"underlay recover\" on a remaining one."})
+				"are lost for good, run \"underlay recover-majority\" on a remaining one."})
 	}
 	for _, p := range o.Peers {
 		if p.Answers() {
