@@ -45,6 +45,8 @@ type PinStatus struct {
 	Cid   string                `json:"cid"`
 	Name  string                `json:"name"`
 	Peers map[string]PeerStatus `json:"peer_map"` // by ID
+	// Holders has the IDs of the peers that the pin is assigned to; empty: all.
+	Holders []string `json:"allocations"`
 
 	raw []byte
 }
@@ -84,6 +86,8 @@ type StatusOptions struct {
 	Selection
 	Filter string // statuses by name, separated by commas; empty: all
 	Stale  bool   // use the peer's own state, which needs no leader
+	// AllPeers includes the peers that do not match the filter.
+	AllPeers bool
 }
 
 // StatusAll calls f for the status of each selected pin.
@@ -91,6 +95,9 @@ func (c *Client) StatusAll(ctx context.Context, o StatusOptions, f func(PinStatu
 	query := o.query()
 	if o.Filter != "" {
 		query.Set("filter", o.Filter)
+	}
+	if o.AllPeers {
+		query.Set("all-peers", "true")
 	}
 	if o.Stale {
 		query.Set("consistency", "stale")

@@ -11,10 +11,10 @@ import (
 	"github.com/underlay/underlay/internal/pinstatus"
 )
 
-// standingOf returns the status of a pin on its holders, as r reports it.
-func standingOf(t *testing.T, r *running, c api.Cid) pinstatus.Standing {
+// summaryOf returns the status of a pin on its holders, as r reports it.
+func summaryOf(t *testing.T, r *running, c api.Cid) pinstatus.Summary {
 	t.Helper()
-	pins, err := r.API().Standings(t.Context(), []api.Cid{c})
+	pins, err := r.API().Summaries(t.Context(), []api.Cid{c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func standingOf(t *testing.T, r *running, c api.Cid) pinstatus.Standing {
 }
 
 // Every peer reports the status of a pin on all its holders, and the holders that do not answer.
-func TestStandings(t *testing.T) {
+func TestSummaries(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	a := startPeer(t, testOptions(filepath.Join(dir, "a"), addrs[0], addrs...))
 	b := startPeer(t, testOptions(filepath.Join(dir, "b"), addrs[1], addrs...))
@@ -46,20 +46,20 @@ func TestStandings(t *testing.T) {
 	absent, _ := tree(t, "asked for by nobody")
 	for _, r := range []*running{a, b} {
 		eventually(t, "both hold it", func() bool {
-			p := standingOf(t, r, held)
+			p := summaryOf(t, r, held)
 			return p.Safe() && p.Held() == 2 && p.Need == 2 && p.Away == 0
 		})
 		eventually(t, "both look for the blocks", func() bool {
-			p := standingOf(t, r, lost)
-			return p.Wanted && !p.Safe() && len(p.Holders) == 2 &&
+			p := summaryOf(t, r, lost)
+			return p.Pinned && !p.Safe() && len(p.Holders) == 2 &&
 				p.Holders[0].Status == api.TrackerStatusPinning &&
 				p.Holders[1].Status == api.TrackerStatusPinning
 		})
 		eventually(t, "one holds it", func() bool {
-			p := standingOf(t, r, single)
-			return p.Safe() && len(p.Holders) == 1 && p.Holders[0].ID == b.ID() && p.Need == 1
+			p := summaryOf(t, r, single)
+			return p.Safe() && len(p.Holders) == 1 && p.Holders[0].ID == b.ID().String()
 		})
-		if p := standingOf(t, r, api.NewCid(absent.Cid())); p.Wanted || p.Safe() {
+		if p := summaryOf(t, r, api.NewCid(absent.Cid())); p.Pinned || p.Safe() {
 			t.Errorf("an unpinned CID has %+v", p)
 		}
 		for _, other := range []*running{a, b} {
@@ -76,10 +76,10 @@ func TestStandings(t *testing.T) {
 		}
 	}
 	b.stop()
-	if p := standingOf(t, a, held); p.Safe() || p.Away != 1 || p.Held() != 1 {
+	if p := summaryOf(t, a, held); p.Safe() || p.Away != 1 || p.Held() != 1 {
 		t.Errorf("while one is away, a pin of both has %+v", p)
 	}
-	if p := standingOf(t, a, single); p.Safe() || p.Away != 1 || len(p.Holders) != 0 {
+	if p := summaryOf(t, a, single); p.Safe() || p.Away != 1 || len(p.Holders) != 0 {
 		t.Errorf("while its holder is away, a pin has %+v", p)
 	}
 }

@@ -20,6 +20,7 @@ paths:
         List the status of pins on every peer, ordered by CID, or by the selected name or metadata.
       description: IPFS Cluster's parameters `filter`, `cids` and `local` work too.
       parameters:
+        - { name: all-peers, in: query, description: "With `filter`, also include the peers that do not match.", schema: { type: boolean } }
         - $ref: "#/components/parameters/NamePrefix"
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/After"

@@ -1,6 +1,6 @@
-// Package pinstatus has the status of a pin on all peers. One form is that of the REST API, which
-// is IPFS Cluster's with the progress of running fetches. The other is a summary for callers that
-// wait until a pin is held.
+// Package pinstatus describes a pin on all peers. [Status] is the form of the REST API: IPFS
+// Cluster's, with the progress of running fetches. [Summarize] is the only place that derives the
+// state of a pin from it, so the console, the command line and the pinning service agree.
 package pinstatus
 
 import (
@@ -16,4 +16,14 @@ type Progress = wire.Progress
 type Status struct {
 	api.GlobalPinInfo
 	Progress map[string]Progress // by peer ID, for peers that are fetching it
+}
+
+// Matches reports whether the status of any peer matches the filter.
+func (s Status) Matches(filter api.TrackerStatus) bool {
+	for _, p := range s.PeerMap {
+		if p.Status.Match(filter) {
+			return true
+		}
+	}
+	return false
 }

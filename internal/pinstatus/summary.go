@@ -1,44 +1,117 @@
 package pinstatus
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Standing is the status of a pin on the peers that must hold it.
-type Standing struct {
-	Wanted  bool     // the pinset has the pin; otherwise the rest is empty
-	Holders []Holder // the peers that answered
-	Away    int      // number of those that did not
-	Need    int      // number of holders of an acknowledged pin
-}
+// State is the state of a pin in the whole cluster.
+type State int
 
-// Holder is the status of a pin on one peer that must hold it.
+// The states, in order of precedence: a pin is in the first one that applies.
+const (
+	NotPinned   State = iota
+	Sharded           // other pins have its content
+	Failed            // a holder could not fetch it, and will retry
+	Fetching          // a holder is fetching it
+	Queued            // a holder has yet to start
+	Unreachable       // no holder responds
+	Stored            // all reachable holders have it
+)
+
+// Holder is the status of a pin on one peer.
 type Holder struct {
-	ID       peer.ID
+	ID       string
 	Status   api.TrackerStatus
-	Error    string // error of the latest attempt
+	Error    string // of the latest attempt
 	Progress        // while it fetches the pin
 }
 
-// Held counts the peers that hold the pin.
-func (s Standing) Held() int { return s.in(api.TrackerStatusPinned) }
-
-// Safe reports whether the pin has enough holders for an acknowledgement and all reachable peers
-// that must hold it do. An absent peer fetches it when it returns.
-func (s Standing) Safe() bool {
-	return s.Wanted && s.Held() == len(s.Holders) && s.Held() >= s.Need
+// Summary is the status of a pin on its holders, the peers that it is assigned to.
+type Summary struct {
+	Pinned  bool     // the pinset has the pin; otherwise the rest is empty
+	Sharded bool     // it has no holders of its own
+	Holders []Holder // the reachable ones
+	Away    int      // number of holders that are unreachable or have left the cluster
+	Need    int      // copies that an acknowledgement requires; only for Safe
 }
 
-// Any reports whether one of the peers has a status that matches the filter.
-func (s Standing) Any(filter api.TrackerStatus) bool { return s.in(filter) > 0 }
+// Summarize sums up the statuses of all members, and overwrites that slice. assigned has the IDs of
+// the holders, and is empty if every member is one.
+func Summarize(assigned []string, members []Holder) Summary {
+	s := Summary{Holders: members[:0]}
+	for _, m := range members {
+		s.Pinned = s.Pinned || m.Status != api.TrackerStatusUnpinned
+		switch {
+		case m.Status == api.TrackerStatusSharded:
+			return Summary{Pinned: true, Sharded: true}
+		case m.Status == api.TrackerStatusRemote, len(assigned) > 0 && !slices.Contains(assigned, m.ID):
+		case m.Status == api.TrackerStatusClusterError:
+			s.Away++
+		default:
+			s.Holders = append(s.Holders, m)
+		}
+	}
+	if !s.Pinned {
+		return Summary{}
+	}
+	s.Away = max(s.Away, len(assigned)-len(s.Holders))
+	return s
+}
 
-func (s Standing) in(filter api.TrackerStatus) int {
-	n := 0
+// Summary sums up a status, which must not be filtered.
+func (s Status) Summary() Summary {
+	members := make([]Holder, 0, len(s.PeerMap))
+	for id, p := range s.PeerMap {
+		members = append(members, Holder{id, p.Status, p.Error, s.Progress[id]})
+	}
+	return Summarize(api.PeersToStrings(s.Allocations), members)
+}
+
+// State returns the most urgent state of the holders.
+func (s Summary) State() State {
+	switch held := s.Held(); {
+	case !s.Pinned:
+		return NotPinned
+	case s.Sharded:
+		return Sharded
+	case s.Any(api.TrackerStatusError):
+		return Failed
+	case s.Any(api.TrackerStatusPinning):
+		return Fetching
+	case held < len(s.Holders), s.Wanted() == 0:
+		return Queued
+	case held == 0:
+		return Unreachable
+	}
+	return Stored
+}
+
+// Held returns the number of complete, reachable copies.
+func (s Summary) Held() int { return s.count(api.TrackerStatusPinned) }
+
+// Wanted returns the number of holders.
+func (s Summary) Wanted() int { return len(s.Holders) + s.Away }
+
+// Safe reports whether the pin is stored, with enough copies for an acknowledgement. An unreachable
+// holder fetches it when it returns.
+func (s Summary) Safe() bool { return s.State() == Stored && s.Held() >= min(s.Need, s.Wanted()) }
+
+// Any reports whether the status of a reachable holder matches the filter.
+func (s Summary) Any(filter api.TrackerStatus) bool { return s.count(filter) > 0 }
+
+func (s Summary) count(filter api.TrackerStatus) (n int) {
 	for _, h := range s.Holders {
-		if h.Status.Match(filter) {
+		if h.Status&filter != 0 {
 			n++
 		}
 	}
 	return n
+}
+
+// String returns the number of copies in words.
+func (s Summary) String() string {
+	return fmt.Sprintf("%d of %d peers hold it", s.Held(), s.Wanted())
 }

@@ -160,7 +160,7 @@ func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) 
 		return true, nil
 	}
 	if old, err := r.o.State.Local().Get(ctx, pin.Cid); err == nil && old.Mode == pin.Mode {
-		if s, err := r.o.Pinset.Standings(ctx, []api.Cid{pin.Cid}); err == nil && s[0].Held() > 0 {
+		if s, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid}); err == nil && s[0].Held() > 0 {
 			return false, nil
 		}
 	}

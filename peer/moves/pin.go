@@ -121,7 +121,7 @@ func (r *run) secure(ctx context.Context) error {
 	for advanced := time.Now(); !r.dry && len(r.pending) > 0; {
 		r.update(func(m *move) { m.State, m.Pending = wire.MoveSecuring, len(r.pending) })
 		began, before := time.Now(), len(r.pending)
-		if err := r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Standing) error {
+		if err := r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
 			if s.Any(api.TrackerStatusPinError) && !woken[c] { // its pauses may have grown long
 				woken[c] = true
 				_, _ = r.o.Recover(ctx, c) // the next round shows the result
@@ -152,15 +152,15 @@ func (r *run) secure(ctx context.Context) error {
 }
 
 // eachUnsafe removes the pins that have their holders from r.pending, and calls f for the others.
-func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Standing) error) error {
+func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary) error) error {
 	left := r.pending[:0]
 	for some := range slices.Chunk(r.pending, askPins) {
-		standings, err := r.o.Pinset.Standings(ctx, some)
+		summaries, err := r.o.Pinset.Summaries(ctx, some)
 		if err != nil { // the next round asks again
-			standings = slices.Repeat([]pinstatus.Standing{{Wanted: true, Need: 1, Away: 1}}, len(some))
+			summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
 		}
-		for i, s := range standings {
-			if s.Wanted && !s.Safe() {
+		for i, s := range summaries {
+			if s.Pinned && !s.Safe() {
 				left = append(left, some[i])
 				if err := f(some[i], s); err != nil {
 					return err
@@ -173,13 +173,13 @@ func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Standing
 }
 
 func (r *run) listUnsafe(ctx context.Context) error {
-	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Standing) error {
+	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
 		pin, _ := r.o.State.Local().Get(ctx, c) // only for its name
 		why := fmt.Sprintf("no block has arrived for %s", r.patience)
 		for _, h := range s.Holders {
 			why = cmp.Or(h.Error, why)
 		}
 		return r.report(ctx, c.String(), pin.Name,
-			missing{fmt.Errorf("%d of %d peers hold it: %s", s.Held(), len(s.Holders)+s.Away, why)})
+			missing{fmt.Errorf("%s: %s", s, why)})
 	})
 }

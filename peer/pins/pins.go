@@ -165,10 +165,10 @@ func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, erro
 	}), err
 }
 
-// Standings returns for each CID the status of its pin on the members that should hold it; see
+// Summaries returns for each CID the status of its pin on the members that should hold it; see
 // holdings.Holdings.
-func (p *Pinset) Standings(ctx context.Context, cids []api.Cid) ([]pinstatus.Standing, error) {
-	return p.o.Holdings.Standings(ctx, cids, p.o.AckReplicas())
+func (p *Pinset) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+	return p.o.Holdings.Summaries(ctx, cids, p.o.AckReplicas())
 }
 
 // Pin pins a CID with the given options.

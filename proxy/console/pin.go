@@ -91,11 +91,7 @@ func (c *Console) showPin(w http.ResponseWriter, r *http.Request, status int, in
 	if err != nil {
 		return err
 	}
-	var s pinstatus.Status
-	if found[0] != nil {
-		s = *found[0]
-	}
-	d := newPinData(pin, s, o.At)
+	d := newPinData(pin, *found[0], o.At)
 	d.Done, d.Stale = noticeOf(r), consensus.IsStale(ctx)
 	d.CanPin, d.CanAdd = can(r, d.Path, access.Pin), can(r, d.Path+"/replace", access.Add|access.Pin)
 	d.Owner = c.ownersOf(r.Context(), pin.Cid)
@@ -166,14 +162,14 @@ func (c *Console) pinOf(ctx context.Context, r *http.Request) (api.Pin, uint64, 
 }
 
 func newPinData(pin api.Pin, s pinstatus.Status, now time.Time) pinData {
+	summary := s.Summary()
 	d := pinData{
-		CID: pin.Cid.String(), Path: pinPath(pin.Cid), Name: pin.Name, State: pinStateOf(pin, s),
+		CID: pin.Cid.String(), Path: pinPath(pin.Cid), Name: pin.Name, State: pinStateOf(summary),
 		Mode:        pin.Mode.String(),
 		Replication: replication(pin.ReplicationFactorMin, pin.ReplicationFactorMax),
 		Created:     human.Ago(pin.Timestamp, now), Whole: pin.Type == api.DataType,
 	}
-	d.Stuck = !d.State.settled && !slices.ContainsFunc(slices.Collect(maps.Values(s.PeerMap)),
-		func(p api.PinInfoShort) bool { return p.Status == api.TrackerStatusPinned })
+	d.Stuck = !summary.Sharded && summary.Held() == 0
 	if !pin.Timestamp.IsZero() {
 		d.CreatedAt = pin.Timestamp.UTC().Format(time.DateTime + " UTC")
 	}
@@ -195,7 +191,7 @@ func newPinData(pin api.Pin, s pinstatus.Status, now time.Time) pinData {
 		d.Metadata = append(d.Metadata, metaItem{key, pin.Metadata[key]})
 	}
 	for id, p := range s.PeerMap {
-		d.Peers = append(d.Peers, newPinPeer(pin, id, p, s.Progress[id], now))
+		d.Peers = append(d.Peers, newPinPeer(id, p, s.Progress[id], now))
 	}
 	slices.SortFunc(d.Peers, func(a, b pinPeer) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
@@ -208,8 +204,7 @@ func peerLabel(s pinstatus.Status, id peer.ID) string {
 	return cmp.Or(s.PeerMap[id.String()].PeerName, id.String())
 }
 
-func newPinPeer(pin api.Pin, id string, p api.PinInfoShort, fetched pinstatus.Progress,
-	now time.Time) pinPeer {
+func newPinPeer(id string, p api.PinInfoShort, fetched pinstatus.Progress, now time.Time) pinPeer {
 	shown := pinPeer{ID: id, Name: cmp.Or(p.PeerName, id), state: stateOf(p.Status), Error: p.Error}
 	if p.Status != api.TrackerStatusRemote && p.Status != api.TrackerStatusClusterError {
 		shown.Since = human.Ago(p.TS, now)
@@ -220,9 +215,6 @@ func newPinPeer(pin api.Pin, id string, p api.PinInfoShort, fetched pinstatus.Pr
 	if p.Status == api.TrackerStatusPinning {
 		shown.fetched = fetched.Bytes
 		shown.Progress = human.Plural(fetched.Nodes, "block") + ", " + human.Size(fetched.Bytes)
-	}
-	if p.Status == api.TrackerStatusClusterError && !isAssigned(pin, id) {
-		shown.Error = ""
 	}
 	return shown
 }

@@ -12,7 +12,6 @@ import (
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/proxy/unfinished"
 )
 
@@ -171,11 +170,7 @@ func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]listedPin, 
 	}
 	listed := make([]listedPin, len(pins))
 	for i, pin := range pins {
-		s := pinstatus.Status{}
-		if found[i] != nil {
-			s = *found[i]
-		}
-		listed[i] = listedPin{pin, pinStateOf(pin, s)}
+		listed[i] = listedPin{pin, pinStateOf(found[i].Summary())}
 	}
 	return listed, nil
 }

@@ -2,7 +2,6 @@ package console
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -41,61 +40,33 @@ func stateOf(s api.TrackerStatus) state {
 	return state{"", strings.ReplaceAll(s.String(), "_", " ")}
 }
 
-// pinState sums up the state of a pin on all its assigned.
+// pinState is the summary of a pin in words.
 type pinState struct {
-	state          // the most urgent one
+	state
 	Detail  string // how many peers have the content
-	settled bool   // no answering peer has work left
+	settled bool   // no reachable holder has work left
 }
 
-// pinStateOf sums up the status of a pin.
-func pinStateOf(pin api.Pin, s pinstatus.Status) pinState {
-	if pin.Type == api.MetaType {
-		return pinState{state: stateOf(api.TrackerStatusSharded), settled: true}
+// pinStateOf puts the summary of a pin into words.
+func pinStateOf(s pinstatus.Summary) pinState {
+	detail := fmt.Sprintf("on %d of %s", s.Held(), human.Plural(s.Wanted(), "peer"))
+	if s.Away > 0 {
+		detail += fmt.Sprintf(", no answer from %d", s.Away)
 	}
-	count := make(map[api.TrackerStatus]int)
-	assigned := 0
-	for id, p := range s.PeerMap {
-		status := p.Status
-		if status == api.TrackerStatusClusterError && !isAssigned(pin, id) {
-			status = api.TrackerStatusRemote
-		}
-		count[status]++
-		if status != api.TrackerStatusRemote {
-			assigned++
-		}
+	shown := stateOf(api.TrackerStatusPinQueued)
+	switch s.State() {
+	case pinstatus.Sharded:
+		return pinState{stateOf(api.TrackerStatusSharded), "", true}
+	case pinstatus.Stored:
+		return pinState{stateOf(api.TrackerStatusPinned), detail, true}
+	case pinstatus.Failed:
+		shown = stateOf(api.TrackerStatusPinError)
+	case pinstatus.Fetching:
+		shown = stateOf(api.TrackerStatusPinning)
+	case pinstatus.Unreachable:
+		shown = state{"bad", "unreachable"}
 	}
-	stored, away := count[api.TrackerStatusPinned], count[api.TrackerStatusClusterError]
-	sum := pinState{state: stateOf(api.TrackerStatusPinned), settled: stored > 0}
-	sum.Detail = fmt.Sprintf("on %d of %s", stored, human.Plural(assigned, "peer"))
-	if away > 0 {
-		sum.Detail += fmt.Sprintf(", no answer from %d", away)
-	}
-	urgent := []api.TrackerStatus{ // the most urgent first
-		api.TrackerStatusPinError, api.TrackerStatusUnexpectedlyUnpinned, api.TrackerStatusPinning,
-		api.TrackerStatusPinQueued,
-	}
-	i := slices.IndexFunc(urgent, func(s api.TrackerStatus) bool { return count[s] > 0 })
-	switch {
-	case i >= 0:
-		sum.state, sum.settled = stateOf(urgent[i]), false
-	case stored == 0 && away > 0:
-		sum.state = state{"warn", "unknown"}
-	case stored == 0:
-		sum.state = state{"warn", "not stored"}
-	}
-	if sum.Text != "stored" {
-		sum.Detail = "stored " + sum.Detail
-	}
-	return sum
-}
-
-// isAssigned reports whether the cluster has assigned the pin to a peer.
-func isAssigned(pin api.Pin, id string) bool {
-	if pin.IsPinEverywhere() || len(pin.Allocations) == 0 {
-		return true
-	}
-	return slices.Contains(api.PeersToStrings(pin.Allocations), id)
+	return pinState{shown, "stored " + detail, false}
 }
 
 // replication describes a number of copies in words.

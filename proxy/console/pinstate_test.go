@@ -36,7 +36,7 @@ func TestPinStateOf(t *testing.T) {
 		"one away": {everywhere, []api.TrackerStatus{stored, away, stored},
 			pinState{state{"good", "stored"}, "on 2 of 3 peers, no answer from 1", true}},
 		"all away": {everywhere, []api.TrackerStatus{away, away, away},
-			pinState{state{"warn", "unknown"}, "stored on 0 of 3 peers, no answer from 3", false}},
+			pinState{state{"bad", "unreachable"}, "stored on 0 of 3 peers, no answer from 3", false}},
 		"waiting": {everywhere, []api.TrackerStatus{stored, waiting, stored},
 			pinState{state{"warn", "waiting"}, "stored on 2 of 3 peers", false}},
 		"fetching": {everywhere, []api.TrackerStatus{waiting, fetching, stored},
@@ -47,11 +47,11 @@ func TestPinStateOf(t *testing.T) {
 			pinState{state{"bad", "failed"}, "stored on 1 of 3 peers, no answer from 1", false}},
 	} {
 		s := pinstatus.Status{GlobalPinInfo: api.GlobalPinInfo{
-			PeerMap: make(map[string]api.PinInfoShort)}}
+			Allocations: c.pin.Allocations, PeerMap: make(map[string]api.PinInfoShort)}}
 		for i, status := range c.statuses {
 			s.PeerMap[[]peer.ID{"a", "b", "c"}[i].String()] = api.PinInfoShort{Status: status}
 		}
-		if got := pinStateOf(c.pin, s); got != c.want {
+		if got := pinStateOf(s.Summary()); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}

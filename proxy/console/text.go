@@ -20,6 +20,7 @@ func functions(a *assets) template.FuncMap {
 		"icon":     icon,
 		"number":   func(n int) string { return count(uint64(n)) },
 		"count":    count,
+		"plural":   plural,
 		"short":    short,
 		"start":    start,
 		"tail":     tail,
@@ -40,6 +41,14 @@ func count(n uint64) string {
 		b.WriteRune(d)
 	}
 	return b.String()
+}
+
+// plural formats a number with a noun.
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return count(uint64(n)) + " " + many
 }
 
 // cidEnd is how many characters at the end of a CID are always visible. CIDs differ there.

@@ -3,7 +3,6 @@ package overview
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -43,6 +42,7 @@ type Counter struct {
 	reach   string // the peers that answer
 	counted string // the peers that answered during the last count
 	last    *wire.Copies
+	expires time.Time     // of last
 	done    chan struct{} // closed after the next count
 }
 
@@ -52,8 +52,8 @@ func NewCounter(pins Statuses, logger *slog.Logger) *Counter {
 		changed: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
-// Copies returns the latest count while these peers answer. It waits a moment for the first count,
-// and returns nil if that takes longer.
+// Copies returns a recent count with these peers reachable. Without one it waits a moment, and
+// returns nil if counting takes longer.
 func (c *Counter) Copies(ctx context.Context, reach string) *wire.Copies {
 	timer := time.NewTimer(countTimeout)
 	defer timer.Stop()
@@ -72,7 +72,7 @@ func (c *Counter) Copies(ctx context.Context, reach string) *wire.Copies {
 	}
 }
 
-// request requests another count. It returns the last one for these peers, or nil, and a channel
+// request asks for another count. It returns the last one for these peers, or nil, and a channel
 // that is closed after the next one.
 func (c *Counter) request(reach string) (*wire.Copies, chan struct{}) {
 	c.mu.Lock()
@@ -87,7 +87,7 @@ func (c *Counter) request(reach string) (*wire.Copies, chan struct{}) {
 		default:
 		}
 	}
-	if c.counted != reach {
+	if c.counted != reach || time.Now().After(c.expires) {
 		return nil, c.done
 	}
 	return c.last, c.done
@@ -109,12 +109,13 @@ func (c *Counter) Serve(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		wait := max(countPause, countShare*time.Since(begin))
 		if err != nil {
 			c.logger.Debug("cannot count the copies of the pins", "error", err)
 		} else {
-			c.note(reach, found)
+			c.note(reach, found, 2*wait)
 		}
-		rest := time.NewTimer(max(countPause, countShare*time.Since(begin)))
+		rest := time.NewTimer(wait)
 		select {
 		case <-rest.C:
 		case <-c.changed:
@@ -124,10 +125,11 @@ func (c *Counter) Serve(ctx context.Context) error {
 	}
 }
 
-func (c *Counter) note(reach string, found wire.Copies) {
+// note saves a count. It expires, because nothing is counted while nobody asks.
+func (c *Counter) note(reach string, found wire.Copies, lifetime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last, c.counted = &found, reach
+	c.last, c.counted, c.expires = &found, reach, time.Now().Add(lifetime)
 	close(c.done)
 	c.done = make(chan struct{})
 }
@@ -141,34 +143,7 @@ func count(ctx context.Context, pins Statuses) (found wire.Copies, err error) {
 		})
 	})
 	for s := range all {
-		add(&found, s)
+		s.Summary().AddTo(&found)
 	}
 	return found, g.Wait()
-}
-
-func add(c *wire.Copies, s pinstatus.Status) {
-	held, away, sharded := 0, 0, false
-	holders := api.PeersToStrings(s.Allocations) // none: every peer
-	for id, p := range s.PeerMap {
-		if len(holders) > 0 && !slices.Contains(holders, id) {
-			continue
-		}
-		switch p.Status {
-		case api.TrackerStatusPinned:
-			held++
-		case api.TrackerStatusClusterError:
-			away++
-		case api.TrackerStatusSharded:
-			sharded = true
-		}
-	}
-	switch {
-	case sharded:
-	case held == 0 && away > 0:
-		c.Away++
-	case held == 0:
-		c.Incomplete++
-	case held == 1:
-		c.Single++
-	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -66,4 +68,18 @@ func TestCopies(t *testing.T) {
 	if got := c.Copies(t.Context(), "a"); got == nil {
 		t.Error("nothing was counted")
 	}
+}
+
+// The first overview after a long time does not show the count of that time.
+func TestCountExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pins := statuses{"hhh"}
+		c := counter(t, pins)
+		c.Copies(t.Context(), "a b c")
+		time.Sleep(time.Hour) // of the fake clock
+		pins[0] = "fff"
+		if got := c.Copies(t.Context(), "a b c"); got == nil || got.Incomplete != 1 {
+			t.Errorf("%+v", got)
+		}
+	})
 }

@@ -2,10 +2,9 @@ package overview
 
 import (
 	"fmt"
-	"strings"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/pinstatus"
 )
 
 // verdict sums up the overview.
@@ -23,34 +22,13 @@ func (o picture) verdict() wire.Verdict {
 // content says whether all content can be read.
 func (o picture) content() string {
 	down := o.down()
-	begin := ""
-	switch len(down) {
-	case 0:
-	case 1:
-		begin = down[0] + " is down. "
-	case 2, 3:
-		begin = strings.Join(down[:len(down)-1], ", ") + " and " + down[len(down)-1] + " are down. "
-	default:
-		begin = fmt.Sprintf("%d peers are down. ", len(down))
-	}
-	switch c := o.Copies; {
-	case o.Pins == 0 && begin == "":
+	switch {
+	case len(down) == 0 && o.Pins == 0:
 		return "Everything works. Nothing is pinned yet."
-	case o.Pins == 0:
-		return begin + "Nothing is pinned yet."
-	case c == nil:
-		return begin + "Counting the copies of all content ..."
-	case c.Away > 0 && len(down) == 1:
-		return begin + human.Plural(c.Away, "pin") + " cannot be read until it is back."
-	case c.Away > 0:
-		return begin + human.Plural(c.Away, "pin") + " cannot be read until they are back."
-	case c.Incomplete > 0:
-		return begin + "All content is available, except " + human.Plural(c.Incomplete, "pin") +
-			" without a complete copy yet."
-	case begin != "":
-		return begin + "All content is still available."
+	case len(down) == 0 && o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0:
+		return "Everything is available."
 	}
-	return "Everything is available."
+	return pinstatus.Availability(down, o.Pins, o.Copies)
 }
 
 // down returns the names of the peers that do not answer.
@@ -63,8 +41,8 @@ func (o picture) down() (names []string) {
 	return names
 }
 
-// lastSpare is the warning before the loss of the majority.
-const lastSpare = "If one more peer fails, nothing can be changed."
+// oneFromMinority is the warning before the loss of the majority.
+const oneFromMinority = "If one more peer fails, nothing can be changed."
 
 // next describes the effect of another failure.
 func (o picture) next() string {
@@ -88,9 +66,9 @@ func (o picture) next() string {
 	case voters == 1:
 		return "This is the only peer. If it fails, nothing can be read."
 	case spare <= 0 && o.singles() > 0:
-		return lastSpare + " " + have(o.singles()) + " only one reachable copy."
+		return oneFromMinority + " " + have(o.singles()) + " only one reachable copy."
 	case spare <= 0:
-		return lastSpare
+		return oneFromMinority
 	case o.singles() > 0:
 		return have(o.singles()) + " only one reachable copy."
 	case spare == 1:

@@ -184,20 +184,20 @@ func TestOtherSites(t *testing.T) {
 }
 
 func TestOutcomes(t *testing.T) {
-	in := func(statuses ...api.TrackerStatus) (p pinstatus.Standing) {
+	in := func(statuses ...api.TrackerStatus) (p pinstatus.Summary) {
 		for _, s := range statuses {
 			p.Holders = append(p.Holders,
 				pinstatus.Holder{Status: s,
 					Error: map[bool]string{true: "no block"}[s == api.TrackerStatusPinError]})
 		}
-		p.Wanted, p.Need = true, 2
+		p.Pinned, p.Need = true, 2
 		return p
 	}
-	away := func(p pinstatus.Standing, n int) pinstatus.Standing { p.Away = n; return p }
+	away := func(p pinstatus.Summary, n int) pinstatus.Summary { p.Away = n; return p }
 	const pinned, pinning, queued, failed = api.TrackerStatusPinned, api.TrackerStatusPinning,
 		api.TrackerStatusPinQueued, api.TrackerStatusPinError
 	for what, c := range map[string]struct {
-		pin     pinstatus.Standing
+		pin     pinstatus.Summary
 		want    status
 		details string
 	}{
@@ -214,7 +214,7 @@ func TestOutcomes(t *testing.T) {
 		"one failed, others try":    {in(failed, pinning), statusPinning, "0 of 2"},
 		"one failed, another waits": {in(failed, queued), statusQueued, "0 of 2"},
 		"all fail for one reason":   {in(failed, failed), statusFailed, ": no block"},
-		"not pinned":                {pinstatus.Standing{}, statusFailed, "removed"},
+		"not pinned":                {pinstatus.Summary{}, statusFailed, "removed"},
 	} {
 		got := outcomeOf(c.pin)
 		if got.status != c.want || !strings.Contains(got.info["status_details"], c.details) ||

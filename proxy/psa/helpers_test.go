@@ -70,10 +70,10 @@ func (f *fakeCluster) Claim(_ context.Context, e consensus.Entry, owner string,
 
 func (f *fakeCluster) Relax(_ context.Context, e consensus.Entry) consensus.Entry { return e }
 
-func (f *fakeCluster) Standings(ctx context.Context, cids []api.Cid) ([]pinstatus.Standing, error) {
+func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	pins := make([]pinstatus.Standing, len(cids))
+	pins := make([]pinstatus.Summary, len(cids))
 	for i, c := range cids {
 		f.asked++
 		if pinned, err := f.pins.Has(ctx, c); err != nil || !pinned {
@@ -83,7 +83,7 @@ func (f *fakeCluster) Standings(ctx context.Context, cids []api.Cid) ([]pinstatu
 		if !ok {
 			at.Status = api.TrackerStatusPinned
 		}
-		pins[i] = pinstatus.Standing{Wanted: true, Need: 1, Holders: []pinstatus.Holder{at}}
+		pins[i] = pinstatus.Summary{Pinned: true, Need: 1, Holders: []pinstatus.Holder{at}}
 	}
 	return pins, nil
 }

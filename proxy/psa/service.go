@@ -18,8 +18,8 @@ type Cluster interface {
 	Claim(ctx context.Context, e consensus.Entry, owner string, pin api.Pin) (consensus.Entry, error)
 	// Relax removes superfluous holders from an entry that has lost claims.
 	Relax(ctx context.Context, e consensus.Entry) consensus.Entry
-	// Standings returns the status of the pin of each CID.
-	Standings(ctx context.Context, cids []api.Cid) ([]pinstatus.Standing, error)
+	// Summaries returns the status of the pin of each CID.
+	Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error)
 	// Nodes returns the addresses of the members' IPFS nodes, with their peer IDs.
 	Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
 }

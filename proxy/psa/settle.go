@@ -40,7 +40,7 @@ func (s *Service) settleSome(ctx context.Context,
 			return 0, err
 		}
 	}
-	found, err := s.cluster.Standings(ctx, cids)
+	found, err := s.cluster.Summaries(ctx, cids)
 	if err != nil {
 		return 0, err
 	}
@@ -55,7 +55,7 @@ func (s *Service) settleSome(ctx context.Context,
 			if done {
 				settled++
 			}
-		case found[i].Safe() || !found[i].Wanted:
+		case found[i].Safe() || !found[i].Pinned:
 			ops = append(ops, consensus.DelValueOp(v.Key).IfRevision(v.Revision))
 		}
 	}

@@ -51,54 +51,41 @@ type outcome struct {
 	info   map[string]string
 }
 
-// errorStatuses are the statuses after a failed attempt.
-const errorStatuses = api.TrackerStatusPinError | api.TrackerStatusClusterError
-
-// outcomeOf converts the status of a pin. A pin is queued if only absent peers are missing.
-func outcomeOf(p pinstatus.Standing) outcome {
+// outcomeOf converts the summary of a pin. Clients give up on a failed request, so a request only
+// fails when no holder is still working on it.
+func outcomeOf(p pinstatus.Summary) outcome {
+	if !p.Pinned {
+		return outcome{statusFailed, map[string]string{"status_details": "the pin was removed through " +
+			"another API; request it again"}}
+	}
 	info := map[string]string{
 		"peers_pinned": strconv.Itoa(p.Held()),
-		"peers_wanted": strconv.Itoa(len(p.Holders) + p.Away),
+		"peers_wanted": strconv.Itoa(p.Wanted()),
 	}
-	var blocks int
-	var bytes uint64
-	for _, at := range p.Holders { // the progress of the first
-		blocks, bytes = max(blocks, at.Nodes), max(bytes, at.Bytes)
+	var most pinstatus.Progress
+	var reasons []string
+	for _, h := range p.Holders {
+		most.Nodes, most.Bytes = max(most.Nodes, h.Nodes), max(most.Bytes, h.Bytes)
+		if h.Error != "" && !slices.Contains(reasons, h.Error) {
+			reasons = append(reasons, h.Error)
+		}
 	}
 	result := func(s status, format string, args ...any) outcome {
 		info["status_details"] = fmt.Sprintf(format, args...)
 		return outcome{s, info}
 	}
-	switch {
-	case !p.Wanted:
-		return outcome{statusFailed, map[string]string{"status_details": "the pin was removed through " +
-			"another API; request it again"}}
+	switch state := p.State(); {
 	case p.Safe():
-		return result(statusPinned, "%d of %d peers hold it", p.Held(), len(p.Holders)+p.Away)
+		return result(statusPinned, "%s", p)
 	case p.Any(api.TrackerStatusPinning):
-		info["blocks"], info["bytes"] = strconv.Itoa(blocks), strconv.FormatUint(bytes, 10)
-		return result(statusPinning, "%d of %d peers hold it; fetched so far: %d blocks, %d bytes",
-			p.Held(), len(p.Holders)+p.Away, blocks, bytes)
-	case p.Any(errorStatuses) && !p.Any(api.TrackerStatusPinQueued):
-		return result(statusFailed, "%d of %d peers hold it; retrying: %s",
-			p.Held(), len(p.Holders)+p.Away, reasons(p))
-	case p.Away > 0 && p.Held() == len(p.Holders):
+		info["blocks"], info["bytes"] = strconv.Itoa(most.Nodes), strconv.FormatUint(most.Bytes, 10)
+		return result(statusPinning, "%s; fetched so far: %d blocks, %d bytes", p, most.Nodes, most.Bytes)
+	case state == pinstatus.Failed && !p.Any(api.TrackerStatusPinQueued):
+		return result(statusFailed, "%s; retrying: %s", p, strings.Join(reasons, "; "))
+	case state == pinstatus.Stored, state == pinstatus.Unreachable:
 		return result(statusQueued, "waits for %s", human.Plural(p.Away, "unreachable peer"))
-	default:
-		return result(statusQueued, "waits in a queue; %d of %d peers hold it", p.Held(),
-			len(p.Holders)+p.Away)
 	}
-}
-
-// reasons returns the distinct errors of all peers.
-func reasons(p pinstatus.Standing) string {
-	var texts []string
-	for _, at := range p.Holders {
-		if at.Error != "" && !slices.Contains(texts, at.Error) {
-			texts = append(texts, at.Error)
-		}
-	}
-	return strings.Join(texts, "; ")
+	return result(statusQueued, "waits in a queue; %s", p)
 }
 
 // tracker finds the status of requests. It queries the peers only about CIDs that are not known to
@@ -153,7 +140,7 @@ func (t *tracker) outcomes(ctx context.Context, requests []record) ([]outcome, e
 	for i, r := range requests {
 		switch c := r.pin.Cid; {
 		case t.gone[c]:
-			outcomes[i] = outcomeOf(pinstatus.Standing{})
+			outcomes[i] = outcomeOf(pinstatus.Summary{})
 		case t.waiting[c]:
 			outcomes[i] = t.known[c]
 		default:
@@ -167,7 +154,7 @@ func (t *tracker) ask(ctx context.Context, cids []api.Cid) error {
 	if len(cids) == 0 {
 		return nil
 	}
-	found, err := t.cluster.Standings(ctx, cids)
+	found, err := t.cluster.Summaries(ctx, cids)
 	for i, pin := range found {
 		t.known[cids[i]] = outcomeOf(pin)
 	}

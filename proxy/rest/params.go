@@ -23,8 +23,8 @@ func badRequest(format string, args ...any) error {
 // parameters lists the parameters of all routes, except metadata.
 func parameters() []string {
 	return []string{
-		"after", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at", "expire-in",
-		"filter", "force", "format", "hash", "hidden",
+		"after", "all-peers", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at",
+		"expire-in", "filter", "force", "format", "hash", "hidden",
 		"layout", "limit", "local", "mode", "name", "name-prefix", "no-pin", "nocopy", "origins",
 		"pin-update", "pins-only", "progress", "raw-leaves",
 		"recursive", "repair", "replication", "replication-max", "replication-min", "rule", "shard",

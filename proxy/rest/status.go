@@ -51,16 +51,31 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	lines := newStatusLines()
-	show := func(info pinstatus.Status) (any, bool) { return statusLine{lines, info}, true }
+	allPeers, err := boolParam(r, "all-peers")
+	if err != nil {
+		return err
+	}
+	lines, peers := newStatusLines(), filter
+	if allPeers { // the filter only selects pins
+		peers = api.TrackerStatusUndefined
+	}
+	show := func(info pinstatus.Status) (any, bool) {
+		return statusLine{lines, info}, !allPeers || info.Matches(filter)
+	}
 	if selection.everything() {
 		return writeStream(a, w, r, func(ctx context.Context, out chan<- pinstatus.Status) error {
-			return a.Cluster.StatusAll(ctx, filter, out)
+			return a.Cluster.StatusAll(ctx, peers, out)
 		}, show)
 	}
 	return selected(a, w, r, selection,
 		func(ctx context.Context, pins []api.Pin) ([]*pinstatus.Status, error) {
-			return a.Cluster.StatusOf(ctx, pins, filter)
+			found, err := a.Cluster.StatusOf(ctx, pins, peers)
+			for i, info := range found {
+				if info != nil && !info.Matches(filter) {
+					found[i] = nil
+				}
+			}
+			return found, err
 		}, show)
 }
 

@@ -96,6 +96,7 @@ func TestStatusOfAllPins(t *testing.T) {
 	if err := c.Peers[2].shows("?filter=remote", "one: peer1 remote, peer2 remote"); err != nil {
 		t.Error(err)
 	}
+	c.allAgree(t)
 	c.Restart(c.Peers[1])
 	c.AwaitReady(c.Peers...)
 	c.must(c.Peers[0].Do(http.MethodDelete, "/pins/"+missingCID))

@@ -7,8 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/pinstatus"
 )
 
 // overview is the JSON output of status without arguments.
@@ -35,6 +37,8 @@ type pinCount struct {
 	Unreachable int `json:"unreachable"`
 	// Fewer counts held pins with holders that do not answer.
 	Fewer int `json:"fewer"`
+
+	copies wire.Copies
 }
 
 // peerOverview is one peer. Fields that it did not report are absent.
@@ -115,29 +119,22 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 
 func (c *pinCount) add(info client.PinStatus) {
 	c.Total++
-	have, want := holders(info)
-	failing, away := false, 0
-	for _, p := range info.Peers {
-		if p.Status == client.ClusterError {
-			away++
-		} else {
-			failing = failing || p.Status.Failed()
-		}
-	}
-	switch {
-	case failing:
+	sum := summarize(info)
+	sum.AddTo(&c.copies)
+	switch sum.State() {
+	case pinstatus.Failed:
 		c.Failing++
-	case have+away < want:
+	case pinstatus.Fetching, pinstatus.Queued:
 		c.InProgress++
-	case have == 0 && away > 0:
+	case pinstatus.Unreachable:
 		c.Unreachable++
 	default:
 		c.Held++
-		c.Fewer += min(away, 1)
+		c.Fewer += min(sum.Away, 1)
 	}
 }
 
-// meaning sums up the state in a sentence.
+// meaning says whether all content is available, in the words of the console.
 func (o overview) meaning() string {
 	var down []string
 	for _, p := range o.Peers {
@@ -145,28 +142,11 @@ func (o overview) meaning() string {
 			down = append(down, printable(cmp.Or(p.Name, p.ID)))
 		}
 	}
-	var text string
-	switch missing := o.Pins.Total - o.Pins.Held; {
-	case o.Pins.Total == 0:
-		text = "Nothing is pinned"
-	case missing == 0:
-		text = "All content is available"
-	case o.Pins.Unreachable > 0:
-		text = fmt.Sprintf("%d of %s cannot be read until their holders are back", o.Pins.Unreachable,
-			human.Plural(o.Pins.Total, "pin"))
-	default:
-		text = fmt.Sprintf("%d of %s are not complete", missing, human.Plural(o.Pins.Total, "pin"))
-	}
+	text := pinstatus.Availability(down, uint64(o.Pins.Total), &o.Pins.copies)
 	if o.Pins.Fewer > 0 {
-		text += fmt.Sprintf(", %d with fewer copies than wanted", o.Pins.Fewer)
+		text += " Some copies of " + human.Plural(o.Pins.Fewer, "pin") + " are unreachable."
 	}
-	switch len(down) {
-	case 0:
-		return text + "."
-	case 1:
-		return text + "; " + down[0] + " is down."
-	}
-	return text + "; " + strings.Join(down, ", ") + " are down."
+	return text
 }
 
 func (o overview) print(s *session) error {
@@ -186,8 +166,12 @@ func (o overview) print(s *session) error {
 	} else if n > 0 {
 		s.printf("Buckets %d: %s", n, strings.Join(o.Buckets, ", "))
 	}
-	s.printf("Pins    %d: %d held, %d in progress, %d failing", o.Pins.Total, o.Pins.Held,
-		o.Pins.InProgress, o.Pins.Failing)
+	counts := fmt.Sprintf("%d held, %d in progress, %d failing", o.Pins.Held, o.Pins.InProgress,
+		o.Pins.Failing)
+	if o.Pins.Unreachable > 0 {
+		counts += fmt.Sprintf(", %d unreachable", o.Pins.Unreachable)
+	}
+	s.printf("Pins    %d: %s", o.Pins.Total, counts)
 	s.printf("        %s\n", o.meaning())
 	t := s.table("PEER", "ROLE", "BEHIND", "PINNED", "WAITING", "FAILING", "DISK", "STATE")
 	for _, p := range o.Peers {

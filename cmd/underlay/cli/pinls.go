@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -151,19 +152,19 @@ func listStatuses(ctx context.Context, s *session, selection client.Selection,
 	}
 	list := &pinList{list: s.list("CID", "NAME", "HELD", "PEERS", "ERROR"), left: o.limit}
 	options := client.StatusOptions{Selection: selection, Filter: strings.Join(o.statuses, ","),
-		Stale: o.stale}
+		Stale: o.stale, AllPeers: !s.json}
 	return list.end(s.api.StatusAll(ctx, options, list.addStatus))
 }
 
 func (l *pinList) addStatus(info client.PinStatus) error {
-	peers, fault := summary(info)
-	have, want := holders(info)
+	peers, fault := peerCounts(info)
+	sum := summarize(info)
 	return l.counted(l.list.add(info, info.Cid, info.Cid, cmp.Or(info.Name, "-"),
-		strconv.Itoa(have)+"/"+strconv.Itoa(want), peers, fault))
+		fmt.Sprint(sum.Held(), "/", sum.Wanted()), peers, fault))
 }
 
-// summary returns the number of peers with each status, and one of their errors.
-func summary(info client.PinStatus) (peers, fault string) {
+// peerCounts returns the number of peers with each status, and one of their errors.
+func peerCounts(info client.PinStatus) (peers, fault string) {
 	count := make(map[string]int)
 	for id, p := range info.Peers {
 		count[string(p.Status)]++

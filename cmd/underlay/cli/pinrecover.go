@@ -61,7 +61,7 @@ func pinRecoverCommand(g *globals) *cobra.Command {
 }
 
 func (s *session) recovering(info client.PinStatus) error {
-	peers, _ := summary(info)
+	peers, _ := peerCounts(info)
 	return s.result(info, info.Cid, info.Cid+" "+peers)
 }
 
@@ -73,7 +73,7 @@ func awaitNoneFailed(ctx context.Context, s *session) error {
 		var left int
 		var last client.PinStatus
 		var fetched fetched
-		err := s.api.StatusAll(ctx, client.StatusOptions{Filter: unfinished},
+		err := s.api.StatusAll(ctx, client.StatusOptions{Filter: unfinished, AllPeers: true},
 			func(info client.PinStatus) error {
 				left, last = left+1, info
 				fetched.add(info)

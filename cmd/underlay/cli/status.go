@@ -51,16 +51,16 @@ func showStatus(ctx context.Context, s *session, cid string) error {
 	if isGone(info) {
 		return errNotPinned
 	}
-	have, want := holders(info)
+	sum := summarize(info)
 	switch {
 	case s.json:
 		return s.object(info)
 	case s.quiet:
-		s.printf("%s %d/%d", info.Cid, have, want)
+		s.printf("%s %d/%d", info.Cid, sum.Held(), sum.Wanted())
 		return nil
 	}
 	s.printf("%s %s", info.Cid, cmp.Or(printable(info.Name), "(no name)"))
-	s.printf("%d of %d peers hold it", have, want)
+	s.printf("%s", sum)
 	t := s.table("PEER", "STATUS", "SINCE", "TRIES", "ERROR")
 	now := time.Now()
 	for _, id := range slices.SortedFunc(maps.Keys(info.Peers), byLabel(info)) {

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/pinstatus"
 )
 
 // The pauses between status requests.
@@ -18,18 +21,14 @@ const (
 	mostPause  = 2 * time.Second
 )
 
-// holders returns the actual and the wanted number of holders.
-func holders(info client.PinStatus) (have, want int) {
-	for _, p := range info.Peers {
-		switch p.Status {
-		case client.Pinned:
-			have, want = have+1, want+1
-		case client.Remote, client.Sharded:
-		default:
-			want++
-		}
+// summarize sums up the status of a pin on all peers.
+func summarize(info client.PinStatus) pinstatus.Summary {
+	members := make([]pinstatus.Holder, 0, len(info.Peers))
+	for id, p := range info.Peers {
+		members = append(members,
+			pinstatus.Holder{ID: id, Status: api.TrackerStatusFromString(string(p.Status))})
 	}
-	return have, want
+	return pinstatus.Summarize(info.Holders, members)
 }
 
 // isGone reports whether no reachable peer knows the pin.
@@ -49,8 +48,8 @@ func awaitHolders(ctx context.Context, s *session, cids []string) error {
 		if isGone(info) {
 			return 0, 0, fmt.Errorf("%s: %w: the pin has been removed", info.Cid, ErrNotFound)
 		}
-		have, want = holders(info)
-		return have, want, nil
+		sum := summarize(info)
+		return sum.Held(), sum.Wanted(), nil
 	})
 }
 
@@ -153,8 +152,7 @@ func notYet(ctx context.Context, info client.PinStatus, pins int) error {
 	if info.Cid == "" {
 		return waitError{"the progress is unknown", context.Cause(ctx)}
 	}
-	have, want := holders(info)
-	text := fmt.Sprintf("%s: %d of %d peers hold it", info.Cid, have, want)
+	text := fmt.Sprintf("%s: %s", info.Cid, summarize(info))
 	var missing []string
 	for id, p := range info.Peers {
 		if p.Status != client.Pinned && p.Status != client.Remote {

@@ -1,0 +1,52 @@
+package pinstatus
+
+import (
+	"fmt"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// AddTo counts the pin if it has fewer than two reachable copies.
+func (s Summary) AddTo(c *wire.Copies) {
+	switch held := s.Held(); {
+	case s.Sharded, !s.Pinned:
+	case held == 0 && s.Away > 0:
+		c.Away++
+	case held == 0:
+		c.Incomplete++
+	case held == 1:
+		c.Single++
+	}
+}
+
+// Availability says which peers are down, and whether all content can be read. c is nil if the
+// copies have not been counted yet.
+func Availability(down []string, pins uint64, c *wire.Copies) string {
+	begin, back := "", "they are"
+	switch n := len(down); n {
+	case 0:
+		back = "the holders are"
+	case 1:
+		begin, back = down[0]+" is down. ", "it is"
+	case 2, 3:
+		begin = strings.Join(down[:n-1], ", ") + " and " + down[n-1] + " are down. "
+	default:
+		begin = fmt.Sprintf("%d peers are down. ", n)
+	}
+	switch {
+	case pins == 0:
+		return begin + "Nothing is pinned."
+	case c == nil:
+		return begin + "Counting the copies of all content ..."
+	case c.Away > 0:
+		return begin + human.Plural(c.Away, "pin") + " cannot be read until " + back + " back."
+	case c.Incomplete > 0:
+		return begin + "All content is available, except " + human.Plural(c.Incomplete, "pin") +
+			" without a complete copy yet."
+	case begin != "":
+		return begin + "All content is still available."
+	}
+	return "All content is available."
+}

@@ -1,0 +1,77 @@
+package pinstatus
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// summaryOf takes one letter for the status of each of the peers a, b and c.
+func summaryOf(letters string, assigned ...string) Summary {
+	statuses := map[rune]api.TrackerStatus{
+		'h': api.TrackerStatusPinned, 'f': api.TrackerStatusPinning, 'q': api.TrackerStatusPinQueued,
+		'e': api.TrackerStatusPinError, 'd': api.TrackerStatusClusterError,
+		'r': api.TrackerStatusRemote, 's': api.TrackerStatusSharded, 'u': api.TrackerStatusUnpinned,
+		'l': api.TrackerStatusUnexpectedlyUnpinned,
+	}
+	var members []Holder
+	for i, letter := range letters {
+		members = append(members, Holder{ID: string(rune('a' + i)), Status: statuses[letter]})
+	}
+	return Summarize(assigned, members)
+}
+
+func TestSummarize(t *testing.T) {
+	for name, c := range map[string]struct {
+		summary Summary
+		state   State
+		copies  string
+		safe    bool // with two copies for an acknowledgement
+	}{
+		"all hold it":             {summaryOf("hhh"), Stored, "3/3", true},
+		"one is down":             {summaryOf("hdh"), Stored, "2/3", true},
+		"two are down":            {summaryOf("hdd"), Stored, "1/3", false},
+		"one copy is wanted":      {summaryOf("rhr", "b"), Stored, "1/1", true},
+		"another peer is down":    {summaryOf("hhd", "a", "b"), Stored, "2/2", true},
+		"a holder has left":       {summaryOf("hrr", "a", "z"), Stored, "1/2", false},
+		"its holder is down":      {summaryOf("rdr", "b"), Unreachable, "0/1", false},
+		"its holder has left":     {summaryOf("rrr", "z"), Unreachable, "0/1", false},
+		"it has no holders yet":   {summaryOf("rrr"), Queued, "0/0", false},
+		"one waits":               {summaryOf("hqh"), Queued, "2/3", false},
+		"one has lost it":         {summaryOf("hlh"), Queued, "2/3", false},
+		"one fetches":             {summaryOf("qfh"), Fetching, "1/3", false},
+		"one has failed":          {summaryOf("fqe"), Failed, "0/3", false},
+		"sharded, and one down":   {summaryOf("dss"), Sharded, "0/0", false},
+		"it is not in the pinset": {summaryOf("uuu"), NotPinned, "0/0", false},
+	} {
+		s := c.summary
+		s.Need = 2
+		if s.State() != c.state || fmt.Sprint(s.Held(), "/", s.Wanted()) != c.copies ||
+			s.Safe() != c.safe {
+			t.Errorf("%s: state %d, safe %t, %s", name, s.State(), s.Safe(), s)
+		}
+	}
+}
+
+// Content is available as long as one complete copy is reachable.
+func TestAvailability(t *testing.T) {
+	for _, c := range []struct {
+		pin  string
+		down []string
+		want string
+	}{
+		{"hfe", nil, "All content is available."},
+		{"hfd", []string{"c"}, "c is down. All content is still available."},
+		{"ffq", nil, "All content is available, except 1 pin without a complete copy yet."},
+		{"rdd", []string{"b", "c"}, "b and c are down. 1 pin cannot be read until they are back."},
+	} {
+		var copies wire.Copies
+		summaryOf(c.pin).AddTo(&copies)
+		if got := Availability(c.down, 1, &copies); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.pin, got, c.want)
+		}
+	}
+}
