@@ -10,7 +10,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/proxy/unfinished"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 // fetchingShown is how many copies in progress the overview shows.
@@ -33,18 +33,12 @@ func (c *Console) fetching(ctx context.Context, o wire.Overview) (list []fetchin
 	var pins []api.Pin
 	for _, filter := range []api.TrackerStatus{api.TrackerStatusPinning,
 		api.TrackerStatusPinQueued} {
-		found, err := c.o.Unfinished.List(ctx, unfinished.Query{Filter: filter, Limit: fetchingShown})
-		if err != nil {
-			return nil
-		}
-		for _, named := range found.Cids {
-			same := func(p api.Pin) bool { return p.Cid.Equals(named) }
-			if len(pins) == fetchingShown || slices.ContainsFunc(pins, same) {
-				continue
-			}
-			if pin, _, err := c.o.Pins.PinRevision(ctx, named); err == nil {
-				pins = append(pins, pin)
-			}
+		q := pinquery.Query{Limit: fetchingShown - len(pins), Keep: func(p api.Pin) bool {
+			return !slices.Contains(cidsOf(pins), p.Cid)
+		}}
+		if from := c.source(filter, &q, new([]string)); q.Limit > 0 {
+			more, _, _ := pinquery.Collect(ctx, from, q)
+			pins = append(pins, more...)
 		}
 	}
 	found, err := c.o.Pins.StatusOf(ctx, pins, api.TrackerStatusPinning|api.TrackerStatusPinQueued)

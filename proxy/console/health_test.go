@@ -117,8 +117,7 @@ func TestHour(t *testing.T) {
 			t.Errorf("the figure does not have %q: %s", want, row)
 		}
 	}
-	for _, want := range []string{"Memory<small>MiB</small>", ">3<", "No data from c, because it " +
-		"does not answer."} {
+	for _, want := range []string{"Memory<small>MiB</small>", ">3<", "No data from c: no answer."} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/contents"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 // searchedPins is how many of the latest pins the search opens, if they are folders.
@@ -110,13 +111,12 @@ func (c *Console) sortNames(ctx context.Context, names []wire.Name, sort string)
 // searched returns the folders that a search opens, as far as they can be read.
 func (c *Console) searched(r *http.Request, names []wire.Name, hidden map[api.Cid]bool) []located {
 	ctx, tops := r.Context(), c.tops(names)
-	_, _ = c.o.Pins.ScanPins(ctx, consensus.Query{ByDate: true, Backward: true,
-		Limit: searchedPins + len(hidden)}, func(p api.Pin) error {
-		if cid := p.Cid.String(); !hidden[p.Cid] {
-			tops = append(tops, located{entry{Hash: cid}, c.pinPlace(nameOr(p.Name, p.Cid), cid), "/"})
-		}
-		return nil
-	})
+	latest, _, _ := pinquery.Collect(ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
+		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hidden[p.Cid] }})
+	for _, p := range latest {
+		cid := p.Cid.String()
+		tops = append(tops, located{entry{Hash: cid}, c.pinPlace(nameOr(p.Name, p.Cid), cid), "/"})
+	}
 	known := c.look(ctx, hashes(tops)...)
 	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
 	if files := c.filesPlace(); !consensus.IsStale(ctx) && can(r, filesRoot, access.Read) {

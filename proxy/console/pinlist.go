@@ -4,25 +4,33 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/pinquery"
 	"github.com/underlay/underlay/proxy/unfinished"
 )
 
 const (
 	// pageSize is how many pins a page lists.
 	pageSize = 50
-	// scanChunk is how many pins a selective search reads at a time.
-	scanChunk = 512
-	// maxScanned is how many pins a search reads for one page. Then the page may have fewer than
-	// pageSize pins, and the next one continues the search.
-	maxScanned = 4096
+	// maxScanned is the number of pins after which the search for one page stops. The page may then
+	// have fewer than pageSize pins, and the next one continues the search.
+	maxScanned = 4000
+	// maxSorted is how many matches a search collects and sorts.
+	maxSorted = 5000
+	// scanTimeout is how long a search may scan the pinset.
+	scanTimeout = 3 * time.Second
+	// maxScannable is how many pins a search can scan in that time. Larger pinsets are scanned from
+	// the newest pin on, which is slower.
+	maxScannable = 300_000
 	// statusTimeout is how long a page waits for the peers to report the state of its pins.
 	statusTimeout = 1500 * time.Millisecond
 )
@@ -35,216 +43,187 @@ type listedPin struct {
 
 // pinList is one page of the list.
 type pinList struct {
-	pins           []listedPin
-	earlier, later string // URLs of the pages beside it, or empty
-	behind         bool   // this is not the first page
+	pins           []*listedPin
+	earlier, later string // URLs of the adjacent pages, or empty
 	found          int    // matches on all pages; 0: unknown
 	notes          []string
-}
-
-// pinSource reads pins in a fixed order, forward or backward from a cursor.
-type pinSource interface {
-	// read returns up to limit pins. next is the cursor behind them, or empty at the end.
-	read(ctx context.Context, from string, backward bool, limit int) (pins []api.Pin,
-		next string, err error)
-	cursor(api.Pin) string
-	notes() []string
-}
-
-// scan describes how an index finds the pins of a search.
-type scan struct {
-	source pinSource
-	wants  func(listedPin) bool
-	few    bool // only few of the pins may match
 }
 
 // listPins returns a page of a search. If the search finds too many pins to sort, they have the
 // order of an index, where possible.
 func (c *Console) listPins(ctx context.Context, s pinSearch) (pinList, error) {
-	if _, err := strconv.Atoi(cmp.Or(s.After, "0")); s.needsSort() && s.Before == "" && err == nil {
-		l, complete, err := c.sortedPage(ctx, s)
+	q, filter, err := s.query()
+	if err != nil {
+		return pinList{}, err
+	}
+	if from, err := strconv.Atoi(cmp.Or(s.After, "0")); s.needsSort() && s.Before == "" &&
+		err == nil && from >= 0 {
+		l, complete, err := c.sortedPage(ctx, s, q, from)
 		if err != nil || complete || s.Text != "" || s.Sort == bySize {
 			return l, err
 		}
 	}
-	return c.indexedPage(ctx, s)
+	return c.indexedPage(ctx, s, q, filter)
 }
 
 // indexedPage returns a page of a search in the order of an index.
-func (c *Console) indexedPage(ctx context.Context, s pinSearch) (pinList, error) {
-	scan, err := c.scanFor(s)
-	if err != nil {
-		return pinList{}, err
+func (c *Console) indexedPage(ctx context.Context, s pinSearch, q pinquery.Query,
+	filter pinFilter) (l pinList, err error) {
+	if len(q.Meta) == 0 && q.NamePrefix == "" && filter.unfinished == 0 {
+		q.ByName, q.ByDate = s.Sort == byName, s.Sort != byName
 	}
-	chunk := pageSize + 1 // one more shows whether there is another page
-	if scan.few {
-		chunk = scanChunk
-	}
-	from, backward := s.After, s.Before != ""
-	if backward {
-		from = s.Before
-	}
-	var l pinList
-	first, last := "", "" // cursors around the pins read
-	for scanned := 0; len(l.pins) <= pageSize; {
-		pins, next, err := scan.source.read(ctx, from, backward, chunk)
-		if err != nil {
-			return l, err
+	backward := s.Before != ""
+	q.Backward = backward != q.ByDate // the index by date has the oldest pins first
+	q.After, q.Limit = cmp.Or(s.Before, s.After), pageSize
+	q.Stop = func(scanned int) bool { return scanned >= maxScanned }
+	from := c.source(filter.unfinished, &q, &l.notes)
+	span, err := pinquery.Each(ctx, from, q, func(ctx context.Context,
+		pins []api.Pin) ([]*listedPin, error) {
+		listed, err := c.withStates(ctx, pins)
+		for i, p := range listed {
+			if filter.Value == storedFilter && !p.State.settled {
+				listed[i] = nil
+			}
 		}
-		if first == "" && len(pins) > 0 {
-			first = scan.source.cursor(pins[0])
-		}
-		found, err := c.withStates(ctx, slices.DeleteFunc(pins, func(p api.Pin) bool {
-			return !s.matches(p)
-		}))
-		if err != nil {
-			return l, err
-		}
-		l.pins = append(l.pins, slices.DeleteFunc(found, func(p listedPin) bool {
-			return !scan.wants(p)
-		})...)
-		scanned += chunk
-		if from, last = next, next; next == "" || scanned >= maxScanned {
-			break
-		}
-	}
-	if len(l.pins) > pageSize {
-		l.pins = l.pins[:pageSize]
-		last = scan.source.cursor(l.pins[pageSize-1].Pin)
-	}
-	l.notes = scan.source.notes()
-	l.behind = s.After != "" || backward
+		return listed, err
+	}, func(p listedPin) error {
+		l.pins = append(l.pins, &p)
+		return nil
+	})
 	if backward {
 		slices.Reverse(l.pins)
-		first, last = last, first
+		span.First, span.Next = span.Next, span.First
 	}
-	if l.behind && first != "" {
-		l.earlier = s.at("", first)
+	if q.After != "" && span.First != "" {
+		l.earlier = s.at("", span.First)
 	}
-	if last != "" {
-		l.later = s.at(last, "")
+	if span.Next != "" {
+		l.later = s.at(span.Next, "")
 	}
-	return l, nil
+	return l, err
 }
 
-// scanFor chooses the index for a search.
-func (c *Console) scanFor(s pinSearch) (scan, error) {
-	filter, err := s.filter()
+// sortedPage collects and sorts the matches of a search, and returns the page at an offset.
+// complete is false if the search has reached a limit.
+func (c *Console) sortedPage(ctx context.Context, s pinSearch, q pinquery.Query,
+	from int) (l pinList, complete bool, err error) {
+	q.ByDate = s.pinned > maxScannable || !s.Searches()
+	q.Backward, q.Limit, q.Stop = q.ByDate, maxSorted, stopAfter(scanTimeout)
+	found, span, err := pinquery.Collect(ctx, c.o.Pins, q)
 	if err != nil {
-		return scan{}, err
+		return l, false, err
 	}
-	key, value, err := s.meta()
-	if err != nil {
-		return scan{}, err
+	if span.Next != "" {
+		l.notes = append(l.notes, fmt.Sprintf("There are too many pins to search all of them. These "+
+			"results are from %s pins. Search for a longer part of the name, or in a project.",
+			count(uint64(span.Scanned))))
 	}
-	all := func(listedPin) bool { return true }
-	if filter.unfinished != 0 {
-		s.State = ""
-		return scan{&unfinishedSource{c: c, filter: filter.unfinished}, all, s.Searches()}, nil
+	c.sortPins(ctx, found, s.Sort)
+	l.found, from = len(found), min(from, len(found))
+	if from > pageSize {
+		l.earlier = s.at(strconv.Itoa(from-pageSize), "")
+	} else if from > 0 {
+		l.earlier = s.at("", "")
 	}
-	query := consensus.Query{MetaKey: key, MetaValue: value, NamePrefix: s.Name}
-	switch {
-	case s.Project != "":
-		query = consensus.Query{MetaKey: projectKey, MetaValue: s.Project}
-	case key != "":
-		query.NamePrefix = ""
-	case s.Name == "":
-		query.ByName = s.Sort == byName
-		query.ByDate = !query.ByName
+	if from+pageSize < len(found) {
+		l.later = s.at(strconv.Itoa(from+pageSize), "")
 	}
-	if filter.Value == storedFilter {
-		settled := func(p listedPin) bool { return p.State.settled }
-		return scan{indexSource{c, query}, settled, true}, nil
-	}
-	return scan{indexSource{c, query}, all, s.Text != "" || key != "" && s.Name != ""}, nil
+	l.pins, err = c.withStates(ctx, found[from:min(from+pageSize, len(found))])
+	return l, span.Next == "", err
 }
 
-// withStates adds the states of pins. It does not wait for slow peers, and reports that they do not
-// answer.
-func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]listedPin, error) {
+// stopAfter ends a search after some time.
+func stopAfter(timeout time.Duration) func(int) bool {
+	end := time.Now().Add(timeout)
+	return func(int) bool { return time.Now().After(end) }
+}
+
+// sortPins sorts pins in one of the orders of pinSorts.
+func (c *Console) sortPins(ctx context.Context, pins []api.Pin, sort string) {
+	order := func(a, b api.Pin) int { return b.Timestamp.Compare(a.Timestamp) }
+	switch sort {
+	case byName:
+		order = func(a, b api.Pin) int {
+			return cmp.Or(cmp.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)),
+				cmp.Compare(a.Name, b.Name))
+		}
+	case bySize:
+		about := c.o.Contents.Look(ctx, cidsOf(pins))
+		order = func(a, b api.Pin) int { return cmp.Compare(about[b.Cid].Bytes, about[a.Cid].Bytes) }
+	}
+	slices.SortFunc(pins, func(a, b api.Pin) int {
+		return cmp.Or(order(a, b), strings.Compare(a.Cid.KeyString(), b.Cid.KeyString()))
+	})
+}
+
+func cidsOf(pins []api.Pin) []api.Cid {
+	cids := make([]api.Cid, len(pins))
+	for i, p := range pins {
+		cids[i] = p.Cid
+	}
+	return cids
+}
+
+// withStates adds the states of pins. Slow peers count as unreachable.
+func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]*listedPin, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	found, err := c.o.Pins.StatusOf(ctx, pins, api.TrackerStatusUndefined)
-	if err != nil {
-		return nil, err
+	listed := make([]*listedPin, len(found))
+	for i, status := range found {
+		listed[i] = &listedPin{pins[i], pinStateOf(status.Summary())}
 	}
-	listed := make([]listedPin, len(pins))
-	for i, pin := range pins {
-		listed[i] = listedPin{pin, pinStateOf(found[i].Summary())}
+	return listed, err
+}
+
+// source returns the source of the pins for a filter, and adapts the query to it.
+func (c *Console) source(filter api.TrackerStatus, q *pinquery.Query,
+	notes *[]string) pinquery.Source {
+	if filter == 0 {
+		return c.o.Pins
 	}
-	return listed, nil
+	q.Cursor = func(pin api.Pin) string { return pin.Cid.String() }
+	return unfinishedPins{c, filter, notes}
 }
 
-// indexSource reads the pinset in the order of an index.
-type indexSource struct {
-	c     *Console
-	query consensus.Query
-}
-
-func (s indexSource) read(ctx context.Context, from string, backward bool,
-	limit int) (pins []api.Pin, next string, err error) {
-	// The index by date has the oldest pins first, and the list the newest.
-	s.query.After, s.query.Backward, s.query.Limit = from, backward != s.query.ByDate, limit
-	next, err = s.c.o.Pins.ScanPins(ctx, s.query, func(pin api.Pin) error {
-		pins = append(pins, pin)
-		return nil
-	})
-	return pins, next, err
-}
-
-func (s indexSource) cursor(pin api.Pin) string { return s.query.Behind(pin) }
-
-func (indexSource) notes() []string { return nil }
-
-// unfinishedSource reads the pins that some peer has not finished. Its cursors are CIDs.
-type unfinishedSource struct {
-	c      *Console
+// unfinishedPins is the source of the pins that some peer has not finished. Its cursors are CIDs.
+type unfinishedPins struct {
+	*Console
 	filter api.TrackerStatus
-	last   unfinished.List
+	notes  *[]string // receives the gaps of the last scan
 }
 
-func (s *unfinishedSource) read(ctx context.Context, from string, backward bool,
-	limit int) (pins []api.Pin, next string, err error) {
-	q := unfinished.Query{Filter: s.filter, Backward: backward, Limit: limit}
-	if from != "" {
-		if q.From, err = api.DecodeCid(from); err != nil {
-			return nil, "", badCursor(from)
+// ScanPins implements pinquery.Source.
+func (s unfinishedPins) ScanPins(ctx context.Context, q consensus.Query,
+	f func(api.Pin) error) (next string, err error) {
+	from, err := api.DecodeCid(q.After)
+	if err != nil && q.After != "" {
+		return "", badRequest("%q is not a position in the list", q.After)
+	}
+	list, err := s.o.Unfinished.List(ctx,
+		unfinished.Query{Filter: s.filter, From: from, Backward: q.Backward, Limit: q.Limit})
+	if err != nil {
+		return "", err
+	}
+	for _, c := range list.Cids {
+		pin, _, err := s.o.Pins.PinRevision(ctx, c)
+		if err == nil {
+			err = f(pin)
 		}
-	}
-	if s.last, err = s.c.o.Unfinished.List(ctx, q); err != nil {
-		return nil, "", err
-	}
-	for i, c := range s.last.Cids {
-		if i == 1 {
-			ctx = consensus.WithStale(ctx) // the first read has brought this peer up to date
+		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) { // else it has just been removed
+			return "", err
 		}
-		switch pin, _, err := s.c.o.Pins.PinRevision(ctx, c); {
-		case errors.Is(err, clusterstate.ErrNotFound): // just removed
-		case err != nil:
-			return nil, "", err
-		default:
-			pins = append(pins, pin)
-		}
+		ctx = consensus.WithStale(ctx) // the first read has brought this peer up to date
 	}
-	if s.last.More {
-		next = s.last.Cids[len(s.last.Cids)-1].String()
+	if list.More {
+		next = list.Cids[len(list.Cids)-1].String()
 	}
-	return pins, next, nil
-}
-
-func (s *unfinishedSource) cursor(pin api.Pin) string { return pin.Cid.String() }
-
-func (s *unfinishedSource) notes() (notes []string) {
-	for _, name := range s.last.Away {
-		notes = append(notes, name+" does not answer, so its unfinished pins are missing here.")
+	*s.notes = nil
+	for _, name := range list.Away {
+		*s.notes = append(*s.notes, name+" does not answer, so its unfinished pins are missing here.")
 	}
-	if s.last.Scanning {
-		notes = append(notes, "Some peers are still checking their pins, so this list may grow.")
+	if list.Scanning {
+		*s.notes = append(*s.notes, "Some peers are still checking their pins, so this list may grow.")
 	}
-	return notes
-}
-
-// badCursor is the error for an invalid cursor in a URL.
-func badCursor(cursor string) error {
-	return badRequest("%q is not a position in the list", cursor)
+	return next, nil
 }

@@ -20,14 +20,13 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/pinquery"
 	"github.com/underlay/underlay/proxy/unfinished"
 )
 
 // Pins reads and changes the pinset.
 type Pins interface {
-	// ScanPins calls f with the pins of a query, and returns the cursor behind the last one. It sees
-	// all changes that any peer has acknowledged before the call.
-	ScanPins(ctx context.Context, q consensus.Query, f func(api.Pin) error) (next string, err error)
+	pinquery.Source
 	// PinRevision returns a pin and its revision, or state.ErrNotFound.
 	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
@@ -228,7 +227,7 @@ func (c *Console) fill(r *http.Request, d *pinsData, l pinList) {
 		d.Rows = append(d.Rows, row)
 	}
 	d.Notes, d.Found, d.Earlier, d.Later = append(d.Notes, l.notes...), l.found, l.earlier, l.later
-	if l.behind {
+	if d.After+d.Before != "" {
 		d.First = d.at("", "")
 	}
 }

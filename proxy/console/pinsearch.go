@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 const pinsRoot = Root + "pins"
@@ -81,18 +82,25 @@ func (s pinSearch) needsSort() bool {
 	return s.State == "" && (s.Sort == bySize || s.Searches())
 }
 
-// matches reports whether a pin matches the search. It ignores the state.
-func (s pinSearch) matches(p api.Pin) bool {
-	if key, value, _ := s.meta(); s.hidden[p.Cid] || !hasMeta(p, key, value) ||
-		s.Project != "" && p.Metadata[projectKey] != s.Project {
-		return false
+// query returns the conditions of the search: those on the pin, and the one on its state.
+func (s pinSearch) query() (pinquery.Query, pinFilter, error) {
+	q := pinquery.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: func(p api.Pin) bool {
+		return !s.hidden[p.Cid] && (s.Text == "" || hasText(p, s.Text))
+	}}
+	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {
+		q.Meta[key] = value
+	} else if s.Meta != "" {
+		return q, pinFilter{}, badRequest("%q has no key before the equals sign", s.Meta)
 	}
-	return strings.HasPrefix(p.Name, s.Name) && (s.Text == "" || hasText(p, s.Text))
-}
-
-func hasMeta(p api.Pin, key, value string) bool {
-	v, ok := p.Metadata[key]
-	return key == "" || ok && (value == "" || v == value)
+	if s.Project != "" {
+		q.Meta[projectKey] = s.Project
+	}
+	for _, f := range pinFilters() {
+		if f.Value == s.State {
+			return q, f, nil
+		}
+	}
+	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
 // hasText searches the name, the metadata and the CID of a pin.
@@ -122,25 +130,6 @@ const minCIDPart = 6
 // containsFold is a case-insensitive strings.Contains.
 func containsFold(s, part string) bool {
 	return strings.Contains(strings.ToLower(s), strings.ToLower(part))
-}
-
-// filter returns the filter by state.
-func (s pinSearch) filter() (pinFilter, error) {
-	for _, f := range pinFilters() {
-		if f.Value == s.State {
-			return f, nil
-		}
-	}
-	return pinFilter{}, badRequest("unknown state %q", s.State)
-}
-
-// meta splits Meta. An empty value matches any value.
-func (s pinSearch) meta() (key, value string, err error) {
-	key, value, _ = strings.Cut(s.Meta, "=")
-	if s.Meta != "" && key == "" {
-		return "", "", badRequest("%q has no key before the equals sign", s.Meta)
-	}
-	return key, value, nil
 }
 
 // url returns the URL of the list with this search.

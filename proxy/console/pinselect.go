@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
-	"github.com/underlay/underlay/proxy/unfinished"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 const (
@@ -118,11 +118,7 @@ func (s pinSearch) title() string {
 
 // allPins returns all results of a search.
 func (c *Console) allPins(ctx context.Context, s pinSearch) (cids []api.Cid, err error) {
-	filter, err := s.filter()
-	if err != nil {
-		return nil, err
-	}
-	if filter.Value == storedFilter {
+	if s.State == storedFilter {
 		return nil, badRequest("select these pins one by one, because their state can change")
 	}
 	if s.State == "" { // as in the list
@@ -132,24 +128,17 @@ func (c *Console) allPins(ctx context.Context, s pinSearch) (cids []api.Cid, err
 		}
 		s.hidden = c.versionPins(ctx, names)
 	}
-	scan, err := c.scanFor(s)
-	for from := ""; err == nil; {
-		var page []api.Pin
-		if page, from, err = scan.source.read(ctx, from, false, unfinished.MaxLimit); err != nil {
-			break
-		}
-		for _, pin := range page {
-			if s.matches(pin) {
-				cids = append(cids, pin.Cid)
-			}
-		}
-		if len(cids) > maxSelected {
-			err = badRequest("these are more than %d pins; select fewer", maxSelected)
-		}
-		if from == "" {
-			break
-		}
+	q, filter, err := s.query()
+	if err != nil {
+		return nil, err
 	}
+	from := c.source(filter.unfinished, &q, new([]string))
+	_, err = pinquery.Each(ctx, from, q, pinquery.Pins, func(pin api.Pin) error {
+		if cids = append(cids, pin.Cid); len(cids) > maxSelected {
+			return badRequest("these are more than %d pins; select fewer", maxSelected)
+		}
+		return nil
+	})
 	return cids, err
 }
 

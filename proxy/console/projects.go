@@ -2,15 +2,14 @@ package console
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 const (
@@ -73,22 +72,19 @@ func (l *projectList) get(ctx context.Context) (projects, error) {
 	if begin.Before(l.until) {
 		return l.last, nil
 	}
-	found, err := l.sum(ctx, begin.Add(projectsTimeout))
+	found, err := l.sum(ctx)
 	if err == nil {
 		l.last, l.until = found, time.Now().Add(projectsCached*time.Since(begin))
 	}
 	return found, err
 }
 
-// sum scans the pins of all projects. It stops at the time end.
-func (l *projectList) sum(ctx context.Context, end time.Time) (p projects, err error) {
+// sum scans the pins of all projects. It stops after projectsTimeout.
+func (l *projectList) sum(ctx context.Context) (p projects, err error) {
 	var cids []api.Cid
 	var of []int // the project of each CID
-	scanned := 0
-	_, err = l.pins.ScanPins(ctx, consensus.Query{MetaKey: projectKey}, func(pin api.Pin) error {
-		if scanned++; scanned%pinsPerClock == 0 && time.Now().After(end) {
-			return errScanEnded
-		}
+	q := pinquery.Query{Meta: map[string]string{projectKey: ""}, Stop: stopAfter(projectsTimeout)}
+	span, err := pinquery.Each(ctx, l.pins, q, pinquery.Pins, func(pin api.Pin) error {
 		name := pin.Metadata[projectKey]
 		if n := len(p.All); n == 0 || p.All[n-1].Name != name {
 			p.All = append(p.All, projectData{Name: name, Page: pinSearch{Project: name}.url()})
@@ -97,12 +93,12 @@ func (l *projectList) sum(ctx context.Context, end time.Time) (p projects, err e
 		cids, of = append(cids, pin.Cid), append(of, len(p.All)-1)
 		return nil
 	})
-	if p.More = errors.Is(err, errScanEnded); err != nil && !p.More {
+	if p.More = span.Next != ""; err != nil {
 		return p, err
 	}
 	for begin := 0; begin < len(cids); begin += sizesChunk {
 		page := cids[begin:min(begin+sizesChunk, len(cids))]
-		if time.Now().After(end) {
+		if q.Stop(0) {
 			for _, i := range slices.Compact(of[begin:]) {
 				p.All[i].AtLeast = true
 			}

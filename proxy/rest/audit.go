@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	wire "github.com/underlay/underlay/api"
 )
@@ -21,12 +20,9 @@ func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), Limit: 1000, NoPins: noPins}
-	if text := r.URL.Query().Get("limit"); text != "" {
-		q.Limit, err = strconv.Atoi(text)
-		if err != nil || q.Limit < 1 || q.Limit > wire.MaxAuditEntries {
-			return badRequest("parameter limit invalid: %q is not from 1 to %d", text, wire.MaxAuditEntries)
-		}
+	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins}
+	if q.Limit, err = limitParam(r, 1000, wire.MaxAuditEntries); err != nil {
+		return err
 	}
 	entries, err := a.Audit.Entries(r.Context(), q)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 // BulkPinset is the pinset of the cluster, and the values that the peers share beside it.
@@ -28,8 +29,7 @@ type BulkPinset interface {
 	EachSaved(ctx context.Context, f func(backup.Pin) error) error
 	// Claims returns the claims on a CID that the caller may see.
 	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
-	// ScanPins calls f for the pins of a query. next is the cursor of the next page; empty: none.
-	ScanPins(ctx context.Context, q consensus.Query, f func(api.Pin) error) (next string, err error)
+	pinquery.Source
 	// Members returns the members of the cluster.
 	Members(ctx context.Context) ([]peer.ID, error)
 	// CommitPins commits pins as a backup has them, and removes others, in one step.

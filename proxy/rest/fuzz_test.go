@@ -50,8 +50,9 @@ func checkParams(t *testing.T, raw string) {
 		}
 		return err != nil
 	}
-	if s, err := newSelection(q); !refused("selection", err) && (s.limit < 0 || s.limit > maxLimit) {
-		t.Errorf("limit %d of %q", s.limit, raw)
+	if s, _, err := parseSelection(r); !refused("selection", err) &&
+		(s.Limit < 0 || s.Limit > maxLimit) {
+		t.Errorf("limit %d of %q", s.Limit, raw)
 	}
 	if o, err := pinopts.Parse(q, time.Now()); !refused("options", err) {
 		if pinopts.CheckReplication(o.ReplicationFactorMin, o.ReplicationFactorMax) != nil ||

@@ -1,10 +1,8 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"net/http"
-	"strconv"
 
 	"github.com/gorilla/mux"
 
@@ -52,10 +50,9 @@ func (a *handlers) removeName(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a *handlers) nameHistory(w http.ResponseWriter, r *http.Request) error {
-	text := cmp.Or(r.URL.Query().Get("limit"), "100")
-	limit, err := strconv.Atoi(text)
-	if err != nil || limit < 1 || limit > maxLimit {
-		return badRequest("parameter limit invalid: %q is not a number from 1 to %d", text, maxLimit)
+	limit, err := limitParam(r, 100, maxLimit)
+	if err != nil {
+		return err
 	}
 	changes, err := a.Names.History(r.Context(), mux.Vars(r)["name"], limit)
 	return reply(w, changes, err)

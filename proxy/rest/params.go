@@ -79,6 +79,19 @@ func boolParam(r *http.Request, name string) (bool, error) {
 	return b, nil
 }
 
+// limitParam reads the parameter limit, which has a default and a maximum.
+func limitParam(r *http.Request, standard, most int) (int, error) {
+	text := r.URL.Query().Get("limit")
+	if text == "" {
+		return standard, nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 || n > most {
+		return 0, badRequest("parameter limit invalid: %q is not a number from 1 to %d", text, most)
+	}
+	return n, nil
+}
+
 // pinTypes parses the filter of /allocations. It refuses unknown types, because the answer to a
 // misspelt filter would look like an empty pinset.
 func pinTypes(s string) (api.PinType, error) {

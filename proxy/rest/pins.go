@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"context"
 	"net/http"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/pinopts"
+	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 // pin answers when the pin is committed. Its holders fetch the content afterwards.
@@ -95,24 +95,15 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	selection, err := newSelection(r.URL.Query())
+	q, all, err := parseSelection(r)
 	if err != nil {
 		return err
 	}
-	if selection.everything() {
-		return writeStream(a, w, r, a.Cluster.Pins, func(pin api.Pin) (any, bool) {
-			return pin, pin.Type&filter != 0
-		})
+	q.Keep = func(pin api.Pin) bool { return pin.Type&filter != 0 }
+	if all {
+		return writeStream(a, w, r, a.Cluster.Pins, func(p api.Pin) (any, bool) { return p, q.Keep(p) })
 	}
-	return selected(a, w, r, selection, func(_ context.Context, pins []api.Pin) ([]*api.Pin, error) {
-		shown := make([]*api.Pin, len(pins))
-		for i := range pins {
-			if pins[i].Type&filter != 0 {
-				shown[i] = &pins[i]
-			}
-		}
-		return shown, nil
-	}, keep)
+	return writeSelected(a, w, r, q, pinquery.Pins, keep)
 }
 
 func (a *handlers) allocation(w http.ResponseWriter, r *http.Request) error {

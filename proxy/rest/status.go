@@ -47,7 +47,7 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 			return a.Cluster.StatusAllLocal(ctx, filter, out)
 		}, global)
 	}
-	selection, err := newSelection(q)
+	selection, all, err := parseSelection(r)
 	if err != nil {
 		return err
 	}
@@ -62,12 +62,12 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	show := func(info pinstatus.Status) (any, bool) {
 		return statusLine{lines, info}, !allPeers || info.Matches(filter)
 	}
-	if selection.everything() {
+	if all {
 		return writeStream(a, w, r, func(ctx context.Context, out chan<- pinstatus.Status) error {
 			return a.Cluster.StatusAll(ctx, peers, out)
 		}, show)
 	}
-	return selected(a, w, r, selection,
+	return writeSelected(a, w, r, selection,
 		func(ctx context.Context, pins []api.Pin) ([]*pinstatus.Status, error) {
 			found, err := a.Cluster.StatusOf(ctx, pins, peers)
 			for i, info := range found {
