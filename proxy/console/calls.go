@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -29,13 +30,12 @@ func (c *Console) callAPI(ctx context.Context, method, route string, in, out any
 	if err != nil {
 		return fmt.Errorf("request %s: %w", route, err)
 	}
-	answer := &response{header: make(http.Header)}
-	c.o.API.ServeHTTP(answer, r)
-	if err := answer.err(); err != nil || out == nil {
+	output, err := serve(c.o.API, r)
+	if err != nil || out == nil {
 		return err
 	}
-	if err := json.Unmarshal(answer.body.Bytes(), out); err != nil {
-		return fmt.Errorf("decode the answer of %s: %w", route, err)
+	if err := json.Unmarshal(output, out); err != nil {
+		return fmt.Errorf("decode the response of %s: %w", route, err)
 	}
 	return nil
 }
@@ -71,57 +71,27 @@ func (c *Console) sendCommand(ctx context.Context, name string, options url.Valu
 		r.Header.Set("Content-Type", contentType)
 		r.ContentLength = -1 // unknown
 	}
-	answer := &response{header: make(http.Header)}
+	return serve(c.o.Commands, r)
+}
+
+// serve returns the body of a handler's response, or the error that the response reports.
+func serve(h http.Handler, r *http.Request) (body []byte, err error) {
 	defer func() {
 		if p := recover(); p == http.ErrAbortHandler { // as net/http compares it
 			err = fault.With(http.StatusServiceUnavailable,
-				fmt.Errorf("%s: lost the connection to the peer that ran it", name))
+				fmt.Errorf("%s: lost the connection to the peer that ran it", r.URL.Path))
 		} else if p != nil {
 			panic(p)
 		}
 	}()
-	c.o.Commands.ServeHTTP(answer, r)
-	if err := answer.err(); err != nil {
-		return nil, err
+	w := request.Record(h, r)
+	if w.Status >= http.StatusMultipleChoices {
+		return nil, fault.KuboOf(&http.Response{
+			StatusCode: w.Status, Status: http.StatusText(w.Status), Body: io.NopCloser(&w.Body),
+		})
 	}
-	if late := answer.header.Get(fault.StreamError); late != "" {
+	if late := w.Header().Get(fault.StreamError); late != "" {
 		return nil, errors.New(late)
 	}
-	return answer.body.Bytes(), nil
+	return w.Body.Bytes(), nil
 }
-
-// response records the answer of a handler.
-type response struct {
-	header http.Header
-	status int
-	body   bytes.Buffer
-}
-
-// err returns the error that the handler answered with.
-func (w *response) err() error {
-	if w.status < http.StatusMultipleChoices {
-		return nil
-	}
-	return fault.KuboOf(&http.Response{
-		StatusCode: w.status, Status: http.StatusText(w.status), Body: io.NopCloser(&w.body),
-	})
-}
-
-// Header implements http.ResponseWriter.
-func (w *response) Header() http.Header { return w.header }
-
-// WriteHeader implements http.ResponseWriter.
-func (w *response) WriteHeader(status int) {
-	if w.status == 0 {
-		w.status = status
-	}
-}
-
-// Write implements http.ResponseWriter.
-func (w *response) Write(p []byte) (int, error) {
-	w.WriteHeader(http.StatusOK)
-	return w.body.Write(p)
-}
-
-// Flush implements http.Flusher, which kubo requires.
-func (w *response) Flush() { w.WriteHeader(http.StatusOK) }

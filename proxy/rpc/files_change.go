@@ -29,7 +29,7 @@ func (a *filesAPI) change(w http.ResponseWriter, r *http.Request) {
 		answer, err := a.attempt(r, body)
 		switch {
 		case err == nil:
-			answer.replay(w)
+			answer.Replay(w)
 			return
 		case attempt == maxConflicts || !errors.Is(err, consensus.ErrConflict) ||
 			r.Context().Err() != nil:

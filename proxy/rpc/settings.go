@@ -87,7 +87,7 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 	if changed {
 		_, _ = s.sync.Others(r.Context(), struct{}{})
 	}
-	done.replay(w)
+	done.Replay(w)
 }
 
 // runOn runs a command on a scratch repository. The output of applying a profile contains the whole
