@@ -59,6 +59,16 @@ func (c *Console) queryCommand(ctx context.Context, name string, options url.Val
 	return nil
 }
 
+// feedCommand is runCommand with the files of an upload as its input.
+func (c *Console) feedCommand(ctx context.Context, name string, options url.Values,
+	form *upload) (output []byte, err error) {
+	err = form.feed(ctx, func(contentType string, files io.Reader) (err error) {
+		output, err = c.sendCommand(ctx, name, options, contentType, files)
+		return err
+	})
+	return output, err
+}
+
 // sendCommand is runCommand with a request body of a content type.
 func (c *Console) sendCommand(ctx context.Context, name string, options url.Values,
 	contentType string, body io.Reader) (output []byte, err error) {

@@ -236,12 +236,5 @@ func explain(status int) (title, advice string) {
 
 // logFailure logs the error of a page or form, and returns its HTTP status.
 func (c *Console) logFailure(r *http.Request, err error) int {
-	status := fault.Status(err)
-	level := c.o.Logger.Debug
-	if status >= http.StatusInternalServerError && r.Context().Err() == nil {
-		level = c.o.Logger.Warn
-	}
-	level("console request failed", "method", r.Method, "path", r.URL.Path, "status", status,
-		"error", err)
-	return status
+	return fault.Log(c.o.Logger, "console request failed", r, err)
 }

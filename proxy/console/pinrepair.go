@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -44,19 +43,12 @@ func (c *Console) storeMissing(ctx context.Context, form *upload, wanted api.Cid
 		return err
 	}
 	if strings.HasSuffix(name, ".car") {
-		return form.feed(ctx, func(contentType string, files io.Reader) error {
-			_, err := c.sendCommand(ctx, "dag/import", url.Values{"pin-roots": {"false"}}, contentType,
-				files)
-			return err
-		})
+		_, err := c.feedCommand(ctx, "dag/import", url.Values{"pin-roots": {"false"}}, form)
+		return err
 	}
 	options := formatOf(wanted)
 	options.Set("pin", "false")
-	var output []byte
-	err = form.feed(ctx, func(contentType string, files io.Reader) error {
-		output, err = c.sendCommand(ctx, "add", options, contentType, files)
-		return err
-	})
+	output, err := c.feedCommand(ctx, "add", options, form)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -25,8 +24,6 @@ import (
 const (
 	// maxSelected is how many pins one form can change.
 	maxSelected = 250_000
-	// parallelChanges is how many of them change at the same time.
-	parallelChanges = 64
 	// maxAttempts is how often a change is tried when other users change the pin at the same time.
 	maxAttempts = 5
 )
@@ -226,31 +223,9 @@ func (c *Console) repin(ctx context.Context, pinned api.Cid, change func(*api.Pi
 // each applies an action to all pins in parallel. Its error has the number of failures and the
 // first reason.
 func each(ctx context.Context, cids []api.Cid, act pinAction) error {
-	var (
-		mu      sync.Mutex
-		failed  int
-		first   error
-		running sync.WaitGroup
-		slots   = make(chan struct{}, parallelChanges)
-	)
-	for _, pinned := range cids {
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			err := request.Run(ctx, func() error { return act(ctx, pinned) })
-			if err == nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if failed++; first == nil {
-				first = err
-			}
-		})
-	}
-	running.Wait()
-	if failed > 0 {
-		return fmt.Errorf("%d of %s not changed: %w", failed, human.Plural(len(cids), "pin"), first)
+	errs := request.Each(ctx, cids, func(pinned api.Cid) error { return act(ctx, pinned) })
+	if len(errs) > 0 {
+		return fmt.Errorf("%d of %s not changed: %w", len(errs), human.Plural(len(cids), "pin"), errs[0])
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
 	"net/url"
 	"path"
 	"strings"
@@ -55,10 +54,8 @@ func (c filesTree) remove(ctx context.Context, p string, folder bool) error {
 func (c filesTree) addInto(ctx context.Context, folder string, form *upload) error {
 	options := url.Values{"to-files": {strings.TrimSuffix(folder, "/") + "/"}, "pin": {"false"},
 		"silent": {"true"}}
-	return form.feed(ctx, func(contentType string, files io.Reader) error {
-		_, err := c.sendCommand(ctx, "add", options, contentType, files)
-		return err
-	})
+	_, err := c.feedCommand(ctx, "add", options, form)
+	return err
 }
 
 // swap stores an upload in a temporary folder beside p. When the upload is complete, it takes the

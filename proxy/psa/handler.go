@@ -66,14 +66,7 @@ func (s *Service) Handler() http.Handler {
 
 // fail logs an error and answers with its status and text.
 func (s *Service) fail(w http.ResponseWriter, r *http.Request, err error) {
-	status := fault.Status(err)
-	level := s.logger.Debug
-	if status >= http.StatusInternalServerError && r.Context().Err() == nil {
-		level = s.logger.Warn
-	}
-	level("pinning service request failed", "method", r.Method, "path", r.URL.Path, "status", status,
-		"error", err)
-	reason := ""
+	status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
 	if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
 		status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // by the specification
 	}

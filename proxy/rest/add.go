@@ -24,7 +24,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/deliver"
-	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/pinopts"
 	"github.com/underlay/underlay/proxy/upload"
@@ -60,11 +59,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	// answer begins, and an error can still set the status.
 	held := addedAnswer{list: !params.StreamChannels}
 	defer held.body.Close()
-	out, done := make(chan wire.Added, buffer), make(chan error, 1)
-	go func() {
-		done <- request.Run(r.Context(), func() error { return store(r.Context(), out) })
-	}()
-	if err := errors.Join(drain(out, done, held.add), held.end()); err != nil {
+	if err := errors.Join(pump(r.Context(), store, held.add), held.end()); err != nil {
 		return err
 	}
 	upload.Drain(r.Body)
@@ -269,7 +264,7 @@ type addedAnswer struct {
 	err  error
 }
 
-func (h *addedAnswer) add(o wire.Added) {
+func (h *addedAnswer) add(o wire.Added, _ bool) {
 	if h.err != nil {
 		return
 	}

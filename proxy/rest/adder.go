@@ -8,7 +8,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/request"
 )
 
 // Adder adds files like POST /add, for code in the same process. Any goroutine may use it.
@@ -33,12 +32,7 @@ func (a *Adder) Add(ctx context.Context, options url.Values, form *multipart.Rea
 	if err != nil {
 		return err
 	}
-	ctx = withNames(ctx)
-	out, done := make(chan wire.Added, buffer), make(chan error, 1)
-	go func() {
-		done <- request.Run(ctx, func() error {
-			return a.handlers.store(ctx, holders, params, form, out)
-		})
-	}()
-	return drain(out, done, func(o wire.Added) { stored(o.AddedOutput) })
+	return pump(withNames(ctx), func(ctx context.Context, out chan<- wire.Added) error {
+		return a.handlers.store(ctx, holders, params, form, out)
+	}, func(o wire.Added, _ bool) { stored(o.AddedOutput) })
 }

@@ -34,19 +34,12 @@ func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
 ) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	out := make(chan T, buffer)
-	done := make(chan error, 1)
-	go func() {
-		done <- request.Run(ctx, func() error { return produce(ctx, out) })
-	}()
-
 	w.Header().Set("Trailer", fault.StreamError)
 	lines := lineWriter{w: w, enc: json.NewEncoder(w)}
-	err := drain(out, done, func(item T) {
+	err := pump(ctx, produce, func(item T, last bool) {
 		if v, keep := show(item); keep && lines.err == nil {
-			lines.write(v, len(out) == 0)
-			if lines.err != nil {
-				cancel() // the client has gone; drain still empties the channel
+			if lines.write(v, last); lines.err != nil {
+				cancel() // the client has disconnected
 			}
 		}
 	})
@@ -67,27 +60,24 @@ func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
 	return nil
 }
 
-// drain calls take for every item until the producer returns, and returns the producer's error.
-func drain[T any](out <-chan T, done <-chan error, take func(T)) error {
+// pump runs produce, calls take with each of its items, and returns its error. last reports that no
+// other item is waiting. produce may close the channel.
+func pump[T any](ctx context.Context, produce func(context.Context, chan<- T) error,
+	take func(item T, last bool)) error {
+	out, done := make(chan T, buffer), make(chan error, 1)
+	go func() { done <- request.Run(ctx, func() error { return produce(ctx, out) }) }()
 	for {
 		select {
 		case item, open := <-out:
 			if !open {
 				return <-done
 			}
-			take(item)
+			take(item, len(out) == 0)
 		case err := <-done:
-			for {
-				select {
-				case item, open := <-out:
-					if !open {
-						return err
-					}
-					take(item)
-				default:
-					return err
-				}
+			for left := len(out); left > 0; left-- {
+				take(<-out, left == 1)
 			}
+			return err
 		}
 	}
 }

@@ -99,18 +99,9 @@ type handler func(w http.ResponseWriter, r *http.Request) error
 // answer converts a handler. It logs its errors and answers with their status.
 func (a *handlers) answer(handle handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err := handle(w, r)
-		if err == nil {
-			return
+		if err := handle(w, r); err != nil {
+			fault.WriteREST(w, fault.Log(a.Logger, "REST request failed", r, err), err)
 		}
-		status := fault.Status(err)
-		level := a.Logger.Debug
-		if status >= http.StatusInternalServerError && r.Context().Err() == nil {
-			level = a.Logger.Warn
-		}
-		level("REST request failed", "method", r.Method, "path", r.URL.Path, "status", status,
-			"error", err)
-		fault.WriteREST(w, status, err)
 	})
 }
 

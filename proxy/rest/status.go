@@ -5,19 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
 )
-
-// parallel is the number of concurrent lookups in a request. Each may ask every peer.
-const parallel = 64
 
 // global converts this peer's status to the form for all peers.
 func global(p api.PinInfo) (any, bool) { return p.ToGlobal(), true }
@@ -83,34 +78,13 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 func (a *handlers) statusOf(cids []api.Cid,
 	local bool) func(context.Context, chan<- pinstatus.Status) error {
 	return func(ctx context.Context, out chan<- pinstatus.Status) error {
-		var (
-			mu   sync.Mutex
-			errs []error
-			g    errgroup.Group
-		)
-		g.SetLimit(parallel)
-		for _, c := range cids {
-			g.Go(func() error {
-				var info pinstatus.Status
-				err := request.Run(ctx, func() (err error) {
-					info, err = a.statusOne(ctx, c, local)
-					return err
-				})
-				if err != nil {
-					mu.Lock()
-					defer mu.Unlock()
-					errs = append(errs, fmt.Errorf("status of %s: %w", c, err))
-					return nil
-				}
-				select {
-				case out <- info:
-				case <-ctx.Done():
-				}
-				return nil
-			})
-		}
-		g.Wait() // errs has the errors
-		return errors.Join(errs...)
+		return errors.Join(request.Each(ctx, cids, func(c api.Cid) error {
+			info, err := a.statusOne(ctx, c, local)
+			if err != nil {
+				return fmt.Errorf("status of %s: %w", c, err)
+			}
+			return deliver.To(ctx, out, info)
+		})...)
 	}
 }
 
