@@ -197,10 +197,8 @@ func restOptions(ctx context.Context, ready func() error, p *peer.Peer, denied *
 	asked surveys, logger *slog.Logger) rest.Options {
 	return rest.Options{
 		Cluster:   p.API(),
-		Monitor:   p.API(),
 		Ready:     ready,
 		Caution:   p.Caution,
-		Pinset:    p.API(),
 		Events:    p.Events(),
 		Overview:  asked.overview,
 		Links:     asked.links,

@@ -9,10 +9,13 @@ import (
 	"strings"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/metrics/history"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/origin"
+	"github.com/underlay/underlay/proxy/rest"
 )
 
 // Root is the path of the console.
@@ -27,18 +30,18 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 type Options struct {
 	Overview   Overview
 	Pins       Pins
-	Names      Names
+	Names      rest.Names
 	Buckets    *buckets.Store
 	Contents   Contents
 	Unfinished Unfinished
 	Adder      Adder
 	Commands   http.Handler // the IPFS RPC API, under /api/v0/
 	API        http.Handler // the cluster's REST API, and the credentials under /access/
-	Links      Links
-	Hours      Hours
+	Links      Survey[wire.Links]
+	Hours      Survey[history.Hour]
 	Events     Events
-	Outages    Outages
-	Audit      Audit
+	Outages    Survey[[]wire.Outage]
+	Audit      rest.Audit
 	Settings   func() ([]Setting, error) // the effective settings of this peer
 	Gateway    Gateway
 	Sessions   Sessions
@@ -48,9 +51,9 @@ type Options struct {
 	Logger      *slog.Logger
 }
 
-// Audit is the cluster's audit log.
-type Audit interface {
-	Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error)
+// Survey collects the same data from all members.
+type Survey[T any] interface {
+	Ask(ctx context.Context) (member.Answers[T], error)
 }
 
 // Overview describes the whole cluster.

@@ -2,25 +2,10 @@ package console
 
 import (
 	"compress/gzip"
-	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
-
-	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/metrics/history"
-	"github.com/underlay/underlay/proxy/member"
 )
-
-// Links collects the connections of all members.
-type Links interface {
-	Ask(ctx context.Context) (member.Answers[wire.Links], error)
-}
-
-// Hours collects the metrics of all members in the last hour.
-type Hours interface {
-	Ask(ctx context.Context) (member.Answers[history.Hour], error)
-}
 
 // healthData is the input of the template for the health page.
 type healthData struct {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -21,11 +20,6 @@ const (
 	// historyChanges is how many of the latest changes of names it reads.
 	historyChanges = 5000
 )
-
-// Outages collects the outages that each member has recorded.
-type Outages interface {
-	Ask(ctx context.Context) (member.Answers[[]wire.Outage], error)
-}
 
 // historyData is the input of the template for the history.
 type historyData struct {

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -20,18 +19,6 @@ const (
 	// changesShown is how many changes the page of a name lists.
 	changesShown = 8
 )
-
-// Names are the published names. An address is a label, a host name or an IPNS name.
-type Names interface {
-	List(ctx context.Context) ([]wire.Name, error)
-	Get(ctx context.Context, address string) (wire.Name, error)
-	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
-	Remove(ctx context.Context, address string) error
-	// History returns the latest changes of a name, or of all names if address is empty.
-	History(ctx context.Context, address string, limit int) ([]wire.NameChange, error)
-	// Domains checks the own domains of a name, which can take seconds.
-	Domains(ctx context.Context, address string) ([]wire.Domain, error)
-}
 
 func namePath(address string) string { return namesRoot + "/" + address }
 

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/proxy/console"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/rest"
 )
 
 // names has fixed names and records changes. The browser tests use real ones.
 type names struct {
-	console.Names
+	rest.Names
 	all     []wire.Name
 	changes []wire.NameChange
 	taken   int      // how many changes fail because of their label

@@ -24,48 +24,30 @@ import (
 	"github.com/underlay/underlay/proxy/unfinished"
 )
 
-// Pins reads and changes the pinset.
+// Pins reads and changes the pinset. peer.API implements it and documents the methods.
 type Pins interface {
 	pinquery.Source
-	// PinRevision returns a pin and its revision, or state.ErrNotFound.
+	Now() time.Time
 	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
-	// Claims returns the claims on a pin that the user may see.
 	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
-	// Now returns the time at which pins end, by the clocks of all members.
-	Now() time.Time
-	PinChanges
-	Removals
+
+	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
+	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
+	RepinAt(ctx context.Context, c api.Cid, o api.PinOptions, revision uint64) (api.Pin, error)
+	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),
+		err error)
+
+	BeginRemoval(ctx context.Context, title string, pins int) (id string, err error)
+	Remove(ctx context.Context, removal string, c api.Cid, revision uint64) error
+	Removals(ctx context.Context, limit int) ([]removal.Removal, error)
+	UndoRemoval(ctx context.Context, id string) (pins int, err error)
 }
 
 // Contents describes pinned content.
 type Contents interface {
 	Look(ctx context.Context, cids []api.Cid) map[api.Cid]contents.About
-}
-
-// PinChanges changes pins.
-type PinChanges interface {
-	// PinPath pins the content at an IPFS path.
-	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
-	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
-	// RepinAt replaces the options of a pin. It fails with consensus.ErrConflict if the pin has
-	// another revision.
-	RepinAt(ctx context.Context, c api.Cid, o api.PinOptions, revision uint64) (api.Pin, error)
-	// Graft stores a copy of a folder with child at a path, or nothing there if child is undefined.
-	// The copy lasts until release is called.
-	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),
-		err error)
-}
-
-// Removals removes pins and can restore them for a week. Pins that are removed together are
-// restored together.
-type Removals interface {
-	BeginRemoval(ctx context.Context, title string, pins int) (id string, err error)
-	// Remove removes a pin with this revision, or with any revision if it is 0.
-	Remove(ctx context.Context, removal string, c api.Cid, revision uint64) error
-	Removals(ctx context.Context, limit int) ([]removal.Removal, error)
-	UndoRemoval(ctx context.Context, id string) (pins int, err error)
 }
 
 // Unfinished lists the pins that some peer still has to fetch or remove.

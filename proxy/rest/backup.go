@@ -11,40 +11,13 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
-	"github.com/underlay/underlay/proxy/pinquery"
 )
-
-// BulkPinset is the pinset of the cluster, and the values that the peers share beside it.
-type BulkPinset interface {
-	// EachSaved calls f with all pins and their owners, ordered by the bytes of their CIDs. It has
-	// everything that was acknowledged before the call.
-	EachSaved(ctx context.Context, f func(backup.Pin) error) error
-	// Claims returns the claims on a CID that the caller may see.
-	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
-	pinquery.Source
-	// Members returns the members of the cluster.
-	Members(ctx context.Context) ([]peer.ID, error)
-	// CommitPins commits pins as a backup has them, and removes others, in one step.
-	CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error
-	// EachValue calls f for each shared value, sorted by key.
-	EachValue(ctx context.Context, f func(key string, data []byte) error) error
-	// CommitValues sets values, and deletes others, in one step.
-	CommitValues(ctx context.Context, set map[string][]byte, remove []string) error
-	// Proof returns what a backup needs so that clusters with the same secret can open its values.
-	Proof() ([]byte, error)
-	// Accept reports whether this cluster can open the values of a backup with a proof.
-	Accept(ctx context.Context, proof []byte) (bool, error)
-	// ChangePins pins and unpins many CIDs, each like a request of its own, and returns their errors.
-	ChangePins(ctx context.Context, changes []consensus.Op) []error
-}
 
 // restoreBatch is the number of pins in one commit.
 const restoreBatch = 512
@@ -53,10 +26,10 @@ var errNotEmpty = errors.New("the cluster already has pins; use force=true to re
 
 // backup streams the pinset and the shared values.
 func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
-	if _, err := pinned(r.Context(), a.Pinset); err != nil { // while the answer can have a status
+	if _, err := pinned(r.Context(), a.Cluster); err != nil { // while the answer can have a status
 		return err
 	}
-	proof, err := a.Pinset.Proof()
+	proof, err := a.Cluster.Proof()
 	if err != nil {
 		return err
 	}
@@ -65,11 +38,11 @@ func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
 	err = backup.Write(w, backup.Source{
 		Taken: time.Now(), Seal: proof,
 		Values: func(f func(backup.Value) error) error {
-			return a.Pinset.EachValue(r.Context(), func(key string, data []byte) error {
+			return a.Cluster.EachValue(r.Context(), func(key string, data []byte) error {
 				return f(backup.Value{Key: key, Data: data})
 			})
 		},
-		Pins: func(f func(backup.Pin) error) error { return a.Pinset.EachSaved(r.Context(), f) },
+		Pins: func(f func(backup.Pin) error) error { return a.Cluster.EachSaved(r.Context(), f) },
 	})
 	if err != nil { // without its last line, the file is known to be incomplete
 		w.Header().Set(fault.StreamError, err.Error())
@@ -91,7 +64,7 @@ func (a *handlers) restore(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer file.Close()
-	job := restoreJob{pinset: a.Pinset, pinsOnly: pinsOnly || summary.Values == 0}
+	job := restoreJob{pinset: a.Cluster, pinsOnly: pinsOnly || summary.Values == 0}
 	err = job.run(r.Context(), file, summary, force)
 	if err == nil && a.Buckets != nil {
 		err = a.Buckets.Recount(r.Context())
@@ -131,7 +104,7 @@ func spool(body io.Reader) (*os.File, backup.Summary, error) {
 
 // restoreJob is a running restore.
 type restoreJob struct {
-	pinset   BulkPinset
+	pinset   Cluster
 	pinsOnly bool
 
 	batch  []backup.Pin
@@ -168,7 +141,7 @@ func (j *restoreJob) run(ctx context.Context, file io.ReadSeeker, summary backup
 }
 
 // pinned reports whether the cluster has a pin.
-func pinned(ctx context.Context, pinset BulkPinset) (bool, error) {
+func pinned(ctx context.Context, pinset Cluster) (bool, error) {
 	found := errors.New("found a pin")
 	err := pinset.EachSaved(ctx, func(backup.Pin) error { return found })
 	if errors.Is(err, found) {

@@ -97,7 +97,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 			return nil
 		})
 	}()
-	p := bulkPipeline{ctx: ctx, pinset: a.Pinset, lines: lineWriter{w: w, enc: json.NewEncoder(w)}}
+	p := bulkPipeline{ctx: ctx, pinset: a.Cluster, lines: lineWriter{w: w, enc: json.NewEncoder(w)}}
 	p.run(batches, cancel)
 	switch {
 	case broken != nil && p.lines.sent == 0:
@@ -114,7 +114,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 // run one after the other.
 type bulkPipeline struct {
 	ctx     context.Context
-	pinset  BulkPinset
+	pinset  Cluster
 	lines   lineWriter
 	running []*bulkBatch
 }
@@ -181,7 +181,7 @@ func (b *bulkBatch) overlaps(other *bulkBatch) bool {
 
 func (b *bulkBatch) full() bool { return len(b.results) >= bulkLines || b.bytes >= bulkBytes }
 
-func (b *bulkBatch) run(ctx context.Context, pinset BulkPinset) {
+func (b *bulkBatch) run(ctx context.Context, pinset Cluster) {
 	defer close(b.done)
 	var errs []error
 	if err := request.Run(ctx, func() error {

@@ -13,7 +13,7 @@ func (a *handlers) claims(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	found, err := a.Pinset.Claims(r.Context(), c)
+	found, err := a.Cluster.Claims(r.Context(), c)
 	shown := make([]wire.Claim, len(found))
 	for i, c := range found {
 		shown[i] = wire.Claim{Owner: cmp.Or(c.Owner, "cluster"), PinOptions: c.Pin.PinOptions,

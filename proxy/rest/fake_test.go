@@ -115,23 +115,23 @@ func (f *fakeCluster) PeerRemove(_ context.Context, pid peer.ID) error {
 	return f.fail
 }
 
-// Place implements ClusterUploads.
+// Place implements Cluster.
 func (f *fakeCluster) Place(context.Context, api.PinOptions) ([]peer.ID, error) {
 	return []peer.ID{mustPeer(pid1)}, nil
 }
 
-// Uploads implements ClusterUploads.
+// Uploads implements Cluster.
 func (f *fakeCluster) Uploads(ctx context.Context,
 	_ []peer.ID) (context.Context, ipld.DAGService, func()) {
 	return ctx, mdtest.Mock(), func() {}
 }
 
-// Whole implements ClusterUploads.
+// Whole implements Cluster.
 func (f *fakeCluster) Whole(_ context.Context, c api.Cid) (bool, error) {
 	return !f.lacking[c.String()], nil
 }
 
-// PinUploaded implements ClusterUploads.
+// PinUploaded implements Cluster.
 func (f *fakeCluster) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 	_ []peer.ID) (func(context.Context) error, error) {
 	_, err := f.Pin(ctx, c, o)
@@ -297,15 +297,12 @@ func (f *fakeCluster) LatestMetrics(_ context.Context, name string) []api.Metric
 }
 func (f *fakeCluster) MetricNames(context.Context) []string { return []string{"freespace", "ping"} }
 
-// fakePinset is a pinset without pins.
-type fakePinset struct{ BulkPinset }
-
-func (fakePinset) Members(context.Context) ([]peer.ID, error) { return nil, nil }
+func (*fakeCluster) Members(context.Context) ([]peer.ID, error) { return nil, nil }
 
 // serve runs the API over the fake.
 func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	t.Helper()
-	o := Options{Cluster: f, Monitor: f, Pinset: fakePinset{}}
+	o := Options{Cluster: f}
 	if edit != nil {
 		edit(&o)
 	}

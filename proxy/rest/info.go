@@ -79,11 +79,11 @@ func (a *handlers) bandwidth(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (a *handlers) metrics(w http.ResponseWriter, r *http.Request) error {
-	return reply(w, a.Monitor.LatestMetrics(r.Context(), mux.Vars(r)["name"]), nil)
+	return reply(w, a.Cluster.LatestMetrics(r.Context(), mux.Vars(r)["name"]), nil)
 }
 
 func (a *handlers) metricNames(w http.ResponseWriter, r *http.Request) error {
-	return reply(w, a.Monitor.MetricNames(r.Context()), nil)
+	return reply(w, a.Cluster.MetricNames(r.Context()), nil)
 }
 
 func (a *handlers) peers(w http.ResponseWriter, r *http.Request) error {
@@ -99,7 +99,7 @@ func (a *handlers) peers(w http.ResponseWriter, r *http.Request) error {
 // isMember returns an error if this peer is in no cluster. Handlers that cannot report this error
 // for the whole request call it first.
 func (a *handlers) isMember(ctx context.Context) error {
-	_, err := a.Pinset.Members(ctx)
+	_, err := a.Cluster.Members(ctx)
 	return err
 }
 

@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Names are the names under which people share content. Its errors have an HTTP status.
+// Names are the published names. An address is a label, a host name or an IPNS name; for History,
+// an empty one means all names. The errors have an HTTP status.
 type Names interface {
 	List(ctx context.Context) ([]wire.Name, error)
 	Get(ctx context.Context, address string) (wire.Name, error)

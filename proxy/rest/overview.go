@@ -9,12 +9,6 @@ import (
 	"github.com/underlay/underlay/proxy/overview"
 )
 
-// Overview is the source of GET /overview.
-type Overview interface {
-	// Overview returns the state of the cluster.
-	Overview(ctx context.Context) (wire.Overview, error)
-}
-
 // Links is the source of GET /health/graph.
 type Links interface {
 	// Ask returns the connections of all members.

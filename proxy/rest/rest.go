@@ -19,17 +19,16 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/origin"
+	"github.com/underlay/underlay/proxy/overview"
 	"github.com/underlay/underlay/proxy/upload"
 )
 
 // Options configure the REST API. All fields are required, except those that say otherwise.
 type Options struct {
 	Cluster  Cluster
-	Monitor  Monitor
-	Pinset   BulkPinset
 	Events   Events
 	Ending   context.Context // ends the streams of events; may be nil
-	Overview Overview
+	Overview *overview.Collector
 	Found    Found
 	Moves    Moves
 	Links    Links

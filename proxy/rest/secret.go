@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"context"
 	"encoding/hex"
 	"fmt"
 	"net/http"
@@ -9,13 +8,6 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 )
-
-// ClusterSecret changes the secret of the cluster.
-type ClusterSecret interface {
-	// RotateSecret gives the cluster a new secret; nil: a random one. It returns the secret, and the
-	// names of the members that get it when they come back.
-	RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []string, err error)
-}
 
 const (
 	secretBytes = 32       // length of a secret

@@ -42,14 +42,14 @@ func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q
 ) error {
 	if q.Limit == 0 {
 		return writeStream(a, w, r, func(ctx context.Context, out chan<- T) error {
-			_, err := pinquery.Each(ctx, a.Pinset, q, convert, func(item T) error {
+			_, err := pinquery.Each(ctx, a.Cluster, q, convert, func(item T) error {
 				return deliver.To(ctx, out, item)
 			})
 			return err
 		}, show)
 	}
 	var page []T
-	span, err := pinquery.Each(r.Context(), a.Pinset, q, convert, func(item T) error {
+	span, err := pinquery.Each(r.Context(), a.Cluster, q, convert, func(item T) error {
 		page = append(page, item)
 		return nil
 	})

@@ -19,7 +19,7 @@ var errNoFile = badRequest("the upload has no file")
 // uploaded stores the blocks of an upload and pins its roots. The adder of IPFS Cluster uses it.
 type uploaded struct {
 	adder.BaseDAGService
-	cluster ClusterUploads
+	cluster Cluster
 	params  api.AddParams
 	holders []peer.ID
 	blocks  *ipld.Batch
