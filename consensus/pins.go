@@ -168,8 +168,8 @@ func (c *Consensus) Remembers(p Position) bool { return c.machine.Remembers(p) }
 
 // Events waits for changes of the pinset after a position and returns up to limit of them. It
 // returns changes that this peer has applied. Positions mean the same on every peer. A peer keeps
-// some ten thousand changes, and none from before its start or the last snapshot that it received;
-// for older positions the error is ErrForgotten. The other errors are ErrClosed and ctx's.
+// a million changes, and none from before the last snapshot that it received; for older positions
+// the error is ErrForgotten. The other errors are ErrClosed and ctx's.
 func (c *Consensus) Events(ctx context.Context, after Position, limit int) ([]Event, error) {
 	return c.machine.Events(ctx, after, limit)
 }
@@ -197,7 +197,7 @@ func (c *Consensus) EventsBefore(ctx context.Context, until time.Time, f func(Ev
 
 // Removed returns the CIDs unpinned on this peer after log index seen, and the index for the next
 // call. Some of them may be pinned again. ok is false if the changes since seen are no longer
-// known, as in the first call; the caller must then compare with the whole pinset. Any number of
+// known, or too many; the caller must then compare with the whole pinset. Any number of
 // callers may use it.
 func (c *Consensus) Removed(seen uint64) (cids []api.Cid, now uint64, ok bool) {
 	return c.machine.Removed(seen)

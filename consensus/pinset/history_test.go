@@ -66,11 +66,11 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// Events that are no longer in memory are read from the disk, except those before a snapshot.
+// Events can be read from any position, except those before a snapshot.
 func TestHistoryForgets(t *testing.T) {
 	m := testMachine(t, t.TempDir())
 	const batch = 1000
-	entries := historyLen/batch + 2
+	const entries, oldest = 4, 2
 	for i := range entries {
 		ops := make([]Op, batch)
 		for j := range ops {
@@ -78,7 +78,6 @@ func TestHistoryForgets(t *testing.T) {
 		}
 		m.Apply(command(t, uint64(i+1), 1, uint64(i+1), ops...))
 	}
-	oldest := m.history.floor
 	for _, p := range []Position{{}, Behind(oldest - 1), {oldest, 1}} {
 		if events, err := m.Events(t.Context(), p, 1); err != nil || len(events) != 1 ||
 			events[0].At.Index > oldest {
@@ -107,7 +106,7 @@ func TestHistoryForgets(t *testing.T) {
 	}
 }
 
-// Repeated calls return every removal once. After a restart, a restore or too many removals, ok is
+// Repeated calls return every removal once. After a restore or too many removals, ok is
 // false.
 func TestRemoved(t *testing.T) {
 	m := testMachine(t, t.TempDir())
@@ -143,7 +142,7 @@ func TestRemoved(t *testing.T) {
 	expect("nothing since", true)
 
 	start := seen
-	for first := 0; first < historyLen; first += 1000 {
+	for first := 0; first < maxRemoved; first += 1000 {
 		pins, unpins := make([]Op, 1000), make([]Op, 1000)
 		for i := range pins {
 			pins[i], unpins[i] = PinOp(plainPin(100_000+first+i)), UnpinOp(testCid(100_000+first+i))
@@ -152,7 +151,7 @@ func TestRemoved(t *testing.T) {
 		apply(unpins...)
 	}
 	if cids, _, ok := m.Removed(start); ok {
-		t.Errorf("of %d removals %d are known", historyLen, len(cids))
+		t.Errorf("of %d removals %d are known", maxRemoved, len(cids))
 	}
 	seen = index - 2
 	if cids, _, ok := m.Removed(seen); !ok || len(cids) != 1000 {

@@ -43,7 +43,6 @@ type Machine struct {
 	applied *appliedIndex
 	dirty   *dirtySet
 	spaces  *spaces
-	history *history
 
 	// Only raft's goroutine uses these.
 	clients *clientTable
@@ -65,7 +64,7 @@ func Open(o Options) (*Machine, error) {
 	}
 	m := &Machine{
 		Store: s, scratch: o.Scratch, fatal: o.Fatal, done: o.Done,
-		dirty: newDirtySet(), spaces: newSpaces(), history: newHistory(), applied: newAppliedIndex(0),
+		dirty: newDirtySet(), spaces: newSpaces(), applied: newAppliedIndex(0),
 	}
 	if err := m.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), s.close())
@@ -97,7 +96,6 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.spaces.changedAll(index)
-	m.history.restart(index)
 	m.applied.set(index)
 	return nil
 }

@@ -126,7 +126,6 @@ func (a *application) commit() error {
 	// The index comes last, so that callers that wait for it find the changes.
 	a.dirty.add(cids, members)
 	a.spaces.changed(a.index, values)
-	a.history.add(a.events)
 	a.applied.set(a.index)
 	return nil
 }

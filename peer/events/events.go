@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -30,6 +31,8 @@ import (
 const (
 	// eventBatch is the number of pinset changes that are read together.
 	eventBatch = 256
+	// longName is the length from which the name of an event may be truncated.
+	longName = 250
 	// rollInterval is the interval of the checks for new members and leaders.
 	rollInterval = 250 * time.Millisecond
 	// retryInterval is the pause after the connection to a member has failed.
@@ -135,11 +138,26 @@ func (f *Feed) followPinset(ctx context.Context, after consensus.Position,
 			if !sees {
 				continue
 			}
+			e.Name = f.fullName(ctx, e)
 			if err := tell(changeEvent(e)); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// fullName returns the name of an event. The history truncates long names, so those come from the
+// pinset while it has the pin.
+func (f *Feed) fullName(ctx context.Context, e consensus.Event) string {
+	if len(e.Name) < longName {
+		return e.Name
+	}
+	if pins, err := f.o.Log.Shown(consensus.WithStale(ctx)); err == nil {
+		if pin, err := pins.Get(ctx, e.Cid); err == nil && strings.HasPrefix(pin.Name, e.Name) {
+			return pin.Name
+		}
+	}
+	return e.Name
 }
 
 // changeEvent converts a change of the pinset.

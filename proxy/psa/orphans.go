@@ -37,7 +37,7 @@ func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
 	}
 	removed, now, known := s.state.Removed(o.seen)
 	var err error
-	if !known {
+	if !known || o.cids == nil { // a restore can bring back requests without their pins
 		err = s.eachRecord(ctx, query{}, each(func(r record) error { return check(r.pin.Cid) }))
 	}
 	if err = cmp.Or(err, each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))); err != nil {
