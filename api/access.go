@@ -18,10 +18,10 @@ type Grant struct {
 	Account   string    `json:"account,omitempty"` // the ID of the account that it acts for
 	Bucket    string    `json:"bucket,omitempty"`  // the only one that an S3 key may use
 	Quota
-	Token string `json:"token,omitempty"` // the secret, only in the answer that creates it
+	Token string `json:"token,omitempty"` // the secret, only in the response that creates it
 }
 
-// Self is the identity of the caller, the answer to GET /access/self.
+// Self is the identity of the caller, the response to GET /access/self.
 type Self struct {
 	Kind    string    `json:"kind"` // token, user, settings, metrics, kubo, certificate or anybody
 	ID      string    `json:"id,omitempty"`

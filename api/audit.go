@@ -23,5 +23,5 @@ type AuditQuery struct {
 	NoPins bool // leaves out the changes of pins
 }
 
-// MaxAuditEntries is the largest number of entries in one answer.
+// MaxAuditEntries is the largest number of entries in one response.
 const MaxAuditEntries = 10_000

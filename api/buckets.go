@@ -15,7 +15,7 @@ type Bucket struct {
 	// Objects and Bytes count the latest versions. Lists of buckets lack them.
 	Objects *uint64 `json:"objects,omitempty"`
 	Bytes   *uint64 `json:"bytes,omitempty"`
-	// Cid is the folder with its objects, in the answer to POST /buckets/NAME/snapshot.
+	// Cid is the folder with its objects, in the response to POST /buckets/NAME/snapshot.
 	Cid string `json:"cid,omitempty"`
 }
 

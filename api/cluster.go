@@ -5,7 +5,7 @@
 // The names, order and omission of fields are a promise to clients of earlier releases.
 package api
 
-// Consensus is the answer to GET /health/consensus. Times are in milliseconds.
+// Consensus is the response to GET /health/consensus. Times are in milliseconds.
 type Consensus struct {
 	ID            string `json:"id"`
 	Leader        string `json:"leader"` // its ID; empty while there is none
@@ -22,8 +22,8 @@ type Consensus struct {
 	Caution string `json:"caution,omitempty"`
 }
 
-// Health is the answer of a ready peer to GET /health if there is a caution and the client accepts
-// a body. Otherwise that has none.
+// Health is the response of a ready peer to GET /health if there is a caution and the client
+// accepts a body. Otherwise that has none.
 type Health struct {
 	Caution string `json:"caution"` // as in Consensus
 }
@@ -33,7 +33,7 @@ type PeerRequest struct {
 	PeerID string `json:"peer_id"`
 }
 
-// Restored is the answer to POST /restore.
+// Restored is the response to POST /restore.
 type Restored struct {
 	Values  int `json:"values"`  // committed
 	Pins    int `json:"pins"`    // committed

@@ -32,7 +32,7 @@ type Event struct {
 	// The status of the pin on that peer, as in GET /pins, or of the peer's membership.
 	Status string `json:"status,omitempty"`
 	Error  string `json:"error,omitempty"`
-	// The account behind a change of the pinset: "token ID" or "user NAME", or "cluster" if the
+	// The account that made a change of the pinset: "token ID" or "user NAME", or "cluster" if the
 	// cluster itself gave a pin other holders; empty: unknown.
 	By string `json:"by,omitempty"`
 	// The time, by the clock of the leader or of the peer whose status it is.

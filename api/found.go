@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Announcement says when a member has last told the public network that it has a pin's root.
+// Announcement says when a member last announced a pin's root to the public network.
 type Announcement struct {
 	Peer     string    `json:"peer"`
 	PeerName string    `json:"peer_name"`

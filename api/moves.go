@@ -112,7 +112,7 @@ func (m MoveStatus) Title() string {
 	return title
 }
 
-// MoveProblem is something that a move has left behind.
+// MoveProblem is an item that a move could not transfer.
 type MoveProblem struct {
 	What string `json:"what"` // a CID, a file, a line or a key
 	Name string `json:"name,omitempty"`

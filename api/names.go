@@ -17,7 +17,7 @@ type Name struct {
 	// Plain marks a name that only `ipfs name publish` has published. As in kubo, it pins nothing,
 	// and its only address is the IPNS name. A new version, label or setting from this API ends that.
 	Plain bool `json:"plain,omitempty"`
-	// Gateway is the URL of the answering peer's gateway, for Address.
+	// Gateway is the URL of the responding peer's gateway, for Address.
 	Gateway string `json:"gateway,omitempty"`
 	// URL is the name's own host, if the cluster has a domain for them (gateway.sites_domain).
 	URL string `json:"url,omitempty"`
@@ -32,7 +32,7 @@ type Name struct {
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 	// Gone is set while the name is taken down.
 	Gone *Takedown `json:"gone,omitempty"`
-	// Warnings are the mistakes in the current version. The answer to a preview has those of the
+	// Warnings are the mistakes in the current version. The response to a preview has those of the
 	// preview.
 	Warnings []Warning `json:"warnings,omitempty"`
 }
@@ -131,7 +131,7 @@ const (
 // NameRequest is the body of POST /names/NAME. All its changes are made in one step.
 type NameRequest struct {
 	// Over is the CID that the caller has seen as current, or OverNothing. If that is no longer so,
-	// nothing changes and the answer is 409.
+	// nothing changes and the status is 409.
 	Over string `json:"over,omitempty"`
 
 	// Cid publishes content as the current version. It creates the name if there is none, and brings
@@ -195,7 +195,7 @@ const (
 	DomainNoRecord    = "no_record"
 	DomainWrongRecord = "wrong_record"
 	DomainCached      = "cached"      // the record is right, but resolvers still have an old answer
-	DomainProxy       = "proxy"       // a proxy answers in the place of the gateway
+	DomainProxy       = "proxy"       // a proxy responds instead of the gateway
 	DomainUnreachable = "unreachable" // the record is right, but no gateway answers
 	DomainCAA         = "caa"         // a CAA record forbids the certificate
 	DomainCertificate = "certificate" // only the certificate is missing

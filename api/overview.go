@@ -76,7 +76,7 @@ func (o Overview) Unfinished() (sum PinVitals) {
 type Copies struct {
 	// Away pins have copies only on peers that do not answer.
 	Away int `json:"away"`
-	// Incomplete pins have no whole copy yet, though all their peers answer.
+	// Incomplete pins have no complete copy yet, although all their holders respond.
 	Incomplete int `json:"incomplete"`
 	// Single pins have one reachable copy.
 	Single int `json:"single"`
@@ -95,7 +95,7 @@ type Alert struct {
 
 // Kinds of alerts.
 const (
-	AlertLeader   = "leader"   // there is no leader, or a peer does not hear it
+	AlertLeader   = "leader"   // there is no leader, or a peer cannot reach it
 	AlertDown     = "down"     // a peer does not answer
 	AlertVote     = "vote"     // a peer has no vote
 	AlertPins     = "pins"     // a peer is missing pins

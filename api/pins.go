@@ -2,7 +2,7 @@ package api
 
 import "github.com/ipfs-cluster/ipfs-cluster/api"
 
-// BulkResult is the answer to one line of POST /pins.
+// BulkResult is the response to one line of POST /pins.
 type BulkResult struct {
 	Line   int    `json:"line"` // from 1; empty lines count
 	Cid    string `json:"cid,omitempty"`
@@ -10,7 +10,7 @@ type BulkResult struct {
 	Error  string `json:"error,omitempty"`
 }
 
-// Claim is one owner's claim on a CID, in the answer to GET /pins/{cid}/claims.
+// Claim is one owner's claim on a CID, in the response to GET /pins/{cid}/claims.
 type Claim struct {
 	Owner string `json:"owner"`
 	api.PinOptions

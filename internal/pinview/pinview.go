@@ -1,5 +1,5 @@
 // Package pinview is the read-only half of kubo's pinner over any source of pins. With it the
-// cluster's pinset and a node's local pins give the same answers.
+// cluster's pinset and a node's local pins return the same results.
 package pinview
 
 import (

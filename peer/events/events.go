@@ -33,8 +33,8 @@ const (
 	eventBatch = 256
 	// longName is the length from which the name of an event may be truncated.
 	longName = 250
-	// rollInterval is the interval of the checks for new members and leaders.
-	rollInterval = 250 * time.Millisecond
+	// memberInterval is the interval of the checks for new members and leaders.
+	memberInterval = 250 * time.Millisecond
 	// retryInterval is the pause after the connection to a member has failed.
 	retryInterval = 500 * time.Millisecond
 )
@@ -70,7 +70,7 @@ func (f *Feed) FollowEvents(ctx context.Context, after *consensus.Position,
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	events := make(chan wire.Event)
-	tell := func(e wire.Event) error {
+	send := func(e wire.Event) error {
 		select {
 		case events <- e:
 			return nil
@@ -79,8 +79,8 @@ func (f *Feed) FollowEvents(ctx context.Context, after *consensus.Position,
 		}
 	}
 	run := func(f func() error) { g.Go(func() error { return request.Run(ctx, f) }) }
-	run(func() error { return f.followPinset(ctx, *after, tell) })
-	run(func() error { return f.followMembers(ctx, run, tell) })
+	run(func() error { return f.followPinset(ctx, *after, send) })
+	run(func() error { return f.followMembers(ctx, run, send) })
 	run(func() error {
 		for {
 			select {
@@ -111,7 +111,7 @@ func (f *Feed) eventsFrom(ctx context.Context,
 		return &now, nil
 	}
 	if after.Index > now.Index {
-		return nil, fmt.Errorf("%w: there are no events behind %d yet: the log ends at %d",
+		return nil, fmt.Errorf("%w: there are no events after %d yet: the log ends at %d",
 			consensus.ErrInvalid, after.Index, now.Index)
 	}
 	return after, nil
@@ -119,11 +119,11 @@ func (f *Feed) eventsFrom(ctx context.Context,
 
 // followPinset sends the changes of the pinset.
 func (f *Feed) followPinset(ctx context.Context, after consensus.Position,
-	tell func(wire.Event) error) error {
+	send func(wire.Event) error) error {
 	if !f.o.Log.Remembers(after) {
 		return consensus.ErrForgotten
 	}
-	if err := tell(wire.Event{ID: eventID(after), Index: after.Index, Type: wire.EventStart,
+	if err := send(wire.Event{ID: eventID(after), Index: after.Index, Type: wire.EventStart,
 		At: time.Now()}); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (f *Feed) followPinset(ctx context.Context, after consensus.Position,
 				continue
 			}
 			e.Name = f.fullName(ctx, e)
-			if err := tell(changeEvent(e)); err != nil {
+			if err := send(changeEvent(e)); err != nil {
 				return err
 			}
 		}
@@ -203,8 +203,8 @@ func eventID(p consensus.Position) string {
 // followMembers sends events about new, removed and leading members. It also follows the status
 // changes of each member, in goroutines that run starts.
 func (f *Feed) followMembers(ctx context.Context, run func(func() error),
-	tell func(wire.Event) error) error {
-	tick := time.NewTicker(rollInterval)
+	send func(wire.Event) error) error {
+	tick := time.NewTicker(memberInterval)
 	defer tick.Stop()
 	following := make(map[peer.ID]context.CancelFunc)
 	defer func() {
@@ -224,8 +224,8 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 			}
 			each, stop := context.WithCancel(ctx)
 			following[id] = stop
-			run(func() error { return f.followStatus(each, ctx, id, tell) })
-			if err := f.tellMember(ctx, !first, id, wire.MemberAdded, tell); err != nil {
+			run(func() error { return f.followStatus(each, ctx, id, send) })
+			if err := f.sendMember(ctx, !first, id, wire.MemberAdded, send); err != nil {
 				return err
 			}
 		}
@@ -235,13 +235,13 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 			}
 			stop()
 			delete(following, id)
-			if err := f.tellMember(ctx, true, id, wire.MemberRemoved, tell); err != nil {
+			if err := f.sendMember(ctx, true, id, wire.MemberRemoved, send); err != nil {
 				return err
 			}
 		}
 		if now := f.o.Log.Status().Leader; now != leader && now != "" {
 			leader = now
-			if err := f.tellMember(ctx, !first, now, wire.MemberLeads, tell); err != nil {
+			if err := f.sendMember(ctx, !first, now, wire.MemberLeads, send); err != nil {
 				return err
 			}
 		}
@@ -253,21 +253,21 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 	}
 }
 
-func (f *Feed) tellMember(ctx context.Context, news bool, id peer.ID, status string,
-	tell func(wire.Event) error) error {
-	if !news {
+func (f *Feed) sendMember(ctx context.Context, isNew bool, id peer.ID, status string,
+	send func(wire.Event) error) error {
+	if !isNew {
 		return nil
 	}
 	e := wire.Event{Type: wire.EventMembership, Peer: id.String(), Status: status, At: time.Now()}
 	if names, err := f.o.Names(ctx); err == nil {
 		e.Name = names[id]
 	}
-	return tell(e)
+	return send(e)
 }
 
 // followStatus sends the status changes of a member while it is one. It reconnects after failures.
 func (f *Feed) followStatus(member, ctx context.Context, id peer.ID,
-	tell func(wire.Event) error) error {
+	send func(wire.Event) error) error {
 	for {
 		err := f.o.Follow(member, id, func(c reconcile.Change) error {
 			if who := consensus.OwnerOf(ctx); !who.May(consensus.See, consensus.AnEvent, consensus.Anybody) {
@@ -275,7 +275,7 @@ func (f *Feed) followStatus(member, ctx context.Context, id peer.ID,
 					return err
 				}
 			}
-			return tell(wire.Event{
+			return send(wire.Event{
 				Type: wire.EventStatus, Cid: c.Cid.String(), Peer: id.String(), Status: c.Status.String(),
 				Error: c.Error, At: c.At,
 			})

@@ -39,7 +39,7 @@ func (c *Console) showAccounts(w http.ResponseWriter, r *http.Request, status in
 	return nil
 }
 
-// changeAccounts renames an account, hands over its things, or switches tenants on or off.
+// changeAccounts renames an account, hands over its content, or switches tenants on or off.
 func (c *Console) changeAccounts(w http.ResponseWriter, r *http.Request) (err error) {
 	if err := parseForm(w, r, maxForm); err != nil {
 		return err

@@ -33,7 +33,7 @@ type Adder interface {
 const (
 	// maxShown is how many of the added files a page lists.
 	maxShown = 100
-	// resolveTimeout limits the search for the CID behind a path or name.
+	// resolveTimeout limits the search for the CID of a path or name.
 	resolveTimeout = 20 * time.Second
 )
 

@@ -74,8 +74,8 @@ func (c *Console) showAdmin(w http.ResponseWriter, r *http.Request, status int,
 	return nil
 }
 
-// backToAdmin redirects to a section of the page, with a message. So a reload does not send the
-// form again.
+// backToAdmin redirects to a section of the page, with a message, so that a reload does not
+// send the form again.
 func backToAdmin(w http.ResponseWriter, r *http.Request, text, section string) error {
 	http.Redirect(w, r, adminRoot+"?"+url.Values{"done": {text}}.Encode()+"#"+section,
 		http.StatusSeeOther)

@@ -16,7 +16,7 @@ const movesRoot = adminRoot + "/moves"
 // movesData is the input of the template for adoptions and exports.
 type movesData struct {
 	Moves []moveRow
-	Form  url.Values // the last one, so that a dry run can be repeated in earnest
+	Form  url.Values // the last one, so that the real run can follow a dry run
 	Fault string
 }
 

@@ -45,7 +45,7 @@ func (c *Console) addNames(r *http.Request, d *pinsData) error {
 	if d.Top = !d.Searches(); d.Text != "" {
 		found, complete := c.findFiles(ctx, c.searched(r, all, d.hidden), d.Text)
 		if d.Files = c.rows(r, found...); !complete {
-			d.Notes = append(d.Notes, "The search has not seen all folders, so there may be more files.")
+			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}
 	all, d.Pager = pageOf(r, slices.DeleteFunc(all, func(n wire.Name) bool {

@@ -142,7 +142,7 @@ func (c *Console) retry(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// unknown stands for a value that a peer has not reported.
+// unknown is the placeholder for a value that a peer has not reported.
 const unknown = "–"
 
 func newPeerData(o wire.Overview, p wire.PeerOverview) peerData {

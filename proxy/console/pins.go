@@ -68,7 +68,7 @@ type pinsData struct {
 	Left           wire.PinVitals
 	Found          int // matches of the search; 0: unknown
 	Notes          []string
-	Top            bool // the first page of the whole list
+	Top            bool // the first page of the unfiltered list
 	Names          []nameRow
 	Pager          pager // of the names
 	Files          []row // in folders, found by the search
@@ -124,7 +124,7 @@ func (c *Console) pinList(w http.ResponseWriter, r *http.Request) error {
 	return c.showPins(w, r, http.StatusOK, pinsData{pinSearch: s}, o)
 }
 
-// showPins shows the results of the search in d. d may have the result of an action, too.
+// showPins shows the results of the search in d. d may also have the result of an action.
 func (c *Console) showPins(w http.ResponseWriter, r *http.Request, status int, d pinsData,
 	o wire.Overview) error {
 	ctx := r.Context()
@@ -153,7 +153,7 @@ func (c *Console) showPins(w http.ResponseWriter, r *http.Request, status int, d
 		}
 		c.fill(r, &d, l)
 	}
-	// Only the first page of the whole list shows projects and removals. They do not reload.
+	// Only the first page of the unfiltered list shows projects and removals. They do not reload.
 	if d.Top && r.Header.Get("HX-Request") == "" {
 		var err error
 		if d.Projects, err = c.projects.get(ctx); err != nil {

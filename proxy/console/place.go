@@ -20,7 +20,7 @@ const filesRoot = Root + "files"
 // tree of `ipfs files`.
 type place struct {
 	Title, Base string     // Base is the path of its page, and the start of those of its actions
-	name        *wire.Name // nil: it is no name
+	name        *wire.Name // nil unless it is a published name
 	tree
 }
 

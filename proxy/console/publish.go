@@ -21,8 +21,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// briefPin returns the options of an add whose pin only lasts until a name has the content.
-func briefPin() url.Values {
+// temporaryPin returns the options of an add whose pin only lasts until a name has the content.
+func temporaryPin() url.Values {
 	return url.Values{"expire-in": {"1h"}, "cid-version": {"1"}, "raw-leaves": {"true"}}
 }
 
@@ -66,7 +66,7 @@ func (c *Console) publishUpload(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		first, _, _ := form.nameOf(form.next) // readUpload has checked it
 		consensus.Describe(r.Context(), "uploaded %s to publish it", strings.Split(first, "/")[0])
-		req, err = c.addWhole(r.Context(), form, briefPin())
+		req, err = c.addWhole(r.Context(), form, temporaryPin())
 	}
 	if err != nil {
 		stopUpload(w)
@@ -117,7 +117,7 @@ func withFreeLabel(title string, try func(label string) error) error {
 
 // replaceName publishes an upload as the next version of a name, or as a preview.
 func (c *Console) replaceName(ctx context.Context, n wire.Name, form *upload) error {
-	req, err := c.addWhole(ctx, form, briefPin())
+	req, err := c.addWhole(ctx, form, temporaryPin())
 	if err != nil {
 		return err
 	}

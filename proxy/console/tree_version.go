@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// noEntries is an empty folder. The CID contains its block.
-	noEntries = "bafyaabakaieac"
+	// emptyFolderCID is an empty folder. The CID contains its block.
+	emptyFolderCID = "bafyaabakaieac"
 	// uploadPin is the name of the pin that holds an upload until a version contains it.
 	uploadPin = "Upload into a published folder"
 )
 
-// version is the tree of a name's version. Each change publishes a new one, unless somebody else
-// has done so meanwhile.
+// version is the tree of a name's version. Each change publishes a new one, unless another user
+// has published one meanwhile.
 type version struct {
 	c    *Console
 	at   wire.Version
@@ -57,7 +57,7 @@ func (v version) stat(ctx context.Context, p string) (entry, error) {
 func (v version) below() string { return strings.TrimPrefix(v.at.Path, "/ipfs/"+v.at.Cid) }
 
 func (v version) mkdir(ctx context.Context, p string) error {
-	return v.publish(ctx, map[string]string{p: noEntries})
+	return v.publish(ctx, map[string]string{p: emptyFolderCID})
 }
 
 func (v version) move(ctx context.Context, from, to string, moved entry) error {
@@ -82,8 +82,8 @@ func (v version) swap(ctx context.Context, p string, form *upload) error {
 
 // upload publishes a version with the uploaded files and folders, each at the path that to returns.
 func (v version) upload(ctx context.Context, form *upload, to func(top string) string) error {
-	form.folder = rand.Text() + "/" // so that the temporary pin is no other pin of the user
-	options, edits, root := briefPin(), make(map[string]string), api.CidUndef
+	form.folder = rand.Text() + "/" // so that the temporary pin cannot collide with a pin of the user
+	options, edits, root := temporaryPin(), make(map[string]string), api.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
 	if err := v.c.feedAdder(ctx, form, options, func(o api.AddedOutput) {
@@ -95,7 +95,7 @@ func (v version) upload(ctx context.Context, form *upload, to func(top string) s
 		return err
 	}
 	err := v.publish(ctx, edits)
-	_ = v.c.callAPI(ctx, http.MethodDelete, "/pins/"+root.String(), nil, nil) // else it expires
+	_ = v.c.callAPI(ctx, http.MethodDelete, "/pins/"+root.String(), nil, nil) // or it expires
 	return err
 }
 

@@ -23,7 +23,7 @@ const (
 	maxField = 64 << 10
 	// maxFields is how many fields a form can have before its files.
 	maxFields = 32
-	// emptyFolder is the content type of a part that stands for an empty folder.
+	// emptyFolder is the content type of a part that represents an empty folder.
 	emptyFolder = "application/x-directory"
 )
 
@@ -112,8 +112,8 @@ func (u *upload) nameOf(part *multipart.Part) (name string, isFile bool, err err
 			return "", true, unreadable(err)
 		}
 	} else {
-		// Browsers encode only these characters, and not the percent sign. So a name that contains "%22"
-		// becomes one with a quote.
+		// Browsers encode only these characters, and not the percent sign, so "%22" in a name
+		// becomes a quote.
 		name = strings.NewReplacer("%22", `"`, "%0D", "\r", "%0A", "\n").Replace(name)
 	}
 	for part := range strings.SplitSeq(name, "/") {

@@ -21,7 +21,7 @@ const (
 	farBehind = 10_000
 )
 
-// alerts lists all problems, the grave ones first.
+// alerts lists all problems, the most severe first.
 func (o picture) alerts() []wire.Alert {
 	all := []wire.Alert{}
 	if o.Leader == "" {

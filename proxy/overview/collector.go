@@ -30,10 +30,10 @@ type Collector struct {
 	copies *Counter
 
 	mu   sync.Mutex
-	seen map[peer.ID]sighting // the last answers of the members
+	seen map[peer.ID]lastReport // the last report of each member
 }
 
-type sighting struct {
+type lastReport struct {
 	vitals wire.Vitals
 	at     time.Time
 }
@@ -43,7 +43,7 @@ func New(self Self, peers member.Peers, copies *Counter) *Collector {
 	return &Collector{
 		self: self, peers: peers, copies: copies,
 		survey: member.NewSurvey(peers, "/node/vitals", maxAge, self.Vitals),
-		seen:   make(map[peer.ID]sighting),
+		seen:   make(map[peer.ID]lastReport),
 	}
 }
 
@@ -57,12 +57,11 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 	o := c.picture(answers)
 	o.caution = c.self.Caution(ctx)
 	o.Copies = c.copies.Copies(ctx, o.reach())
-	o.settle()
+	o.complete()
 	return o.Overview, nil
 }
 
-// picture combines the answers of the members. For a member that does not answer, it uses the last
-// answer.
+// picture combines the reports of the members. It uses the last report of an unreachable member.
 func (c *Collector) picture(answers member.Answers[wire.Vitals]) picture {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,10 +79,10 @@ func (c *Collector) picture(answers member.Answers[wire.Vitals]) picture {
 	return o
 }
 
-// remember stores the answer of a member, or returns its last one if it does not answer.
+// remember saves the report of a member, or returns its last one if the member is unreachable.
 func (c *Collector) remember(a member.Answer[wire.Vitals], at time.Time) (p wire.PeerOverview) {
 	if a.Fault == nil {
-		c.seen[a.ID] = sighting{a.Said, at}
+		c.seen[a.ID] = lastReport{a.Said, at}
 	} else {
 		p.Error = a.Fault.Error()
 	}

@@ -39,8 +39,8 @@ type Counter struct {
 	changed chan struct{} // signals that a peer has come or gone
 
 	mu      sync.Mutex
-	reach   string // the peers that answer
-	counted string // the peers that answered during the last count
+	reach   string // the reachable peers
+	counted string // the reachable peers during the last count
 	last    *wire.Copies
 	expires time.Time     // of last
 	done    chan struct{} // closed after the next count

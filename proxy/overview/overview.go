@@ -14,8 +14,8 @@ type picture struct {
 	caution string // why no disk may be replaced now
 }
 
-// settle derives the other fields from the answers of the peers.
-func (o *picture) settle() {
+// complete derives the other fields from the reports of the peers.
+func (o *picture) complete() {
 	slices.SortFunc(o.Peers, func(a, b wire.PeerOverview) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
@@ -43,7 +43,7 @@ func (o *picture) settle() {
 	o.Verdict = o.verdict()
 }
 
-// reach returns the IDs of the peers that answer.
+// reach returns the IDs of the reachable peers.
 func (o picture) reach() string {
 	var ids []string
 	for _, p := range o.Peers {

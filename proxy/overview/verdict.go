@@ -41,8 +41,8 @@ func (o picture) down() (names []string) {
 	return names
 }
 
-// oneFromMinority is the warning before the loss of the majority.
-const oneFromMinority = "If one more peer fails, nothing can be changed."
+// noMarginText is the warning before the loss of the majority.
+const noMarginText = "If one more peer fails, nothing can be changed."
 
 // next describes the effect of another failure.
 func (o picture) next() string {
@@ -66,9 +66,9 @@ func (o picture) next() string {
 	case voters == 1:
 		return "This is the only peer. If it fails, nothing can be read."
 	case spare <= 0 && o.singles() > 0:
-		return oneFromMinority + " " + have(o.singles()) + " only one reachable copy."
+		return noMarginText + " " + have(o.singles()) + " only one reachable copy."
 	case spare <= 0:
-		return oneFromMinority
+		return noMarginText
 	case o.singles() > 0:
 		return have(o.singles()) + " only one reachable copy."
 	case spare == 1:

@@ -22,7 +22,7 @@ func cluster(peers, down int, pins uint64, copies *wire.Copies) picture {
 		}
 		o.Peers = append(o.Peers, p)
 	}
-	o.settle()
+	o.complete()
 	return o
 }
 

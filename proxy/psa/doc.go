@@ -1,9 +1,9 @@
 // Package psa serves the IPFS Pinning Service API, version 1.0.0, for a cluster.
 //
 // Requests are replicated values, so all peers have the same ones. Each request has a claim on the
-// pin of its CID (consensus.Claim), and is committed together with it. So the pin exists as long as
-// a request needs it. An administrator can end the claims through another API. Then the requests
-// have the status failed, until somebody requests the CID again.
+// pin of its CID (consensus.Claim), and is committed together with it, so the pin exists as long as
+// a request needs it. An administrator can end the claims through another API. The requests then
+// have the status failed, until the CID is requested again.
 //
 // The claim alone cannot be the request. Members of earlier releases find requests only by their
 // records, and may end a claim without one.

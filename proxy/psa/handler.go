@@ -64,7 +64,7 @@ func (s *Service) Handler() http.Handler {
 		s.refuseOtherSites(mux))
 }
 
-// fail logs an error and answers with its status and text.
+// fail logs an error and sends its status and text.
 func (s *Service) fail(w http.ResponseWriter, r *http.Request, err error) {
 	status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
 	if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
@@ -136,7 +136,7 @@ func (s *Service) postReplacement(w http.ResponseWriter, r *http.Request) error 
 	return s.accept(r.Context(), w, made)
 }
 
-// accept answers with a new request. Its status is queued, without a query to other peers.
+// accept responds with a new request. Its status is queued, without a query to other peers.
 func (s *Service) accept(ctx context.Context, w http.ResponseWriter, made request) error {
 	_, pins, err := s.pinsetNow(consensus.WithStale(ctx))
 	if err != nil {

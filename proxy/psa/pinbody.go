@@ -27,7 +27,7 @@ const maxBody = 48 << 10
 func readPin(w http.ResponseWriter, r *http.Request) (Pin, error) {
 	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	if err != nil {
-		return Pin{}, fmt.Errorf("read body: %w", err) // too large, or the client has gone
+		return Pin{}, fmt.Errorf("read body: %w", err) // too large, or the client has disconnected
 	}
 	var body struct {
 		Cid     *string            `json:"cid"`

@@ -29,7 +29,7 @@ type Options struct {
 	State   *consensus.Consensus
 	Cluster Cluster
 	Logger  *slog.Logger // nil discards
-	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read answers.
+	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site is selected.
 	HTTPHeaders map[string][]string
 }

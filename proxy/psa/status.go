@@ -83,9 +83,9 @@ func outcomeOf(p pinstatus.Summary) outcome {
 	case state == pinstatus.Failed && !p.Any(api.TrackerStatusPinQueued):
 		return result(statusFailed, "%s; retrying: %s", p, strings.Join(reasons, "; "))
 	case state == pinstatus.Stored, state == pinstatus.Unreachable:
-		return result(statusQueued, "waits for %s", human.Plural(p.Away, "unreachable peer"))
+		return result(statusQueued, "waiting for %s", human.Plural(p.Away, "unreachable peer"))
 	}
-	return result(statusQueued, "waits in a queue; %s", p)
+	return result(statusQueued, "waiting in a queue; %s", p)
 }
 
 // tracker finds the status of requests. It queries the peers only about CIDs that are not known to

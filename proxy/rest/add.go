@@ -31,7 +31,7 @@ import (
 
 // add stores uploaded files on this peer and pins them. Other holders fetch them from here.
 func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
-	body := &endNoted{ReadCloser: r.Body}
+	body := &trackedBody{ReadCloser: r.Body}
 	if r.Body != http.NoBody {
 		body.ReadCloser = upload.Guard(w, r.Body, a.UploadStall)
 		r.Body = body
@@ -45,28 +45,28 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	store := func(ctx context.Context, out chan<- wire.Added) error {
-		return body.blame(a.store(ctx, holders, params, reader, out))
+		return body.classify(a.store(ctx, holders, params, reader, out))
 	}
 	// After an error the rest of the upload is not read.
 	w.Header().Set("Connection", "close")
 	if params.StreamChannels && upload.Streams(r) {
-		announceAdded(w, params)
+		setAddHeaders(w, params)
 		relay := upload.NewRelay(w)
 		defer relay.Close()
 		return writeStream(a, relay, r, store, keep)
 	}
-	// The answer waits for the end of the upload. Some proxies stop forwarding a request when its
-	// answer begins, and an error can still set the status.
-	held := addedAnswer{list: !params.StreamChannels}
+	// The response is held back until the upload completes, so an error can still set the status.
+	// Some proxies stop forwarding a request when its response begins.
+	held := heldResponse{list: !params.StreamChannels}
 	defer held.body.Close()
 	if err := errors.Join(pump(r.Context(), store, held.add), held.end()); err != nil {
 		return err
 	}
 	upload.Drain(r.Body)
-	announceAdded(w, params)
+	setAddHeaders(w, params)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusOK)
-	_, _ = held.body.WriteTo(w) // fails if the client has gone
+	_, _ = held.body.WriteTo(w) // fails if the client has disconnected
 	return nil
 }
 
@@ -81,8 +81,8 @@ func (a *handlers) prepareAdd(ctx context.Context,
 	return params, holders, err
 }
 
-// announceAdded sets the headers of an answer to POST /add.
-func announceAdded(w http.ResponseWriter, p api.AddParams) {
+// setAddHeaders sets the headers of a response to POST /add.
+func setAddHeaders(w http.ResponseWriter, p api.AddParams) {
 	w.Header().Set("Cache-Control", "no-cache")
 	if p.StreamChannels {
 		w.Header().Set("X-Chunked-Output", "1")
@@ -142,14 +142,14 @@ func storeFiles(ctx context.Context, target *uploaded, p api.AddParams, files fi
 	return err
 }
 
-// endNoted is a body that notes its end.
-type endNoted struct {
+// trackedBody is a request body that records whether it has ended.
+type trackedBody struct {
 	io.ReadCloser
 	ended bool
 }
 
-// blame marks errors of the body as errors of the client.
-func (b *endNoted) blame(err error) error {
+// classify marks errors of the body as errors of the client.
+func (b *trackedBody) classify(err error) error {
 	if _, ok := errors.AsType[textproto.ProtocolError](err); ok {
 		return badRequest("read the upload: %w", err)
 	}
@@ -159,7 +159,7 @@ func (b *endNoted) blame(err error) error {
 	return err
 }
 
-func (b *endNoted) Read(p []byte) (int, error) {
+func (b *trackedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.ended = b.ended || errors.Is(err, io.EOF)
 	return n, err
@@ -256,15 +256,15 @@ func (l *roots) without(root api.Cid) []api.Cid {
 	return others
 }
 
-// addedAnswer holds back an answer to POST /add, as lines or as one list.
-type addedAnswer struct {
+// heldResponse holds back a response to POST /add, as lines or as one list.
+type heldResponse struct {
 	list bool
 	body upload.Backlog
 	n    int
 	err  error
 }
 
-func (h *addedAnswer) add(o wire.Added, _ bool) {
+func (h *heldResponse) add(o wire.Added, _ bool) {
 	if h.err != nil {
 		return
 	}
@@ -283,8 +283,8 @@ func (h *addedAnswer) add(o wire.Added, _ bool) {
 	h.n, h.err = h.n+1, err
 }
 
-// end completes the answer. It returns the first error of all writes.
-func (h *addedAnswer) end() error {
+// end completes the response. It returns the first error of all writes.
+func (h *heldResponse) end() error {
 	if h.list && h.err == nil {
 		_, h.err = h.body.Write([]byte("]\n"))
 	}

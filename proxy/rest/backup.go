@@ -26,7 +26,7 @@ var errNotEmpty = errors.New("the cluster already has pins; use force=true to re
 
 // backup streams the pinset and the shared values.
 func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
-	if _, err := pinned(r.Context(), a.Cluster); err != nil { // while the answer can have a status
+	if _, err := pinned(r.Context(), a.Cluster); err != nil { // before the status is sent
 		return err
 	}
 	proof, err := a.Cluster.Proof()

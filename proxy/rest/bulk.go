@@ -34,15 +34,15 @@ const (
 
 // bulkChange is one line of a request. The options of a pin have the names of GET /allocations.
 type bulkChange struct {
-	Op   string   `json:"op"` // "pin", also when absent, or "unpin"
+	Op   string   `json:"op"` // "pin" (default) or "unpin"
 	Cid  givenCID `json:"cid"`
 	Mode string   `json:"mode"`
 	api.PinOptions
-	Type string `json:"type"` // "pin", also when absent
+	Type string `json:"type"` // "pin" (default)
 	listed
 }
 
-// givenCID is a CID, also in the form of a URL or path.
+// givenCID is a CID, or a URL or path with one.
 type givenCID struct{ api.Cid }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -67,13 +67,14 @@ type listed struct {
 	Timestamp   json.RawMessage `json:"timestamp"`
 }
 
-// bulk changes many pins, one per line of the request. It answers each line as soon as the change
-// is committed, and meanwhile reads on. A failed line changes nothing and does not end the request.
+// bulk changes many pins, one per line of the request. It sends the result of a line as soon as its
+// change is committed, and keeps reading. A failed line changes nothing and does not end the
+// request.
 func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	if err := a.isMember(r.Context()); err != nil {
 		return err
 	}
-	// The first answer must not end the request.
+	// The first result must not end the request.
 	if err := http.NewResponseController(w).EnableFullDuplex(); err != nil &&
 		!errors.Is(err, http.ErrNotSupported) {
 		return fmt.Errorf("answer while reading: %w", err)
@@ -110,8 +111,8 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// bulkPipeline runs several batches at a time and answers them in order. Batches with a common CID
-// run one after the other.
+// bulkPipeline runs several batches at a time and sends their results in order. Batches with a
+// common CID run one after the other.
 type bulkPipeline struct {
 	ctx     context.Context
 	pinset  Cluster
@@ -119,7 +120,8 @@ type bulkPipeline struct {
 	running []*bulkBatch
 }
 
-// run ends when batches is closed and all are answered. It calls cancel when the client has gone.
+// run returns when batches is closed and all results are sent. It calls cancel if the client
+// disconnects.
 func (p *bulkPipeline) run(batches <-chan *bulkBatch, cancel func()) {
 	var next *bulkBatch // the next to run
 	for open := true; open || len(p.running) > 0; {
@@ -259,7 +261,7 @@ func readBulk(body io.Reader, start func(*bulkBatch) bool) {
 				wire.BulkResult{Line: number, Status: http.StatusBadRequest,
 					Error: err.Error()})
 		}
-		if len(batch.results) > 0 && (err != nil || batch.full() || !lineWaits(in)) {
+		if len(batch.results) > 0 && (err != nil || batch.full() || !hasBufferedLine(in)) {
 			if !start(batch) {
 				return
 			}
@@ -271,8 +273,8 @@ func readBulk(body io.Reader, start func(*bulkBatch) bool) {
 	}
 }
 
-// lineWaits reports whether a whole line is buffered.
-func lineWaits(in *bufio.Reader) bool {
+// hasBufferedLine reports whether a whole line is buffered.
+func hasBufferedLine(in *bufio.Reader) bool {
 	waiting, err := in.Peek(in.Buffered())
 	return err == nil && bytes.IndexByte(waiting, '\n') >= 0
 }

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// eventPulse is the interval of heartbeats. Proxies close silent streams.
-	eventPulse = 15 * time.Second
+	// heartbeatInterval is the interval of heartbeats. Proxies close silent streams.
+	heartbeatInterval = 15 * time.Second
 	// eventStall is the longest time that a client may block a write.
 	eventStall = 30 * time.Second
 )
@@ -33,7 +33,7 @@ type Events interface {
 
 // events streams server-sent events (HTML standard, section 9.2). They start after the parameter
 // since, or after the header Last-Event-ID, which browsers send when they reconnect. It is the ID
-// of an event or the index of a log entry. The answer is 410 if later events are already forgotten.
+// of an event or the index of a log entry. The status is 410 if later events are no longer kept.
 func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	after, err := position(r)
 	if err == nil {
@@ -169,7 +169,7 @@ func (s *eventStream) beat(ctx context.Context, gone func()) (wait func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		tick := time.NewTicker(eventPulse)
+		tick := time.NewTicker(heartbeatInterval)
 		defer tick.Stop()
 		for {
 			select {

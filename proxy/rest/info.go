@@ -25,9 +25,9 @@ func (a *handlers) version(w http.ResponseWriter, _ *http.Request) error {
 	return reply(w, api.Version{Version: a.Cluster.Version()}, nil)
 }
 
-// health tells load balancers whether this peer is ready. It does not log, because they ask it all
-// the time. Some of them take only a 204 for healthy, and name no type that they accept. So only
-// other clients get a body with the caution.
+// health reports to load balancers whether this peer is ready. It does not log, because they poll
+// it. Some balancers require a 204 and send no Accept header, so only other clients get a body with
+// the caution.
 func (a *handlers) health(w http.ResponseWriter, r *http.Request) error {
 	if err := a.Ready(); err != nil {
 		fault.WriteREST(w, http.StatusServiceUnavailable, err)

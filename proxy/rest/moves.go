@@ -48,7 +48,7 @@ func (a *handlers) stopMove(w http.ResponseWriter, r *http.Request) error {
 	return reply(w, m, err)
 }
 
-// moveProblems is answered by the peer of the move.
+// moveProblems is served by the peer that runs the move.
 func (a *handlers) moveProblems(w http.ResponseWriter, r *http.Request) error {
 	m, err := a.Moves.Get(r.Context(), mux.Vars(r)["id"])
 	if err != nil {

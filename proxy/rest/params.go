@@ -92,7 +92,7 @@ func limitParam(r *http.Request, standard, most int) (int, error) {
 	return n, nil
 }
 
-// pinTypes parses the filter of /allocations. It refuses unknown types, because the answer to a
+// pinTypes parses the filter of /allocations. It refuses unknown types, because the result of a
 // misspelt filter would look like an empty pinset.
 func pinTypes(s string) (api.PinType, error) {
 	var filter api.PinType

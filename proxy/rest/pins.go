@@ -11,14 +11,14 @@ import (
 	"github.com/underlay/underlay/proxy/pinquery"
 )
 
-// pin answers when the pin is committed. Its holders fetch the content afterwards.
+// pin returns when the pin is committed. Its holders fetch the content afterwards.
 func (a *handlers) pin(w http.ResponseWriter, r *http.Request) error {
 	c, o, err := toPin(r, a.Cluster.Now(), cidParam)
 	if err != nil {
 		return err
 	}
 	pin, err := a.Cluster.Pin(r.Context(), c, o)
-	return reply(w, pin, a.blame(r, c, o, err))
+	return reply(w, pin, a.classify(r, c, o, err))
 }
 
 // toPin parses the target and the options of a pin.
@@ -30,9 +30,9 @@ func toPin[T any](r *http.Request, now time.Time,
 	return t, o, err
 }
 
-// blame gives an error of Pin the status 400 if the pinset shows that the request was wrong. IPFS
-// Cluster reports these refusals as plain text.
-func (a *handlers) blame(r *http.Request, c api.Cid, o api.PinOptions, err error) error {
+// classify gives an error of Pin the status 400 if the pinset shows that the request was wrong.
+// IPFS Cluster reports these refusals as plain text.
+func (a *handlers) classify(r *http.Request, c api.Cid, o api.PinOptions, err error) error {
 	if err == nil || fault.Status(err) != http.StatusInternalServerError {
 		return err
 	}
@@ -58,7 +58,7 @@ func (a *handlers) pinPath(w http.ResponseWriter, r *http.Request) error {
 	}
 	pin, err := a.Cluster.PinPath(r.Context(), p, o)
 	if err != nil && pin.Cid.Defined() { // the path was resolved, and its CID refused
-		err = a.blame(r, pin.Cid, o, err)
+		err = a.classify(r, pin.Cid, o, err)
 	}
 	return reply(w, pin, err)
 }
@@ -69,7 +69,7 @@ func (a *handlers) unpin(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	pin, err := a.Cluster.Unpin(r.Context(), c)
-	return reply(w, pin, a.blameUnpin(pin, err))
+	return reply(w, pin, a.classifyUnpin(pin, err))
 }
 
 func (a *handlers) unpinPath(w http.ResponseWriter, r *http.Request) error {
@@ -78,11 +78,11 @@ func (a *handlers) unpinPath(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	pin, err := a.Cluster.UnpinPath(r.Context(), p)
-	return reply(w, pin, a.blameUnpin(pin, err))
+	return reply(w, pin, a.classifyUnpin(pin, err))
 }
 
-// blameUnpin gives the refusal to unpin a part of a sharded pin the status 400.
-func (a *handlers) blameUnpin(pin api.Pin, err error) error {
+// classifyUnpin gives the refusal to unpin a part of a sharded pin the status 400.
+func (a *handlers) classifyUnpin(pin api.Pin, err error) error {
 	part := pin.Type == api.ShardType || pin.Type == api.ClusterDAGType
 	if err != nil && part && fault.Status(err) == http.StatusInternalServerError {
 		return fault.With(http.StatusBadRequest, err)

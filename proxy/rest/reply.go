@@ -12,7 +12,7 @@ import (
 // buffer is the number of items that may wait for a slow client.
 const buffer = 1024
 
-// reply answers with v, unless there is an error.
+// reply sends v, unless there is an error.
 func reply(w http.ResponseWriter, v any, err error) error {
 	if err == nil {
 		fault.WriteJSON(w, http.StatusOK, v)
@@ -26,7 +26,7 @@ func writeEmpty(w http.ResponseWriter) error {
 	return nil
 }
 
-// writeStream answers with one JSON line per item of produce. show converts an item, or drops it.
+// writeStream sends one JSON line per item of produce. show converts an item, or drops it.
 // It returns an error before the first line; a later one is in the trailer X-Stream-Error. An
 // empty stream is a 204. produce may close the channel. writeStream waits for its end.
 func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,

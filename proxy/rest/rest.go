@@ -47,15 +47,15 @@ type Options struct {
 	// Caution returns the reason why no disk may be replaced now, or an empty string. It is asked all
 	// the time. Nil: there never is one.
 	Caution func(context.Context) string
-	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read answers.
+	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site is selected.
 	HTTPHeaders map[string][]string
 	UploadStall time.Duration // the longest pause within an upload; 0: upload.Stall
 	Logger      *slog.Logger  // nil discards
 }
 
-// New returns the REST API. It differs from IPFS Cluster's in a few ways: faults of the client are
-// answered with 4xx, an invalid option pins nothing, /health fails while the peer is cut off, and
+// New returns the REST API. It differs from IPFS Cluster's in a few ways: client errors get
+// a 4xx status, an invalid option pins nothing, /health fails while the peer is cut off, and
 // pages of other sites may neither read nor write. Except for the pauses of uploads, sizes and
 // times are limited by the server.
 func New(o Options) http.Handler {
@@ -92,10 +92,10 @@ type route struct {
 	handle          handler
 }
 
-// handler handles a request. If it returns an error, it has not answered yet.
+// handler handles a request. If it returns an error, it has not written a response.
 type handler func(w http.ResponseWriter, r *http.Request) error
 
-// answer converts a handler. It logs its errors and answers with their status.
+// answer converts a handler. It logs each error and sends it with its status.
 func (a *handlers) answer(handle handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
@@ -175,7 +175,7 @@ func (a *handlers) routes() []route {
 	}
 }
 
-// unrouted answers requests without a route: 405 if the path has other methods, else 404. The
+// unrouted handles requests without a route: 405 if the path has other methods, else 404. The
 // router itself recognises a wrong method only on some paths.
 func unrouted(router *mux.Router) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -203,7 +203,7 @@ func methods(router *mux.Router, r *http.Request) []string {
 }
 
 // check refuses pages of other sites, ambiguous URLs and unknown parameters. CORS would only hide
-// the answer to a write from such a page.
+// the response to a write from such a page.
 func (a *handlers) check(next http.Handler) http.Handler {
 	return a.answer(func(w http.ResponseWriter, r *http.Request) error {
 		if err := origin.Check(r); err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	errValuesThere = errors.New("the cluster already has keys, settings, files, requests or a " +
+	errValuesExist = errors.New("the cluster already has keys, settings, files, requests or a " +
 		"denylist; " +
 		"use force=true to replace them all, or pins-only=true to keep them")
 	errOtherSecret = errors.New("the backup was made with another cluster secret, so its keys and " +
@@ -42,7 +42,7 @@ func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte
 		of := space.Of(key)
 		switch {
 		case !force && !of.Usual:
-			return fault.With(http.StatusConflict, errValuesThere)
+			return fault.With(http.StatusConflict, errValuesExist)
 		case of.Name == space.Access:
 			credentials = append(credentials, key)
 		case !kept[key] && of.Name != space.Audit: // a restore must not erase its own history
