@@ -2,14 +2,14 @@ package consensus
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
 const (
@@ -91,14 +91,11 @@ func (w *diskWatch) look() {
 
 // freeBytes returns the free space for new files, which also need inodes.
 func freeBytes(dir string) (int64, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return 0, fmt.Errorf("look up free space of %s: %w", dir, err)
-	}
-	if s.Files > 0 && s.Ffree == 0 { // some file systems count none
+	s, err := disk.Measure(dir)
+	if s.Inodes > 0 && s.FreeInodes == 0 {
 		return 0, nil
 	}
-	return int64(s.Bavail) * int64(s.Bsize), nil
+	return s.Free, err
 }
 
 // watchDisk runs until the consensus closes.

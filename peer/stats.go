@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"golang.org/x/sys/unix"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/reconcile"
@@ -75,10 +75,6 @@ func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 }
 
 func diskSpace(dir string) DiskSpace {
-	var s unix.Statfs_t
-	if unix.Statfs(dir, &s) != nil {
-		return DiskSpace{}
-	}
-	// Not negative.
-	return DiskSpace{Size: s.Blocks * uint64(s.Bsize), Free: s.Bavail * uint64(s.Bsize)}
+	s, _ := disk.Measure(dir) // zero if unknown
+	return DiskSpace{Size: uint64(s.Size), Free: uint64(s.Free)}
 }

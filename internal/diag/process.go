@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // patience is the timeout of parts that need no other peer.
@@ -119,15 +119,14 @@ func controlGroups() []string {
 // below it.
 func Disk(dir string) Part {
 	return Part{"disk.txt", func(ctx context.Context, w io.Writer) error {
-		var at unix.Statfs_t
-		if err := unix.Statfs(dir, &at); err != nil {
-			return fmt.Errorf("%s: %w", dir, err)
+		at, err := disk.Measure(dir)
+		if err != nil {
+			return err
 		}
-		unit := uint64(at.Bsize)
-		fmt.Fprintf(w, "%s: %d bytes, %d free, %d of %d inodes free\n", dir, at.Blocks*unit,
-			at.Bavail*unit, at.Ffree, at.Files)
+		fmt.Fprintf(w, "%s: %d bytes, %d free, %d of %d inodes free\n", dir, at.Size, at.Free,
+			at.FreeInodes, at.Inodes)
 		sizes := make(map[string]int64)
-		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
 				return ctx.Err() // a file that was deleted meanwhile has no size
 			}

@@ -14,7 +14,8 @@ import (
 	"github.com/ipfs/kubo/gc"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-	"golang.org/x/sys/unix"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // Connector describes the embedded node in the types of IPFS Cluster.
@@ -65,11 +66,11 @@ func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	if err != nil {
 		return api.IPFSRepoStat{}, fmt.Errorf("measure IPFS repository: %w", err)
 	}
-	var disk unix.Statfs_t
-	if err := unix.Statfs(c.dir, &disk); err != nil {
-		return api.IPFSRepoStat{}, fmt.Errorf("measure free space of %s: %w", c.dir, err)
+	volume, err := disk.Measure(c.dir)
+	if err != nil {
+		return api.IPFSRepoStat{}, err
 	}
-	used, room := size.RepoSize, disk.Bavail*uint64(disk.Bsize)
+	used, room := size.RepoSize, uint64(volume.Free)
 	if l, ok := c.node.Blockstore.(*generationLocks); ok {
 		free, err := l.store.Room()
 		if err != nil {

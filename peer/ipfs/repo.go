@@ -15,12 +15,12 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/sys/unix"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/internal/corrupt"
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -164,15 +164,11 @@ func nodeConfig(identity kuboconfig.Identity, public bool) (*kuboconfig.Config, 
 // kubo's StorageMax. So the node may use all of it. With kubo's default of 10 GB no more pins would
 // be placed here.
 func volumeSize(repo string) (string, error) {
-	var disk unix.Statfs_t
-	err := unix.Statfs(filepath.Join(repo, blocks.Dir), &disk)
+	volume, err := disk.Measure(filepath.Join(repo, blocks.Dir))
 	if errors.Is(err, fs.ErrNotExist) { // the first start
-		err = unix.Statfs(filepath.Dir(repo), &disk)
+		volume, err = disk.Measure(filepath.Dir(repo))
 	}
-	if err != nil {
-		return "", fmt.Errorf("measure the file system of %s: %w", repo, err)
-	}
-	return fmt.Sprintf("%dB", disk.Blocks*uint64(disk.Bsize)), nil
+	return fmt.Sprintf("%dB", volume.Size), err
 }
 
 // leavePublicNetwork switches off everything by which a node finds or serves public nodes. The DHT

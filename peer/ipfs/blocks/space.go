@@ -8,8 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -140,17 +139,17 @@ func (s *space) remedy(bytes int64) string {
 
 // missing returns how many bytes must be freed for the admitted blocks, and the total space.
 func (s *space) missing(class packs.Class) (missing, total int64, err error) {
-	var disk unix.Statfs_t
-	if err := unix.Statfs(s.dir, &disk); err != nil {
-		return 0, 0, fmt.Errorf("measure free space of %s: %w", s.dir, err)
+	volume, err := disk.Measure(s.dir)
+	if err != nil {
+		return 0, 0, err
 	}
 	l := s.limit.Load()
-	total = int64(disk.Blocks) * int64(disk.Bsize)
+	total = volume.Size
 	reserve := int64(minFree)
 	if l.Share > 0 {
 		reserve = max(reserve, int64(float64(total)*(1-l.Share)))
 	}
-	missing = reserve + s.spent - int64(disk.Bavail)*int64(disk.Bsize)
+	missing = reserve + s.spent - volume.Free
 	if l.Max > 0 {
 		missing, total = max(missing, s.stats.Used()+s.spent-l.Max), min(total, l.Max)
 	}

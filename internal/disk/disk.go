@@ -1,0 +1,28 @@
+// Package disk measures file systems.
+package disk
+
+import (
+	"fmt"
+
+	"golang.org/x/sys/unix"
+)
+
+// Space is the capacity of a file system.
+type Space struct {
+	Size, Free         int64  // bytes; Free excludes the reserve for root
+	Inodes, FreeInodes uint64 // both 0 if the file system has no fixed number
+}
+
+// Measure returns the capacity of the file system that contains path.
+func Measure(path string) (Space, error) {
+	var s unix.Statfs_t
+	if err := unix.Statfs(path, &s); err != nil {
+		return Space{}, fmt.Errorf("measure free space of %s: %w", path, err)
+	}
+	return spaceOf(&s), nil
+}
+
+func spaceOf(s *unix.Statfs_t) Space {
+	return Space{Size: int64(s.Blocks) * unit(s), Free: int64(s.Bavail) * unit(s),
+		Inodes: uint64(s.Files), FreeInodes: uint64(s.Ffree)}
+}
