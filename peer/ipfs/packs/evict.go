@@ -110,7 +110,7 @@ func (s *Store) ForgetMissing(generation uint32) error {
 // drop removes the blocks whose current copies are in a pack, if fits accepts their places.
 func (s *Store) drop(ctx context.Context, p *pack, fits func(place) bool) error {
 	blocks, err := s.contents(p)
-	if unreadable(err) {
+	if gone(err) {
 		return s.losePack(p.number, err)
 	}
 	if err != nil {

@@ -105,7 +105,7 @@ func (s *Store) readPlace(at place) ([]byte, error) {
 			return nil, errDamaged
 		case errors.Is(err, os.ErrClosed): // to open another one
 			s.files.Remove(at.pack)
-		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), unreadable(err):
+		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), gone(err):
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		default:
 			return nil, err
@@ -113,10 +113,9 @@ func (s *Store) readPlace(at place) ([]byte, error) {
 	}
 }
 
-// unreadable reports whether an error of opening a pack concerns all its blocks.
-func unreadable(err error) bool {
-	return errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission)
-}
+// gone reports whether an error means that a pack is lost. Denied permission does not: the blocks
+// are intact, and readable again when the owner or the mode is corrected.
+func gone(err error) bool { return errors.Is(err, os.ErrNotExist) }
 
 // file returns a pack, open for reads. Another read may close it to open its own.
 func (s *Store) file(at place) (*os.File, error) {
@@ -156,7 +155,7 @@ func (s *Store) touch(class Class, hash multihash.Multihash, at place) error {
 // another copy by now.
 func (s *Store) markDamaged(hash multihash.Multihash, at place,
 	cause error) (moved bool, err error) {
-	if unreadable(cause) {
+	if gone(cause) {
 		if err := s.losePack(at.pack, cause); err != nil {
 			return false, err
 		}

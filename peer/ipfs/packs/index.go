@@ -164,7 +164,7 @@ func (s *Store) fillIndex(db *pebble.DB) error {
 	})
 	for _, p := range order {
 		err := s.enter(db, p)
-		if unreadable(err) {
+		if gone(err) {
 			delete(s.packs, p.number)
 			s.reportLost(p.number, err)
 			continue

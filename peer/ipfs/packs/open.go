@@ -194,7 +194,7 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
 		return nil
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if unreadable(err) {
+	if gone(err) {
 		return s.losePack(p.number, err)
 	}
 	if err != nil {

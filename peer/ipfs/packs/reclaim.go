@@ -101,7 +101,7 @@ func (s *Store) sealed(fits func(*pack) bool) (all []*pack) {
 // compact copies the live blocks of a pack to the current one, and removes the pack.
 func (s *Store) compact(ctx context.Context, p *pack) error {
 	blocks, err := s.contents(p)
-	if unreadable(err) {
+	if gone(err) {
 		return s.losePack(p.number, err)
 	}
 	if err != nil {

@@ -97,34 +97,24 @@ func TestStartsAfterCrashesReadLittle(t *testing.T) {
 	}
 }
 
-// A pack whose file is missing or unreadable counts as one damage, however many blocks it has.
-func TestUnreadablePackIsReportedOnce(t *testing.T) {
-	for name, harm := range map[string]func(file string) error{
-		"removed":   os.Remove,
-		"forbidden": func(file string) error { return os.Chmod(file, 0) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			if name == "forbidden" && os.Getuid() == 0 {
-				t.Skip("nothing is forbidden to root")
-			}
-			dir := t.TempDir()
-			s := openStore(t, dir)
-			all := blocks(t, 1, mixed(30)...)
-			put(t, s, Kept, all...)
-			endPack(t, s)
-			if err := harm(files(t, dir, packSuffix)[0]); err != nil {
-				t.Fatal(err)
-			}
-			want(t, s, all, 0, "without their pack")
-			if stats := s.Stats(); stats.Damaged != 1 || stats.Missing != 30 {
-				t.Errorf("%d damages, %d blocks missing", stats.Damaged, stats.Missing)
-			}
-			put(t, s, Kept, all...)
-			want(t, s, all, 30, "after storing them again")
-			if left := files(t, dir, listSuffix); len(left) > 1 {
-				t.Error(left)
-			}
-		})
+// A pack whose file is missing counts as one damage, however many blocks it has.
+func TestLostPackIsReportedOnce(t *testing.T) {
+	dir := t.TempDir()
+	s := openStore(t, dir)
+	all := blocks(t, 1, mixed(30)...)
+	put(t, s, Kept, all...)
+	endPack(t, s)
+	if err := os.Remove(files(t, dir, packSuffix)[0]); err != nil {
+		t.Fatal(err)
+	}
+	want(t, s, all, 0, "without their pack")
+	if stats := s.Stats(); stats.Damaged != 1 || stats.Missing != 30 {
+		t.Errorf("%d damages, %d blocks missing", stats.Damaged, stats.Missing)
+	}
+	put(t, s, Kept, all...)
+	want(t, s, all, 30, "after storing them again")
+	if left := files(t, dir, listSuffix); len(left) > 1 {
+		t.Error(left)
 	}
 }
 

@@ -129,7 +129,7 @@ func (s *Store) verifyIndex(ctx context.Context) error {
 func (s *Store) verifyPack(ctx context.Context, p *pack, pace Pace) error {
 	dropPages(s.path(p.number, p.class)) // so that the check reads the disk and not the page cache
 	blocks, err := s.contents(p)
-	if unreadable(err) {
+	if gone(err) {
 		return s.losePack(p.number, err)
 	}
 	if err != nil {
@@ -224,8 +224,7 @@ func (s *Store) FindLost() error {
 	return err
 }
 
-// losePack marks all blocks of a pack whose file is missing or unreadable. It does not touch the
-// file.
+// losePack marks all blocks of a pack whose file is missing.
 func (s *Store) losePack(number uint32, cause error) error {
 	s.mu.Lock()
 	p := s.packs[number]
