@@ -50,6 +50,7 @@ type Places struct {
 type place struct {
 	text string
 	Source
+	last []string // the result of the last successful search
 }
 
 // Fault is an invalid place in a list.
@@ -78,7 +79,7 @@ func Parse(texts []string, kinds map[string]Kind) (*Places, error) {
 			errs = append(errs, &Fault{Index: i, Problem: err.Error()})
 			continue
 		}
-		p.sources = append(p.sources, place{text, source})
+		p.sources = append(p.sources, place{text: text, Source: source})
 	}
 	return p, errors.Join(errs...)
 }
@@ -86,16 +87,20 @@ func Parse(texts []string, kinds map[string]Kind) (*Places, error) {
 // Fixed returns the addresses among the places. all reports whether there are no other places.
 func (p *Places) Fixed() (addrs []string, all bool) { return p.fixed, len(p.sources) == 0 }
 
-// Addrs implements Source. If one place fails, it still returns the addresses of the others.
+// Addrs implements Source. For a place that fails, it returns the error and the last known
+// addresses: during the outage of a zone, EC2 fails all searches by tags.
 func (p *Places) Addrs(ctx context.Context) ([]string, error) {
 	addrs := slices.Clone(p.fixed)
 	var errs []error
-	for _, s := range p.sources {
+	for i := range p.sources {
+		s := &p.sources[i]
 		found, err := s.Addrs(ctx)
-		addrs = append(addrs, found...)
-		if err != nil {
+		if err == nil {
+			s.last = found
+		} else {
 			errs = append(errs, fmt.Errorf("look for peers in %s: %w", s.text, err))
 		}
+		addrs = slices.Concat(addrs, found, s.last)
 	}
 	slices.Sort(addrs)
 	return slices.Compact(addrs), errors.Join(errs...)

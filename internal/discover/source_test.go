@@ -115,6 +115,36 @@ func (i inventory) Tagged(_ context.Context, tags map[string]string) ([]string, 
 	return slices.Clone(i[tags["cluster"]+"/"+tags["role"]]), nil
 }
 
+// outage is an inventory that fails while it has no machines.
+type outage struct{ addrs []string }
+
+func (o *outage) Tagged(context.Context, map[string]string) ([]string, error) {
+	if o.addrs == nil {
+		return nil, errors.New("a zone is down")
+	}
+	return slices.Clone(o.addrs), nil
+}
+
+// A place that fails keeps its last addresses, until it has new ones.
+func TestFailedPlaceKeepsAddresses(t *testing.T) {
+	ec2 := new(outage)
+	p, err := Parse([]string{"a:1", "ec2:cluster=prod:1"}, Kinds(ec2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ addrs, want []string }{
+		{[]string{"b"}, []string{"a:1", "b:1"}},
+		{nil, []string{"a:1", "b:1"}},
+		{[]string{"c"}, []string{"a:1", "c:1"}},
+	} {
+		ec2.addrs = c.addrs
+		got, err := p.Addrs(t.Context())
+		if (err != nil) != (c.addrs == nil) || !slices.Equal(got, c.want) {
+			t.Errorf("with the machines %v: got %v, %v; want %v", c.addrs, got, err, c.want)
+		}
+	}
+}
+
 func TestTaggedInstances(t *testing.T) {
 	p, err := Parse([]string{"ec2:cluster=prod,role=peer:9096"},
 		Kinds(inventory{"prod/peer": {"10.0.0.7", "10.0.1.7"}}))
