@@ -4,16 +4,32 @@ package runfile
 
 import (
 	"os"
+	"os/user"
+	"slices"
+	"strconv"
 	"syscall"
 )
 
-// private reports whether only the user can write to a directory. That matters, because clients
-// send credentials to the addresses in its files.
-func private(dir string) bool {
+// soleWriter returns the owner of a directory, if no other user can write to it. That matters,
+// because clients send credentials to the addresses in its files.
+func soleWriter(dir string) (uid int, ok bool) {
 	info, err := os.Stat(dir)
 	if err != nil || !info.IsDir() || info.Mode().Perm()&0o022 != 0 {
+		return 0, false
+	}
+	return int(info.Sys().(*syscall.Stat_t).Uid), true
+}
+
+// grantedTo reports whether a file belongs to a user, or its mode lets the user read it.
+func grantedTo(uid int, file os.FileInfo) bool {
+	stat := file.Sys().(*syscall.Stat_t)
+	if int(stat.Uid) == uid || file.Mode().Perm()&0o004 != 0 {
+		return true
+	}
+	u, err := user.LookupId(strconv.Itoa(uid))
+	if err != nil || file.Mode().Perm()&0o040 == 0 {
 		return false
 	}
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	return ok && int(stat.Uid) == os.Getuid()
+	groups, _ := u.GroupIds() // none after an error
+	return slices.Contains(groups, strconv.Itoa(int(stat.Gid)))
 }

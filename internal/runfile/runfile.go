@@ -1,6 +1,6 @@
-// Package runfile lets the command line find the peers that its user runs on this machine. Each
-// running peer has a small file with the address of its API, and locks it. An unlocked file belongs
-// to a peer that was killed.
+// Package runfile lets the command line find the peers that its user runs on this machine. Root
+// also finds the system's service. Each running peer has a small file with the address of its API,
+// and locks it. An unlocked file belongs to a killed peer.
 package runfile
 
 import (
@@ -11,15 +11,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
 
 	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/textfile"
 )
 
 // Peer is the content of a peer's file.
@@ -36,6 +39,24 @@ type Peer struct {
 	CertFile string `json:"cert_file,omitempty"`
 	// Gateway is the gateway's URL. Its host is unspecified if it listens on all addresses.
 	Gateway string `json:"gateway,omitempty"`
+
+	// user is the ID of the peer's user if root has found the peer of another user, otherwise 0.
+	user int
+}
+
+// Token returns the token in TokenFile, or "" if there is none or it cannot be read. Root reads it
+// only if its mode admits the peer's user, who could otherwise have any file sent to an API.
+func (p Peer) Token() string {
+	file, err := os.Open(p.TokenFile)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	if info, err := file.Stat(); err != nil || p.user != 0 && !grantedTo(p.user, info) {
+		return ""
+	}
+	raw, _ := io.ReadAll(io.LimitReader(file, textfile.MaxBytes)) // the peer refuses a part of it
+	return strings.TrimSpace(string(textfile.Plain(raw)))
 }
 
 const (
@@ -43,9 +64,13 @@ const (
 	lockExt = ".lock"
 )
 
-// Dirs returns the directories with the user's files, the one for new files first. These are the
-// directory of the login session, which a reboot clears, and the cache. The list is empty for a
-// user without either.
+// serviceDir has the file of the peer that the systemd unit runs. Only root and the service's user
+// can read it.
+const serviceDir = "/run/underlay/underlay"
+
+// Dirs returns the directories with run files, the one for new files first. These are the directory
+// of the login session, which a reboot clears, the user's cache, and that of the system's service.
+// The list is empty for a user without the first two.
 func Dirs(getenv func(string) (string, bool)) []string {
 	var dirs []string
 	for _, d := range []struct{ variable, below string }{
@@ -55,6 +80,9 @@ func Dirs(getenv func(string) (string, bool)) []string {
 		if base, ok := getenv(d.variable); ok && filepath.IsAbs(base) {
 			dirs = append(dirs, filepath.Join(base, d.below))
 		}
+	}
+	if len(dirs) > 0 && !slices.Contains(dirs, serviceDir) {
+		dirs = append(dirs, serviceDir)
 	}
 	return dirs
 }
@@ -122,17 +150,26 @@ func (e *Entry) Close() error {
 	return errors.Join(err, e.lock.Close())
 }
 
-// Find returns the running peers, ordered by name. It skips files that it cannot read and those of
-// other users.
-func Find(dirs []string) []Peer {
+// Find returns the running peers, ordered by name. It skips unreadable files and those of other
+// users, except that root trusts the system's service.
+func Find(dirs []string) []Peer { return find(dirs, serviceDir) }
+
+func find(dirs []string, service string) []Peer {
 	var found []Peer
 	for _, dir := range dirs {
-		if !private(dir) {
+		owner, ok := soleWriter(dir)
+		if owner == os.Getuid() {
+			owner = 0
+		} else {
+			ok = ok && os.Getuid() == 0 && dir == service
+		}
+		if !ok {
 			continue
 		}
 		names, _ := fs.Glob(os.DirFS(dir), "*"+suffix) // the pattern is well formed
 		for _, name := range names {
 			if p, ok := read(filepath.Join(dir, name)); ok {
+				p.user = owner
 				found = append(found, p)
 			}
 		}

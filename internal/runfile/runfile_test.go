@@ -1,6 +1,7 @@
 package runfile
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -77,11 +78,44 @@ func TestFindSkipsUselessFiles(t *testing.T) {
 	}
 }
 
+// Root finds the system's service and its token, but no other peer of another user, and no file
+// that the service may not read.
+func TestRootFindsService(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("this test needs root")
+	}
+	const service = 65534
+	dir, token := t.TempDir(), filepath.Join(t.TempDir(), "token")
+	announce(t, dir, Peer{Name: "service", DataDir: "/s", API: "http://127.0.0.1:1", TokenFile: token})
+	err := errors.Join(os.Chown(dir, service, service), os.WriteFile(token, []byte("t\n"), 0o640))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := Find([]string{dir}); len(got) != 0 {
+		t.Errorf("found %v of another user", got)
+	}
+	found := find([]string{dir}, dir)
+	if len(found) != 1 {
+		t.Fatalf("found %v, want the service", found)
+	}
+	for _, c := range []struct {
+		uid, gid int
+		want     string
+	}{{service, 0, "t"}, {0, service, "t"}, {0, 0, ""}} {
+		if err := os.Chown(token, c.uid, c.gid); err != nil {
+			t.Fatal(err)
+		}
+		if got := found[0].Token(); got != c.want {
+			t.Errorf("file of %d:%d: got the token %q, want %q", c.uid, c.gid, got, c.want)
+		}
+	}
+}
+
 func TestDirs(t *testing.T) {
 	env := map[string]string{"HOME": "/home/a", "XDG_RUNTIME_DIR": "/run/user/1"}
 	getenv := func(name string) (string, bool) { v, ok := env[name]; return v, ok }
 	if got := Dirs(getenv); !slices.Equal(got, []string{"/run/user/1/underlay",
-		"/home/a/.cache/underlay/run"}) {
+		"/home/a/.cache/underlay/run", serviceDir}) {
 		t.Errorf("got %v", got)
 	}
 	env["XDG_RUNTIME_DIR"] = ""

@@ -124,8 +124,7 @@ func (g *globals) credentials(file settingsFile, tokenFile, url string,
 	if (file.API == "" || file.API == url) && file.Token+file.Auth != "" {
 		return file.Token, file.Auth, nil
 	}
-	raw, _ := textfile.Read(running.TokenFile) // on failure the peer asks for a credential
-	return strings.TrimSpace(string(raw)), "", nil
+	return running.Token(), "", nil // without one the peer asks for a credential
 }
 
 func (g *globals) findAPI(s *settings, file settingsFile, running []runfile.Peer,
