@@ -1,17 +1,17 @@
 package aws
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 )
@@ -29,25 +29,23 @@ type Cloud struct {
 	region      string
 	at          string        // one endpoint for all services; empty: each has its own
 	interval    time.Duration // pause between two checks while waiting
+
+	domain atomic.Pointer[string] // of the partition, cached from the metadata
 }
 
-// Open determines the account and region of this machine.
+// Open determines the credentials and the region like the AWS command line: from the environment,
+// the shared AWS files, or the instance.
 func Open(ctx context.Context) (*Cloud, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c := &Cloud{
-		self:     imds.New(imds.Options{Endpoint: os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")}),
-		region:   cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-		at:       os.Getenv("AWS_ENDPOINT_URL"),
-		interval: 2 * time.Second,
+	self := imds.New(imds.Options{Endpoint: os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")})
+	conf, err := config.LoadDefaultConfig(ctx,
+		config.WithEC2RoleCredentialOptions(func(o *ec2rolecreds.Options) { o.Client = self }))
+	if err != nil {
+		return nil, fmt.Errorf("read the AWS settings: %w", err)
 	}
-	if key := os.Getenv("AWS_ACCESS_KEY_ID"); key != "" {
-		c.credentials = credentials.NewStaticCredentialsProvider(key, os.Getenv("AWS_SECRET_ACCESS_KEY"),
-			os.Getenv("AWS_SESSION_TOKEN"))
-	} else {
-		c.credentials = aws.NewCredentialsCache(
-			ec2rolecreds.New(func(o *ec2rolecreds.Options) { o.Client = c.self }))
-	}
+	c := &Cloud{self: self, credentials: conf.Credentials, region: conf.Region,
+		at: aws.ToString(conf.BaseEndpoint), interval: 2 * time.Second}
 	if c.region == "" {
 		where, err := c.self.GetRegion(ctx, nil)
 		if err != nil {

@@ -21,6 +21,11 @@ import (
 func openEmulated(t *testing.T) *Cloud {
 	t.Helper()
 	setAWS(t, testkit.EmulateAWS(t))
+	return open(t)
+}
+
+func open(t *testing.T) *Cloud {
+	t.Helper()
 	cloud, err := Open(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -33,8 +38,8 @@ func setAWS(t *testing.T, url string) {
 	t.Helper()
 	for name, value := range map[string]string{
 		"AWS_ENDPOINT_URL": url, "AWS_REGION": "eu-central-1", "AWS_ACCESS_KEY_ID": "test",
-		"AWS_SECRET_ACCESS_KEY": "test",
-		"AWS_CONFIG_FILE":       os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
+		"AWS_SECRET_ACCESS_KEY": "test", "AWS_EC2_METADATA_SERVICE_ENDPOINT": "http://127.0.0.1:1",
+		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
 	} {
 		t.Setenv(name, value)
 	}
@@ -191,10 +196,7 @@ func TestRequestsAreRetried(t *testing.T) {
 		}))
 		defer server.Close()
 		setAWS(t, server.URL)
-		cloud, err := Open(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		cloud := open(t)
 		file := filepath.Join(t.TempDir(), "pins.backup")
 		if err := os.WriteFile(file, []byte("the pins"), 0o600); err != nil {
 			t.Fatal(err)
@@ -206,14 +208,70 @@ func TestRequestsAreRetried(t *testing.T) {
 	}
 }
 
-func TestDomains(t *testing.T) {
-	for region, want := range map[string]string{
-		"eu-central-1":  "https://b.s3.eu-central-1.amazonaws.com/k",
-		"cn-north-1":    "https://b.s3.cn-north-1.amazonaws.com.cn/k",
-		"us-gov-west-1": "https://b.s3.us-gov-west-1.amazonaws.com/k",
+// Objects have URLs in the region's partition, with a host name that S3's certificate covers.
+func TestObjectURLs(t *testing.T) {
+	setAWS(t, "")
+	for _, c := range []struct{ region, bucket, want string }{
+		{"eu-central-1", "b", "b.s3.eu-central-1.amazonaws.com"},
+		{"us-east-1", "b", "b.s3.us-east-1.amazonaws.com"},
+		{"cn-north-1", "b", "b.s3.cn-north-1.amazonaws.com.cn"},
+		{"us-gov-west-1", "b", "b.s3.us-gov-west-1.amazonaws.com"},
+		{"eusc-de-east-1", "b", "b.s3.eusc-de-east-1.amazonaws.eu"},
+		{"eu-central-1", "example.org", "s3.eu-central-1.amazonaws.com/example.org"},
+		{"us-east-1", "Legacy", "s3.us-east-1.amazonaws.com/Legacy"},
 	} {
-		if got := (&Cloud{region: region}).objectURL("b", "k"); got != want {
-			t.Errorf("%s: %s, want %s", region, got, want)
+		t.Setenv("AWS_REGION", c.region)
+		got, err := open(t).objectURL(t.Context(), c.bucket, "a/b c")
+		if want := "https://" + c.want + "/a/b%20c"; err != nil || got != want {
+			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
+	}
+}
+
+// An instance takes the domain from its metadata, so that it works in a new partition.
+func TestDomainFromMetadata(t *testing.T) {
+	metadata := map[string]string{
+		"api/token": "token", "meta-data/services/domain": "aws.example",
+		"meta-data/iam/security-credentials/": "peer",
+		"meta-data/iam/security-credentials/peer": `{"Code":"Success","AccessKeyId":"a",` +
+			`"SecretAccessKey":"s","Expiration":"2999-01-01T00:00:00Z"}`,
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "300")
+		_, _ = io.WriteString(w, metadata[strings.TrimPrefix(r.URL.Path, "/latest/")])
+	}))
+	defer server.Close()
+	setAWS(t, "")
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_REGION", "new-1")
+	got, err := open(t).endpoint(t.Context(), "ec2")
+	if want := "https://ec2.new-1.aws.example"; err != nil || got != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+}
+
+// Keys and region come from a profile in the shared files, unless the environment has them.
+func TestSharedFiles(t *testing.T) {
+	setAWS(t, "")
+	for variable, content := range map[string]string{
+		"AWS_CONFIG_FILE":             "[profile ops]\nregion = eu-west-3\n",
+		"AWS_SHARED_CREDENTIALS_FILE": "[ops]\naws_access_key_id = shared\naws_secret_access_key = s\n",
+	} {
+		file := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv(variable, file)
+	}
+	t.Setenv("AWS_PROFILE", "ops")
+	for _, want := range []string{"test in eu-central-1", "shared in eu-west-3"} {
+		provider, region := open(t).Account()
+		keys, err := provider.Retrieve(t.Context())
+		if got := keys.AccessKeyID + " in " + region; err != nil || got != want {
+			t.Errorf("got %s, %v; want %s", got, err, want)
+		}
+		t.Setenv("AWS_ACCESS_KEY_ID", "")
+		t.Setenv("AWS_REGION", "")
 	}
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/underlay/underlay/internal/pause"
 )
@@ -26,7 +28,7 @@ import (
 
 const maxAnswer = 16 << 20
 
-// Fault is AWS's answer to a request that it refused.
+// Fault is an error response of AWS.
 type Fault struct {
 	Status  int
 	Code    string
@@ -56,8 +58,8 @@ func withRetries(ctx context.Context, send func() error) error {
 	}
 }
 
-// query sends a request to a service's Query API and decodes the answer into a struct. If that is
-// nil, it drops the answer.
+// query sends a request to a service's Query API and decodes the response into a struct, unless
+// that is nil.
 func (c *Cloud) query(ctx context.Context, service, version, action string, parameters url.Values,
 	into any) error {
 	form := url.Values{"Action": {action}, "Version": {version}}
@@ -87,7 +89,7 @@ func (c *Cloud) parameter(ctx context.Context, action string, in, into any) erro
 	return json.Unmarshal(answer, into)
 }
 
-// call sends a request with retries and returns the body of the answer.
+// call sends a request with retries and returns the body of the response.
 func (c *Cloud) call(ctx context.Context, service string, header http.Header, body []byte,
 	fault func(int, []byte) *Fault) (answer []byte, err error) {
 	err = withRetries(ctx, func() error {
@@ -102,8 +104,11 @@ func (c *Cloud) call(ctx context.Context, service string, header http.Header, bo
 
 func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 	body []byte) (status int, answer []byte, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint(service),
-		bytes.NewReader(body))
+	endpoint, err := c.endpoint(ctx, service)
+	if err != nil {
+		return 0, nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, err
 	}
@@ -126,21 +131,35 @@ func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 	return res.StatusCode, answer, err
 }
 
-// endpoint returns the URL of a service.
-func (c *Cloud) endpoint(service string) string {
+// endpoint returns the URL of a service in this region.
+func (c *Cloud) endpoint(ctx context.Context, service string) (string, error) {
 	if c.at != "" {
-		return c.at
+		return c.at, nil
 	}
-	return "https://" + c.host(service)
+	domain, err := c.partitionDomain(ctx)
+	return "https://" + service + "." + c.region + "." + domain, err
 }
 
-// host returns the host name of a service in this region. China has its own domain.
-func (c *Cloud) host(service string) string {
-	name := service + "." + c.region + ".amazonaws.com"
-	if strings.HasPrefix(c.region, "cn-") {
-		name += ".cn"
+// partitionDomain returns the domain of the region's partition, such as amazonaws.eu. With the role
+// of an instance, the metadata has it even for partitions that are newer than this program.
+// Otherwise it comes from the SDK's list of partitions.
+func (c *Cloud) partitionDomain(ctx context.Context) (string, error) {
+	if domain := c.domain.Load(); domain != nil {
+		return *domain, nil
 	}
-	return name
+	if keys, err := c.credentials.Retrieve(ctx); err == nil &&
+		keys.Source == ec2rolecreds.ProviderName {
+		if domain, err := c.Metadata(ctx, "services/domain"); err == nil && domain != "" {
+			c.domain.Store(&domain)
+			return domain, nil
+		}
+	}
+	at, err := s3.NewDefaultEndpointResolverV2().ResolveEndpoint(ctx,
+		s3.EndpointParameters{Region: &c.region})
+	if err != nil {
+		return "", fmt.Errorf("find the endpoints of AWS region %q: %w", c.region, err)
+	}
+	return strings.TrimPrefix(at.URI.Host, "s3."+c.region+"."), nil
 }
 
 func faultOfXML(status int, answer []byte) *Fault {

@@ -2,9 +2,8 @@
 // reads and writes parameters of Systems Manager. When a machine boots, it attaches its volume and
 // signals its stack. It also watches for EC2's notices of a machine's end, and stores backups.
 //
-// Credentials and region come from the environment, as with every AWS tool (AWS_ACCESS_KEY_ID,
-// AWS_REGION, ...), or from the instance itself. AWS_ENDPOINT_URL sets one endpoint for all
-// services, which the tests use.
+// Credentials and region come from the environment, the shared AWS files or the instance, as with
+// every AWS tool. AWS_ENDPOINT_URL sets one endpoint for all services, which the tests use.
 //
 // Start reading at [Open].
 package aws

@@ -20,9 +20,8 @@ func (c *Cloud) Machine(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("ask EC2 which machine this is: %w", err)
 	}
 	if me.AccountID == "" || me.Region == "" || me.InstanceID == "" {
-		return "", errors.New("ask EC2 which machine this is: the answer lacks the account, the region " +
-			"or " +
-			"the instance")
+		return "", errors.New("ask EC2 which machine this is: the answer lacks the account, the " +
+			"region or the instance")
 	}
 	return me.AccountID + "/" + me.Region + "/" + me.InstanceID, nil
 }
@@ -31,8 +30,8 @@ func (c *Cloud) Machine(ctx context.Context) (string, error) {
 // terminated it, or no longer knows it. The error is ErrExists if the machine is in any other
 // state, including stopped. Any other error is the reason why the state is unknown.
 //
-// An unknown machine proves nothing if the request went to another account or region. So this
-// machine must be in the same ones, and must be in the answer itself. Gone needs
+// An unknown machine proves nothing if the request went to another account or region. This
+// machine must therefore be in the same ones, and appear in the response. Gone needs
 // ec2:DescribeInstances.
 func (c *Cloud) Gone(ctx context.Context, machine string) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

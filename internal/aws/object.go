@@ -24,9 +24,11 @@ func (c *Cloud) Put(ctx context.Context, file, object string) error {
 	if !ok || bucket == "" || key == "" || !strings.HasPrefix(object, "s3://") {
 		return fmt.Errorf("%s is not of the form s3://BUCKET/KEY", object)
 	}
-	if err := withRetries(ctx, func() error {
-		return c.put(ctx, file, c.objectURL(bucket, key))
-	}); err != nil {
+	url, err := c.objectURL(ctx, bucket, key)
+	if err == nil {
+		err = withRetries(ctx, func() error { return c.put(ctx, file, url) })
+	}
+	if err != nil {
 		return fmt.Errorf("store %s as %s: %w", file, object, err)
 	}
 	return nil
@@ -62,12 +64,17 @@ func (c *Cloud) put(ctx context.Context, file, url string) error {
 	return errors.Join(faultOfXML(res.StatusCode, why), err)
 }
 
-// objectURL returns the URL of an object in S3. A configured endpoint has all buckets below it.
-func (c *Cloud) objectURL(bucket, key string) string {
-	if c.at != "" {
-		return c.at + (&url.URL{Path: "/" + bucket + "/" + key}).EscapedPath()
+// objectURL returns the URL of an object in S3. The bucket is part of the host name if it is a
+// single DNS label, because S3's certificates cover no more. Otherwise, and at a configured
+// endpoint, it is part of the path.
+func (c *Cloud) objectURL(ctx context.Context, bucket, key string) (string, error) {
+	endpoint, err := c.endpoint(ctx, "s3")
+	if c.at != "" || strings.ContainsAny(bucket, "._") || bucket != strings.ToLower(bucket) {
+		key = bucket + "/" + key
+	} else {
+		endpoint = strings.Replace(endpoint, "://", "://"+bucket+".", 1)
 	}
-	return (&url.URL{Scheme: "https", Host: bucket + "." + c.host("s3"), Path: "/" + key}).String()
+	return strings.TrimSuffix(endpoint, "/") + (&url.URL{Path: "/" + key}).EscapedPath(), err
 }
 
 // sign signs a request to S3.
