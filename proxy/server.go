@@ -10,11 +10,14 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
+// IdleTimeout is the time for which the private listeners keep an idle connection. A load balancer
+// must close it first, or its next request may fail. Those of AWS wait for at most 4000 s.
+const IdleTimeout = 70 * time.Minute
+
 // Limits of the private listeners.
 const (
 	readHeaderTimeout = 20 * time.Second
-	idleTimeout       = 75 * time.Second // longer than load balancers keep idle connections
-	maxHeaderBytes    = 1 << 20          // as in kubo, because many arguments make a long URL
+	maxHeaderBytes    = 1 << 20 // as in kubo, because many arguments make a long URL
 )
 
 // NewServer makes a server for handler on l, and owns l from then on. It uses TLS unless conf is
@@ -26,7 +29,7 @@ func NewServer(l net.Listener, conf *tls.Config, handler http.Handler, grace tim
 		Handler:           handler,
 		TLS:               conf,
 		ReadHeaderTimeout: readHeaderTimeout,
-		IdleTimeout:       idleTimeout,
+		IdleTimeout:       IdleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		Grace:             grace,
 		Logger:            logger,

@@ -311,7 +311,8 @@ Resources:
       Subnets: !Ref SubnetIds
       SecurityGroups: [!Ref ClusterGroup]
       LoadBalancerAttributes:
-        - {Key: idle_timeout.timeout_seconds, Value: '60'}
+        # ipfs pin add is silent until the content is fetched. This is above cluster.ack_timeout, and below the peers' idle timeout.
+        - {Key: idle_timeout.timeout_seconds, Value: '3600'}
         - {Key: routing.http.drop_invalid_header_fields.enabled, Value: 'true'}
   ClusterTargets:
     Type: AWS::ElasticLoadBalancingV2::TargetGroup

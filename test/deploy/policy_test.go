@@ -2,11 +2,15 @@ package deploy
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/proxy"
 )
 
 // TestOpenPorts checks that only the ports of the gateway's balancer and of the IPFS swarm are open
@@ -50,8 +54,8 @@ func TestOpenPorts(t *testing.T) {
 	}
 }
 
-// TestBalancerTimeouts checks that balancers drain a machine for a minute, and close idle
-// connections before a peer does.
+// TestBalancerTimeouts checks that balancers drain a machine for a minute. They must wait longer
+// for a response than a peer does, and close idle connections before it.
 func TestBalancerTimeouts(t *testing.T) {
 	tmpl := readTemplate(t, "cluster.yaml")
 	for _, name := range []string{"GatewayTargets", "ClusterTargets", "S3Targets"} {
@@ -61,11 +65,16 @@ func TestBalancerTimeouts(t *testing.T) {
 			t.Errorf("%s: got attributes %v, want %v", name, got, want)
 		}
 	}
-	for _, name := range []string{"GatewayBalancer", "ClusterBalancer"} {
-		got := tmpl.Resources[name].Properties["LoadBalancerAttributes"]
-		if want := map[string]any{"Key": "idle_timeout.timeout_seconds", "Value": 60}; !equal(
-			at(got, 0), want) {
-			t.Errorf("%s: got attributes %v, want first %v", name, got, want)
+	conf := config.Default(os.LookupEnv)
+	for name, c := range map[string]struct{ silence, idle time.Duration }{
+		"GatewayBalancer": {conf.Gateway.RetrievalTimeout, 75 * time.Second},
+		"ClusterBalancer": {conf.Cluster.AckTimeout, proxy.IdleTimeout},
+	} {
+		first := at(tmpl.Resources[name].Properties["LoadBalancerAttributes"], 0)
+		got, err := time.ParseDuration(fmt.Sprint(at(first, "Value"), "s"))
+		if err != nil || at(first, "Key") != "idle_timeout.timeout_seconds" || got <= c.silence ||
+			got >= c.idle {
+			t.Errorf("%s: got %v, want an idle timeout between %s and %s", name, first, c.silence, c.idle)
 		}
 	}
 }
