@@ -20,6 +20,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -54,14 +55,18 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	}
 	var columns *table
 	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the numbers of the lines
-	lines, first := textfile.Lines(io.MultiReader(blank, in)), true
+	lines := textfile.Lines(io.MultiReader(blank, in))
+	begun := false // until then a header may come, after a title
 	for number := 1; lines.Scan(); number++ {
 		line := strings.TrimSpace(lines.Text())
 		if isComment(line) {
 			continue
 		}
-		if first {
-			if first, columns = false, header(lines.Text()); columns != nil {
+		if !begun {
+			if _, err := pasted.Path(line); err == nil || line[0] == '{' {
+				begun = true
+			} else if columns = header(lines.Text()); columns != nil {
+				begun = true
 				continue
 			}
 		}
@@ -81,10 +86,12 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	return lines.Err()
 }
 
-// isComment reports whether a line has no entry: it is empty, a comment, or a code fence.
+// isComment reports whether a line has no entry: it is a comment, a code fence, an empty row, or
+// the hint with which a spreadsheet names its separator.
 func isComment(line string) bool {
 	line = strings.TrimFunc(line, func(r rune) bool { return r <= ' ' || textfile.IsInvisible(r) })
-	return line == "" || line[0] == '#' || textfile.IsFence(line)
+	return strings.Trim(line, ",; \t") == "" || line[0] == '#' || strings.HasPrefix(line, "// ") ||
+		textfile.IsFence(line) || strings.HasPrefix(line, "sep=") && len(line) <= len("sep=;")
 }
 
 // skipComments skips the comments at the start, and the indentation of an array. It returns the

@@ -15,6 +15,7 @@ func lists() map[string][2]string {
 		"CAR files":    {"/my x.car\nhttp://h/y.car?s=1", "1 car=/my x.car|2 car=http://h/y.car?s=1"},
 		"table":        {"Name,CID\n\"x, y\",a\n\"z,b\n,c", "2 a x, y|3 fault|4 c"},
 		"spreadsheet":  {"\ufeffIPFS Hash;File Name\na;x", "2 a x"},
+		"title":        {"sep=;\n// a\nMy pins\n\nName;CID\n;\nx;a", "3 My pins|7 a x"},
 		"tabs":         {"name\tcid\n\ta", "2 a"},
 		"UTF-16":       {"\xff\xfe[\x00\"\x00a\x00\"\x00]\x00", "1 a"},
 		"array":        {` [{"cid":"a","name":"x"}, 7, "b"]`, "1 a x|2 fault|3 b"},
