@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/underlay/underlay/internal/suggest"
 	"github.com/underlay/underlay/internal/textfile"
-	"github.com/underlay/underlay/internal/weburl"
 )
 
 // quotedInYAMLError matches quotations from the file in messages of the YAML parser. They may be
@@ -175,40 +175,30 @@ func (f *fileReader) pairs(n *yaml.Node, path string) []pair {
 
 // setting reads the value of one setting.
 func (f *fileReader) setting(fd field, n *yaml.Node) {
-	switch target := fd.value(&f.config).Addr().Interface().(type) {
-	case *[]string:
-		if readList(f, fd, n, target) {
-			return
+	target := fd.value(&f.config)
+	before, value := len(f.faults), reflect.Value{}
+	switch kind := target.Kind(); {
+	case isNull(n) && (kind == reflect.Slice || kind == reflect.Map):
+		return
+	case kind == reflect.Slice && n.Kind == yaml.SequenceNode:
+		value = reflect.Zero(target.Type())
+		for _, e := range n.Content {
+			text, _ := f.scalar(e, fd.Path)
+			value = reflect.Append(value, reflect.ValueOf(text).Convert(target.Type().Elem()))
 		}
-	case *[]weburl.URL:
-		if readList(f, fd, n, target) {
-			return
+	case n.Kind == yaml.MappingNode && target.Type() == reflect.TypeFor[map[string]Host]():
+		value = reflect.ValueOf(f.hosts(fd, n))
+	case n.Kind == yaml.MappingNode && kind == reflect.Map:
+		value = reflect.ValueOf(f.stringMap(fd, n))
+	default: // lists and maps have a text form too
+		if text, ok := f.scalar(n, fd.Path); ok {
+			f.setText(fd, text, f.at(n))
 		}
-	case *map[string]string:
-		if isNull(n) {
-			return
-		}
-		if n.Kind == yaml.MappingNode {
-			if m, ok := f.stringMap(fd, n); ok {
-				*target = m
-				f.sources[fd.Path] = f.at(n)
-			}
-			return
-		}
-	case *map[string]Host:
-		if isNull(n) {
-			return
-		}
-		if n.Kind == yaml.MappingNode {
-			if hosts, ok := f.hosts(fd, n); ok {
-				*target = hosts
-				f.sources[fd.Path] = f.at(n)
-			}
-			return
-		}
+		return
 	}
-	if text, ok := f.scalar(n, fd.Path); ok {
-		f.setText(fd, text, f.at(n))
+	if len(f.faults) == before {
+		target.Set(value)
+		f.sources[fd.Path] = f.at(n)
 	}
 }
 
@@ -227,29 +217,7 @@ func (f *fileReader) scalar(n *yaml.Node, path string) (string, bool) {
 	return "", false
 }
 
-// readList reads the value of a list. It returns false if that is a text with commas.
-func readList[T ~string](f *fileReader, fd field, n *yaml.Node, target *[]T) bool {
-	if isNull(n) {
-		return true
-	}
-	if n.Kind != yaml.SequenceNode {
-		return false
-	}
-	var list []T
-	ok := true
-	for _, e := range n.Content {
-		text, good := f.scalar(e, fd.Path)
-		list, ok = append(list, T(text)), ok && good
-	}
-	if ok {
-		*target = list
-		f.sources[fd.Path] = f.at(n)
-	}
-	return true
-}
-
-func (f *fileReader) stringMap(fd field, n *yaml.Node) (m map[string]string, ok bool) {
-	before := len(f.faults)
+func (f *fileReader) stringMap(fd field, n *yaml.Node) (m map[string]string) {
 	for _, p := range f.pairs(n, fd.Path) {
 		if text, good := f.scalar(p.value, fd.Path+"."+shownKey(p.key.Value)); good {
 			if m == nil {
@@ -258,7 +226,7 @@ func (f *fileReader) stringMap(fd field, n *yaml.Node) (m map[string]string, ok 
 			m[p.key.Value] = text
 		}
 	}
-	return m, len(f.faults) == before
+	return m
 }
 
 // ipfs reads the block of kubo's settings. Their names are checked when they are merged into a kubo

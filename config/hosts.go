@@ -68,8 +68,7 @@ func splitHosts(text string) (hosts map[string]Host, problem string) {
 }
 
 // hosts reads a mapping of host names to kinds or to details.
-func (f *fileReader) hosts(fd field, n *yaml.Node) (hosts map[string]Host, ok bool) {
-	before := len(f.faults)
+func (f *fileReader) hosts(fd field, n *yaml.Node) (hosts map[string]Host) {
 	for _, p := range f.pairs(n, fd.Path) {
 		path := fd.Path + "." + shownHost(p.key.Value)
 		if hosts == nil {
@@ -81,7 +80,7 @@ func (f *fileReader) hosts(fd field, n *yaml.Node) (hosts map[string]Host, ok bo
 			hosts[p.key.Value] = Host{Kind: kind}
 		}
 	}
-	return hosts, len(f.faults) == before
+	return hosts
 }
 
 // host reads the details of one host.

@@ -131,23 +131,16 @@ func checkBitswap(c *kubo.Config, fs *faults) {
 
 // checkChoices checks settings that take one of a few words.
 func checkChoices(c *kubo.Config, fs *faults) {
-	oneOf := func(path, value string, allowed ...string) {
-		for _, a := range allowed {
-			if value == a {
-				return
-			}
-		}
-		fs.add(path, "must be %s", choices(allowed))
-	}
-	oneOf("ipfs.Swarm.ConnMgr.Type", c.Swarm.ConnMgr.Type.WithDefault("basic"), "basic", "none", "")
-	oneOf("ipfs.Pubsub.Router", c.Pubsub.Router, "gossipsub", "floodsub", "")
-	oneOf("ipfs.Pubsub.SeenMessagesStrategy",
+	checkWord(fs, "ipfs.Swarm.ConnMgr.Type", c.Swarm.ConnMgr.Type.WithDefault("basic"),
+		"basic", "none", "")
+	checkWord(fs, "ipfs.Pubsub.Router", c.Pubsub.Router, "gossipsub", "floodsub", "")
+	checkWord(fs, "ipfs.Pubsub.SeenMessagesStrategy",
 		c.Pubsub.SeenMessagesStrategy.WithDefault(kubo.DefaultSeenMessagesStrategy),
 		kubo.LastSeenMessagesStrategy, kubo.FirstSeenMessagesStrategy)
-	oneOf("ipfs.Routing.Type", c.Routing.Type.WithDefault(kubo.DefaultRoutingType),
+	checkWord(fs, "ipfs.Routing.Type", c.Routing.Type.WithDefault(kubo.DefaultRoutingType),
 		"auto", "autoclient", "dht", "dhtclient", "dhtserver", "none", "delegated", "custom")
-	oneOf("ipfs.Internal.Libp2pForceReachability", c.Internal.Libp2pForceReachability.WithDefault(
-		"public"), "public", "private")
+	checkWord(fs, "ipfs.Internal.Libp2pForceReachability",
+		c.Internal.Libp2pForceReachability.WithDefault("public"), "public", "private")
 	switch c.AutoNAT.ServiceMode {
 	case kubo.AutoNATServiceUnset, kubo.AutoNATServiceEnabled, kubo.AutoNATServiceDisabled,
 		kubo.AutoNATServiceEnabledV1Only:

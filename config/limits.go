@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -49,27 +50,20 @@ func gatewayLimits() []row {
 }
 
 func (g Gateway) checkLimits(fs *faults) {
-	for _, n := range []struct {
-		path         string
-		value, least int
-	}{
-		{"gateway.client_rate", g.ClientRate, 0},
-		{"gateway.client_burst", g.ClientBurst, 1},
-		{"gateway.client_requests", g.ClientRequests, 0},
-		{"gateway.client_connections", g.ClientConnections, 0},
-		{"gateway.max_connections", g.MaxConnections, 0},
-		{"gateway.max_concurrent_requests", g.MaxConcurrentRequests, 0},
-		{"gateway.min_send_rate", g.MinSendRate, 0},
-		{"gateway.max_path_length", g.MaxPathLength, 128},
-		{"gateway.max_path_depth", g.MaxPathDepth, 2},
-		{"gateway.max_header_bytes", g.MaxHeaderBytes, 1024},
-		{"gateway.max_file_size", g.MaxFileSize, 0},
-		{"gateway.max_response_size", g.MaxResponseSize, 0},
-		{"gateway.max_range_file_size", g.MaxRangeFileSize, 0},
-		{"gateway.max_directory_entries", g.MaxDirectoryEntries, 1},
-	} {
-		checkLeast(fs, n.path, n.value, n.least)
-	}
+	checkLeast(fs, "gateway.client_rate", g.ClientRate, 0)
+	checkLeast(fs, "gateway.client_burst", g.ClientBurst, 1)
+	checkLeast(fs, "gateway.client_requests", g.ClientRequests, 0)
+	checkLeast(fs, "gateway.client_connections", g.ClientConnections, 0)
+	checkLeast(fs, "gateway.max_connections", g.MaxConnections, 0)
+	checkLeast(fs, "gateway.max_concurrent_requests", g.MaxConcurrentRequests, 0)
+	checkLeast(fs, "gateway.min_send_rate", g.MinSendRate, 0)
+	checkLeast(fs, "gateway.max_path_length", g.MaxPathLength, 128)
+	checkLeast(fs, "gateway.max_path_depth", g.MaxPathDepth, 2)
+	checkLeast(fs, "gateway.max_header_bytes", g.MaxHeaderBytes, 1024)
+	checkLeast(fs, "gateway.max_file_size", g.MaxFileSize, 0)
+	checkLeast(fs, "gateway.max_response_size", g.MaxResponseSize, 0)
+	checkLeast(fs, "gateway.max_range_file_size", g.MaxRangeFileSize, 0)
+	checkLeast(fs, "gateway.max_directory_entries", g.MaxDirectoryEntries, 1)
 	checkPositive(fs, "gateway.retrieval_timeout", g.RetrievalTimeout)
 	checkPositive(fs, "gateway.max_request_duration", g.MaxRequestDuration)
 	checkPositive(fs, "gateway.max_read_pause", g.MaxReadPause)
@@ -86,12 +80,9 @@ func (g Gateway) checkLimits(fs *faults) {
 
 func checkHeader(fs *faults, path, name string) {
 	known := []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "Forwarded"}
-	for _, k := range known {
-		if strings.EqualFold(name, k) {
-			return
-		}
+	if !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(name, k) }) {
+		fs.add(path, "must be %s", choices(known))
 	}
-	fs.add(path, "must be %s", choices(known))
 }
 
 func checkPrefixes(fs *faults, path string, list []string) {

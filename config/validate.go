@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -68,9 +69,7 @@ func (c Config) checkPeer(fs *faults) {
 		fs.add("data_dir", "must not contain a zero byte")
 	}
 	checkPositive(fs, "shutdown_timeout", c.ShutdownTimeout)
-	if c.DrainDelay < 0 {
-		fs.add("drain_delay", "must not be negative, is %s", c.DrainDelay)
-	}
+	checkNotNegative(fs, "drain_delay", c.DrainDelay)
 	checkWord(fs, "cloud", c.Cloud, "", "ec2")
 	c.Gateway.checkLimits(fs)
 	if c.Gateway.CacheMiB < -1 {
@@ -90,12 +89,8 @@ func (c Config) checkCluster(fs *faults) {
 	c.checkReplication(fs)
 	checkLeast(fs, "cluster.ack_replicas", c.Cluster.AckReplicas, 1)
 	checkPositive(fs, "cluster.ack_timeout", c.Cluster.AckTimeout)
-	if c.Cluster.RepinAfter < 0 {
-		fs.add("cluster.repin_after", "must not be negative, is %s", c.Cluster.RepinAfter)
-	}
-	if c.Cluster.DeadAfter < 0 {
-		fs.add("cluster.dead_after", "must not be negative, is %s", c.Cluster.DeadAfter)
-	}
+	checkNotNegative(fs, "cluster.repin_after", c.Cluster.RepinAfter)
+	checkNotNegative(fs, "cluster.dead_after", c.Cluster.DeadAfter)
 	if c.Cluster.Heartbeat < minHeartbeat {
 		fs.add("cluster.heartbeat", "must be at least %s, is %s", minHeartbeat, c.Cluster.Heartbeat)
 	}
@@ -275,6 +270,12 @@ func checkPositive(fs *faults, path string, d time.Duration) {
 	}
 }
 
+func checkNotNegative(fs *faults, path string, d time.Duration) {
+	if d < 0 {
+		fs.add(path, "must not be negative, is %s", d)
+	}
+}
+
 func checkLeast(fs *faults, path string, n, least int) {
 	if n < 0 && least == 0 {
 		fs.add(path, "must be 0 or above, is %d", n)
@@ -284,12 +285,9 @@ func checkLeast(fs *faults, path string, n, least int) {
 }
 
 func checkWord(fs *faults, path, value string, allowed ...string) {
-	for _, a := range allowed {
-		if value == a {
-			return
-		}
+	if !slices.Contains(allowed, value) {
+		fs.add(path, "must be %s", choices(allowed))
 	}
-	fs.add(path, "must be %s", choices(allowed))
 }
 
 // choices joins the allowed values of a setting.

@@ -3,13 +3,9 @@ package config
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/underlay/underlay/internal/weburl"
 )
 
 // WriteYAML writes every setting with its current value and a comment, in the order of the struct.
@@ -77,40 +73,6 @@ func appendPair(into *yaml.Node, key, comment string, value *yaml.Node) {
 
 // node renders the field's value.
 func (f field) node(c *Config) (*yaml.Node, error) {
-	switch v := f.value(c).Interface().(type) {
-	case time.Duration:
-		return &yaml.Node{Kind: yaml.ScalarNode, Value: v.String()}, nil
-	case bool:
-		return &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.FormatBool(v)}, nil
-	case int:
-		return &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(v)}, nil
-	case []string:
-		if v == nil {
-			v = []string{}
-		}
-		return encoded(v)
-	case []weburl.URL:
-		if v == nil {
-			v = []weburl.URL{}
-		}
-		return encoded(v)
-	case map[string]string:
-		if v == nil {
-			v = map[string]string{}
-		}
-		return encoded(v)
-	case map[string]Host:
-		if v == nil {
-			v = map[string]Host{}
-		}
-		return encoded(v)
-	default:
-		return encoded(v)
-	}
-}
-
-func encoded(v any) (*yaml.Node, error) {
 	n := new(yaml.Node)
-	err := n.Encode(v)
-	return n, err
+	return n, n.Encode(f.value(c).Interface())
 }
