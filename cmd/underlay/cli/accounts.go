@@ -14,7 +14,7 @@ import (
 func accountCommand(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "account",
-		Short: "List and rename accounts, and hand over their things",
+		Short: "List and rename accounts, and transfer what they own",
 		Long: "Pins, names, keys and files belong to accounts. Tokens and users act for them; " +
 			"\"underlay token create --for NAME\" makes one. Commands take the name or ID of an account.",
 	}, g.reading(&cobra.Command{
@@ -23,18 +23,18 @@ func accountCommand(g *globals) *cobra.Command {
 		Args:  cobra.NoArgs,
 	}, listAccounts), g.command(&cobra.Command{
 		Use:   "rename ACCOUNT NAME",
-		Short: "Rename an account; its ID, things and credentials stay",
+		Short: "Rename an account; it keeps its ID, content and credentials",
 		Args:  cobra.ExactArgs(2),
 	}, renameAccount), g.command(&cobra.Command{
 		Use:   "give FROM TO",
-		Short: "Hand all things of an account to another one",
-		Long: "Hand all things of an account to another one. Content and published addresses stay " +
+		Short: "Transfer everything an account owns to another",
+		Long: "Transfer everything an account owns to another. Content and published addresses stay " +
 			"available. The operator's account is called cluster. If the command is interrupted, repeat it.",
 		Example: "  underlay account give ann ci-website",
 		Args:    cobra.ExactArgs(2),
-	}, giveThings), g.command(&cobra.Command{
+	}, giveAccount), g.command(&cobra.Command{
 		Use:       "tenants [on|off]",
-		Short:     "Show or change whether accounts see only their own things",
+		Short:     "Show or change whether accounts see only what they own",
 		ValidArgs: []string{"on", "off"},
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
 	}, switchTenants))
@@ -49,9 +49,7 @@ func listAccounts(ctx context.Context, s *session, _ []string) error {
 	for _, a := range all {
 		pins, size := quotaCells(a.Quota)
 		credentials := cmp.Or(strings.Join(a.Credentials, ", "), "none")
-		if err := l.add(a, a.ID, a.Name, a.ID, pins, size, credentials); err != nil {
-			return err
-		}
+		l.add(a, a.ID, a.Name, a.ID, pins, size, credentials)
 	}
 	return l.end()
 }
@@ -67,7 +65,7 @@ func renameAccount(ctx context.Context, s *session, args []string) error {
 	return s.result(now, "", "renamed "+args[0]+" to "+now.Name)
 }
 
-func giveThings(ctx context.Context, s *session, args []string) error {
+func giveAccount(ctx context.Context, s *session, args []string) error {
 	given, err := s.api.Give(ctx, args[0], args[1])
 	if err != nil {
 		return err

@@ -72,38 +72,18 @@ func addCommand(g *globals) *cobra.Command {
 }
 
 func (o *addOptions) add(ctx context.Context, s *session, args []string) error {
-	content, total, err := o.open(args, s.in)
-	if err != nil {
-		return err
-	}
 	query, err := o.query(ctx, s)
 	if err != nil {
 		return err
 	}
-	defer content.Close()
 	last, err := os.Stat(args[len(args)-1])
 	dir := o.wrap || err == nil && last.IsDir()
-	meter := newMeter(s, total)
-	var roots []api.AddedOutput
-	err = s.api.Add(ctx, content, query, meter.sent, func(added api.AddedOutput) error {
-		if !added.Cid.Defined() {
-			return nil // a progress report
-		}
-		root := o.isRoot(added.Name)
-		if root {
-			roots = append(roots, added)
-		}
-		err := s.added(added, root)
-		if root && !o.noPin {
-			s.bar.show("waiting for other peers to store it", 0, 0, "")
-		}
-		return err
-	})
+	roots, err := o.upload(ctx, s, args, query, s.added)
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return stoppedAdd(ctx, s, roots)
 	case err != nil:
-		return fmt.Errorf("add: %w", err)
+		return err
 	}
 	s.bar.hide()
 	if len(roots) > 0 {
@@ -117,6 +97,33 @@ func (o *addOptions) add(ctx context.Context, s *session, args []string) error {
 		cids[i] = root.Cid.String()
 	}
 	return awaitHolders(ctx, s, cids)
+}
+
+// upload adds files, and calls each for every added object. It returns the roots, even with an
+// error.
+func (o *addOptions) upload(ctx context.Context, s *session, paths []string, query url.Values,
+	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
+	content, total, err := o.open(paths, s.in)
+	if err != nil {
+		return nil, err
+	}
+	defer content.Close()
+	m := &meter{bar: s.bar, total: total, began: time.Now()}
+	err = s.api.Add(ctx, content, query, m.sent, func(added api.AddedOutput) error {
+		if !added.Cid.Defined() {
+			return nil // a progress report
+		}
+		root := o.isRoot(added.Name)
+		if root {
+			roots = append(roots, added)
+			defer s.bar.show("waiting for the peers to store it", 0, 0, "")
+		}
+		return each(added, root)
+	})
+	if err != nil {
+		err = fmt.Errorf("add: %w", err)
+	}
+	return roots, err
 }
 
 const (
@@ -288,10 +295,6 @@ type meter struct {
 	total uint64
 	began time.Time
 	done  atomic.Uint64
-}
-
-func newMeter(s *session, total uint64) *meter {
-	return &meter{bar: s.bar, total: total, began: time.Now()}
 }
 
 func (m *meter) sent(n int) {

@@ -31,10 +31,8 @@ func auditCommand(g *globals) *cobra.Command {
 		}
 		l, now := s.list("WHEN", "BY", "FROM", "CHANGE"), time.Now()
 		for _, e := range entries {
-			if err := l.add(e, e.ID, human.Ago(e.At, now), cmp.Or(e.Account, e.Credential), e.From,
-				cmp.Or(e.Detail, e.What)); err != nil {
-				return err
-			}
+			l.add(e, e.ID, human.Ago(e.At, now), cmp.Or(e.Account, e.Credential), e.From,
+				cmp.Or(e.Detail, e.What))
 		}
 		return l.end()
 	})

@@ -43,15 +43,6 @@ func importCommand(g *globals) *cobra.Command {
 	})
 }
 
-// copyBackup copies a backup and checks that it is complete.
-func copyBackup(w io.Writer, r io.Reader) (backup.Summary, error) {
-	summary, err := backup.Read(io.TeeReader(r, w), backup.Visitor{})
-	if err != nil {
-		return summary, fmt.Errorf("receive backup: %w", err)
-	}
-	return summary, nil
-}
-
 // sendBackup restores a backup or imports a stock export. It refuses a file of the other kind,
 // because a restore replaces pins and an import adds some.
 func sendBackup(ctx context.Context, s *session, path string, how client.RestoreOptions,

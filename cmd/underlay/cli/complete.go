@@ -16,66 +16,80 @@ const (
 	completeMost    = 100 // CIDs
 )
 
-// completePeers completes one name of a member.
-func (g *globals) completePeers(cmd *cobra.Command, given []string,
-	begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if len(given) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
+// completing returns a completion by the offers of a peer. It ignores errors, because a completion
+// cannot show them.
+func (g *globals) completing(offers func(ctx context.Context, s *session,
+	begun string) []cobra.Completion) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, begun string) ([]cobra.Completion,
+		cobra.ShellCompDirective) {
+		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
+		defer cancel()
+		quiet := *g
+		quiet.quiet = true
+		s, err := quiet.open(false)
+		if err != nil {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		defer s.close()
+		return offers(ctx, s, begun), cobra.ShellCompDirectiveNoFileComp
 	}
-	return g.completeEachPeer(cmd, given, begun)
 }
 
-// completeEachPeer completes names of members in a list with commas.
-func (g *globals) completeEachPeer(cmd *cobra.Command, _ []string,
-	begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	prefix, last := "", begun
-	if i := strings.LastIndexByte(begun, ','); i >= 0 {
-		prefix, last = begun[:i+1], begun[i+1:]
+// onlyFirst limits a completion to the first argument.
+func onlyFirst(complete cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, given []string, begun string) ([]cobra.Completion,
+		cobra.ShellCompDirective) {
+		if len(given) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return complete(cmd, given, begun)
 	}
-	var names []cobra.Completion
-	g.offer(cmd, func(ctx context.Context, s *session) error {
-		return s.api.Peers(ctx, func(id api.ID) error {
-			if id.Peername != "" && strings.HasPrefix(id.Peername, last) {
-				names = append(names, cobra.CompletionWithDesc(prefix+id.Peername, id.ID.String()))
-			}
-			return nil
-		})
+}
+
+// offerPeers offers the names of members, in a list with commas.
+func offerPeers(ctx context.Context, s *session, begun string) (offers []cobra.Completion) {
+	before := begun[:strings.LastIndexByte(begun, ',')+1]
+	ids, _ := members(ctx, s)
+	for _, id := range ids {
+		if id.Peername != "" && strings.HasPrefix(before+id.Peername, begun) {
+			offers = append(offers, cobra.CompletionWithDesc(before+id.Peername, id.ID.String()))
+		}
+	}
+	return offers
+}
+
+// offerPins offers the CIDs or names of pins.
+func offerPins(ctx context.Context, s *session, begun string) (offers []cobra.Completion) {
+	_ = s.api.Allocations(ctx, client.Selection{}, func(pin api.Pin) error {
+		switch cid := pin.Cid.String(); {
+		case len(offers) == completeMost:
+			return errEnough
+		case strings.HasPrefix(cid, begun):
+			offers = append(offers, cobra.CompletionWithDesc(cid, printable(pin.Name)))
+		case strings.HasPrefix(pin.Name, begun):
+			offers = append(offers, cobra.CompletionWithDesc(printable(pin.Name), cid))
+		}
+		return nil
 	})
-	return names, cobra.ShellCompDirectiveNoFileComp
+	return offers
 }
 
-// completePins completes the CIDs or names of pins.
-func (g *globals) completePins(cmd *cobra.Command, _ []string,
-	begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	var cids []cobra.Completion
-	g.offer(cmd, func(ctx context.Context, s *session) error {
-		return s.api.Allocations(ctx, client.Selection{}, func(pin api.Pin) error {
-			if len(cids) == completeMost {
-				return errEnough
-			}
-			if text := pin.Cid.String(); strings.HasPrefix(text, begun) {
-				cids = append(cids, cobra.CompletionWithDesc(text, printable(pin.Name)))
-			} else if strings.HasPrefix(pin.Name, begun) {
-				cids = append(cids, cobra.CompletionWithDesc(printable(pin.Name), text))
-			}
-			return nil
-		})
-	})
-	return cids, cobra.ShellCompDirectiveNoFileComp
-}
-
-// offer calls ask with a session. It ignores errors, because a completion cannot show them.
-func (g *globals) offer(cmd *cobra.Command, ask func(context.Context, *session) error) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
-	defer cancel()
-	quiet := *g
-	quiet.quiet = true
-	s, err := quiet.open(false)
-	if err != nil {
-		return
+// offerNames offers the published names.
+func offerNames(ctx context.Context, s *session, _ string) (offers []cobra.Completion) {
+	all, _ := s.api.Names(ctx)
+	for _, n := range all {
+		offers = append(offers, n.Label)
 	}
-	defer s.close()
-	_ = ask(ctx, s)
+	return offers
+}
+
+// offerRules offers the rules of deny, with their reasons.
+func offerRules(ctx context.Context, s *session, _ string) (offers []cobra.Completion) {
+	all, _ := s.api.Denied(ctx)
+	for _, r := range all {
+		offers = append(offers, cobra.CompletionWithDesc(printable(r.Rule), printable(r.Reason)))
+	}
+	return offers
 }
 
 // completeStatuses completes the values of --status.

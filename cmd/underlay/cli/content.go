@@ -24,7 +24,7 @@ func catCommand(g *globals) *cobra.Command {
 		Short:             "Print files",
 		Example:           "  underlay cat bafybei... > picture.jpg",
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		for _, name := range args {
 			path, err := s.contentPath(ctx, name)
@@ -50,7 +50,7 @@ func getCommand(g *globals) *cobra.Command {
 		Example: "  underlay get bafybei...\n" +
 			"  underlay get --output=site bafybei.../public",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "`file` or directory to create (default: its "+
 		"name or CID)")
@@ -96,7 +96,7 @@ func lsCommand(g *globals) *cobra.Command {
 		Long: "List the contents of directories. Without arguments, list the pins, as \"underlay pin " +
 			"ls\" does.",
 		Example:           "  underlay ls\n  underlay ls bafybei.../photos",
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {
 			list := newPinList(s, 0)
@@ -129,9 +129,7 @@ func (s *session) entries(entries []client.Entry) error {
 		if e.Dir {
 			name, size = name+"/", "-"
 		}
-		if err := l.add(e, e.CID, name, size, e.CID); err != nil {
-			return err
-		}
+		l.add(e, e.CID, name, size, e.CID)
 	}
 	return l.end()
 }

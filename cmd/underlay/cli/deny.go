@@ -118,7 +118,7 @@ func denyRemoveCommand(g *globals) *cobra.Command {
 		Use:               "rm RULE...",
 		Short:             "Stop denying content",
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: g.completeRules,
+		ValidArgsFunction: g.completing(offerRules),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if err := s.replaceNames(ctx, args); err != nil {
 			return err
@@ -148,10 +148,8 @@ func denyListCommand(g *globals) *cobra.Command {
 		}
 		l, now := s.list("RULE", "STATUS", "CREATED", "BY", "REASON"), time.Now()
 		for _, r := range all {
-			if err := l.add(r, printable(r.Rule), r.Rule, statusOf(r), human.Ago(r.At, now), r.By,
-				r.Reason); err != nil {
-				return err
-			}
+			l.add(r, printable(r.Rule), r.Rule, statusOf(r), human.Ago(r.At, now), r.By,
+				r.Reason)
 		}
 		return l.end()
 	})
@@ -162,18 +160,4 @@ func statusOf(r wire.DenyRule) string {
 		return "default"
 	}
 	return strconv.Itoa(r.Status)
-}
-
-// completeRules completes rules, with their reasons.
-func (g *globals) completeRules(cmd *cobra.Command, _ []string,
-	_ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	var rules []cobra.Completion
-	g.offer(cmd, func(ctx context.Context, s *session) error {
-		all, err := s.api.Denied(ctx)
-		for _, r := range all {
-			rules = append(rules, cobra.CompletionWithDesc(printable(r.Rule), printable(r.Reason)))
-		}
-		return err
-	})
-	return rules, cobra.ShellCompDirectiveNoFileComp
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/internal/diag"
-	"github.com/underlay/underlay/internal/privatefile"
 )
 
 func diagCommand(g *globals) *cobra.Command {
@@ -43,27 +42,13 @@ func saveDiagnosis(ctx context.Context, s *session, path string, cpu time.Durati
 	if err != nil {
 		return err
 	}
-	defer report.Close()
-	if path == "-" {
-		_, err := copyDiagnosis(s.out, report)
-		return err
-	}
 	files := 0
-	if err := privatefile.Create(path, func(w io.Writer) (err error) {
-		files, err = copyDiagnosis(w, report)
+	err = s.download(report, path, func(r io.Reader) (err error) {
+		files, err = diag.Check(r)
 		return err
-	}); err != nil {
+	})
+	if err != nil || path == "-" {
 		return err
 	}
 	return s.result(reported{path, files}, path, path)
-}
-
-// copyDiagnosis copies a report and checks that it is complete.
-func copyDiagnosis(w io.Writer, r io.Reader) (files int, err error) {
-	in := io.TeeReader(r, w)
-	if files, err = diag.Check(in); err != nil {
-		return files, err
-	}
-	_, err = io.Copy(io.Discard, in)
-	return files, err
 }

@@ -46,10 +46,8 @@ func showCollected(s *session, done api.GlobalRepoGC) error {
 		if fault != "" {
 			faults = append(faults, fmt.Errorf("%s: %s", cmp.Or(one.Peername, id), fault))
 		}
-		if err := l.add(one, strings.Join(removed, "\n"), cmp.Or(one.Peername, id),
-			strconv.Itoa(len(removed)), fault); err != nil {
-			return err
-		}
+		l.add(one, strings.Join(removed, "\n"), cmp.Or(one.Peername, id),
+			strconv.Itoa(len(removed)), fault)
 	}
 	return errors.Join(append(faults, l.end())...)
 }

@@ -49,9 +49,7 @@ func (k grants) listCommand() *cobra.Command {
 			pins, bytes := quotaCells(grant.Quota)
 			row := append(k.cells(grant), strings.Join(grant.Scopes, ","), human.Ago(grant.Created, now),
 				cmp.Or(grant.Parent, grant.CreatedBy), expiry(grant.Expires, now), pins, bytes)
-			if err := l.add(grant, row[0], row...); err != nil {
-				return err
-			}
+			l.add(grant, row[0], row...)
 		}
 		return l.end()
 	})
@@ -77,7 +75,7 @@ func (k grants) removeCommand() *cobra.Command {
 		Use:               "rm " + k.heads[0] + "...",
 		Short:             "Revoke " + k.noun + "s on all peers at once; their pins stay",
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: k.complete,
+		ValidArgsFunction: k.completing(k.offer),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
 	return k.command(cmd, func(ctx context.Context, s *session, args []string) error {
@@ -102,7 +100,7 @@ func (k grants) updateCommand() *cobra.Command {
 		Use:               "update " + k.heads[0],
 		Short:             "Change the scopes, expiry or quota of a " + k.noun,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: k.complete,
+		ValidArgsFunction: k.completing(k.offer),
 	}
 	flags := addGrantFlags(cmd, true)
 	return k.command(cmd, func(ctx context.Context, s *session, args []string) error {
@@ -122,16 +120,11 @@ func (k grants) put(ctx context.Context, s *session, id string, change client.Gr
 	return s.result(changed, "", "changed "+id)
 }
 
-// complete completes IDs of tokens and names of users.
-func (k grants) complete(cmd *cobra.Command, _ []string,
-	_ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	var found []cobra.Completion
-	k.offer(cmd, func(ctx context.Context, s *session) error {
-		all, err := s.api.Grants(ctx, k.kind)
-		for _, grant := range all {
-			found = append(found, cobra.CompletionWithDesc(k.cells(grant)[0], printable(grant.Name)))
-		}
-		return err
-	})
-	return found, cobra.ShellCompDirectiveNoFileComp
+// offer offers the IDs of tokens and keys, or the names of users.
+func (k grants) offer(ctx context.Context, s *session, _ string) (offers []cobra.Completion) {
+	all, _ := s.api.Grants(ctx, k.kind)
+	for _, grant := range all {
+		offers = append(offers, cobra.CompletionWithDesc(k.cells(grant)[0], printable(grant.Name)))
+	}
+	return offers
 }

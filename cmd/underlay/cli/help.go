@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -40,11 +41,7 @@ func ShowFirst(cmd *cobra.Command, others string, names ...string) {
 
 // showHelp prints the help of a command.
 func showHelp(w io.Writer, cmd *cobra.Command) {
-	text := cmd.Long
-	if text == "" {
-		text = cmd.Short + "."
-	}
-	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", wrap(text, ""), usageLine(cmd))
+	fmt.Fprintf(w, "%s\n\nUsage:\n  %s\n", wrap(description(cmd), ""), usageLine(cmd))
 	if cmd.HasExample() {
 		fmt.Fprintf(w, "\nExamples:\n%s\n", cmd.Example)
 	}
@@ -56,6 +53,8 @@ func showHelp(w io.Writer, cmd *cobra.Command) {
 		fmt.Fprintf(w, "\n\"%s COMMAND --help\" describes a command.\n", cmd.CommandPath())
 	}
 }
+
+func description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+".") }
 
 func usageLine(cmd *cobra.Command) string {
 	if cmd.HasAvailableSubCommands() {

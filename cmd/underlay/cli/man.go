@@ -44,11 +44,7 @@ func writeCommands(w io.Writer, parent *cobra.Command) {
 			continue
 		}
 		fmt.Fprintf(w, ".SS %s\n", roff(cmd.CommandPath()+strings.TrimPrefix(cmd.Use, cmd.Name())))
-		text := cmd.Long
-		if text == "" {
-			text = cmd.Short + "."
-		}
-		writeText(w, text)
+		writeText(w, description(cmd))
 		if where := cmd.Annotations[otherFlags]; where != "" {
 			first, _ := splitFlags(cmd)
 			writeFlags(w, first)

@@ -60,7 +60,7 @@ func exportCommand(g *globals) *cobra.Command {
 	cmd.Flags().StringVar(&r.Name, "name", "", "only pins whose name has this `prefix`")
 	cmd.Flags().StringVar(&r.Label, "label", "", "only the published name with this `label`, or "+
 		"pins with the metadata KEY=VALUE")
-	cmd.Flags().StringVar(&r.Account, "account", "", "only those of the account with this `name` or ID")
+	cmd.Flags().StringVar(&r.Account, "account", "", "only content of the account with this `name` or ID")
 	return g.moving(cmd, &r, func(_ *session, args []string) error {
 		r.To = absolute(args[0])
 		return nil
@@ -220,7 +220,7 @@ func movesCommand(g *globals) *cobra.Command {
 		Short: "List adoptions and exports, or follow or stop one",
 		Args:  cobra.MaximumNArgs(1),
 	}
-	stop := cmd.Flags().Bool("stop", false, "stop the move; everything that has come stays")
+	stop := cmd.Flags().Bool("stop", false, "stop the move; what has been copied stays")
 	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {
 		switch {
 		case *stop && len(args) == 0:
@@ -240,10 +240,8 @@ func movesCommand(g *globals) *cobra.Command {
 		}
 		l := s.list("ID", "PEER", "STATE", "UPDATED", "MOVE", "PROGRESS")
 		for _, m := range all {
-			if err := l.add(m, m.ID, m.ID, m.PeerName, m.State, human.Ago(m.Updated, time.Now()), m.Title(),
-				human.Move(m)); err != nil {
-				return err
-			}
+			l.add(m, m.ID, m.ID, m.PeerName, m.State, human.Ago(m.Updated, time.Now()), m.Title(),
+				human.Move(m))
 		}
 		return l.end()
 	})

@@ -43,10 +43,8 @@ func namesListCommand(g *globals) *cobra.Command {
 			if n.Gone != nil {
 				address = "taken down"
 			}
-			if err := l.add(n, n.Label, n.Label, publishedAgo(current, now), called(current.By),
-				strconv.Itoa(len(n.Versions)), address); err != nil {
-				return err
-			}
+			l.add(n, n.Label, n.Label, publishedAgo(current, now), called(current.By),
+				strconv.Itoa(len(n.Versions)), address)
 		}
 		return l.end()
 	})
@@ -57,7 +55,7 @@ func namesLogCommand(g *globals) *cobra.Command {
 		Use:               "log NAME",
 		Short:             "List the versions of a name, latest first",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completeNames,
+		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
 		n, err := s.api.Name(ctx, args[0])
 		if err != nil {
@@ -75,10 +73,8 @@ func namesLogCommand(g *globals) *cobra.Command {
 			case v == n.Current() && n.Gone == nil:
 				state = "current"
 			}
-			if err := l.add(v, v.Cid, cmp.Or(v.Path, v.Cid), publishedAgo(v, now), called(v.By),
-				state); err != nil {
-				return err
-			}
+			l.add(v, v.Cid, cmp.Or(v.Path, v.Cid), publishedAgo(v, now), called(v.By),
+				state)
 		}
 		return l.end()
 	})
@@ -95,7 +91,7 @@ func (s *session) accountNames(ctx context.Context) func(string) string {
 	return func(id string) string { return cmp.Or(names[id], id) }
 }
 
-// publishedAgo returns the age of a version. That of an earlier release is unknown.
+// publishedAgo returns the age of a version. Earlier releases did not record it.
 func publishedAgo(v wire.Version, now time.Time) string {
 	if v.At.IsZero() {
 		return ""
@@ -108,7 +104,7 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 		Use:               "history [NAME]",
 		Short:             "List who has changed what, latest first",
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: g.completeNames,
+		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
 		changes, err := s.api.NameHistory(ctx, append(args, "")[0])
 		if err != nil {
@@ -118,9 +114,7 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 		called := s.accountNames(ctx)
 		for _, c := range changes {
 			what := c.Did + " " + printable(c.Title)
-			if err := l.add(c, what, human.Ago(c.At, now), called(c.By), what, c.Cid); err != nil {
-				return err
-			}
+			l.add(c, what, human.Ago(c.At, now), called(c.By), what, c.Cid)
 		}
 		return l.end()
 	})
@@ -129,16 +123,16 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 func namesCheckCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
 		Use:               "check NAME",
-		Short:             "Show the DNS records for the own domains of a name, and check them",
+		Short:             "Show and check the DNS records for the custom domains of a name",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completeNames,
+		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) (failed error) {
 		domains, err := s.api.CheckDomains(ctx, args[0])
 		if err != nil {
 			return about(args[0], err)
 		}
 		if len(domains) == 0 {
-			s.note("%s has no own domain; \"underlay names set --host\" adds one", args[0])
+			s.note("%s has no custom domain; \"underlay names set --host\" adds one", args[0])
 		}
 		for _, d := range domains {
 			text := "✓ " + d.URL
@@ -170,7 +164,7 @@ func namesGiveCommand(g *globals) *cobra.Command {
 // changing returns a command that makes one change to a name.
 func (g *globals) changing(cmd *cobra.Command, done func(wire.Name) string,
 	change func(args []string) (wire.NameRequest, error)) *cobra.Command {
-	cmd.ValidArgsFunction = g.completeNames
+	cmd.ValidArgsFunction = g.completing(offerNames)
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		request, err := change(args)
 		if err != nil {
@@ -228,14 +222,14 @@ func namesSetCommand(g *globals) *cobra.Command {
 	var keep int
 	cmd := &cobra.Command{
 		Use:     "set NAME",
-		Short:   "Set the title and the own domains of a name, and which versions it keeps",
+		Short:   "Set the title and custom domains of a name, and which versions it keeps",
 		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
 		Args:    cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&hosts, "host", "", "`names` of hosts that lead here, separated by commas; empty "+
 		"removes them")
-	flags.StringVar(&title, "title", "", "`text` by which people know the name")
+	flags.StringVar(&title, "title", "", "display `text` of the name")
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
 	flags.StringVar(&keepFor, "keep-for", "", "keep versions for this `time`, such as 90d; 0 is for "+
 		"ever")
@@ -304,7 +298,7 @@ func namesRemoveCommand(g *globals) *cobra.Command {
 		Use:               "rm NAME...",
 		Short:             "Remove names with all their versions",
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: g.completeNames,
+		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
 		for _, name := range args {
 			if err := s.api.RemoveName(ctx, name); err != nil {
@@ -316,18 +310,4 @@ func namesRemoveCommand(g *globals) *cobra.Command {
 		}
 		return nil
 	})
-}
-
-// completeNames completes published names.
-func (g *globals) completeNames(cmd *cobra.Command, _ []string,
-	_ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	var names []cobra.Completion
-	g.offer(cmd, func(ctx context.Context, s *session) error {
-		all, err := s.api.Names(ctx)
-		for _, n := range all {
-			names = append(names, n.Label)
-		}
-		return err
-	})
-	return names, cobra.ShellCompDirectiveNoFileComp
 }

@@ -49,10 +49,8 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 		if len(id.Addresses) > 0 {
 			address = id.Addresses[0].String()
 		}
-		if err := l.add(id, id.ID.String(), nameOf(id), role, state,
-			cmp.Or(version[id.ID.String()], "-"), id.ID.String(), address); err != nil {
-			return err
-		}
+		l.add(id, id.ID.String(), nameOf(id), role, state,
+			cmp.Or(version[id.ID.String()], "-"), id.ID.String(), address)
 	}
 	if err := l.end(); err != nil || l.table == nil {
 		return err
@@ -81,6 +79,12 @@ func members(ctx context.Context, s *session) ([]api.ID, error) {
 
 func nameOf(id api.ID) string { return cmp.Or(id.Peername, "?") }
 
+// named returns the members with a name or ID.
+func named(all []api.ID, name string) []api.ID {
+	return slices.DeleteFunc(slices.Clone(all),
+		func(id api.ID) bool { return id.Peername != name && id.ID.String() != name })
+}
+
 // findPeer returns the ID of the member with this name or ID.
 func findPeer(ctx context.Context, s *session, name string) (string, error) {
 	if id, err := peer.Decode(name); err == nil {
@@ -90,17 +94,11 @@ func findPeer(ctx context.Context, s *session, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var found []string
-	for _, id := range ids {
-		if id.Peername == name {
-			found = append(found, id.ID.String())
-		}
-	}
-	switch len(found) {
+	switch found := named(ids, name); len(found) {
 	case 0:
 		return "", fmt.Errorf("peer %q: %w: no member has this name or ID", name, ErrNotFound)
 	case 1:
-		return found[0], nil
+		return found[0].ID.String(), nil
 	}
 	return "", usagef("several peers have the name %q; use an ID instead", name)
 }
@@ -131,14 +129,9 @@ func readmit(ctx context.Context, s *session, id string) (api.ID, error) {
 	if fault == nil {
 		return added, nil
 	}
-	ids, err := members(ctx, s)
-	if err != nil {
-		return added, fault
-	}
-	for _, member := range ids {
-		if member.ID.String() == id {
-			return member, nil
-		}
+	ids, _ := members(ctx, s) // on failure the first error is reported
+	if found := named(ids, id); len(found) > 0 {
+		return found[0], nil
 	}
 	return added, fault
 }
@@ -156,7 +149,7 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 		Long: "Remove a member from the cluster. Its process ends, and cannot join again before " +
 			"\"underlay peers add\" readmits it. The other peers fetch the content that it held.",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completePeers,
+		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
 	}, func(ctx context.Context, s *session, args []string) error {
 		id, err := findPeer(ctx, s, args[0])
 		if err != nil {

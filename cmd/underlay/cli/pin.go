@@ -97,7 +97,7 @@ func pinRemoveCommand(g *globals) *cobra.Command {
 		Example: "  underlay pin rm bafybei... old-website\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
 		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
 		"limits this")
@@ -122,9 +122,9 @@ func pinUpdateCommand(g *globals) *cobra.Command {
 		Long: "Pin NEW with the options and holders of OLD. Blocks that both have in common are not " +
 			"fetched again. OLD stays pinned unless --unpin is set.",
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}
-	cmd.Flags().StringVarP(&name, "name", "n", "", "`name` of the new pin (default: that of OLD)")
+	cmd.Flags().StringVarP(&name, "name", "n", "", "`name` of the new pin (default: OLD's)")
 	cmd.Flags().BoolVar(&unpin, "unpin", false, "then unpin OLD; with --wait, after all holders "+
 		"have NEW")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)

@@ -49,7 +49,7 @@ func pinListCommand(g *globals) *cobra.Command {
 		Example: "  underlay pin ls --prefix=website-\n" +
 			"  underlay pin ls --status=error,queued\n" +
 			"  underlay pin ls --json --meta=owner=ann | jq -r .cid",
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().StringSliceVar(&o.statuses, "status", nil, "only pins with one of these `statuses` "+
 		"on any peer: pinned, pinning, queued, error, ...")
@@ -108,16 +108,17 @@ func newPinList(s *session, limit int) *pinList {
 
 func (l *pinList) add(pin api.Pin) error {
 	cid := pin.Cid.String()
-	return l.counted(l.list.add(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
-		human.Ago(pin.Timestamp, l.now), human.Within(pin.ExpireAt, l.now)))
+	l.list.add(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
+		human.Ago(pin.Timestamp, l.now), human.Within(pin.ExpireAt, l.now))
+	return l.counted()
 }
 
-// counted returns errEnough at the limit.
-func (l *pinList) counted(err error) error {
+// counted returns an error that ends the stream: at the limit, or if the output has failed.
+func (l *pinList) counted() error {
 	if l.left--; l.left == 0 {
-		return cmp.Or(err, errEnough)
+		return cmp.Or(l.s.out.err, errEnough)
 	}
-	return err
+	return l.s.out.err
 }
 
 // end ends the list with the error of the stream. An empty table after an error is not printed.
@@ -159,8 +160,9 @@ func listStatuses(ctx context.Context, s *session, selection client.Selection,
 func (l *pinList) addStatus(info client.PinStatus) error {
 	peers, fault := peerCounts(info)
 	sum := summarize(info)
-	return l.counted(l.list.add(info, info.Cid, info.Cid, cmp.Or(info.Name, "-"),
-		fmt.Sprint(sum.Held(), "/", sum.Wanted()), peers, fault))
+	l.list.add(info, info.Cid, info.Cid, cmp.Or(info.Name, "-"),
+		fmt.Sprint(sum.Held(), "/", sum.Wanted()), peers, fault)
+	return l.counted()
 }
 
 // peerCounts returns the number of peers with each status, and one of their errors.

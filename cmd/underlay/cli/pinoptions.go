@@ -31,7 +31,7 @@ func pinFlags(g *globals, cmd *cobra.Command) *pinOptions {
 	durationVar(flags, &o.expireIn, "expire-in", "unpin after this `time`, such as 72h or 30d")
 	flags.StringArrayVar(&o.meta, "meta", nil, "metadata as `key=value`; repeatable")
 	// Fails only for an unknown flag.
-	_ = cmd.RegisterFlagCompletionFunc("on", g.completeEachPeer)
+	_ = cmd.RegisterFlagCompletionFunc("on", g.completing(offerPeers))
 	return o
 }
 

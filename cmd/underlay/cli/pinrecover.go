@@ -6,8 +6,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pause"
 )
 
 func pinRecoverCommand(g *globals) *cobra.Command {
@@ -17,7 +15,7 @@ func pinRecoverCommand(g *globals) *cobra.Command {
 		Short: "Retry failed pins now",
 		Long: "Retry failed pins now, not after the next pause. To repair a cluster that has lost most " +
 			"of its peers, see \"underlay recover-majority\".",
-		ValidArgsFunction: g.completePins,
+		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "retry all failed pins")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
@@ -63,35 +61,4 @@ func pinRecoverCommand(g *globals) *cobra.Command {
 func (s *session) recovering(info client.PinStatus) error {
 	peers, _ := peerCounts(info)
 	return s.result(info, info.Cid, info.Cid+" "+peers)
-}
-
-// awaitNoneFailed returns when all peers have finished their pins and unpins without an error.
-func awaitNoneFailed(ctx context.Context, s *session) error {
-	const unfinished = "error,queued,pinning,unpinning,unexpectedly_unpinned"
-	var most int
-	for wait := firstPause; ; wait = min(2*wait, mostPause) {
-		var left int
-		var last client.PinStatus
-		var fetched fetched
-		err := s.api.StatusAll(ctx, client.StatusOptions{Filter: unfinished, AllPeers: true},
-			func(info client.PinStatus) error {
-				left, last = left+1, info
-				fetched.add(info)
-				return nil
-			})
-		switch {
-		case ctx.Err() != nil:
-			return notYet(ctx, last, left)
-		case err != nil:
-			return err
-		case left == 0:
-			return nil
-		}
-		most = max(most, left)
-		s.bar.show("recovering", uint64(most-left), uint64(most), human.Plural(left, "pin")+" left"+
-			fetched.String())
-		if !pause.For(ctx, wait) {
-			return notYet(ctx, last, left)
-		}
-	}
 }

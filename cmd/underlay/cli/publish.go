@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -40,7 +39,7 @@ func publishCommand(g *globals) *cobra.Command {
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.name, "name", "", "`name` of the address (default: made of the file name)")
-	flags.StringVar(&o.title, "title", "", "`text` by which people know it, such as \"Price list\"")
+	flags.StringVar(&o.title, "title", "", "display `text`, such as \"Price list\"")
 	flags.BoolVar(&o.preview, "preview", false, "keep this version and print an address of its own; "+
 		"visitors of the name see the current one")
 	flags.BoolVar(&o.replace, "force", false, "replace the current version even if somebody else "+
@@ -122,24 +121,15 @@ func (o publishOptions) publishAs(ctx context.Context, s *session, what, name st
 func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (root string,
 	err error) {
 	o := addOptions{recursive: true, hidden: hidden}
-	content, total, err := o.open([]string{path}, s.in)
-	if err != nil {
-		return "", err
-	}
-	defer content.Close()
-	meter := newMeter(s, total)
 	query := map[string][]string{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
 		"raw-leaves": {"true"}, "recursive": {"true"}}
-	err = s.api.Add(ctx, content, query, meter.sent, func(added api.AddedOutput) error {
-		if added.Cid.Defined() && !strings.Contains(added.Name, "/") {
+	_, err = o.upload(ctx, s, []string{path}, query, func(added api.AddedOutput, isRoot bool) error {
+		if isRoot {
 			root = added.Cid.String()
 		}
 		return nil
 	})
-	if err != nil {
-		return "", fmt.Errorf("add %s: %w", path, err)
-	}
-	return root, nil
+	return root, err
 }
 
 // dropUpload removes the pin that uploadFor has made for a change, but no lasting one.

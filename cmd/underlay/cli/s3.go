@@ -54,10 +54,8 @@ func bucketsCommand(g *globals) *cobra.Command {
 					site = n.Address(s.gatewayURL(ctx))
 				}
 			}
-			if err := l.add(b, b.Name, b.Name, called(b.Account), strconv.FormatUint(*b.Objects, 10),
-				human.Size(*b.Bytes), cmp.Or(strings.ToLower(b.Versioning), "off"), site); err != nil {
-				return err
-			}
+			l.add(b, b.Name, b.Name, called(b.Account), strconv.FormatUint(*b.Objects, 10),
+				human.Size(*b.Bytes), cmp.Or(strings.ToLower(b.Versioning), "off"), site)
 		}
 		return l.end()
 	})

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/textfile"
 )
 
 func s3KeyCommand(g *globals) *cobra.Command {
@@ -48,7 +48,7 @@ func s3KeyCommand(g *globals) *cobra.Command {
 }
 
 func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
-	if line := bufio.NewScanner(s.in); r.ID != "" && line.Scan() {
+	if line := textfile.Lines(s.in); r.ID != "" && line.Scan() {
 		r.Secret = strings.TrimSpace(line.Text())
 	}
 	if r.Bucket = bucketName(r.Bucket); r.Bucket != "" && r.For == "" {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/privatefile"
 )
@@ -65,7 +66,8 @@ func (s *session) backup(ctx context.Context, to string, keep int,
 	name := time.Now().UTC().Format(backupTime) + "-" + host + backupSuffix
 	switch info, err := os.Stat(to); {
 	case to == "-":
-		return s.printBackup(ctx)
+		_, err := s.saveBackup(ctx, to)
+		return err
 	case strings.HasPrefix(to, "s3://"):
 		return s.backupToBucket(ctx, strings.TrimSuffix(to, "/"), name, store)
 	case strings.HasSuffix(to, string(filepath.Separator)), err == nil && info.IsDir():
@@ -75,16 +77,6 @@ func (s *session) backup(ctx context.Context, to string, keep int,
 		return removeOldBackups(to, host, keep)
 	}
 	return s.backupTo(ctx, to)
-}
-
-func (s *session) printBackup(ctx context.Context) error {
-	state, err := s.api.Backup(ctx)
-	if err != nil {
-		return err
-	}
-	defer state.Close()
-	_, err = copyBackup(s.out, state)
-	return err
 }
 
 func (s *session) backupTo(ctx context.Context, path string) error {
@@ -100,19 +92,37 @@ func (s *session) savedBackup(place string, pins int) error {
 		fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
 }
 
-// saveBackup writes a backup to a file. A failure leaves an older backup unchanged.
+// saveBackup downloads a backup, and checks that it is complete.
 func (s *session) saveBackup(ctx context.Context, path string) (pins int, err error) {
 	state, err := s.api.Backup(ctx)
 	if err != nil {
 		return 0, err
 	}
-	defer state.Close()
-	err = privatefile.Create(path, func(w io.Writer) error {
-		summary, err := copyBackup(w, state)
-		pins = summary.Pins
-		return err
+	err = s.download(state, path, func(r io.Reader) error {
+		summary, err := backup.Read(r, backup.Visitor{})
+		if pins = summary.Pins; err != nil {
+			return fmt.Errorf("receive backup: %w", err)
+		}
+		return nil
 	})
 	return pins, err
+}
+
+// download copies a body to a private file, or to standard output for "-", while check reads it. A
+// failure leaves an older file unchanged.
+func (s *session) download(body io.ReadCloser, path string, check func(io.Reader) error) error {
+	defer body.Close()
+	write := func(w io.Writer) error {
+		if err := check(io.TeeReader(body, w)); err != nil {
+			return err
+		}
+		_, err := io.Copy(w, body)
+		return err
+	}
+	if path == "-" {
+		return write(s.out)
+	}
+	return privatefile.Create(path, write)
 }
 
 // backupToBucket uploads the backup twice, so that the latest one also has a fixed name.

@@ -23,8 +23,8 @@ func secretRotateCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate",
 		Short: "Give the cluster a new secret and print it",
-		Long: "Give the cluster a new secret and print it. All members take it while they run, and a " +
-			"member that is away takes it when it comes back. Other peers need it to join from now on, so " +
+		Long: "Give the cluster a new secret and print it. Running members switch to it at once, and " +
+			"the others when they return. Other peers need it to join from now on, so " +
 			"put it into cluster.secret, or its file, on all hosts. --quiet prints only the secret.",
 		Example: "  underlay secret rotate\n" +
 			"  underlay secret rotate --file=new-secret",

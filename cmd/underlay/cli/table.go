@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"io"
 	"strconv"
 	"strings"
@@ -21,17 +22,19 @@ func (s *session) list(heads ...string) *list {
 	return &list{s, s.table(heads...)}
 }
 
-// add prints v, short or the cells of a row.
-func (l *list) add(v any, short string, cells ...string) error {
+// add prints v, short or the cells of a row. The session keeps the first error.
+func (l *list) add(v any, short string, cells ...string) {
 	if l.table == nil {
-		return l.s.result(v, short, "")
+		l.s.out.err = cmp.Or(l.s.out.err, l.s.result(v, short, ""))
+	} else {
+		l.s.out.err = cmp.Or(l.s.out.err, l.table.row(cells...))
 	}
-	return l.table.row(cells...)
 }
 
+// end prints the remaining rows, and returns the first error.
 func (l *list) end() error {
 	if l.table == nil {
-		return nil
+		return l.s.out.err
 	}
 	return l.table.end()
 }

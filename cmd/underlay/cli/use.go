@@ -64,13 +64,16 @@ func useCommand(g *globals) *cobra.Command {
 // cluster has the peers of one cluster that run on this machine, at least one.
 type cluster []runfile.Peer
 
-func (c cluster) describe() string {
+// names returns the names of the peers as a list.
+func (c cluster) names() string {
 	names := make([]string, len(c))
 	for i, p := range c {
 		names[i] = p.Name
 	}
-	return fmt.Sprintf("the cluster of %s at %s", printable(strings.Join(names, ", ")), c[0].API)
+	return printable(strings.Join(names, ", "))
 }
+
+func (c cluster) describe() string { return "the cluster of " + c.names() + " at " + c[0].API }
 
 type clusters []cluster
 
@@ -120,16 +123,11 @@ func (all clusters) list(now chosen) string {
 	}
 	var text strings.Builder
 	for _, c := range all {
-		var names []string
-		for _, p := range c {
-			names = append(names, p.Name)
-		}
 		mark := ""
 		if c[0].Cluster == now.Cluster {
 			mark = "  (in use)"
 		}
-		fmt.Fprintf(&text, "  underlay use %s  # %s%s\n", c[0].API, printable(strings.Join(names, ", ")),
-			mark)
+		fmt.Fprintf(&text, "  underlay use %s  # %s%s\n", c[0].API, c.names(), mark)
 	}
 	return text.String()
 }

@@ -64,7 +64,7 @@ func userPasswdCommand(k grants) *cobra.Command {
 		Long: "Change a user's password, and revoke the tokens that were made with the old one. " +
 			passwordFrom,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: k.complete,
+		ValidArgsFunction: k.completing(k.offer),
 	}
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")
 	return k.command(cmd, func(ctx context.Context, s *session, args []string) error {

@@ -36,24 +36,19 @@ func verifyCommand(g *globals) *cobra.Command {
 }
 
 // membersNamed returns the members with these names or IDs. Without names it returns all.
-func membersNamed(ctx context.Context, s *session, names []string) ([]api.ID, error) {
+func membersNamed(ctx context.Context, s *session, names []string) (found []api.ID, err error) {
 	all, err := members(ctx, s)
 	if err != nil || len(names) == 0 {
 		return all, err
 	}
-	var named []api.ID
 	for _, name := range names {
-		found := false
-		for _, id := range all {
-			if id.Peername == name || id.ID.String() == name {
-				named, found = append(named, id), true
-			}
-		}
-		if !found {
+		some := named(all, name)
+		if len(some) == 0 {
 			return nil, usagef("no member has the name or ID %q", name)
 		}
+		found = append(found, some...)
 	}
-	return named, nil
+	return found, nil
 }
 
 func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) error {
@@ -70,13 +65,11 @@ func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) err
 			faults = append(faults, fmt.Errorf("%s: %w", nameOf(p), errDamaged))
 		}
 		damaged := strconv.FormatInt(last.Damaged, 10)
-		if err := l.add(struct {
+		l.add(struct {
 			wire.BlockCheck
 			Error string `json:"error,omitempty"`
 		}{last, fault}, p.ID.String()+" "+damaged, nameOf(p), human.Size(uint64(last.Checked)), damaged,
-			fault); err != nil {
-			return err
-		}
+			fault)
 	}
 	return errors.Join(append(faults, l.end())...)
 }

@@ -78,42 +78,80 @@ func await(ctx context.Context, s *session, what string, cids []string,
 	measure func(client.PinStatus) (have, want int, err error)) error {
 	slices.Sort(cids)
 	left := slices.Compact(cids)
-	total := uint64(len(left))
-	var last client.PinStatus // of an unfinished pin
-	for wait := firstPause; ; wait = min(2*wait, mostPause) {
-		var undone []string
-		var fetched fetched
+	total := len(left)
+	return poll(ctx, func(r *round) error {
 		have, want := 0, 0
 		err := s.api.Statuses(ctx, left, func(info client.PinStatus) error {
 			h, w, err := measure(info)
-			if err != nil {
+			have, want = have+h, want+w
+			switch {
+			case err != nil:
+				return err
+			case h < w:
+				r.add(info)
+			case s.json:
+				return s.object(info)
+			}
+			return nil
+		})
+		unit := "peer"
+		if left = r.unfinished; total > 1 {
+			have, want, unit = total-len(left), total, "pin"
+		}
+		if len(left) > 0 {
+			s.bar.show(what, uint64(have), uint64(want),
+				fmt.Sprintf("%d of %s%s", have, human.Plural(want, unit), r.fetched))
+		}
+		return err
+	})
+}
+
+// awaitNoneFailed returns when all peers have finished their pins and unpins without an error.
+func awaitNoneFailed(ctx context.Context, s *session) error {
+	unfinished := client.StatusOptions{AllPeers: true,
+		Filter: "error,queued,pinning,unpinning,unexpectedly_unpinned"}
+	most := 0
+	return poll(ctx, func(r *round) error {
+		err := s.api.StatusAll(ctx, unfinished, func(info client.PinStatus) error {
+			r.add(info)
+			return nil
+		})
+		if left := len(r.unfinished); left > 0 {
+			most = max(most, left)
+			s.bar.show("recovering", uint64(most-left), uint64(most),
+				human.Plural(left, "pin")+" left"+r.fetched.String())
+		}
+		return err
+	})
+}
+
+// round has the unfinished pins that one poll has found.
+type round struct {
+	unfinished []string
+	last       client.PinStatus
+	fetched    fetched
+}
+
+func (r *round) add(info client.PinStatus) {
+	r.unfinished, r.last = append(r.unfinished, info.Cid), info
+	for _, p := range info.Peers {
+		r.fetched.nodes += p.Progress.Nodes
+		r.fetched.bytes += p.Progress.Bytes
+	}
+}
+
+// poll calls ask with growing pauses, until it finds no unfinished pin.
+func poll(ctx context.Context, ask func(*round) error) error {
+	var known round // the last complete one
+	for wait := firstPause; ; wait = min(2*wait, mostPause) {
+		var r round
+		if err := ask(&r); ctx.Err() == nil {
+			if known = r; err != nil || len(r.unfinished) == 0 {
 				return err
 			}
-			have, want = have+h, want+w
-			fetched.add(info)
-			if h < w {
-				undone, last = append(undone, info.Cid), info
-			}
-			return s.waited(info, h == w)
-		})
-		switch {
-		case ctx.Err() != nil:
-			return notYet(ctx, last, len(left))
-		case err != nil:
-			return err
-		case len(undone) == 0:
-			return nil
 		}
-		left = undone
-		if done := total - uint64(len(left)); total == 1 {
-			s.bar.show(what, uint64(have), uint64(want),
-				fmt.Sprintf("%d of %s%s", have, human.Plural(want, "peer"), fetched))
-		} else {
-			s.bar.show(what, done, total,
-				fmt.Sprintf("%d of %s%s", done, human.Plural(int(total), "pin"), fetched))
-		}
-		if !pause.For(ctx, wait) {
-			return notYet(ctx, last, len(left))
+		if ctx.Err() != nil || !pause.For(ctx, wait) {
+			return notYet(ctx, known.last, len(known.unfinished))
 		}
 	}
 }
@@ -124,27 +162,12 @@ type fetched struct {
 	bytes uint64
 }
 
-func (f *fetched) add(info client.PinStatus) {
-	for _, p := range info.Peers {
-		f.nodes += p.Progress.Nodes
-		f.bytes += p.Progress.Bytes
-	}
-}
-
 // String returns the end of a progress line. It is empty before the first block.
 func (f fetched) String() string {
 	if f.nodes == 0 {
 		return ""
 	}
 	return fmt.Sprintf(", fetched %s, %s", human.Size(f.bytes), human.Plural(f.nodes, "node"))
-}
-
-// waited prints the final status of a pin with --json.
-func (s *session) waited(info client.PinStatus, done bool) error {
-	if !done || !s.json {
-		return nil
-	}
-	return s.object(info)
 }
 
 // notYet returns an error with the state of an unfinished pin.
