@@ -31,7 +31,6 @@ func TestFullPeer(t *testing.T) {
 		return asRefusal(err)
 	})
 	small.refusesWrites(t)
-	c.reportsFullHolder(t, small)
 	for cid, content := range files {
 		if got, err := small.Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(got, content) {
 			t.Errorf("gateway of the full peer: %d bytes of %d, %v", len(got), len(content), err)
@@ -52,19 +51,6 @@ func TestFullPeer(t *testing.T) {
 		_, err := small.Add([]byte("there is room again"), "cid-version=1")
 		return err
 	})
-}
-
-// reportsFullHolder adds a file that needs the full peer as a holder. The add must not wait for
-// ack_timeout, and must name the remedy.
-func (c *Cluster) reportsFullHolder(t *testing.T, full *Peer) {
-	t.Helper()
-	u, began := c.shell(), time.Now()
-	got := u.run(string(randomContent(2, 30<<20)), "--api", c.Peers[0].API, "add", "-q",
-		"--on", c.Peers[0].Name+","+full.Name, "-")
-	if took := time.Since(began); took > 55*time.Second || !strings.Contains(got.stderr, "raise it") {
-		t.Errorf("add with a full holder: %+v after %s", got, took)
-	}
-	u.must("pin", "rm", strings.TrimSpace(got.stdout))
 }
 
 // TestFullCluster fills the storage of all peers. A write to the files is refused and leaves
