@@ -17,27 +17,26 @@ import (
 // blocks.
 const operationLimit = 20 * time.Second
 
-// writer holds this peer's changes to the tree. It is discarded when the cluster's tree is no
-// longer the one that it builds on. The mutex of its system guards its fields, unless noted.
+// writer holds this peer's changes to the tree. It is discarded when another peer replaces its
+// base. The mutex of its system guards its fields, unless noted.
 type writer struct {
-	base tree // the last commit
-	next tree // the next commit
+	base tree    // the last commit
+	next cid.Cid // the root after the last operation
 	// seq counts the changes of next. done is the number of the last committed one.
 	seq, done uint64
-	live      cid.Cid // the tree after the last operation, flushed or not
 	commit    *commit // the running one
-	failed    error   // why it commits nothing more
+	failed    error   // set once it can no longer commit
 	tried     uint64  // the seq of the failed commit
 
-	root *mfs.Root          // of live; nil: not open. The holder of the turn sets it
+	root *mfs.Root          // of next; nil: not open. The holder of the turn sets it
 	uses int                // uploads that add to root
 	end  context.CancelFunc // cancels the context of root
-	lost error              // why root could not store a node
+	lost error              // the last failure of root to store a node
 }
 
-// commit is a run of publish, for its waiters.
+// commit is a running call of publish.
 type commit struct {
-	next  tree
+	next  cid.Cid
 	ended chan struct{}
 }
 
@@ -54,18 +53,18 @@ func (s *system) closeRoot(w *writer) {
 }
 
 // Begin starts an operation. The caller may change root until it calls end, and no other operation
-// runs meanwhile. Without flush the change is committed with the next flushed one.
+// runs meanwhile.
 //
 // After end the caller must call commit. It returns when all changes of the operation are
 // acknowledged. On consensus.ErrConflict another peer has changed the tree, and the caller must
 // repeat the operation. After any other error the outcome may be unknown.
-func (f *Files) Begin(ctx context.Context,
-	flush bool) (root *mfs.Root, end func() (commit func(context.Context) error), err error) {
+func (f *Files) Begin(ctx context.Context) (root *mfs.Root,
+	end func() (commit func(context.Context) error), err error) {
 	s := f.of(ctx)
 	if err := s.takeTurn(ctx); err != nil {
 		return nil, nil, err
 	}
-	w, err := s.ready(ctx, flush)
+	w, err := s.ready(ctx)
 	if err != nil {
 		s.giveTurn()
 		return nil, nil, err
@@ -90,7 +89,7 @@ func (f *Files) Begin(ctx context.Context,
 			s.closeRoot(w)
 			return func(context.Context) error { return err }
 		}
-		return s.finish(w, flush)
+		return s.finish(w)
 	}, nil
 }
 
@@ -108,22 +107,17 @@ func (s *system) takeTurn(ctx context.Context) error {
 func (s *system) giveTurn() { <-s.turn }
 
 // ready prepares the writer for an operation. The caller has the turn.
-func (s *system) ready(ctx context.Context, flush bool) (*writer, error) {
+func (s *system) ready(ctx context.Context) (*writer, error) {
 	w, err := s.current(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if !flush {
-		if err := s.mark(ctx, w); err != nil {
-			return nil, err
-		}
 	}
 	if w.root != nil {
 		return w, nil
 	}
 	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	root, err := s.openRoot(rootCtx, w.live, publishNothing, func(err error) {
+	root, err := s.openRoot(rootCtx, w.next, publishNothing, func(err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		w.lost = err
@@ -146,10 +140,8 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	}
 	s.mu.Lock()
 	w := s.writer
-	// An upload cannot be repeated after a conflict, so it must not begin on an obsolete tree. mark
-	// reports the loss of changes that are not flushed.
-	if w != nil && w.failed == nil && w.commit == nil && w.base.unflushed == "" &&
-		now.revision > w.base.revision {
+	// An upload cannot be repeated after a conflict, so it must not begin on an obsolete tree.
+	if w != nil && w.failed == nil && w.commit == nil && now.revision > w.base.revision {
 		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
 	}
 	if w != nil && w.failed == nil {
@@ -165,7 +157,7 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w = &writer{base: base, next: base, live: base.root}
+	w = &writer{base: base, next: base.root}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
@@ -175,34 +167,8 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	return w, nil
 }
 
-// mark commits that this peer has changes that are not flushed, before it makes the first. Before
-// each further one it checks that this still holds. Otherwise the change would be lost, because
-// another peer has replaced the tree.
-func (s *system) mark(ctx context.Context, w *writer) error {
-	s.mu.Lock()
-	if w.next.unflushed != s.opts.ID {
-		w.next.unflushed = s.opts.ID
-		w.seq++
-	}
-	seq, marked := w.seq, w.base.unflushed == s.opts.ID
-	s.mu.Unlock()
-	if err := s.awaitCommit(ctx, w, seq); err != nil || !marked {
-		return err
-	}
-	s.mu.Lock()
-	base := w.base
-	s.mu.Unlock()
-	err := s.confirm(ctx, base)
-	if errors.Is(err, consensus.ErrConflict) {
-		s.mu.Lock()
-		w.failed, w.tried = err, seq
-		s.mu.Unlock()
-	}
-	return err
-}
-
 // finish ends a complete operation.
-func (s *system) finish(w *writer, flush bool) (commit func(context.Context) error) {
+func (s *system) finish(w *writer) (commit func(context.Context) error) {
 	node, err := w.root.GetDirectory().GetNode()
 	s.mu.Lock()
 	err = cmp.Or(w.lost, err)
@@ -212,21 +178,13 @@ func (s *system) finish(w *writer, flush bool) (commit func(context.Context) err
 		return func(context.Context) error { return fmt.Errorf("store the changed files: %w", err) }
 	}
 	s.mu.Lock()
-	w.live = node.Cid()
-	used := w.uses > 0
+	w.next = node.Cid()
+	w.seq++
+	seq, used := w.seq, w.uses > 0
 	s.mu.Unlock()
 	if !used { // each path adds to its memory, and to the time for storing it
 		s.closeRoot(w)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !flush {
-		failed := w.failed
-		return func(context.Context) error { return failed }
-	}
-	w.next.root, w.next.unflushed = w.live, ""
-	w.seq++
-	seq := w.seq
 	return func(ctx context.Context) error { return s.awaitCommit(ctx, w, seq) }
 }
 
@@ -274,7 +232,6 @@ func (s *system) startCommit(w *writer) {
 			w.failed, w.tried = err, seq
 		} else {
 			w.base, w.done = done, seq
-			w.next.revision = done.revision
 		}
 		w.commit = nil
 		close(c.ended)

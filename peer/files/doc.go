@@ -6,8 +6,7 @@
 // then it is acknowledged. So the loss of any peer, the leader included, loses no acknowledged
 // change. Every peer then fetches the tree from the others, and garbage collections spare it.
 //
-// Not promised: the content of a link that files cp makes may be on no peer. Changes that are not
-// flushed are in the memory of one peer, and end with it.
+// Not promised: the content of a link that files cp makes may be on no peer.
 //
 // Start reading at files.go, then change.go (an operation) and publish.go (its commit). read.go is
 // for readers, held.go tracks the tree that a peer has, and spare.go protects it from collections.

@@ -21,10 +21,10 @@ func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (
 		return 0, nil
 	}
 	to.MaxBytes = 0 // as for pins
-	giver, empty := f.system(idOf(from)), tree{root: unixfs.EmptyDirNode().Cid()}
+	giver, empty := f.system(idOf(from)), unixfs.EmptyDirNode().Cid()
 	for {
 		base, err := giver.tree(ctx)
-		if err != nil || base.root == empty.root {
+		if err != nil || base.root == empty {
 			return 0, err
 		}
 		moved, err := f.receive(consensus.WithOwner(ctx, to), base.root)
@@ -49,7 +49,7 @@ func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	root, end, err := f.Begin(ctx, true)
+	root, end, err := f.Begin(ctx)
 	if err != nil {
 		return 0, err
 	}

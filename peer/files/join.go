@@ -10,8 +10,8 @@ import (
 )
 
 // errReplaced reports that the tree was replaced during an upload into it.
-var errReplaced error = replaced{errors.New("the leader has changed while the upload ran: what " +
-	"it added is not in the files; try again")}
+var errReplaced error = replaced{errors.New("the leader changed during the upload, so its " +
+	"content is not in the files; try again")}
 
 type replaced struct{ error }
 
@@ -30,7 +30,7 @@ func (f *Files) Join(ctx context.Context) (root *mfs.Root, commit func(context.C
 		return nil, nil, err
 	}
 	defer s.giveTurn()
-	w, err := s.ready(ctx, true)
+	w, err := s.ready(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -68,7 +68,7 @@ func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root) er
 		return err
 	}
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
-	await := s.finish(w, true)
+	await := s.finish(w)
 	lock.Unlock(ctx)
 	s.giveTurn()
 	return await(ctx)

@@ -40,5 +40,5 @@ func (s *system) prepare(ctx context.Context, root cid.Cid) error {
 	if err != nil || len(added) < prepareBlocks {
 		return err
 	}
-	return s.spread(ctx, now, tree{root: root}) // the blocks stay until a later tree is complete
+	return s.spread(ctx, now, root) // the blocks stay until a later tree is complete
 }

@@ -4,27 +4,27 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ipfs/go-cid"
+
 	"github.com/underlay/underlay/consensus"
 )
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the
 // new blocks to the disks of a majority.
-func (s *system) publish(ctx context.Context, base, next tree) (tree, error) {
+func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, error) {
 	if err := s.reached(ctx, Changed); err != nil {
 		return tree{}, err
 	}
-	if next.same(base) {
+	if next == base.root {
 		return base, s.confirm(ctx, base)
 	}
-	if next.root != base.root {
-		if err := s.spread(ctx, base, next); err != nil {
-			return tree{}, err
-		}
+	if err := s.spread(ctx, base, next); err != nil {
+		return tree{}, err
 	}
 	if err := s.reached(ctx, Held); err != nil {
 		return tree{}, err
 	}
-	op, err := s.trees.Put(s.id, treeRecord{next.root, next.unflushed})
+	op, err := s.trees.Put(s.id, treeRecord{next})
 	if err != nil {
 		return tree{}, err
 	}
@@ -35,12 +35,11 @@ func (s *system) publish(ctx context.Context, base, next tree) (tree, error) {
 	if err != nil {
 		return tree{}, fmt.Errorf("commit the root of the files: %w", err)
 	}
-	next.revision = done.Index
-	return next, s.reached(ctx, Committed)
+	return tree{next, done.Index}, s.reached(ctx, Committed)
 }
 
-// confirm checks that base is still the cluster's tree. So an operation without a change does not
-// return old data.
+// confirm checks that base is still the cluster's tree, so that an operation without a change
+// never returns stale data.
 func (s *system) confirm(ctx context.Context, base tree) error {
 	now, err := s.tree(ctx)
 	if err == nil && now.revision != base.revision {

@@ -41,7 +41,7 @@ func (s *system) checkGrowth(ctx context.Context, w *writer) error {
 	if err != nil {
 		return fmt.Errorf("store the root directory of the files: %w", err)
 	}
-	before, err := s.directory(s.ctx, w.live)
+	before, err := s.directory(s.ctx, w.next)
 	if err != nil {
 		return fmt.Errorf("read the root directory of the files: %w", err)
 	}

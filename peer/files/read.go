@@ -6,7 +6,6 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // view is a snapshot of the tree that several readers share.
@@ -20,36 +19,24 @@ type view struct {
 	retired bool
 }
 
-// ReadPlace returns the peer to read from. It has everything that was acknowledged before the call,
-// unless ctx is stale. It is the peer with changes that are not flushed, as long as that leads, and
-// otherwise this peer.
-func (f *Files) ReadPlace(ctx context.Context) (peer.ID, error) {
-	s := f.of(ctx)
-	now, err := s.tree(ctx)
-	if err != nil {
-		return "", err
-	}
-	if p := now.unflushed; p != "" && p == s.opts.Consensus.Status().Leader && p != s.opts.ID &&
-		s.opts.Connected(p) {
-		return p, nil
-	}
-	return s.opts.ID, nil
+// Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
+func (f *Files) Sync(ctx context.Context) error {
+	_, err := f.of(ctx).tree(ctx)
+	return err
 }
 
-// Read returns the tree that this peer has applied, with its own changes that are not flushed. The
-// caller must not change it, and calls release at the end. After the end of ctx it fetches no more
-// blocks.
+// Read returns the tree that this peer has applied. The caller must not change it, and calls
+// release at the end. It fetches no more blocks once ctx has ended.
 //
 // Readers share a tree in memory. Readers of all entries of directories share a second one, because
 // they would slow down the others.
-func (f *Files) Read(ctx context.Context,
-	whole bool) (root *mfs.Root, release func(), err error) {
+func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release func(), err error) {
 	s := f.of(ctx)
-	c, err := s.root()
+	now, err := s.applied()
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := s.viewOf(ctx, c, whole)
+	v, err := s.viewOf(ctx, now.root, whole)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,20 +54,9 @@ func (f *Files) Read(ctx context.Context,
 }
 
 // Root returns the root of the shared tree for readers on this peer.
-func (f *Files) Root() (cid.Cid, error) { return f.system("").root() }
-
-func (s *system) root() (cid.Cid, error) {
-	now, err := s.applied()
-	if err != nil {
-		return cid.Undef, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if w := s.writer; now.unflushed == s.opts.ID && w != nil && w.failed == nil &&
-		w.base.unflushed == s.opts.ID {
-		return w.live, nil
-	}
-	return now.root, nil
+func (f *Files) Root() (cid.Cid, error) {
+	now, err := f.system("").applied()
+	return now.root, err
 }
 
 // viewOf returns a view and counts one more reader.

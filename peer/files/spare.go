@@ -53,9 +53,9 @@ func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
 		s.mu.Unlock()
 		return roots, single, nil
 	}
-	roots = append(roots, w.base.root, w.next.root, w.live)
+	roots = append(roots, w.base.root, w.next)
 	if w.commit != nil {
-		roots = append(roots, w.commit.next.root)
+		roots = append(roots, w.commit.next)
 	}
 	open := w.root
 	s.mu.Unlock()

@@ -42,12 +42,12 @@ func (tooFew) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 // spread returns when the new blocks of next, compared with base, are on the disks of a majority.
 // It leaves out blocks that no member has.
-func (s *system) spread(ctx context.Context, base, next tree) error {
+func (s *system) spread(ctx context.Context, base tree, next cid.Cid) error {
 	voters := s.opts.Consensus.Voters()
 	quorum := len(voters)/2 + 1
 	synced := make(chan error, 1)
 	s.running.Go(func() { synced <- s.opts.Sync(ctx) })
-	added, err := s.added(ctx, base.root, next.root, quorum)
+	added, err := s.added(ctx, base.root, next, quorum)
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
@@ -18,20 +17,13 @@ const treeKeys = space.Files + "/tree"
 // tree is the committed state of the files. A new cluster has kubo's empty directory, with revision
 // 0.
 type tree struct {
-	root      cid.Cid
-	unflushed peer.ID // the peer with changes that are not flushed; empty: none
-	revision  uint64
+	root     cid.Cid
+	revision uint64
 }
 
 // treeRecord is the stored form of a tree.
 type treeRecord struct {
-	Root      cid.Cid `json:"root"`
-	Unflushed peer.ID `json:"unflushed,omitempty"`
-}
-
-// same reports whether two trees differ only in their revision.
-func (t tree) same(other tree) bool {
-	return t.root == other.root && t.unflushed == other.unflushed
+	Root cid.Cid `json:"root"`
 }
 
 // tree returns the tree with everything that was acknowledged before, unless ctx is stale.
@@ -43,7 +35,7 @@ func (s *system) tree(ctx context.Context) (tree, error) {
 	if r.Revision == 0 {
 		return tree{root: unixfs.EmptyDirNode().Cid()}, nil
 	}
-	return tree{r.Value.Root, r.Value.Unflushed, r.Revision}, nil
+	return tree{r.Value.Root, r.Revision}, nil
 }
 
 // applied returns the tree by this peer's applied state.

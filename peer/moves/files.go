@@ -84,7 +84,7 @@ func topFolder(ctx context.Context, dag ipld.DAGService, s *kuborepo.State) ([]*
 // link makes one change of the files, and returns the result of linkOne for each entry.
 func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
 	results []error, err error) {
-	root, end, err := r.o.Files.Begin(ctx, true)
+	root, end, err := r.o.Files.Begin(ctx)
 	if err != nil {
 		return nil, err
 	}

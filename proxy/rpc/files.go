@@ -11,7 +11,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/nodecopy"
-	"github.com/underlay/underlay/proxy/consistency"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -20,9 +19,8 @@ type Files interface {
 	http.Handler
 	// Place returns the leader, which makes all changes.
 	Place(ctx context.Context) peer.ID
-	// ReadPlace returns the peer to read from. It has every acknowledged change, unless ctx allows a
-	// stale read.
-	ReadPlace(ctx context.Context) (peer.ID, error)
+	// Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
+	Sync(ctx context.Context) error
 	// Read returns this peer's copy of the tree, valid until release is called. Set all if the command
 	// reads all entries of a directory.
 	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
@@ -32,8 +30,7 @@ type Files interface {
 	Spare(ctx context.Context, f func(cid.Cid) error) error
 	// Begin starts an operation and locks the files until end is called. The returned commit then
 	// waits for the acknowledgement; after consensus.ErrConflict the caller repeats the operation.
-	// Without flush the change stays in memory until the next one with flush.
-	Begin(ctx context.Context, flush bool) (root *mfs.Root,
+	Begin(ctx context.Context) (root *mfs.Root,
 		end func() (commit func(context.Context) error), err error)
 	// Prepare replicates large content before an operation links to it.
 	Prepare(ctx context.Context, root cid.Cid)
@@ -85,6 +82,11 @@ func (a *filesAPI) on(r *http.Request, root *mfs.Root) *core.IpfsNode {
 
 func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 	a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
+		if member.Named(r) == "" { // a named peer reports its own state
+			if err := a.files.Sync(r.Context()); err != nil {
+				return nil, NoteFailure(r.Context(), err)
+			}
+		}
 		root, release, err := a.files.Read(r.Context(), option(r, "long") || option(r, "l"))
 		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
@@ -94,41 +96,26 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// routeFiles sends requests that use the files to the right peer. Changes go to the leader even if
-// they name another peer, because all peers share the files. The receiving peer never forwards
-// them.
+// routeFiles sends changes of the files to the leader, even if they name another peer. The
+// receiving peer never forwards them.
 func routeFiles(files Files, next *member.Addressed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		self, use, sent := next.ID(), usesFiles(r), r
+		use, prefix := usesFiles(r), ""
 		if use != filesUnused && consensus.OwnerOf(r.Context()).Files() != "" {
 			r.Header.Del(member.Header) // see tenantPath
-			sent = r.Clone(r.Context())
-			sent.URL.Path, sent.URL.RawPath = tenantPath+r.URL.Path, ""
+			prefix = tenantPath
 		}
-		switch {
-		case use == filesUnused, use == filesRead && r.Header.Get(member.Header) != "":
+		if use == filesUnused || use == filesRead {
 			next.ServeHTTP(w, r)
-		case use == filesRead:
-			ctx := r.Context()
-			if consistency.Of(r) == "stale" {
-				ctx = consensus.WithStale(ctx)
-			}
-			place, err := files.ReadPlace(ctx)
-			switch {
-			case err != nil:
-				w.Header().Set(member.Header, self.String())
-				writeFailure(w, err)
-			case place != self:
-				next.Send(place, w, sent)
-			default:
-				next.Cluster.ServeHTTP(w, r)
-			}
-		default:
-			if place := files.Place(r.Context()); place != self {
-				next.Send(place, w, sent)
-				return
-			}
-			next.Alone.ServeHTTP(w, r)
+			return
 		}
+		leader := files.Place(r.Context())
+		if leader == next.ID() {
+			next.Alone.ServeHTTP(w, r)
+			return
+		}
+		r = flushed(r) // a leader of an earlier release would keep the change in memory
+		r.URL.Path, r.URL.RawPath = prefix+r.URL.Path, ""
+		next.Send(leader, w, r)
 	})
 }

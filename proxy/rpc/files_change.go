@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -44,7 +45,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	var end func() func(context.Context) error
 	var refused error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
-	again := r.Clone(r.Context())
+	again := flushed(r)
 	if r.Body != http.NoBody { // kubo treats that value as no input
 		again.Body = body
 	}
@@ -53,7 +54,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 			return nil, fmt.Errorf("read the request: %w", err)
 		}
 		a.fetchSource(r)
-		root, finish, err := a.files.Begin(r.Context(), flushes(r))
+		root, finish, err := a.files.Begin(r.Context())
 		if refused = err; err != nil {
 			return nil, NoteFailure(r.Context(), err)
 		}
@@ -74,6 +75,20 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		return answer, refused
 	}
 	return answer, commit(r.Context())
+}
+
+// flushed returns a copy of the request with flush=true in place of flush=false. Every change is
+// committed anyway, and kubo would refuse more than 256 unflushed ones in a row.
+func flushed(r *http.Request) *http.Request {
+	r, query := r.Clone(r.Context()), r.URL.Query()
+	for _, name := range []string{"flush", "f"} {
+		flush, err := strconv.ParseBool(query.Get(name))
+		if err == nil && !flush && traitsOf(commandOf(r)).flush {
+			query[name][0] = "true"
+			r.URL.RawQuery = query.Encode()
+		}
+	}
+	return r
 }
 
 // lockedStore is the blockstore of a command between Begin and its end, which hold the pin lock. If

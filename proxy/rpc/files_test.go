@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -29,6 +31,7 @@ type fakeFiles struct {
 	began  int
 	fails  []error // results of the next commits
 	begins []error // results of the next calls of Begin
+	behind error   // result of Sync
 	leader peer.ID // empty: self
 	// Hold the pin lock from Begin to end, as the real files do, while a garbage collection waits.
 	locks bool
@@ -42,14 +45,13 @@ func (f *fakeFiles) Place(context.Context) peer.ID {
 	return f.self
 }
 
-func (f *fakeFiles) ReadPlace(ctx context.Context) (peer.ID, error) { return f.Place(ctx), nil }
+func (f *fakeFiles) Sync(context.Context) error { return f.behind }
 
 func (f *fakeFiles) Read(context.Context, bool) (*mfs.Root, func(), error) {
 	return f.root, func() {}, nil
 }
 
-func (f *fakeFiles) Begin(context.Context,
-	bool) (*mfs.Root, func() func(context.Context) error, error) {
+func (f *fakeFiles) Begin(context.Context) (*mfs.Root, func() func(context.Context) error, error) {
 	f.turn.Lock()
 	f.began++
 	if len(f.begins) > 0 {
@@ -184,7 +186,7 @@ func TestFilesRefuseForeignSites(t *testing.T) {
 }
 
 // Changes go to the leader, whatever peer the request names. A read goes to the peer that it names,
-// or else to the leader.
+// or else stays here.
 func TestFilesArePlaced(t *testing.T) {
 	rigs := newRPCRigs(t, 3)
 	for _, r := range rigs {
@@ -197,7 +199,7 @@ func TestFilesArePlaced(t *testing.T) {
 	}{
 		{"files/mkdir", "", rigs[1]},
 		{"files/flush", rigs[2].self.ID().String(), rigs[1]},
-		{"files/ls", "", rigs[1]},
+		{"files/ls", "", rigs[0]},
 		{"files/ls", rigs[2].self.ID().String(), rigs[2]},
 	} {
 		var headers []string
@@ -216,19 +218,31 @@ func TestFilesArePlaced(t *testing.T) {
 	}
 }
 
-func TestFlushes(t *testing.T) {
-	for query, want := range map[string]bool{
-		"files/write?arg=/a": true, "files/write?arg=/a&flush=false": false, "files/cp?f=0": false,
-		"files/cp?flush=":      true,
-		"files/rm?flush=false": true, "files/touch?flush=false": true, "files/mv?flush=nonsense": true,
-		"files/flush": true,
-	} {
-		r, err := http.NewRequest(http.MethodPost, "http://host/api/v0/"+query, nil)
-		if err != nil {
-			t.Fatal(err)
+// A peer that cannot catch up serves a read only if the request names it.
+func TestFilesReadWithoutALeader(t *testing.T) {
+	r := newRPCRig(t)
+	r.files.behind = consensus.ErrNoLeader
+	if reply := r.post("files/ls", nil); reply.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("status %d, %s", reply.StatusCode, reply.Text)
+	}
+	if reply := proxytest.Ask(t, http.MethodPost, r.Command("files/ls", nil), nil, member.Header,
+		r.self.ID().String()); reply.StatusCode != http.StatusOK {
+		t.Errorf("named peer: status %d, %s", reply.StatusCode, reply.Text)
+	}
+}
+
+// A change with flush=false is committed like any other, so kubo's limit for them never applies.
+func TestFilesAreAlwaysFlushed(t *testing.T) {
+	r := newRPCRig(t)
+	for i := range kuboconfig.DefaultMFSNoFlushLimit + 2 {
+		reply := r.post("files/mkdir", []string{fmt.Sprint("/", i)}, []string{"flush", "f"}[i%2], "0")
+		if reply.StatusCode != http.StatusOK {
+			t.Fatalf("change %d: status %d, %s", i, reply.StatusCode, reply.Text)
 		}
-		if got := flushes(r); got != want {
-			t.Errorf("%s: %v", query, got)
-		}
+	}
+	r.files.fails = []error{consensus.ErrNoLeader}
+	reply := r.post("files/mkdir", []string{"/last"}, "flush", "false")
+	if reply.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("without a leader: status %d, %s", reply.StatusCode, reply.Text)
 	}
 }

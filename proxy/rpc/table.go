@@ -13,7 +13,7 @@ type traits struct {
 	keys     bool   // uses the cluster's keys
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset
-	flush    bool   // has the option flush, which may delay a change of the files
+	flush    bool   // accepts flush=false; see flushed
 	upload   string // option that pins the stored blocks, on by default
 }
 
@@ -31,7 +31,7 @@ type filesUse int
 
 const (
 	filesUnused  filesUse = iota
-	filesRead             // runs on the leader, or here for a stale read
+	filesRead             // runs here
 	filesChanged          // runs on the leader, as one operation
 	filesJoined           // an upload; runs on the leader if the option to-files is set
 )
@@ -110,19 +110,6 @@ func usesFiles(r *http.Request) filesUse {
 		return filesUnused
 	}
 	return use
-}
-
-// flushes reports whether a change of the files is committed at once.
-func flushes(r *http.Request) bool {
-	if !traitsOf(commandOf(r)).flush {
-		return true
-	}
-	for _, name := range []string{"flush", "f"} {
-		if flush, err := strconv.ParseBool(r.URL.Query().Get(name)); err == nil && !flush {
-			return false
-		}
-	}
-	return true
 }
 
 // pinsUpload reports whether a request pins the blocks that it stores.
