@@ -1,0 +1,264 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/mfs"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/ipfstest"
+	"github.com/underlay/underlay/test/testkit/lone"
+)
+
+// These tests use a real node and a real consensus with one voter. Package peer tests majorities
+// and the loss of a leader.
+
+// rig is the files of one peer.
+type rig struct {
+	*Files
+	t *testing.T
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newRig(t *testing.T) rig {
+	t.Helper()
+	t.Parallel()
+	host, state := lone.OpenHost(t, t.TempDir())
+	<-state.Ready(t.Context())
+	return open(t, Options{ID: host.ID(), Node: ipfstest.New(t), Consensus: state,
+		Sync: func(context.Context) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
+}
+
+func open(t *testing.T, o Options) rig {
+	t.Helper()
+	f, err := Open(o)
+	must(t, err)
+	t.Cleanup(func() { must(t, f.Close()) })
+	return rig{f, t}
+}
+
+// another returns a second peer with its own node, which exchanges blocks with the first.
+func (r rig) another() rig {
+	o := r.opts
+	o.Node = ipfstest.New(r.t)
+	other := open(r.t, o)
+	r.blocks.members.Admit(o.Node.Identity, "")
+	other.blocks.members.Admit(r.opts.Node.Identity, "")
+	must(r.t, ipfs.Join(r.t.Context(), o.Node,
+		peer.AddrInfo{ID: r.opts.Node.Identity, Addrs: r.opts.Node.PeerHost.Addrs()}))
+	return other
+}
+
+func leaf(content string) *merkledag.RawNode { return merkledag.NewRawNode([]byte(content)) }
+
+// stage runs an operation that adds a file, and returns its commit.
+func (r rig) stage(ctx context.Context, name, content string) func(context.Context) error {
+	r.t.Helper()
+	root, end, err := r.Begin(ctx)
+	must(r.t, err)
+	must(r.t, mfs.PutNode(root, "/"+name, leaf(content)))
+	return end()
+}
+
+func (r rig) put(ctx context.Context, name, content string) error {
+	r.t.Helper()
+	return r.stage(ctx, name, content)(ctx)
+}
+
+// expect checks the names in the root directory.
+func (r rig) expect(ctx context.Context, want string) {
+	r.t.Helper()
+	must(r.t, r.Sync(ctx))
+	root, release, err := r.Read(ctx, true)
+	must(r.t, err)
+	defer release()
+	names, err := root.GetDirectory().ListNames(ctx)
+	must(r.t, err)
+	if slices.Sort(names); strings.Join(names, " ") != want {
+		r.t.Errorf("the root has %q, want %q", names, want)
+	}
+}
+
+func (r rig) spares(content string) (spared bool) {
+	r.t.Helper()
+	must(r.t, r.Spare(r.t.Context(), func(c cid.Cid) error {
+		spared = spared || c == leaf(content).Cid()
+		return nil
+	}))
+	return spared
+}
+
+func (r rig) revision() uint64 {
+	now, err := r.system("").applied()
+	must(r.t, err)
+	return now.revision
+}
+
+// A change is protected from collections at once, and visible only after its commit. Waiting
+// changes share one commit.
+func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	first, second := r.stage(ctx, "a", "one"), r.stage(ctx, "b", "two")
+	r.expect(ctx, "")
+	if !r.spares("one") {
+		t.Error("a collection may remove the blocks of an uncommitted change")
+	}
+	must(t, first(ctx))
+	r.expect(ctx, "a b")
+	before := r.revision()
+	must(t, second(ctx))
+	_, end, err := r.Begin(ctx) // changes nothing
+	must(t, err)
+	must(t, end()(ctx))
+	if got := r.revision(); got != before {
+		t.Errorf("revision %d, want %d", got, before)
+	}
+}
+
+func TestConflictDiscardsTheChange(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	late := r.stage(ctx, "late", "one")
+	must(t, r.another().put(ctx, "early", "two"))
+	if err := late(ctx); !errors.Is(err, consensus.ErrConflict) {
+		t.Fatalf("commit on a replaced tree: %v, want a conflict", err)
+	}
+	must(t, r.put(ctx, "retried", "one"))
+	r.expect(ctx, "early retried")
+}
+
+// Neither a cancelled operation nor one whose blocks are not synced appears with a later change.
+func TestFailedChangeLeavesNothing(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	cancelled, cancel := context.WithCancel(ctx)
+	defer cancel()
+	root, end, err := r.Begin(cancelled)
+	must(t, err)
+	must(t, mfs.PutNode(root, "/cancelled", leaf("one")))
+	cancel()
+	if err := end()(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("cancelled operation: %v", err)
+	}
+	works, broken := r.opts.Sync, errors.New("broken disk")
+	r.opts.Sync = func(context.Context) error { return broken }
+	if err := r.put(ctx, "unsynced", "two"); !errors.Is(err, broken) {
+		t.Errorf("change on a broken disk: %v", err)
+	}
+	r.opts.Sync = works
+	must(t, r.put(ctx, "good", "three"))
+	r.expect(ctx, "good")
+}
+
+// A follower fetches the tree, and spares it across a restart until it has the next one.
+func TestFollowerHoldsTheTree(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	follower := r.another()
+	must(t, r.put(ctx, "a", "one"))
+	must(t, follower.fetchAll(ctx))
+	must(t, follower.CatchUp(ctx))
+	root, end, err := r.Begin(ctx)
+	must(t, err)
+	must(t, errors.Join(root.GetDirectory().Unlink("a"), end()(ctx)))
+
+	must(t, follower.Close())
+	follower = open(t, follower.opts)
+	if !follower.spares("one") {
+		t.Error("the held tree is not spared after a restart")
+	}
+	must(t, follower.fetchAll(ctx))
+	if follower.spares("one") {
+		t.Error("a removed file is still spared")
+	}
+}
+
+func TestUploadJoinsOtherChanges(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	root, commit, err := r.Join(ctx)
+	must(t, err)
+	must(t, r.put(ctx, "between", "one"))
+	must(t, mfs.PutNode(root, "/uploaded", leaf("two")))
+	if !r.spares("two") {
+		t.Error("a collection may remove the blocks of a running upload")
+	}
+	must(t, commit(ctx))
+	r.expect(ctx, "between uploaded")
+}
+
+func TestTenantsAndQuotas(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
+		MaxBytes: 1000})
+	must(t, r.put(ctx, "a", "shared"))
+	must(t, r.put(tenant, "a", "own"))
+	if err := r.put(tenant, "large", strings.Repeat("x", 1000)); err == nil {
+		t.Error("a tenant exceeds its quota")
+	}
+	must(t, r.put(tenant, "b", "fits"))
+	limited := consensus.WithOwner(ctx, consensus.Owner{Name: "bob", MaxBytes: 1000})
+	if err := r.put(limited, "c", "small"); !errors.As(err, new(overQuota)) {
+		t.Errorf("an account with a quota enlarges the shared files: %v", err)
+	}
+	r.expect(ctx, "a")
+	r.expect(tenant, "a b")
+
+	if n, err := r.HandOver(ctx, "ann", consensus.Owner{}); n != 2 || err != nil {
+		t.Errorf("handed over %d entries, %v, want 2", n, err)
+	}
+	r.expect(ctx, "a a-2 b")
+	r.expect(tenant, "")
+}
+
+// A peer confirms a list only if it has stored every block.
+func TestAcceptStoresOrRefuses(t *testing.T) {
+	r := newRig(t)
+	remote := leaf("remote")
+	must(t, r.another().blocks.Put(t.Context(), remote))
+	for content, c := range map[string]struct {
+		item holdItem
+		ok   bool
+	}{
+		"inline":  {holdItem{leaf("inline").Cid(), true, []byte("inline")}, true},
+		"remote":  {holdItem{cid: remote.Cid()}, true},
+		"damaged": {holdItem{leaf("damaged").Cid(), true, []byte("other")}, false},
+		"nowhere": {holdItem{cid: leaf("nowhere").Cid()}, false},
+	} {
+		var list bytes.Buffer
+		c.item.appendTo(&list)
+		w := httptest.NewRecorder()
+		r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, HoldPath+"?base=0", &list))
+		has, _ := r.blocks.Has(t.Context(), c.item.cid)
+		if (w.Code == http.StatusNoContent) != c.ok || has != c.ok || c.ok && !r.spares(content) {
+			t.Errorf("%s block: status %d, stored %t: %s", content, w.Code, has, w.Body)
+		}
+	}
+}
+
+// Earlier releases marked the root while a peer had unflushed changes.
+func TestRootOfAnEarlierRelease(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	must(t, r.put(ctx, "a", "one"))
+	root, err := r.Root()
+	must(t, err)
+	_, err = r.opts.Consensus.Commit(ctx, consensus.SetValueOp(treeKeys,
+		[]byte(`{"root":{"/":"`+root.String()+`"},"unflushed":"`+r.opts.ID.String()+`"}`)))
+	must(t, err)
+	must(t, r.put(ctx, "b", "two"))
+	r.expect(ctx, "a b")
+}
