@@ -49,7 +49,7 @@ func peerOptions(c config.Config, s sources, env environment, logger *slog.Logge
 		Public:         c.PublicNetwork,
 		Stays:          env.stays,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
-		ConfigureIPFS:  func(base *kuboconfig.Config) error { return config.MergeIPFS(base, c.IPFS) },
+		ConfigureIPFS:  func(base *kuboconfig.Config) error { return nodeSettings(c, base) },
 		CloseTimeout:   c.ShutdownTimeout / 2,
 		Version:        version(),
 		Logger:         logging.Named(logger, logging.Peer),

@@ -149,7 +149,7 @@ func nodeConfig(identity kuboconfig.Identity, public bool) (*kuboconfig.Config, 
 	conf.Datastore.Spec = datastoreSpec()
 	// A cache of keys would keep writes from repairing damaged blocks.
 	conf.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)
-	conf.Addresses.API = nil // package proxy serves the API
+	conf.Addresses.API = nil // the node serves neither; the caller may name its own listeners
 	conf.Addresses.Gateway = nil
 	conf.Discovery.MDNS.Enabled = false // the cluster connects the peers
 	if public {
