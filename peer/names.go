@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -34,7 +35,7 @@ func (p *Peer) openNames(context.Context) (err error) {
 	p.keys = keys.New(p.consensus, p.secrets)
 	p.names, err = names.New(names.Options{
 		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
-		Sites: p.opts.Sites.Domains.Sites,
+		Sites: p.opts.Sites.Domains.Sites, Nodes: p.nodeIDs,
 		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error {
 			return p.published.Follow(ctx, name, to, ops)
 		},
@@ -44,6 +45,17 @@ func (p *Peer) openNames(context.Context) (err error) {
 	}
 	p.connector = ipfs.NewConnector(p.Node(), p.pins, p.dir.IPFS())
 	return nil
+}
+
+// nodeIDs lists the IDs of the members' nodes, as far as this peer has met them.
+func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
+	nodes := []peer.ID{p.node.Identity}
+	for _, id := range p.consensus.Voters() {
+		if node := p.others.LastKnown(ctx, id).IPFS; node != "" {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // Sites configure published names, their domains and their certificates.
@@ -71,7 +83,7 @@ func (p *Peer) openPublished(context.Context) error {
 }
 
 func (p *Peer) nameDuties() []duty.Duty {
-	duties := append(p.published.Duties(), p.names.Republishing())
+	duties := append(p.published.Duties(), p.names.Republishing(), p.names.RecordingNodes())
 	if p.certs != nil {
 		duties = append(duties, p.certs.Duties()...)
 	}
@@ -124,6 +136,11 @@ func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypt
 		ring = ring.Renaming()
 	}
 	return ring.Keystore, ring.Self, nil
+}
+
+// MeansSelf reports whether a key's name is an alias of self, see [names.Names.MeansSelf].
+func (p *Peer) MeansSelf(ctx context.Context, key string) bool {
+	return p.names.MeansSelf(ctx, key)
 }
 
 // HandOverKeys gives the keys and names of an account to another one, and counts them.

@@ -42,6 +42,7 @@ const (
 	Name      = "name"       // published names with their versions
 	NameLog   = "name-log"   // the history of published names
 	NameOwner = "name-owner" // the owners of IPNS names
+	Node      = "node"       // IDs of nodes, which are aliases of the key called self
 	Object    = "object"     // objects and uploads in buckets
 	PSA       = "psa"        // requests of the pinning service
 	Public    = "public"     // nodes of the public network that members have met
@@ -70,6 +71,7 @@ func All() []Space {
 		{Name: Name, Urgent: true},
 		{Name: NameLog, Usual: true},
 		{Name: NameOwner},
+		{Name: Node, Usual: true},
 		{Name: Object},
 		{Name: PSA},
 		{Name: Public},

@@ -46,7 +46,8 @@ func newNames(t testing.TB, s shared) *Names {
 	node := ipfstest.New(t)
 	n, err := New(Options{
 		Node: node, Values: s.State, Keys: s.keys, Now: s.now,
-		Note: func(_ context.Context, err error) error { return err },
+		Nodes: func(context.Context) []peer.ID { return nil },
+		Note:  func(_ context.Context, err error) error { return err },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -28,6 +29,8 @@ type Options struct {
 	Values table.State      // contains the records
 	Keys   *keys.Keys       // the leader republishes with them
 	Now    func() time.Time // by the clocks of all members
+	// Nodes lists the IDs of the members' nodes.
+	Nodes func(context.Context) []peer.ID
 
 	// Sites is the domain whose subdomains are labels of published names; empty: there is none.
 	Sites string
@@ -45,6 +48,7 @@ type Names struct {
 	network  routing.ValueStore // the node's own routing, for published records
 	records  *records
 	keys     *keys.Keys
+	nodes    func(context.Context) []peer.ID
 	period   time.Duration // pause between two publications of a record
 	lifetime time.Duration // of a republished record
 }
@@ -55,7 +59,7 @@ func New(o Options) (*Names, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of names: %w", err)
 	}
-	n := &Names{node: nodecopy.Of(o.Node), network: o.Node.Routing, keys: o.Keys}
+	n := &Names{node: nodecopy.Of(o.Node), network: o.Node.Routing, keys: o.Keys, nodes: o.Nodes}
 	n.records = &records{values: o.Values, validator: o.Node.RecordValidator, now: o.Now,
 		note: o.Note, sites: o.Sites, follow: o.Follow}
 	if n.records.decoded, err = lru.New[string, table.Record[wire.Name]](decodedNames); err != nil {
@@ -89,8 +93,7 @@ func (n *Names) PublicNode() *core.IpfsNode {
 // Over returns a name system that resolves the cluster's names by its records, and other names by
 // wider.
 func (n *Names) Over(wider namesys.NameSystem) namesys.NameSystem {
-	return &system{records: n.records, keys: n.keys, wider: wider, routing: n.node.Routing,
-		network: n.network}
+	return &system{n, wider}
 }
 
 // widerNames is kubo's name system with its cache, for names of other publishers.

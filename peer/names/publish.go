@@ -39,7 +39,8 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 		if err != nil {
 			return s.records.note(ctx, err)
 		}
-		publisher := namesys.NewIPNSPublisher(splitStore{s.routing, s.network},
+		// The routing also finds records that others have published with the same key.
+		publisher := namesys.NewIPNSPublisher(splitStore{s.node.Routing, s.network},
 			&slot{records: s.records, name: name, claim: claim})
 		err = publisher.Publish(ctx, key, value, options...)
 		if !errors.Is(err, consensus.ErrConflict) {

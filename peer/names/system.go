@@ -8,21 +8,16 @@ import (
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
-	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/peer/keys"
 )
 
 // system resolves names of the cluster by its records, and publishes them. It resolves other names
 // with wider, one step at a time, because they may lead to a name of the cluster.
 type system struct {
-	keys    *keys.Keys
-	records *records
-	wider   namesys.NameSystem
-	routing routing.ValueStore // finds records that others have published with a key of the cluster
-	network routing.ValueStore // gets committed records
+	*Names
+	wider namesys.NameSystem
 }
 
 var _ namesys.NameSystem = (*system)(nil)
@@ -123,6 +118,13 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 	raw, ours, err := s.records.find(ctx, name)
 	if err != nil {
 		return namesys.AsyncResult{Err: err}, true
+	}
+	if raw == nil && s.isNode(ctx, name) {
+		if self, ok := s.publishedSelf(ctx); ok {
+			result.Path, result.Err = join(self.AsPath(), p)
+			result.TTL = namesys.DefaultResolverCacheTTL
+			return result, true
+		}
 	}
 	shown, preview, err := s.records.shownAt(ctx, name, p.Segments()[1])
 	switch {

@@ -19,6 +19,8 @@ type Keys interface {
 	// Keys returns the keystore with every change acknowledged before, and the key called self. With
 	// renames set, the store applies the steps of a rename as one change.
 	Keys(ctx context.Context, renames bool) (store keystore.Keystore, self crypto.PrivKey, err error)
+	// MeansSelf reports whether a key's name is an alias of self, such as the ID of a member's node.
+	MeansSelf(ctx context.Context, key string) bool
 }
 
 // withKeys runs commands that use keys on a copy of the node with the cluster's keys, and passes
@@ -43,11 +45,24 @@ func withKeys(k kubo, nodes nodes, keys Keys, next http.Handler) http.Handler {
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if usesKeys(r) {
-			keyed.ServeHTTP(w, r)
+			keyed.ServeHTTP(w, withoutAlias(keys, r))
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// withoutAlias replaces an alias of self in the option key.
+func withoutAlias(keys Keys, r *http.Request) *http.Request {
+	query := r.URL.Query()
+	for _, name := range []string{"key", "k"} {
+		if query.Has(name) && keys.MeansSelf(r.Context(), query.Get(name)) {
+			query[name][0] = "self"
+			r = r.Clone(r.Context())
+			r.URL.RawQuery = query.Encode()
+		}
+	}
+	return r
 }
 
 // keyRepo is a repository with another keystore.

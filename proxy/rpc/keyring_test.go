@@ -31,6 +31,8 @@ type memoryKeys struct {
 	renames bool  // argument of the last call of Keys
 }
 
+func (*memoryKeys) MeansSelf(context.Context, string) bool { return false }
+
 func newMemoryKeys(t testing.TB) *memoryKeys {
 	t.Helper()
 	self, _, err := crypto.GenerateEd25519Key(rand.Reader)

@@ -151,6 +151,15 @@ func TestPublishThroughTheBalancer(t *testing.T) {
 	cid := c.add(all, []byte("with the stock client"), "")
 	c.expectName(lastLine(IPFS(t, "--api", Multiaddr(all.API), "name", "publish", "-Q", "/ipfs/"+cid)),
 		cid, []byte("with the stock client"))
+	// As on a plain kubo, the ID of a node is the name of the key self.
+	for _, p := range c.Peers {
+		id := p.keyCommand(t, "id").Id
+		cid := c.add(all, []byte(id))
+		if got := all.keyCommand(t, "name/publish", cid, "key="+id).Name; got != names["self"] {
+			t.Errorf("the ID of %s publishes %s, want self", p.Name, got)
+		}
+		c.expectName(id, cid, []byte(id))
+	}
 }
 
 // Names survive a kill of the leader and of all peers. The new leader republishes them.

@@ -1,0 +1,73 @@
+package names
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ipfs/boxo/ipns"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// On a plain kubo, the ID that `ipfs id` shows is the name of the key self. Here each node has an
+// ID of its own, so all of them are aliases of the cluster's self.
+
+// knownNodes is followed by the ID of a node, as a name. The value is empty.
+const knownNodes = space.Node + "/"
+
+// isNode reports whether a name is the ID of a current or former member's node.
+func (n *Names) isNode(ctx context.Context, name ipns.Name) bool {
+	known, _ := n.records.here(ctx, knownNodes+name.String()) // on an error the members remain
+	return known.Revision != 0 || slices.Contains(n.nodes(ctx), name.Peer())
+}
+
+// publishedSelf returns the name of the key self, if the cluster has published it.
+func (n *Names) publishedSelf(ctx context.Context) (ipns.Name, bool) {
+	self, err := n.keys.Called(ctx, "self")
+	if err != nil || self.Private == nil {
+		return ipns.Name{}, false
+	}
+	record, _ := n.records.here(ctx, published+self.Name.String())
+	return self.Name, record.Data != nil
+}
+
+// MeansSelf reports whether the option key of a command is an alias of the cluster's self. An
+// imported key with the same ID takes precedence, and a tenant's self has no aliases.
+func (n *Names) MeansSelf(ctx context.Context, key string) bool {
+	name, err := ipns.NameFromString(key)
+	if who := consensus.OwnerOf(ctx); err != nil || who.Apart && who.Name != "" ||
+		!n.isNode(ctx, name) {
+		return false
+	}
+	all, err := n.keys.All(ctx)
+	return err == nil && all[name].Private == nil
+}
+
+// RecordingNodes returns the duty that stores the IDs of the members' nodes once self is published.
+// Links with these IDs then outlive their machines.
+func (n *Names) RecordingNodes() duty.Duty {
+	return duty.Duty{Name: "record the IDs of the nodes", Every: 5 * time.Second,
+		Do: func(ctx context.Context) (bool, error) {
+			if _, ok := n.publishedSelf(ctx); !ok {
+				return false, nil
+			}
+			for _, id := range n.nodes(ctx) {
+				if err := n.recordNode(ctx, id); err != nil {
+					return false, err
+				}
+			}
+			return false, nil
+		}}
+}
+
+func (n *Names) recordNode(ctx context.Context, id peer.ID) error {
+	known, err := n.records.here(ctx, knownNodes+ipns.NameFromPeer(id).String())
+	if err != nil || known.Revision != 0 {
+		return err
+	}
+	return n.records.commit(ctx, consensus.SetValueOp(known.Key, nil))
+}
