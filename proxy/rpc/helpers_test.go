@@ -171,13 +171,17 @@ func branch(t testing.TB, data string, children ...ipld.Node) *merkledag.ProtoNo
 }
 
 // newNode opens a real node without network, and returns the directory of its repository.
-func newNode(t testing.TB) (node *core.IpfsNode, dir string) {
+func newNode(t testing.TB, configure ...func(*kuboconfig.Config)) (node *core.IpfsNode,
+	dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "ipfs")
 	node, err := ipfs.Open(context.Background(), ipfs.Options{
 		Dir: dir, CloseTimeout: 10 * time.Second,
 		Configure: func(conf *kuboconfig.Config) error {
 			conf.Addresses.Swarm = []string{"/ip4/127.0.0.1/tcp/0"}
+			for _, change := range configure {
+				change(conf)
+			}
 			return nil
 		},
 	})

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"path/filepath"
 
 	"github.com/ipfs/boxo/blockservice"
 	cmds "github.com/ipfs/go-ipfs-cmds"
@@ -107,6 +108,9 @@ func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
 	own := nodecopy.Of(o.Node)
 	own.Pinning = pins
 	own.Blockstore = pausing{o.Node.Blockstore, o.Collect.Removed}
+	if o.Node.Filestore != nil {
+		own.Blockstore = copying{own.Blockstore, filepath.Dir(o.Repo)}
+	}
 	cluster := nodecopy.Of(own)
 	cluster.Blockstore = blocks
 	cluster.Blocks = blockservice.New(blocks, cluster.Exchange)

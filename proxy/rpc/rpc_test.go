@@ -60,17 +60,14 @@ func newRPCRigs(t testing.TB, n int) []*rpcRig {
 	return rigs
 }
 
-// joinRPC adds a peer to the network. configure changes kubo's configuration before the API starts.
+// joinRPC adds a peer to the network. configure changes kubo's configuration.
 func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapPinset,
 	configure ...func(*kuboconfig.Config)) *rpcRig {
 	t.Helper()
-	node, dir := newNode(t)
+	node, dir := newNode(t, configure...)
 	conf, err := node.Repo.Config()
 	if err != nil {
 		t.Fatal(err)
-	}
-	for _, change := range configure {
-		change(conf)
 	}
 	if pinset == nil {
 		pinset = newMapPinset(node.DAG)
@@ -103,7 +100,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	none := http.NotFoundHandler()
 	r.Serving = proxytest.Serve(t, l,
 		guard.Wrap(proxy.Handler(proxy.Parts{RPC: rpc.Clients, Pinning: none, Console: none, Debug: none,
-			Metrics: none, REST: none}), access.Private), time.Second)
+			Metrics: none, REST: none, WebUI: none}), access.Private), time.Second)
 	return r
 }
 

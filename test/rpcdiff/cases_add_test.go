@@ -202,9 +202,9 @@ func addPinCases() []testCase {
 				"below a file"),
 		}},
 		{"add nocopy", []step{
-			rpc("add", "nocopy=true").with(
-				form(file("f", "add nocopy", "Abspath", "/nonexistent/file"))).named("a file outside of the " +
-				"repository"),
+			rpc("add", "nocopy=true", "pin=false").with(
+				form(file("f", "add nocopy", "Abspath", "/nonexistent/file"))).named("a file elsewhere"),
+			rpc("repo/gc", "quiet=true").omit("body"), // removes the copy
 		}},
 	}
 }
