@@ -41,6 +41,7 @@ type Parts struct {
 	RPC     http.Handler // under /api/v0/
 	Pinning http.Handler // the pinning service, under /psa/
 	Console http.Handler // under /ui/
+	WebUI   http.Handler // under /webui/
 	Debug   http.Handler // profiles and diagnostics, under /debug/
 	Metrics http.Handler // under /metrics
 	REST    http.Handler // everywhere else
@@ -52,9 +53,15 @@ func Handler(p Parts) http.Handler {
 	mux.Handle("/api/v0/", p.RPC)
 	mux.Handle("/psa/", http.StripPrefix("/psa", p.Pinning))
 	mux.Handle("/ui/", p.Console)
+	mux.Handle("/webui/", p.WebUI)
 	mux.Handle("/debug/", p.Debug)
 	mux.Handle("/metrics", p.Metrics)
 	mux.Handle("/metrics/", p.Metrics)
+	mux.HandleFunc("/debug/metrics/prometheus", func(w http.ResponseWriter, r *http.Request) {
+		r = r.Clone(r.Context()) // kubo's path
+		r.URL.Path, r.URL.RawPath = "/metrics", ""
+		p.Metrics.ServeHTTP(w, r)
+	})
 	mux.Handle("/", p.REST)
 	return mux
 }

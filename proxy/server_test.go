@@ -18,12 +18,13 @@ func TestHandlerSharesThePort(t *testing.T) {
 	}
 	s := proxytest.Serve(t, proxytest.Listen(t), proxy.Handler(proxy.Parts{
 		RPC: named("rpc"), Pinning: named("psa"), Console: named("console"), Debug: named("debug"),
-		Metrics: named("metrics"), REST: named("rest"),
+		Metrics: named("metrics"), REST: named("rest"), WebUI: named("webui"),
 	}), time.Second)
 	for path, want := range map[string]string{
 		"/api/v0/id": "rpc", "/api/v0/": "rpc", "/": "rest", "/id": "rest", "/api/v1/id": "rest",
 		"/pins/api/v0/x": "rest",
 		"/psa/pins":      "psa", "/psa/": "psa", "/psapins": "rest", "/debug/pprof/": "debug",
+		"/webui/": "webui", "/debug/metrics/prometheus": "metrics",
 		"/ui/": "console", "/ui/pins": "console", "/uid": "rest",
 		"/metrics": "metrics", "/metrics/history": "metrics", "/metric": "rest", "/api/v0/metrics": "rpc",
 	} {

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/ipfs/boxo/blockservice"
+
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/health"
 	"github.com/underlay/underlay/internal/logging"
@@ -22,6 +24,7 @@ import (
 	"github.com/underlay/underlay/proxy/rest"
 	"github.com/underlay/underlay/proxy/rpc"
 	"github.com/underlay/underlay/proxy/unfinished"
+	"github.com/underlay/underlay/proxy/webui"
 )
 
 // apis are a peer's private APIs.
@@ -98,12 +101,23 @@ func withCredentials(cluster, credentials http.Handler) http.Handler {
 	return mux
 }
 
+// webUI serves IPFS WebUI, or redirects to the console without its content. A private cluster asks
+// only its members, and redirects at once.
+func webUI(conf config.Config, p *peer.Peer) http.Handler {
+	blocks := p.Node().Blocks
+	if !conf.PublicNetwork {
+		blocks = blockservice.New(p.Node().Blockstore, p.Held())
+	}
+	return webui.Handler(blocks, webui.Release(), console.Root)
+}
+
 // servers returns a server for each listener of the private APIs, with health checks for load
 // balancers.
 func (a apis) servers(conf config.Config, files accessFiles, p *peer.Peer, listeners *listenerSet,
 	door *entrance, env environment, logger *slog.Logger) (servers []func(context.Context) error) {
 	own := proxy.Handler(proxy.Parts{
 		RPC: a.rpc.Clients, Pinning: a.pinning.Handler(), Console: a.console,
+		WebUI:   webUI(conf, p),
 		Debug:   a.debugging(files, p, env),
 		Metrics: env.figures.Handler(logger), REST: a.rest,
 	})

@@ -78,7 +78,7 @@ func (i Identity) May(path string, need Scopes) bool {
 		return i.kubo.may(path)
 	}
 	if i.Kind == KindMetrics {
-		return path == metricsPath || path == historyPath
+		return path == metricsPath || path == historyPath || path == kuboMetricsPath
 	}
 	return i.Scopes.allows(need)
 }

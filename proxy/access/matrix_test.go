@@ -158,6 +158,7 @@ func matrixCalls() (calls []call) {
 		"GET /access/accounts", "PUT /access/accounts/{id}", "POST /access/accounts/{id}/give",
 		"GET /access/tenants", "PUT /access/tenants",
 		"GET /debug/pprof/{name}", "GET /debug/diag", "GET /metrics", "GET /metrics/history",
+		"GET /debug/metrics/prometheus", "GET /webui",
 		"GET /psa/pins", "POST /psa/pins", "GET /psa/pins/{id}", "POST /psa/pins/{id}",
 		"DELETE /psa/pins/{id}",
 		"POST /token", "POST /anything/else",

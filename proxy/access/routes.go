@@ -17,8 +17,9 @@ const apiPath = "/api/v0/"
 
 // Paths of a peer's metrics and their history.
 const (
-	metricsPath = "/metrics"
-	historyPath = "/metrics/history"
+	metricsPath     = "/metrics"
+	historyPath     = "/metrics/history"
+	kuboMetricsPath = "/debug/metrics/prometheus"
 )
 
 // endless reports whether a request may run for a very long time.

@@ -109,6 +109,7 @@ func routeTable() []rows {
 			GET /health/alerts
 			GET /health/bandwidth
 			GET /health/consensus
+			GET /debug/metrics/prometheus
 			GET /metrics
 			GET /metrics/history
 			GET /monitor/metrics
@@ -117,6 +118,9 @@ func routeTable() []rows {
 			GET /overview
 			GET /ui
 			GET /ui/{rest...}`},
+		{Row{Needs: Read, On: "nothing", Does: looks}, `
+			GET /webui
+			GET /webui/{rest...}`},
 		{Row{Needs: Read, On: "pins"}, `
 			GET /allocations
 			GET /allocations/{hash}
