@@ -15,6 +15,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -52,9 +54,9 @@ type Files struct {
 	opts   Options
 	blocks *store
 	trees  records.Table[treeRecord]
-	// kubos is the root that an earlier build has left under kubo's own key. Kubo does not start
-	// without it.
-	kubos cid.Cid
+	// kuboRoot is the root that an earlier release stored under kubo's own key. Kubo does not start
+	// without its block.
+	kuboRoot cid.Cid
 
 	ctx     context.Context // ends with Close
 	end     context.CancelFunc
@@ -63,21 +65,17 @@ type Files struct {
 	opening sync.Mutex
 	systems map[string]*system // by ID
 
-	hurry chan struct{} // has a token when a caller waits for held
-	late  chan struct{} // one token per spread that continues after a majority has the blocks
+	wake chan struct{} // has a token when a caller waits for the follower
+	late chan struct{} // one token per spread that continues after a majority has the blocks
 }
 
 var (
 	// ErrClosed reports a call during Close.
 	ErrClosed = errors.New("the files are closing")
 	// errSlow ends an operation that waits too long for missing blocks.
-	errSlow error = timedOut{errors.New("no peer sends the blocks that the operation needs")}
+	errSlow = httperr.With(http.StatusGatewayTimeout,
+		errors.New("no peer sends the blocks that the operation needs"))
 )
-
-type timedOut struct{ error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (timedOut) HTTPStatus() int { return http.StatusGatewayTimeout }
 
 // Open opens the files of a peer. Close must be called before the node closes.
 func Open(o Options) (*Files, error) {
@@ -88,11 +86,11 @@ func Open(o Options) (*Files, error) {
 	f := &Files{opts: o, systems: make(map[string]*system),
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
-		hurry: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
+		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
 		blocks: newStore(o.Node, members)}
 	if own, err := o.Node.FilesRoot.GetDirectory().GetNode(); err == nil &&
 		own.Cid() != unixfs.EmptyDirNode().Cid() {
-		f.kubos = own.Cid()
+		f.kuboRoot = own.Cid()
 	}
 	held, err := loadHeld(context.Background(), o.Node.Repo.Datastore())
 	if err != nil {
@@ -132,20 +130,13 @@ const (
 func (f *Files) Place(ctx context.Context) peer.ID {
 	ctx, cancel := context.WithTimeout(ctx, placeLimit)
 	defer cancel()
-	tick := time.NewTicker(placeRound)
-	defer tick.Stop()
 	for {
 		leader := f.opts.Consensus.Status().Leader
 		if leader == f.opts.ID || leader != "" && f.opts.Connected(leader) {
 			return leader
 		}
-		if len(f.opts.Consensus.Voters()) == 0 {
+		if len(f.opts.Consensus.Voters()) == 0 || !pause.For(ctx, placeRound) {
 			return f.opts.ID
-		}
-		select {
-		case <-ctx.Done():
-			return f.opts.ID
-		case <-tick.C:
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -212,7 +213,7 @@ func TestTenantsAndQuotas(t *testing.T) {
 	}
 	must(t, r.put(tenant, "b", "fits"))
 	limited := consensus.WithOwner(ctx, consensus.Owner{Name: "bob", MaxBytes: 1000})
-	if err := r.put(limited, "c", "small"); !errors.As(err, new(overQuota)) {
+	if err := r.put(limited, "c", "small"); !strings.Contains(fmt.Sprint(err), "over quota") {
 		t.Errorf("an account with a quota enlarges the shared files: %v", err)
 	}
 	r.expect(ctx, "a")

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
@@ -23,13 +25,8 @@ const (
 )
 
 // ErrBehind reports a peer that does not have the cluster's files yet.
-var ErrBehind error = behind{errors.New("this peer has not caught up with the cluster's files; " +
-	"try again later")}
-
-type behind struct{ error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (behind) HTTPStatus() int { return 503 }
+var ErrBehind = httperr.With(http.StatusServiceUnavailable,
+	errors.New("this peer has not caught up with the cluster's files; try again later"))
 
 // Serve fetches the trees from the other members after every change, until ctx ends.
 func (f *Files) Serve(ctx context.Context) error {
@@ -61,7 +58,7 @@ func (f *Files) pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-t.C:
 		return true
-	case <-f.hurry:
+	case <-f.wake:
 		return true
 	case <-ctx.Done():
 		return false
@@ -88,7 +85,7 @@ func (s *system) follow(ctx context.Context, now tree) error {
 }
 
 // errCollected reports that a collection has removed blocks of a tree before it was complete.
-var errCollected = errors.New("a collection has taken blocks that were just fetched")
+var errCollected = errors.New("a collection removed newly fetched blocks")
 
 // settle records that the tree is complete, if all its blocks are still here.
 func (s *system) settle(ctx context.Context, now tree, added []cid.Cid) error {
@@ -120,7 +117,7 @@ func (f *Files) CatchUp(ctx context.Context) error {
 func (s *system) catchUp(ctx context.Context, now tree) error {
 	for s.held.now().Revision < now.revision {
 		select {
-		case s.hurry <- struct{}{}:
+		case s.wake <- struct{}{}:
 		default:
 		}
 		if err := s.held.await(ctx, now.revision); err != nil {

@@ -7,16 +7,13 @@ import (
 	"sync"
 
 	"github.com/ipfs/boxo/mfs"
+
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // errReplaced reports that the tree was replaced during an upload into it.
-var errReplaced error = replaced{errors.New("the leader changed during the upload, so its " +
-	"content is not in the files; try again")}
-
-type replaced struct{ error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (replaced) HTTPStatus() int { return http.StatusServiceUnavailable }
+var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
+	"the leader changed during the upload, so its content is not in the files; try again"))
 
 // Join lets a long upload add nodes to root beside other changes of the tree. Each node is one
 // step. At the end the caller calls commit, which returns when all of them are acknowledged.

@@ -6,26 +6,16 @@ import (
 	"net/http"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
-// overQuota refuses to make the shared files larger. They belong to all and count for none. So an
-// owner with a quota can only rearrange them or make them smaller.
-type overQuota struct{ account consensus.Owner }
-
-// Error implements error.
-func (e overQuota) Error() string {
-	return fmt.Sprintf("over quota: %s may keep %d bytes (max_bytes); the files count for nobody, "+
-		"so it may not make them larger",
-		e.account.Name, e.account.MaxBytes)
-}
-
-// HTTPStatus is the status of the APIs' answer.
-func (overQuota) HTTPStatus() int { return http.StatusInsufficientStorage }
-
-// limited returns an error if the owner of ctx may not make its files larger at all.
+// limited returns an error if the owner of ctx may not enlarge its files at all. The shared files
+// count against no quota, so an owner with a quota can only rearrange or shrink them.
 func limited(ctx context.Context) error {
 	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && a.Files() == "" {
-		return overQuota{a}
+		return httperr.With(http.StatusInsufficientStorage, fmt.Errorf("over quota: %s may keep %d "+
+			"bytes (max_bytes); the files count for nobody, so it may not make them larger",
+			a.Name, a.MaxBytes))
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ import (
 // committed trees, and of the next ones. The caller holds the node's collection lock.
 func (f *Files) Spare(ctx context.Context, spare func(cid.Cid) error) error {
 	var roots, single []cid.Cid
-	if f.kubos.Defined() {
-		roots = append(roots, f.kubos)
+	if f.kuboRoot.Defined() {
+		roots = append(roots, f.kuboRoot)
 	}
 	err := f.each(func(s *system, now tree) error {
 		trees, blocks, err := s.alive(now)
@@ -42,8 +42,7 @@ func (f *Files) walk(ctx context.Context, roots []cid.Cid, visit func(cid.Cid) e
 	return ipfs.EachStored(ctx, f.blocks.here, roots, visit)
 }
 
-// alive returns the roots of all trees that count here, and single blocks that other peers have
-// sent.
+// alive returns the roots of all trees in use, and single blocks received from other peers.
 func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
 	root, single := s.held.all()
 	roots = append(roots, root, now.root)

@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/pause"
 )
 
 const (
@@ -33,12 +35,8 @@ const (
 )
 
 // ErrTooFew reports a change whose blocks did not reach a majority. It is not committed.
-var ErrTooFew error = tooFew{errors.New("too few peers could store the blocks of the change")}
-
-type tooFew struct{ error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (tooFew) HTTPStatus() int { return http.StatusServiceUnavailable }
+var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
+	errors.New("too few peers could store the blocks of the change"))
 
 // spread returns when the new blocks of next, compared with base, are on the disks of a majority.
 // It leaves out blocks that no member has.
@@ -104,7 +102,7 @@ func (s *system) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, nee
 	if need > 0 || left == 0 {
 		cancel()
 	} else {
-		s.letBeLate(cancel)
+		s.cancelLater(cancel)
 	}
 	if need > 0 {
 		return fmt.Errorf("%w: %w", ErrTooFew, errors.Join(failures...))
@@ -112,8 +110,8 @@ func (s *system) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, nee
 	return nil
 }
 
-// letBeLate cancels after a while, or at once if too many changes have late peers.
-func (s *system) letBeLate(cancel context.CancelFunc) {
+// cancelLater cancels after lateLimit, or at once if too many changes have late peers.
+func (s *system) cancelLater(cancel context.CancelFunc) {
 	select {
 	case s.late <- struct{}{}:
 	default:
@@ -123,12 +121,7 @@ func (s *system) letBeLate(cancel context.CancelFunc) {
 	s.running.Go(func() {
 		defer func() { <-s.late }()
 		defer cancel()
-		over := time.NewTimer(lateLimit)
-		defer over.Stop()
-		select {
-		case <-over.C:
-		case <-s.ctx.Done():
-		}
+		pause.For(s.ctx, lateLimit)
 	})
 }
 
@@ -152,21 +145,9 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 // sendHold sends a list to a peer, which stores and protects the blocks. It retries while the peer
 // may be restarting.
 func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
-	giveUp := time.NewTimer(reachLimit)
-	defer giveUp.Stop()
-	for {
+	for giveUp := time.Now().Add(reachLimit); ; {
 		err := s.sendHoldOnce(ctx, id, base, list)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		again := time.NewTimer(reachRound)
-		select {
-		case <-again.C:
-		case <-giveUp.C:
-			again.Stop()
-			return err
-		case <-ctx.Done():
-			again.Stop()
+		if err == nil || time.Now().After(giveUp) || !pause.For(ctx, reachRound) {
 			return err
 		}
 	}

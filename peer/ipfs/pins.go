@@ -19,18 +19,15 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
 
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
 // ErrNoProgress reports a fetch without a new block for too long.
-var ErrNoProgress error = noProgress{errors.New("no peer has sent a missing block")}
-
-type noProgress struct{ error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (noProgress) HTTPStatus() int { return http.StatusGatewayTimeout }
+var ErrNoProgress = httperr.With(http.StatusGatewayTimeout,
+	errors.New("no peer has sent a missing block"))
 
 const (
 	// stallTimeout bounds the time without a new block.

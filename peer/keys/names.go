@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // This file serves published names. It reads this peer's applied state, and checks no rights.
@@ -97,12 +98,6 @@ func Published(s records.State) records.Table[wire.Name] {
 		Codec: records.JSON[wire.Name](1)}
 }
 
-// inUse refuses to remove the key of a published name.
-type inUse struct{ error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (inUse) HTTPStatus() int { return http.StatusConflict }
-
 // checkUnused returns an error if a name with pinned versions needs a key.
 func (k *Keys) checkUnused(ctx context.Context, key crypto.PrivKey) error {
 	id, err := peer.IDFromPrivateKey(key)
@@ -113,6 +108,6 @@ func (k *Keys) checkUnused(ctx context.Context, key crypto.PrivKey) error {
 	if err != nil || name.Revision == 0 || name.Value.Plain {
 		return err
 	}
-	return inUse{fmt.Errorf("the published name %s needs this key; remove the name first with "+
-		"\"underlay names rm\"", name.Value.Label)}
+	return httperr.With(http.StatusConflict, fmt.Errorf("the published name %s needs this key; "+
+		"remove the name first with \"underlay names rm\"", name.Value.Label))
 }

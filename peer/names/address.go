@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	table "github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/keys"
 )
 
@@ -52,20 +53,11 @@ func (r *records) label(address string) string {
 	return address
 }
 
-// absent is the answer for an address without content.
-type absent struct {
-	error
-	status int
-}
-
-// HTTPStatus is the status of the answer.
-func (a absent) HTTPStatus() int { return a.status }
-
 var (
-	errGone error = absent{errors.New("the owner of this address has taken its content down"),
-		http.StatusGone}
-	errUnpublished error = absent{errors.New("nothing is published at this address"),
-		http.StatusNotFound}
+	errGone = httperr.With(http.StatusGone,
+		errors.New("the owner of this address has taken its content down"))
+	errUnpublished = httperr.With(http.StatusNotFound,
+		errors.New("nothing is published at this address"))
 )
 
 // lookUp returns the name behind the first segment of a path: an IPNS name, a label or a host name.

@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	table "github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // Keys of the records among the values of the cluster. Each is followed by the name in base 36.
@@ -29,15 +30,6 @@ const (
 // strangerPatience bounds the wait for the leader when this peer does not know a name. Then the
 // name counts as that of another publisher.
 const strangerPatience = 2 * time.Second
-
-// unavailable is an error that may pass. The same request may succeed on another peer, or here a
-// little later.
-type unavailable struct{ error }
-
-func (e unavailable) Unwrap() error { return e.error }
-
-// HTTPStatus is the status of the APIs' answer.
-func (unavailable) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 // records are the IPNS records of the cluster.
 type records struct {
@@ -56,7 +48,8 @@ func (r *records) find(ctx context.Context, name ipns.Name) (rec []byte, ours bo
 	if err := r.catchUp(ctx, name); ctx.Err() != nil {
 		return nil, false, ctx.Err()
 	} else if err != nil {
-		return nil, false, r.note(ctx, unavailable{fmt.Errorf("read record of a name: %w", err)})
+		return nil, false, r.note(ctx, httperr.With(http.StatusServiceUnavailable,
+			fmt.Errorf("read record of a name: %w", err)))
 	}
 	for _, place := range []string{published, stored} {
 		value, err := r.here(ctx, place+name.String())

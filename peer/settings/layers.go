@@ -3,9 +3,12 @@ package settings
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 
 	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // perPeer lists the settings that each peer has for itself.
@@ -110,6 +113,9 @@ func (l layers) ownChanges(tree Tree) ([]Change, error) {
 	return Diff(before, after), nil
 }
 
+// refusal marks a forbidden change, which has changed nothing.
+func refusal(err error) error { return httperr.With(http.StatusForbidden, err) }
+
 // refuse returns why a change is not allowed, or nil. asked is the requested configuration, and
 // next the one that the node would get.
 func (l layers) refuse(changes []Change, asked, next Tree) error {
@@ -120,16 +126,16 @@ func (l layers) refuse(changes []Change, asked, next Tree) error {
 			continue
 		}
 		if path, ok := touched(perPeer(), c.Path); ok {
-			return refusal{fmt.Errorf("%s is each peer's own and cannot be changed through the API; "+
-				"set it in the configuration of the peers", path)}
+			return refusal(fmt.Errorf("%s is each peer's own and cannot be changed through the API; "+
+				"set it in the configuration of the peers", path))
 		}
 		if path, ok := touched(l.firm(), c.Path); ok {
-			return refusal{fmt.Errorf("%s keeps the node out of the public network (public_network is "+
+			return refusal(fmt.Errorf("%s keeps the node out of the public network (public_network is "+
 				"false) and cannot be changed "+
-				"through the API; set it in the configuration of the peers", path)}
+				"through the API; set it in the configuration of the peers", path))
 		}
-		return refusal{fmt.Errorf("%s is set by this peer's own configuration (ipfs.%[1]s) and cannot "+
-			"be changed through the API", c.Path)}
+		return refusal(fmt.Errorf("%s is set by this peer's own configuration (ipfs.%[1]s) and cannot "+
+			"be changed through the API", c.Path))
 	}
 	return nil
 }

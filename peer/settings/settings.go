@@ -166,7 +166,7 @@ func (s *Settings) attempt(ctx context.Context,
 	over := s.local.over
 	next, err := s.local.layers.effective(over.with(changes))
 	if err != nil {
-		return false, refusal{fmt.Errorf("no node could start with this: %w", err)}
+		return false, refusal(fmt.Errorf("no node could start with this: %w", err))
 	}
 	if err := s.local.layers.refuse(changes, after, next); err != nil {
 		return false, err

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // RetryAfter is the header Retry-After of every 503, in seconds. An election takes about that long.
@@ -22,18 +23,8 @@ const RetryAfter = "1"
 // StreamError is the trailer for an error after the first byte of an answer.
 const StreamError = "X-Stream-Error"
 
-// known is an error with its HTTP status.
-type known struct {
-	status int
-	err    error
-}
-
-func (f *known) Error() string   { return f.err.Error() }
-func (f *known) Unwrap() error   { return f.err }
-func (f *known) HTTPStatus() int { return f.status }
-
 // With attaches an HTTP status to err without changing its text.
-func With(status int, err error) error { return &known{status, err} }
+func With(status int, err error) error { return httperr.With(status, err) }
 
 // Status maps an error to an HTTP status; nothing else does. An error in the chain with a method
 // HTTPStatus() int decides first, then the sentinels of consensus and of the libraries. Any other
