@@ -3,6 +3,7 @@ package rpc
 import (
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,6 +73,13 @@ func option(r *http.Request, name string) bool {
 	value := query.Get(name)
 	set, err := strconv.ParseBool(value)
 	return value == "" || err == nil && set
+}
+
+// withQuery returns a copy of the request with another query.
+func withQuery(r *http.Request, query url.Values) *http.Request {
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = query.Encode()
+	return r
 }
 
 // checkOptions refuses misspelled options, which kubo ignores: with cid_version=1 it would add a

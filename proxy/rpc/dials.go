@@ -59,7 +59,5 @@ func resolveArguments(rule reach.Rule, resolver reach.Resolver,
 		return nil, errors.New("the name of the address resolves to nothing")
 	}
 	query["arg"] = args
-	r = r.Clone(r.Context())
-	r.URL.RawQuery = query.Encode()
-	return r, nil
+	return withQuery(r, query), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/ipfs/kubo/core/coreapi"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // maxConflicts limits the attempts of a change that conflicts with changes by other peers.
@@ -24,8 +26,8 @@ const maxConflicts = 10
 // change runs an operation on the files and answers when its change is acknowledged. After a
 // conflict it runs the operation again on the new tree.
 func (a *filesAPI) change(w http.ResponseWriter, r *http.Request) {
-	body := &replayBody{from: r.Body}
-	defer body.free()
+	body := &replayBody{Reader: r.Body}
+	defer body.copy.Close()
 	for attempt := 1; ; attempt++ {
 		answer, err := a.attempt(r, body)
 		switch {
@@ -47,7 +49,7 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
 	again := flushed(r)
 	if r.Body != http.NoBody { // kubo treats that value as no input
-		again.Body = body
+		again.Body = io.NopCloser(body)
 	}
 	command := a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		if err := body.rewind(); err != nil {
@@ -77,18 +79,36 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	return answer, commit(r.Context())
 }
 
+// replayBody is a request body that can be read again.
+type replayBody struct {
+	io.Reader
+	copy   upload.Backlog
+	copied bool
+	err    error // of the copy
+}
+
+// rewind goes back to the beginning of the body. The first call receives all of it.
+func (b *replayBody) rewind() error {
+	if !b.copied {
+		b.copied = true
+		_, b.err = io.Copy(&b.copy, b.Reader)
+	}
+	b.Reader = b.copy.Reader()
+	return b.err
+}
+
 // flushed returns a copy of the request with flush=true in place of flush=false. Every change is
 // committed anyway, and kubo would refuse more than 256 unflushed ones in a row.
 func flushed(r *http.Request) *http.Request {
-	r, query := r.Clone(r.Context()), r.URL.Query()
+	query := r.URL.Query()
 	for _, name := range []string{"flush", "f"} {
 		flush, err := strconv.ParseBool(query.Get(name))
 		if err == nil && !flush && traitsOf(commandOf(r)).flush {
 			query[name][0] = "true"
-			r.URL.RawQuery = query.Encode()
+			return withQuery(r, query)
 		}
 	}
-	return r
+	return r.Clone(r.Context())
 }
 
 // lockedStore is the blockstore of a command between Begin and its end, which hold the pin lock. If

@@ -114,9 +114,9 @@ func (f *fakeFiles) commit(context.Context) (err error) {
 	return err
 }
 
-// After a conflict the change is repeated with its whole body, even if that exceeds bodyMemory.
+// After a conflict the change is repeated with its whole body, from memory or from a file.
 func TestFilesChangeAgainAfterConflict(t *testing.T) {
-	for name, size := range map[string]int{"small": 10, "large": bodyMemory + 10} {
+	for name, size := range map[string]int{"small": 10, "large": 1 << 20} {
 		t.Run(name, func(t *testing.T) {
 			r := newRPCRig(t)
 			r.files.begins = []error{consensus.ErrConflict}

@@ -58,8 +58,7 @@ func withoutAlias(keys Keys, r *http.Request) *http.Request {
 	for _, name := range []string{"key", "k"} {
 		if query.Has(name) && keys.MeansSelf(r.Context(), query.Get(name)) {
 			query[name][0] = "self"
-			r = r.Clone(r.Context())
-			r.URL.RawQuery = query.Encode()
+			return withQuery(r, query)
 		}
 	}
 	return r

@@ -105,11 +105,9 @@ func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording
 	if commandOf(r) != applyProfile || done.failed() {
 		return done
 	}
-	dry := again()
-	query := dry.URL.Query()
+	query := r.URL.Query()
 	query.Set("dry-run", "true")
-	dry.URL.RawQuery = query.Encode()
-	return record(s.own, dry)
+	return record(s.own, withQuery(again(), query))
 }
 
 // newSync returns the question that a peer answers when it has the newest settings. Peers that miss

@@ -7,10 +7,10 @@ import (
 	"os"
 )
 
-// backlogMemory is the part of an answer that is kept in memory. The rest goes to a file.
+// backlogMemory is the part that is kept in memory. The rest goes to a file.
 const backlogMemory = 256 << 10
 
-// Backlog is a buffer for answers of any length. It uses memory first, and then an unnamed
+// Backlog is a buffer for bodies of any length. It uses memory first, and then an unnamed
 // temporary file.
 type Backlog struct {
 	memory bytes.Buffer
@@ -21,13 +21,13 @@ type Backlog struct {
 // Write implements io.Writer.
 func (s *Backlog) Write(p []byte) (int, error) {
 	if s.file == nil && s.memory.Len()+len(p) > backlogMemory {
-		file, err := os.CreateTemp("", "underlay-answer-")
+		file, err := os.CreateTemp("", "underlay-body-")
 		if err != nil {
-			return 0, fmt.Errorf("buffer the answer: %w", err)
+			return 0, fmt.Errorf("buffer in a temporary file: %w", err)
 		}
 		s.file = file
 		if err := os.Remove(file.Name()); err != nil {
-			return 0, fmt.Errorf("buffer the answer: %w", err)
+			return 0, fmt.Errorf("buffer in a temporary file: %w", err)
 		}
 	}
 	var n int
@@ -44,17 +44,18 @@ func (s *Backlog) Write(p []byte) (int, error) {
 // Size returns the number of bytes.
 func (s *Backlog) Size() int64 { return s.size }
 
+// Reader returns a new reader of everything written so far.
+func (s *Backlog) Reader() io.Reader {
+	memory := bytes.NewReader(s.memory.Bytes())
+	if s.file == nil {
+		return memory
+	}
+	return io.MultiReader(memory, io.NewSectionReader(s.file, 0, s.size-memory.Size()))
+}
+
 // WriteTo implements io.WriterTo.
 func (s *Backlog) WriteTo(w io.Writer) (int64, error) {
-	n, err := s.memory.WriteTo(w)
-	if err != nil || s.file == nil {
-		return n, err
-	}
-	if _, err := s.file.Seek(0, io.SeekStart); err != nil {
-		return n, err
-	}
-	m, err := io.Copy(w, s.file)
-	return n + m, err
+	return io.Copy(w, s.Reader())
 }
 
 // Close closes the file.
