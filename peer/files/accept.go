@@ -20,9 +20,9 @@ import (
 // maxListBytes bounds a list. It is enough for some hundred thousand blocks.
 const maxListBytes = 64 << 20
 
-// ServeHTTP stores the blocks of a list that a member sends to HoldPath. It answers with success
-// when they are on this peer's disk. They stay there until this peer holds the tree that needs
-// them, or that tree is obsolete.
+// ServeHTTP stores the blocks of a list that a member sends to HoldPath. It reports success once
+// they are on this peer's disk. They stay there until this peer holds the tree that needs them, or
+// that tree is obsolete.
 func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	text := r.URL.Query().Get("base")
 	id := strings.TrimLeft(text, "0123456789")

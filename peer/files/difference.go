@@ -21,10 +21,10 @@ const (
 // scope.
 type linksOf func(context.Context, cid.Cid) ([]cid.Cid, error)
 
-// difference finds the blocks that the DAG below one root has and the DAG below another lacks. It
-// reads both from the top, level by level, and skips common parts. So the cost depends on the
-// difference, not on the size. It also recognises moved content, unless very much was removed. Then
-// the result may have more blocks than necessary.
+// difference finds the blocks of a new DAG that an old DAG lacks. It reads both from the top, level
+// by level, and skips common parts, so the cost depends on the difference, not on the size. It also
+// recognises moved content, except after a very large removal; the result may then have extra
+// blocks.
 type difference struct {
 	old, new linksOf
 

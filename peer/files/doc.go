@@ -2,9 +2,9 @@
 // directories, which kubo's files commands read and change. Each tenant has its own (system.go).
 //
 // Promise: the root of the tree is a replicated value with compare-and-swap. A change is a whole
-// operation. Its blocks are on the disks of a majority before the new root is committed, and only
-// then it is acknowledged. So the loss of any peer, the leader included, loses no acknowledged
-// change. Every peer then fetches the tree from the others, and garbage collections spare it.
+// operation. Its blocks are on the disks of a majority before the new root is committed, and the
+// acknowledgement follows the commit. An acknowledged change survives the loss of any minority of
+// the peers. Every peer then fetches the tree from the others, and garbage collections spare it.
 //
 // Not promised: the content of a link that files cp makes may be on no peer.
 //

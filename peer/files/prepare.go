@@ -11,7 +11,7 @@ import (
 const prepareBlocks = 64
 
 // Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the
-// same, and reports the failure if that is impossible. So a failure here only costs time.
+// same, and reports any failure, so a failure here only costs time.
 func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
 	s := f.of(ctx)
 	s.mu.Lock()

@@ -40,7 +40,7 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 	if err != nil {
 		return nil, nil, err
 	}
-	// A cancelled reader may still wait for a block and lock the directory. So later readers get a
+	// A cancelled reader may still wait for a block and lock the directory, so later readers get a
 	// new view.
 	gone := context.AfterFunc(ctx, func() {
 		s.forget(v)

@@ -54,7 +54,7 @@ func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	return out, nil
 }
 
-// linksAnywhere is links for a block that may have to be fetched from a member. The error fulfils
+// linksAnywhere is links for a block that may have to be fetched from a member. The error satisfies
 // ipld.IsNotFound when quorum members, this one included, lack the block. It is errUnsure when
 // another peer may have it.
 func (s *store) linksAnywhere(ctx context.Context, source *swap.Source, quorum int,

@@ -57,8 +57,8 @@ func (f *Files) opened() []*system {
 	return slices.Collect(maps.Values(f.systems))
 }
 
-// each calls do with every system that is committed or known here, and its applied tree. A failure
-// of one does not keep it from the others.
+// each calls do with every system that is committed or known here, and its applied tree. It
+// continues after a failure.
 func (f *Files) each(do func(*system, tree) error) error {
 	stored, faults, err := f.trees.All(consensus.WithStale(f.ctx))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
-// HoldPath is where a peer is told which blocks to hold. The body is a list of items:
+// HoldPath is the path of requests to hold blocks. The body is a list of items:
 //
 //	uvarint length of the CID, CID, uvarint 0; or, with the content: uvarint length+1, content
 //

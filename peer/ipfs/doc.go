@@ -2,8 +2,8 @@
 // a connector with the types of IPFS Cluster.
 //
 // Promise: opening is idempotent. The blocks of a pin are on the disk before the pin is made. Each
-// start makes the node's configuration anew from the defaults and the user's settings, and keeps
-// only its identity.
+// start rebuilds the node's configuration from the defaults and the user's settings, and keeps only
+// its identity.
 //
 // Start reading at node.go, then pins.go. parts.go lists the parts of kubo that are replaced.
 // Package blocks stores the blocks, and package swap exchanges them with the nodes of other

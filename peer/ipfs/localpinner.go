@@ -16,14 +16,15 @@ import (
 )
 
 // localPinner replaces kubo's pinner. Garbage collection and announcements read the node's pins
-// from it. The pinset is the durable record of all pins. So the local table only records which of
+// from it. The pinset is the durable record of all pins, so the local table only records which of
 // them are here, and a change needs no sync. Two rules make that safe:
 //
 // First, a pin enters the table when all its blocks are on the disk, and the table is synced before
-// a collection. So a power cut can only bring back pins whose blocks have not been collected.
+// a collection. A power cut can therefore only bring back pins whose blocks have not been
+// collected.
 //
-// Second, a power cut may remove pins from the table that the pinset still wants. So no collection
-// runs before the table was compared with the pinset, see Pins.CollectOnlyIf.
+// Second, a power cut may remove pins from the table that the pinset still wants. No collection
+// runs until the table has been compared with the pinset, see Pins.CollectOnlyIf.
 type localPinner struct {
 	pinview.View
 	table *pinTable

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// generationLocks records the generation in which each upload and pin took the pin lock. So space
-// can be freed while they run: the blocks that they have used since then stay.
+// generationLocks records the generation in which each upload and pin took the pin lock. Space can
+// then be freed while they run, because blocks used since that generation stay.
 type generationLocks struct {
 	blockstore.GCBlockstore
 	store *blocks.Store

@@ -112,7 +112,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 }
 
 // dropEarlyConnections closes the connections that arrived during the start. The node listens
-// before bitswap runs, and bitswap never learns of earlier connections. So the node could not fetch
+// before bitswap runs, and bitswap never learns of earlier connections, so the node could not fetch
 // from these peers.
 func dropEarlyConnections(node *core.IpfsNode) {
 	for _, conn := range node.PeerHost.Network().Conns() {

@@ -161,8 +161,8 @@ func nodeConfig(identity kuboconfig.Identity, public bool) (*kuboconfig.Config, 
 }
 
 // volumeSize returns the size of the file system with the repository's blocks, in the form of
-// kubo's StorageMax. So the node may use all of it. With kubo's default of 10 GB no more pins would
-// be placed here.
+// kubo's StorageMax, so that the node may use all of it. With kubo's default of 10 GB no more pins
+// would be placed here.
 func volumeSize(repo string) (string, error) {
 	volume, err := disk.Measure(filepath.Join(repo, blocks.Dir))
 	if errors.Is(err, fs.ErrNotExist) { // the first start

@@ -34,7 +34,7 @@ func SetConfig(r repo.Repo, dir string, tree map[string]any) error {
 		return fmt.Errorf("write configuration of the node: %w", err)
 	}
 	// The repository reads its file only when it sets a key. Then it also writes the file, without a
-	// sync. So the file is written again below.
+	// sync, so the file is written again below.
 	if err := r.SetConfigKey("Datastore", tree["Datastore"]); err != nil {
 		return fmt.Errorf("reload configuration of the node: %w", err)
 	}

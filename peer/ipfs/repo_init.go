@@ -12,8 +12,8 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 )
 
-// initRepo creates the repository in dir atomically. Kubo does not sync the files that it creates.
-// So a power cut soon after the first start could leave empty files, and a node without an
+// initRepo creates the repository in dir atomically. Kubo does not sync the files that it creates,
+// so a power cut soon after the first start could leave empty files, and a node without an
 // identity.
 func initRepo(dir string, tree map[string]any) error {
 	conf, err := kuboconfig.FromMap(tree)

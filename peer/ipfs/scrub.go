@@ -46,14 +46,14 @@ type Verification struct {
 
 // Verify reads all blocks from the disk. With repair it then waits until the damaged ones are
 // fetched from other nodes, or no more arrive.
-func (k *Keeper) Verify(ctx context.Context, repair bool, tell func(Verification)) error {
+func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verification)) error {
 	if k.store == nil {
 		return ErrNoStore
 	}
 	var last packs.Progress
 	report := func() int64 {
 		missing := k.store.Stats().Missing
-		tell(Verification{last, missing})
+		progress(Verification{last, missing})
 		return missing
 	}
 	asFastAsPossible := func(ctx context.Context, _ int) error { return ctx.Err() }

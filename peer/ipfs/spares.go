@@ -6,9 +6,8 @@ import (
 	"strconv"
 )
 
-// spares is the number of empty files in a repository whose inodes are for opening it. Kubo then
-// creates a lock and a file that tests whether it can write. So a peer also starts on a disk that
-// has no free inodes.
+// spares is the number of empty files that reserve inodes for opening the repository. Kubo needs
+// them for its lock and its write test. With them a peer starts on a disk without free inodes.
 const spares = 2
 
 func spareFile(repo string, i int) string {

@@ -31,7 +31,7 @@ func (e *NotOwnerError) Error() string {
 		"administrator", e.Owner)
 }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus is the status of the response.
 func (*NotOwnerError) HTTPStatus() int { return http.StatusForbidden }
 
 // Owner returns the owner of a name, by this peer's applied state.

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// A tenant's key NAME is stored as ACCOUNT/NAME among all others. So administrators can use it, and
+// A tenant's key NAME is stored as ACCOUNT/NAME among all others, so administrators can use it, and
 // leaders of an earlier release republish its name.
 
 const selfName = "self"

@@ -78,7 +78,7 @@ func (n *Names) republish(ctx context.Context) error {
 			}
 			// On a conflict the record is newer, so nothing is left to do.
 			if err != nil && !errors.Is(err, consensus.ErrConflict) {
-				errs = append(errs, fmt.Errorf("publish %s anew: %w", value.Key, err))
+				errs = append(errs, fmt.Errorf("republish %s: %w", value.Key, err))
 			}
 		}
 	}

@@ -17,7 +17,7 @@ type router struct {
 	records *records
 }
 
-// nameOf returns the name that a key of a value store stands for.
+// nameOf returns the name in a key of a value store.
 func nameOf(key string) (ipns.Name, bool) {
 	if !strings.HasPrefix(key, ipns.NamespacePrefix) {
 		return ipns.Name{}, false

@@ -9,7 +9,7 @@
 // the node starts.
 //
 // Only the differences are replicated, one value for each leaf of kubo's configuration file (see
-// [Diff]). So each peer keeps its own values elsewhere. A node's configuration has four layers,
+// [Diff]), so each peer keeps its own values elsewhere. A node's configuration has four layers,
 // each over the one before: the defaults, the replicated settings, the settings of each peer (see
 // [Layers]) and the operator's own configuration.
 //

@@ -37,8 +37,8 @@ type layers struct {
 	base Tree // the default
 }
 
-// firm lists the paths that the API cannot change on this peer.
-func (l layers) firm() []Path {
+// locked lists the paths that the API cannot change on this peer.
+func (l layers) locked() []Path {
 	if l.public {
 		return perPeer()
 	}
@@ -50,7 +50,7 @@ func (l layers) firm() []Path {
 // says why a node could not start with it.
 func (l layers) effective(over overlay) (Tree, error) {
 	tree := Apply(l.base, over.changes)
-	tree = Apply(tree, carry(tree, l.base, l.firm()))
+	tree = Apply(tree, carry(tree, l.base, l.locked()))
 	own, err := l.ownChanges(tree)
 	if err != nil {
 		return nil, err
@@ -59,9 +59,9 @@ func (l layers) effective(over overlay) (Tree, error) {
 	return tree, l.check(tree)
 }
 
-// errCasing reports a setting that stands twice in the file, in different casing. Kubo ignores the
+// errCasing reports a setting that appears twice in the file, in different casing. Kubo ignores the
 // casing.
-var errCasing = errors.New("a setting stands there twice, in different casing")
+var errCasing = errors.New("a setting appears twice, in different casing")
 
 // check finds names whose casing differs from kubo's, because with them the tree and its layers
 // disagree.
@@ -81,9 +81,9 @@ func (l layers) check(tree Tree) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range l.firm() {
-		stands, _ := lookup(tree, path)
-		if is, _ := lookup(read, path); !reflect.DeepEqual(is, stands) {
+	for _, path := range l.locked() {
+		written, _ := lookup(tree, path)
+		if parsed, _ := lookup(read, path); !reflect.DeepEqual(parsed, written) {
 			return fmt.Errorf("%s: %w", path, errCasing)
 		}
 	}
@@ -129,7 +129,7 @@ func (l layers) refuse(changes []Change, asked, next Tree) error {
 			return refusal(fmt.Errorf("%s is each peer's own and cannot be changed through the API; "+
 				"set it in the configuration of the peers", path))
 		}
-		if path, ok := touched(l.firm(), c.Path); ok {
+		if path, ok := touched(l.locked(), c.Path); ok {
 			return refusal(fmt.Errorf("%s keeps the node out of the public network (public_network is "+
 				"false) and cannot be changed "+
 				"through the API; set it in the configuration of the peers", path))

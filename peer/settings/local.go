@@ -14,6 +14,9 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
+const msgConflict = "ignoring the settings made through the API: they conflict with this peer's " +
+	"configuration"
+
 // LocalOptions configure a peer's own part.
 type LocalOptions struct {
 	// File is where the peer keeps the current settings, sealed.
@@ -54,7 +57,7 @@ func OpenLocal(o LocalOptions) *Local {
 		err = json.Unmarshal(raw, &content)
 	}
 	if err != nil {
-		o.Logger.Error("settings made through the API are in force only after they came from the cluster",
+		o.Logger.Error("cannot read the saved settings; they will be fetched from the cluster",
 			"file", o.File, "error", err)
 		return l
 	}
@@ -66,7 +69,7 @@ func OpenLocal(o LocalOptions) *Local {
 func (l *Local) read(values []consensus.Value) overlay {
 	over, err := open(values, l.o.Sealer)
 	if err != nil {
-		l.o.Logger.Error("settings made through the API are left out", "error", err)
+		l.o.Logger.Error("ignoring unreadable settings made through the API", "error", err)
 	}
 	return over
 }
@@ -84,8 +87,7 @@ func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
 		return nil, fmt.Errorf("apply the ipfs settings: %w", err)
 	}
 	if l.tree, err = l.layers.effective(l.over); err != nil {
-		l.o.Logger.Error("settings made through the API are left out: they do not go with this peer's "+
-			"configuration", "error", err)
+		l.o.Logger.Error(msgConflict, "error", err)
 		l.tree = plain
 	}
 	return l.tree, nil
@@ -95,7 +97,7 @@ func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
 func (l *Local) save(values []consensus.Value) error {
 	raw, err := json.Marshal(stored{values})
 	if err != nil {
-		return fmt.Errorf("encode the settings in force: %w", err)
+		return fmt.Errorf("encode the current settings: %w", err)
 	}
 	return l.o.Write(l.o.File, raw)
 }

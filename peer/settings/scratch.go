@@ -20,8 +20,8 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 )
 
-// standIns are the settings that a scratch repository has its own values of: a store in memory, and
-// a fixed identity. Kubo needs an ID and a key that match.
+// standIns replace settings in a scratch repository: a store in memory, and a fixed identity. Kubo
+// needs an ID and a key that match.
 func standIns() []Change {
 	id, key := nobody()
 	return []Change{
@@ -89,7 +89,7 @@ func result(r repo.Repo, file string) (Tree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read configuration of scratch repository: %w", err)
 	}
-	works, err := kuboconfig.ToMap(conf)
+	inMemory, err := kuboconfig.ToMap(conf)
 	if err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func result(r repo.Repo, file string) (Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	stands, err := kuboconfig.ToMap(written)
+	onDisk, err := kuboconfig.ToMap(written)
 	if err != nil {
 		return nil, err
 	}
-	return Apply(tree, Diff(stands, works)), nil
+	return Apply(tree, Diff(onDisk, inMemory)), nil
 }

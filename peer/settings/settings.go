@@ -89,15 +89,14 @@ func (s *Settings) refresh(ctx context.Context) error {
 	}
 	tree, err := s.local.layers.effective(over)
 	if err != nil {
-		s.local.o.Logger.Error("settings made through the API are not in force: they do not go with "+
-			"this peer's configuration", "error", err)
+		s.local.o.Logger.Error(msgConflict, "error", err)
 		tree = s.local.tree
 	}
 	if err := s.local.save(values); err != nil {
-		return fmt.Errorf("put settings into force: %w", err)
+		return fmt.Errorf("apply settings: %w", err)
 	}
 	if err := s.o.Write(tree); err != nil {
-		return fmt.Errorf("put settings into force: %w", err)
+		return fmt.Errorf("apply settings: %w", err)
 	}
 	s.local.over, s.local.tree = over, tree
 	s.revision.Store(over.revision)
@@ -175,7 +174,7 @@ func (s *Settings) attempt(ctx context.Context,
 		return false, err
 	}
 	if err := s.refresh(consensus.WithStale(ctx)); err != nil { // the commit is applied here
-		return true, fmt.Errorf("committed, but not yet in force on this peer: %w", err)
+		return true, fmt.Errorf("committed, but not yet applied on this peer: %w", err)
 	}
 	return true, nil
 }

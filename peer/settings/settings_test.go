@@ -199,7 +199,7 @@ func TestPrivateNodeStaysPrivate(t *testing.T) {
 		"out of the public network"} {
 		l.public = public
 		next := Apply(base, Diff(base, asked))
-		next = Apply(next, carry(next, l.base, l.firm()))
+		next = Apply(next, carry(next, l.base, l.locked()))
 		if err := l.refuse(Diff(base, asked), asked, next); !strings.HasPrefix(fmt.Sprint(err), want) {
 			t.Errorf("public %v: %v", public, err)
 		}

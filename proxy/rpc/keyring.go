@@ -73,7 +73,7 @@ type keyRepo struct {
 // Keystore implements repo.Repo.
 func (r keyRepo) Keystore() keystore.Keystore { return r.keys }
 
-// notingKeystore records cluster errors for the answer.
+// notingKeystore records cluster errors for the response status.
 type notingKeystore struct {
 	keystore.Keystore
 	ctx context.Context // of the request

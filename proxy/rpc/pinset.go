@@ -89,7 +89,7 @@ func toPinned(p api.Pin) pin.Pinned {
 }
 
 // requirePinset fails commands that report an error for each argument while the pinset is
-// unavailable. So the client gets a 503 and can retry the request.
+// unavailable, so that the client gets a 503 and can retry the request.
 func requirePinset(pinset Pinset, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if traitsOf(commandOf(r)).items {

@@ -6,7 +6,7 @@ import (
 )
 
 // Relay sends an answer while its request is still being read. A client may send everything before
-// it reads, so a write never waits for the client: what it does not take yet is kept in a Backlog.
+// it reads, so a write never waits for the client: unread output is kept in a Backlog.
 type Relay struct {
 	http.ResponseWriter
 	begun bool
