@@ -154,7 +154,7 @@ func TestPublishThroughTheBalancer(t *testing.T) {
 	// As on a plain kubo, the ID of a node is the name of the key self.
 	for _, p := range c.Peers {
 		id := p.keyCommand(t, "id").Id
-		cid := c.add(all, []byte(id))
+		cid := c.add(all, []byte(id), "cid-version=1")
 		if got := all.keyCommand(t, "name/publish", cid, "key="+id).Name; got != names["self"] {
 			t.Errorf("the ID of %s publishes %s, want self", p.Name, got)
 		}
