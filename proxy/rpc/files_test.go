@@ -185,6 +185,21 @@ func TestFilesRefuseForeignSites(t *testing.T) {
 	}
 }
 
+// A page such as IPFS WebUI changes the files through its own peer, although the leader's API has
+// another port. Pages on other ports are refused.
+func TestFilesFromAPageOfAFollower(t *testing.T) {
+	rigs := newRPCRigs(t, 2)
+	rigs[0].files.leader = rigs[1].self.ID()
+	for origin, want := range map[string]int{rigs[0].URL: http.StatusOK,
+		"http://127.0.0.1:1": http.StatusForbidden} {
+		reply := proxytest.Ask(t, http.MethodPost, rigs[0].Command("files/mkdir", []string{"/d"}), nil,
+			"Origin", origin, "Referer", origin+"/webui/", "User-Agent", "Mozilla/5.0")
+		if reply.StatusCode != want {
+			t.Errorf("page of %s: status %d, want %d", origin, reply.StatusCode, want)
+		}
+	}
+}
+
 // Changes go to the leader, whatever peer the request names. A read goes to the peer that it names,
 // or else stays here.
 func TestFilesArePlaced(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/ipfs/kubo/commands"
 	"github.com/ipfs/kubo/core"
@@ -78,6 +79,28 @@ func (k kubo) context(node func() (*core.IpfsNode, error)) commands.Context {
 }
 
 func (k kubo) serve(env commands.Context) (http.Handler, error) {
-	return corehttp.MakeHandler(k.settings, k.listener, corehttp.CheckVersionOption(),
+	h, err := corehttp.MakeHandler(k.settings, k.listener, corehttp.CheckVersionOption(),
 		corehttp.CommandsOption(env))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(w, k.sameOrigin(r))
+	}), err
+}
+
+// sameOrigin lets a page on loopback use the API that has served it. Kubo allows such pages only on
+// the port of its listener. The browser sees another port behind a tunnel, or when a peer forwards
+// the request.
+func (k kubo) sameOrigin(r *http.Request) *http.Request {
+	origin := r.Header.Get("Origin")
+	if origin != "http://"+r.Host && origin != "https://"+r.Host {
+		return r
+	}
+	host, port, _ := net.SplitHostPort(r.Host)
+	_, own, _ := net.SplitHostPort(k.listener.Addr().String())
+	if port == own || host != "localhost" && host != "127.0.0.1" && host != "::1" {
+		return r
+	}
+	r = r.Clone(r.Context())
+	r.Header.Set("Origin", strings.TrimSuffix(origin, port)+own)
+	r.Header.Del("Referer") // kubo would check its port too
+	return r
 }
