@@ -1,4 +1,4 @@
-# The names and limits of the parameters in ../aws/cluster.yaml.
+# The parameters of ../aws/cluster.yaml. CloudFormation checks their values.
 
 variable "name" {
   description = "The cluster's name. Secrets are below /underlay/NAME."
@@ -12,19 +12,11 @@ variable "name" {
 variable "package_url" {
   description = "URL of the .deb of underlay, https:// or s3://."
   type        = string
-  validation {
-    condition     = can(regex("^(https|s3)://[A-Za-z0-9._~:/?&=%+@-]+$", var.package_url))
-    error_message = "An https:// or s3:// address."
-  }
 }
 
 variable "package_sha256" {
   description = "The SHA-256 of that file."
   type        = string
-  validation {
-    condition     = can(regex("^[0-9a-f]{64}$", var.package_sha256))
-    error_message = "64 hexadecimal digits."
-  }
 }
 
 variable "secret_parameter" {
@@ -33,7 +25,7 @@ variable "secret_parameter" {
 }
 
 variable "admin_token_parameter" {
-  description = "Name of an SSM SecureString with the admin token. Empty: the module generates one, see the output admin_token."
+  description = "Name of an SSM SecureString with the admin token. Empty: the stack generates one, see the output admin_token."
   type        = string
   default     = ""
 }
@@ -86,20 +78,12 @@ variable "gateway_kind" {
   description = "subdomain, deserialised or trustless. For subdomain, the certificate must include *.ipfs.NAME and *.ipns.NAME."
   type        = string
   default     = "subdomain"
-  validation {
-    condition     = contains(["subdomain", "deserialised", "trustless"], var.gateway_kind)
-    error_message = "One of subdomain, deserialised and trustless."
-  }
 }
 
 variable "api_name" {
   description = "A name for the private API. It needs api_certificate_arn. Empty: no name and no TLS."
   type        = string
   default     = ""
-  validation {
-    condition     = var.api_name == "" || var.api_certificate_arn != ""
-    error_message = "A private API with a name uses TLS and needs api_certificate_arn."
-  }
 }
 
 variable "api_certificate_arn" {
@@ -136,24 +120,22 @@ variable "root_device" {
   default     = "/dev/sda1"
 }
 
+variable "renewal" {
+  description = "Any text, such as a date. A new text replaces the machines one by one with the latest image."
+  type        = string
+  default     = ""
+}
+
 variable "volume_size" {
   description = "Size of each peer's volume in GiB. You can increase it later, but not decrease it."
   type        = number
   default     = 512
-  validation {
-    condition     = var.volume_size >= 20
-    error_message = "At least 20 GiB."
-  }
 }
 
 variable "volume_throughput" {
   description = "Throughput of each peer's volume in MB/s."
   type        = number
   default     = 125
-  validation {
-    condition     = var.volume_throughput >= 125 && var.volume_throughput <= 750
-    error_message = "125 to 750. Higher values need more than the included 3000 IOPS."
-  }
 }
 
 variable "volumes" {

@@ -21,6 +21,7 @@ type template struct {
 		Default any    `yaml:"Default"`
 	} `yaml:"Parameters"`
 	Resources map[string]resource `yaml:"Resources"`
+	Outputs   map[string]any      `yaml:"Outputs"`
 }
 
 type resource struct {

@@ -1,12 +1,8 @@
 package deploy
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,40 +21,50 @@ func TestTerraformIsFormatted(t *testing.T) {
 
 // snake converts the name of a parameter to that of a Terraform variable.
 func snake(name string) string {
-	return strings.ToLower(regexp.MustCompile(`([a-z])([A-Z])`).ReplaceAllString(name, "${1}_${2}"))
+	return strings.ToLower(regexp.MustCompile(`([a-z0-9])([A-Z])`).ReplaceAllString(name, "${1}_${2}"))
 }
 
-// TestTerraformUserData checks that the module has the template's user data.
-func TestTerraformUserData(t *testing.T) {
-	got, err := os.ReadFile(filepath.Join(root, module, "user-data.yaml.tftpl"))
+func moduleFile(t *testing.T, name string) string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join(root, module, name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := readTemplate(t, "cluster.yaml").userData()
-	want = strings.NewReplacer("# ${Renewal}\n", "", "${AWS::StackName}", "${name}",
-		"${AWS::Region}", "${region}", "${!", "$${").Replace(want)
-	want = regexp.MustCompile(`\$\{[A-Z][A-Za-z0-9]+\}`).ReplaceAllStringFunc(want, snake)
-	if string(got) != want {
-		t.Errorf("got user data\n%s, want\n%s", got, want)
+	return string(content)
+}
+
+// TestTerraformPassesEverything checks that the module passes all parameters and outputs.
+func TestTerraformPassesEverything(t *testing.T) {
+	tmpl, main := readTemplate(t, "cluster.yaml"), moduleFile(t, "main.tf")
+	for name := range tmpl.Parameters {
+		passed := regexp.MustCompile(`(?m)^ +` + name + ` += .*\bvar\.` + snake(name) + `\b`)
+		if name != "Zones" && !passed.MatchString(main) {
+			t.Errorf("main.tf does not pass the parameter %s", name)
+		}
+	}
+	for name := range tmpl.Outputs {
+		passed := regexp.MustCompile(`output "` + snake(name) + `" \{\n.*\n.*\b` + name + `\b`)
+		if !passed.MatchString(moduleFile(t, "outputs.tf")) {
+			t.Errorf("outputs.tf lacks the output %s", name)
+		}
+	}
+	if size := len(tmpl.body); size > 51200 {
+		t.Errorf("got a template of %d bytes; a request to CloudFormation takes 51200", size)
 	}
 }
 
-// TestTerraformVariables checks that the module has the template's parameters and defaults. Zones
-// and Renewal are exceptions, because the module looks up zones and does not replace machines.
+// TestTerraformVariables checks that the module has the template's parameters and defaults. It
+// looks up the zones itself.
 func TestTerraformVariables(t *testing.T) {
-	content, err := os.ReadFile(filepath.Join(root, module, "variables.tf"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	variables := make(map[string]string) // defaults by name
 	for _, v := range regexp.MustCompile(`(?s)variable "(\w+)" \{.*?\n\}`).FindAllStringSubmatch(
-		string(content), -1) {
+		moduleFile(t, "variables.tf"), -1) {
 		value := regexp.MustCompile(`(?m)^  default += "?(.*?)"?$`).FindStringSubmatch(v[0])
 		variables[v[1]] = strings.Join(slices.Concat(value)[min(1, len(value)):], "")
 	}
 	delete(variables, "name")
 	for name, p := range readTemplate(t, "cluster.yaml").Parameters {
-		if name == "Zones" || name == "Renewal" {
+		if name == "Zones" {
 			continue
 		}
 		want := ""
@@ -76,161 +82,103 @@ func TestTerraformVariables(t *testing.T) {
 	}
 }
 
-// everything turns on all options in the module's example.
-const everything = `
-provider "aws" {
-  s3_use_path_style = true
+// example is a copy of the module's example, whose provider uses an emulator of AWS.
+type example struct {
+	emulator
+	terraform, dir string
 }
-module "underlay" {
-  peers                   = 5
-  secret_parameter        = "/underlay/secret"
-  metrics_token_parameter = "/underlay/metrics-token"
-  alarm_email             = "ops@example.org"
-  certificate_arn         = "%[1]s"
-  api_certificate_arn     = "%[1]s"
-  hosted_zone_id          = "%[2]s"
-  gateway_name            = "ipfs.example.org"
-  api_name                = "api.example.org"
-  key_arn                 = "arn:aws:kms:us-east-1:123456789012:key/1"
-}
-`
 
-// TestTerraformMatchesStack creates a cluster with the module and one with the template. Both must
-// pass the same checks, and the emulator must describe the same resources.
-func TestTerraformMatchesStack(t *testing.T) {
+func newExample(t *testing.T) example {
+	t.Helper()
 	terraform := tool(t, "terraform", "see developer.hashicorp.com/terraform/install")
-	home, err := os.UserHomeDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	plugins := filepath.Join(home, ".terraform.d/plugins")
+	plugins := filepath.Join(os.Getenv("HOME"), ".terraform.d/plugins")
 	if _, err := os.Stat(filepath.Join(plugins, "registry.terraform.io/hashicorp/aws")); err != nil {
 		t.Skipf("the AWS provider is not in %s: run terraform providers mirror", plugins)
 	}
-	e, tmpl := startEmulator(t), readTemplate(t, "cluster.yaml")
-	// Terraform reads the bucket's tags at a host name of the account. This proxy answers those
-	// requests.
-	tags := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, "<ListTagsForResourceResult><Tags/></ListTagsForResourceResult>")
-	}))
-	t.Cleanup(tags.Close)
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join(root, module))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(root, "deploy"))); err != nil {
 		t.Fatal(err)
 	}
-	example := filepath.Join(dir, "example")
-	override := fmt.Sprintf(everything, e.certificate(), e.zone())
-	if err := os.WriteFile(filepath.Join(example, "emulator_override.tf"), []byte(override),
-		0o600); err != nil {
-		t.Fatal(err)
-	}
-	do := func(args ...string) []byte {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), terraform, args...)
-		cmd.Dir = example
-		cmd.Env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+os.DevNull, "CHECKPOINT_DISABLE=1",
-			"AWS_ENDPOINT_URL="+e.url, "AWS_REGION="+region,
-			"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true",
-			"HTTP_PROXY="+tags.URL, "no_proxy=")
-		var complaints bytes.Buffer
-		cmd.Stderr = &complaints
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("terraform %v: %v\n%s", args, err, complaints.Bytes())
-		}
-		return out
-	}
-	do("init", "-no-color", "-plugin-dir="+plugins)
-	inputs := []string{"-no-color", "-input=false",
-		"-var=package_url=s3://packages/underlay_0.1.0_amd64.deb",
-		"-var=package_sha256=" + strings.Repeat("0", 64)}
-	do(append([]string{"plan", "-out=plan"}, inputs...)...)
-	checkPlan(t, do("show", "-json", "plan"), tmpl)
-	for _, file := range []string{"alarms.tf", "snapshots.tf"} { // not supported by the emulator
-		if err := os.Remove(filepath.Join(dir, file)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	do(append([]string{"apply", "-auto-approve"}, inputs...)...)
-	made := readState(t, do("show", "-json"))
-
-	t.Run("listeners", func(t *testing.T) { listeners(t, e, made) })
-	t.Run("target groups", func(t *testing.T) { targetGroups(t, e, made) })
-	t.Run("security groups", func(t *testing.T) { securityGroups(t, e, made) })
-	t.Run("machines", func(t *testing.T) { machines(t, e, made) })
-	t.Run("volumes", func(t *testing.T) { volumes(t, e, made) })
-	t.Run("user data", func(t *testing.T) { machineUserData(t, e, made) })
-	got := e.describe(made)
-	other := startEmulator(t)
-	want := other.describe(everyStack(t, other, tmpl))
-	for _, fact := range want {
-		if !slices.Contains(got, fact) {
-			t.Errorf("the module lacks the template's %s", fact)
-		}
-	}
-	for _, fact := range got {
-		if !slices.Contains(want, fact) {
-			t.Errorf("the template lacks the module's %s", fact)
-		}
-	}
-	t.Logf("both have the same %d properties", len(want))
+	e := example{startEmulator(t), terraform, filepath.Join(dir, "terraform/example")}
+	e.must("init", "-plugin-dir="+plugins)
+	return e
 }
 
-// readResources returns the attributes of the module's resources in a plan or a state.
-func readResources(t *testing.T, shown []byte) map[string]map[string]any {
-	t.Helper()
-	type values struct {
-		Root struct {
-			Modules []struct {
-				Resources []struct {
-					Address string
-					Values  map[string]any
-				}
-			} `json:"child_modules"`
-		} `json:"root_module"`
-	}
-	var all struct {
-		Values  values
-		Planned values `json:"planned_values"`
-	}
-	if err := json.Unmarshal(shown, &all); err != nil {
-		t.Fatal(err)
-	}
-	found := make(map[string]map[string]any)
-	for _, m := range slices.Concat(all.Values.Root.Modules, all.Planned.Root.Modules) {
-		for _, r := range m.Resources {
-			found[strings.TrimPrefix(r.Address, "module.underlay.")] = r.Values
-		}
-	}
-	return found
+func (e example) run(args ...string) (string, error) {
+	cmd := exec.CommandContext(e.t.Context(), e.terraform, append(args, "-no-color")...)
+	cmd.Dir = e.dir
+	cmd.Env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+os.DevNull, "CHECKPOINT_DISABLE=1",
+		"TF_INPUT=0", "TF_VAR_package_url=s3://packages/underlay_0.1.0_amd64.deb",
+		"TF_VAR_package_sha256="+strings.Repeat("0", 64),
+		"AWS_ENDPOINT_URL="+e.url, "AWS_REGION="+region, "AWS_EC2_METADATA_DISABLED=true",
+		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test")
+	out, err := cmd.CombinedOutput()
+	return string(out), err
 }
 
-// readState returns the resources that Terraform has created, by the names of the template.
-func readState(t *testing.T, state []byte) stack {
-	t.Helper()
-	names := map[string]string{
-		"aws_lb.gateway": "GatewayBalancer", "aws_lb.cluster": "ClusterBalancer",
-		"aws_lb_target_group.gateway": "GatewayTargets", "aws_lb_target_group.cluster": "ClusterTargets",
-		"aws_lb_target_group.s3":   "S3Targets",
-		"aws_security_group.peers": "PeersGroup", "aws_security_group.gateway": "GatewayGroup",
-		"aws_security_group.clients": "ClientGroup", "aws_security_group.cluster": "ClusterGroup",
-		"aws_security_group.metrics[0]": "MetricsGroup", "aws_launch_template.machine": "Machine",
-		"aws_s3_bucket.backups": "Backups", "aws_iam_role.peer": "PeerRole",
-		"aws_iam_role.snapshots": "SnapshotRole", "aws_iam_instance_profile.peer": "PeerProfile",
+func (e example) must(args ...string) string {
+	e.t.Helper()
+	out, err := e.run(args...)
+	if err != nil {
+		e.t.Fatalf("terraform %v: %v\n%s", args, err, out)
 	}
-	for _, slot := range slots() {
-		names[`aws_ebs_volume.peer["`+slot+`"]`] = "Volume" + strings.ToUpper(slot)
-		names[`aws_autoscaling_group.slot["`+slot+`"]`] = "Slot" + strings.ToUpper(slot)
+	return out
+}
+
+func (e example) write(name, content string) {
+	e.t.Helper()
+	if err := os.WriteFile(filepath.Join(e.dir, name), []byte(content), 0o600); err != nil {
+		e.t.Fatal(err)
 	}
-	made := stack{resources: make(map[string]string)}
-	for address, values := range readResources(t, state) {
-		if name := names[address]; name != "" {
-			made.resources[name] = fmt.Sprint(values["id"])
+}
+
+// earlierState is a state of the module from before it used the stack, with one resource.
+const earlierState = `{"version": 4, "resources": [{"module": "module.underlay", "mode": "managed",
+	"provider": "provider[\"registry.terraform.io/hashicorp/aws\"]", %s}]}`
+
+// TestTerraformApplies applies the example. Before that it must refuse the state of the earlier
+// module, whose resources it would delete.
+func TestTerraformApplies(t *testing.T) {
+	e := newExample(t)
+	for _, resource := range []string{
+		`"type": "aws_ebs_volume", "name": "peer",
+			"instances": [{"index_key": "a", "attributes": {"id": "vol-1"}}]`,
+		`"type": "aws_launch_template", "name": "machine", "instances": [{"attributes": {"id": "lt-1"}}]`,
+	} {
+		e.write("earlier.tfstate", fmt.Sprintf(earlierState, resource))
+		out, err := e.run("plan", "-refresh=false", "-state=earlier.tfstate")
+		if !strings.Contains(out, "cannot be destroyed") ||
+			!strings.Contains(out, "state of the earlier module: see README.md") {
+			t.Errorf("plan with %s: got %v, want a refusal\n%s", resource, err, out)
 		}
 	}
-	if len(made.resources) != len(names) {
-		t.Fatalf("got %d resources from Terraform, want %d: %v", len(made.resources), len(names),
-			made.resources)
+
+	// The emulator does not split the defaults of lists.
+	e.write("options_override.tf", `resource "aws_cloudformation_stack" "network" {
+		parameters = { SubnetCidrs = "10.42.0.0/20,10.42.16.0/20,10.42.32.0/20", Zones = "any,any,any" }
 	}
-	return made
+	module "underlay" {
+		peers                 = 4
+		volumes               = { b = "vol-1" }
+		admin_token_parameter = "/underlay/admin-token"
+	}`)
+	e.must("apply", "-auto-approve")
+	var got struct {
+		Underlay struct{ Value map[string]any }
+	}
+	if err := json.Unmarshal([]byte(e.must("output", "-json")), &got); err != nil {
+		t.Fatal(err)
+	}
+	made := e.read("prod", "CREATE_COMPLETE")
+	want := map[string]any{"peer_volumes": map[string]any{"a": made.resources["VolumeA"], "b": "vol-1",
+		"c": made.resources["VolumeC"], "d": made.resources["VolumeD"]}}
+	for _, name := range []string{"GatewayUrl", "RpcUrl", "RestUrl", "S3Url", "BackupBucket",
+		"ClientSecurityGroup"} {
+		want[snake(name)] = made.outputs[name]
+	}
+	for name, value := range want {
+		if !equal(got.Underlay.Value[name], value) || value == "" {
+			t.Errorf("output %s: got %v, want %v", name, got.Underlay.Value[name], value)
+		}
+	}
 }

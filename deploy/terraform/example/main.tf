@@ -8,38 +8,9 @@ variable "package_sha256" {
   type = string
 }
 
-data "aws_availability_zones" "here" {
-  state = "available"
-  filter {
-    name   = "opt-in-status"
-    values = ["opt-in-not-required"]
-  }
-}
-
-resource "aws_vpc" "main" {
-  cidr_block           = "10.42.0.0/16"
-  enable_dns_hostnames = true
-}
-
-resource "aws_subnet" "public" {
-  count                   = 3
-  vpc_id                  = aws_vpc.main.id
-  availability_zone       = data.aws_availability_zones.here.names[count.index]
-  cidr_block              = cidrsubnet(aws_vpc.main.cidr_block, 4, count.index)
-  map_public_ip_on_launch = true
-  depends_on              = [aws_default_route_table.main] # a machine needs its way out when it boots
-}
-
-resource "aws_internet_gateway" "main" {
-  vpc_id = aws_vpc.main.id
-}
-
-resource "aws_default_route_table" "main" {
-  default_route_table_id = aws_vpc.main.default_route_table_id
-  route {
-    cidr_block = "0.0.0.0/0"
-    gateway_id = aws_internet_gateway.main.id
-  }
+resource "aws_cloudformation_stack" "network" {
+  name          = "prod-network"
+  template_body = file("${path.module}/../../aws/network.yaml")
 }
 
 module "underlay" {
@@ -48,8 +19,8 @@ module "underlay" {
   package_url      = var.package_url
   package_sha256   = var.package_sha256
   secret_parameter = "/underlay/prod/secret"
-  vpc_id           = aws_vpc.main.id
-  subnet_ids       = aws_subnet.public[*].id
+  vpc_id           = aws_cloudformation_stack.network.outputs.VpcId
+  subnet_ids       = split(",", aws_cloudformation_stack.network.outputs.SubnetIds)
 }
 
 output "underlay" {
