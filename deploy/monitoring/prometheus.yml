@@ -29,9 +29,3 @@ scrape_configs:
       - source_labels: [__meta_ec2_tag_Name]
         regex: (.+)
         target_label: instance
-
-# Elsewhere, in place of ec2_sd_configs and relabel_configs:
-#
-#    static_configs:
-#      - targets: [10.0.0.1:9095, 10.0.0.2:9095, 10.0.0.3:9095]
-#        labels: {cluster: prod}

@@ -18,7 +18,9 @@ contents:
   - {src: deploy/package/scripts/backup, dst: /usr/lib/underlay/backup, file_info: {mode: 0755}}
   - {src: deploy/package/underlay.yaml, dst: /etc/underlay/underlay.yaml, type: config|noreplace, file_info: {mode: 0644}}
   - {dst: /etc/underlay, type: dir, file_info: {mode: 0755}}
-  - {dst: /var/lib/underlay, type: dir, file_info: {mode: 0750}}
+  # rpm would give the data directory to root at each upgrade, under the running peer. postinstall.sh creates it there.
+  - {dst: /var/lib/underlay, type: dir, file_info: {mode: 0750}, packager: deb}
+  - {src: deploy/monitoring/*, dst: /usr/share/underlay/monitoring/}
   - {src: 'docs/**.md', dst: /usr/share/doc/underlay}
   - {src: bin/papers/underlay.1, dst: /usr/share/man/man1/underlay.1}
   - {src: bin/papers/underlay.bash, dst: /usr/share/bash-completion/completions/underlay}

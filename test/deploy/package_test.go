@@ -53,6 +53,13 @@ func contents(t *testing.T, kind string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	monitoring, err := os.ReadDir(filepath.Join(root, "deploy/monitoring"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range monitoring {
+		files = append(files, "/usr/share/underlay/monitoring/"+file.Name())
+	}
 	slices.Sort(files)
 	return files
 }
@@ -106,11 +113,13 @@ func TestProgramHasNoBuildPaths(t *testing.T) {
 	}
 }
 
+// TestRPMPackage checks the list of files. The data directory must not be in it, because an upgrade
+// resets the owner of every entry.
 func TestRPMPackage(t *testing.T) {
 	rpm := tool(t, "rpm", "apt-get install rpm")
 	var files []string
 	for name := range strings.Lines(run(t, rpm, "-qp", "--list", builtPackage(t, "rpm"))) {
-		if name = strings.TrimSpace(name); name != "/etc/underlay" && name != "/var/lib/underlay" {
+		if name = strings.TrimSpace(name); name != "/etc/underlay" {
 			files = append(files, name)
 		}
 	}

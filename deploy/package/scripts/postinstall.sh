@@ -6,6 +6,7 @@ if ! getent passwd underlay >/dev/null; then
 	nologin=$(command -v nologin || echo /usr/sbin/nologin)
 	useradd --system --user-group --home-dir /var/lib/underlay --no-create-home --shell "$nologin" underlay
 fi
+[ -d /var/lib/underlay ] || mkdir -m 750 /var/lib/underlay
 chown underlay:underlay /var/lib/underlay
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
@@ -18,8 +19,8 @@ if [ "${1:-}" = configure ] && [ -z "${2:-}" ] || [ "${1:-}" = 1 ]; then
 		underlay is installed. Next steps:
 		  to run a peer for yourself:  underlay daemon
 		  to run a cluster:            set cluster.peers in /etc/underlay/underlay.yaml, then
-		                               systemctl enable --now underlay
-		  to read more:                man underlay, /usr/share/doc/underlay
+		                               sudo systemctl enable --now underlay
+		  to read more:                man underlay, /usr/share/doc/underlay/start.md
 
 	END
 fi
