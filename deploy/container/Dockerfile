@@ -1,6 +1,6 @@
 # Run this in the root of the repository:
 #   docker build -f deploy/container/Dockerfile -t underlay .
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27.3-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
@@ -15,7 +15,7 @@ RUN apt-get update \
 COPY --from=build /underlay /usr/bin/underlay
 USER underlay
 # The published port decides who can reach the gateway.
-ENV UNDERLAY_DATA_DIR=/var/lib/underlay UNDERLAY_GATEWAY_LISTEN=0.0.0.0:8080
+ENV HOME=/var/lib/underlay UNDERLAY_DATA_DIR=/var/lib/underlay UNDERLAY_GATEWAY_LISTEN=0.0.0.0:8080
 VOLUME /var/lib/underlay
 EXPOSE 4001 4001/udp 8080 9095 9096
 STOPSIGNAL SIGTERM

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/config"
 )
@@ -36,7 +39,7 @@ func TestDockerfile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	release := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindSubmatch(module)
+	release := regexp.MustCompile(`(?m)^toolchain go(\S+)`).FindSubmatch(module)
 	if from := instructions(t, "FROM"); release == nil ||
 		!strings.HasPrefix(from[0], "golang:"+string(release[1])+"-") || len(from) != 2 {
 		t.Errorf("got base images %q, want two, the first one golang:%s", from, release)
@@ -56,4 +59,37 @@ func TestDockerfile(t *testing.T) {
 	if user := instructions(t, "USER"); !slices.Equal(user, []string{"underlay"}) {
 		t.Errorf("got users %q, want only underlay", user)
 	}
+}
+
+// TestGoVersion checks that the Makefile and the README name the toolchain of go.mod. `go install`
+// ignores that line.
+func TestGoVersion(t *testing.T) {
+	found := run(t, "grep", "-ohE", `(^toolchain|GOTOOLCHAIN ?:?=) ?go[0-9.]+`, "go.mod", "Makefile",
+		"README.md")
+	versions := regexp.MustCompile(`go[0-9.]+`).FindAllString(found, -1)
+	if len(versions) != 3 || len(slices.Compact(versions)) != 1 {
+		t.Errorf("got\n%swant one version in all three files", found)
+	}
+}
+
+// TestCompose checks that the compose files use existing settings, and that Compose accepts ours.
+// test/boottest runs their services.
+func TestCompose(t *testing.T) {
+	known := make(map[string]bool)
+	for _, s := range config.Settings() {
+		known[s.Env] = true
+	}
+	for _, file := range []string{"container/compose.yaml", "umbrel/underlay/docker-compose.yml"} {
+		content, err := os.ReadFile(filepath.Join(root, "deploy", file))
+		if err := errors.Join(err, yaml.Unmarshal(content, new(any))); err != nil {
+			t.Fatal(err)
+		}
+		for _, variable := range regexp.MustCompile(`UNDERLAY_\w+`).FindAllString(string(content), -1) {
+			if !known[variable] {
+				t.Errorf("%s: %s is not a setting", file, variable)
+			}
+		}
+	}
+	run(t, tool(t, "docker-compose", "see docs.docker.com/compose/install"), "-f",
+		"deploy/container/compose.yaml", "config", "--quiet")
 }

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/underlay/underlay/config"
 )
 
@@ -172,7 +170,7 @@ func TestLocalBalancer(t *testing.T) {
 		"bind 127.0.0.1:8080", "bind 127.0.0.1:5001", "bind 127.0.0.1:9095", "httpchk GET /readyz",
 		"httpchk GET /health",
 		"expect status 204", "check inter 10s fall 2 rise 2", "timeout server 60s", "balance roundrobin",
-		"retries 0", "option abortonclose",
+		"retries 0", "timeout server 3600s", "option abortonclose",
 	} {
 		if !bytes.Contains(content, []byte(line+"\n")) &&
 			!bytes.Contains(content, []byte(" "+line+"\n")) {
@@ -181,42 +179,4 @@ func TestLocalBalancer(t *testing.T) {
 	}
 	t.Setenv("DEV_LB_DIR", t.TempDir())
 	run(t, tool(t, "haproxy", "apt-get install haproxy"), "-c", "-q", "-f", file)
-}
-
-// TestCompose checks that the containers set existing settings, and that each one has all three
-// peers in its list.
-func TestCompose(t *testing.T) {
-	content, err := os.ReadFile(filepath.Join(root, "deploy/container/compose.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var compose struct {
-		Services map[string]struct {
-			Environment map[string]string `yaml:"environment"`
-			Volumes     []string          `yaml:"volumes"`
-		} `yaml:"services"`
-	}
-	if err := yaml.Unmarshal(content, &compose); err != nil {
-		t.Fatal(err)
-	}
-	if len(compose.Services) != 3 {
-		t.Errorf("got %d services, want 3", len(compose.Services))
-	}
-	known := make(map[string]bool)
-	for _, s := range config.Settings() {
-		known[s.Env] = true
-	}
-	for name, service := range compose.Services {
-		if service.Environment["UNDERLAY_NAME"] != name || len(service.Volumes) != 1 {
-			t.Errorf("%s: got %+v, want its name in UNDERLAY_NAME and one volume", name, service)
-		}
-		if !strings.Contains(service.Environment["UNDERLAY_CLUSTER_PEERS"], name+":9096") {
-			t.Errorf("%s: UNDERLAY_CLUSTER_PEERS lacks it", name)
-		}
-		for variable := range service.Environment {
-			if !known[variable] {
-				t.Errorf("%s: %s is not a setting", name, variable)
-			}
-		}
-	}
 }
