@@ -7,6 +7,8 @@
 // Manager and CloudFormation (region_test.go, calls_test.go). HAProxy replaces the load balancers
 // (balancer_test.go).
 //
+// The same machines follow the manual (manual_test.go) and run the compose files (compose_test.go).
+//
 // The tests run in their own namespaces (main_test.go), which have no connection to the outside.
 // When the tests end for any reason, the kernel removes all processes, networks, mounts and disks.
 package boottest

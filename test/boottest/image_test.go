@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// Packages that Debian's images for EC2 have in addition to the minimal system.
+// Packages that Debian's images for EC2 have in addition to the minimal system, and Prometheus.
 const (
-	basePackages = "systemd,systemd-sysv,dbus,udev,e2fsprogs,xfsprogs,curl,jq,ca-certificates,iproute2,locales"
-	laterPackage = "cloud-init" // has dependencies that debootstrap cannot resolve
+	basePackages = "systemd,systemd-sysv,dbus,udev,e2fsprogs,xfsprogs,curl,jq,ca-certificates,iproute2,locales,sudo,openssh-server"
+	laterPackage = "cloud-init prometheus" // have dependencies that debootstrap cannot resolve
 )
 
 // imageFiles are the additional files of the image. The drain delay is a fifth of that on AWS,
@@ -24,6 +24,8 @@ var imageFiles = map[string]string{
 datasource: {Ec2: {strict_id: false, metadata_urls: ["http://169.254.169.254"], max_wait: 60, timeout: 5}}
 locale: false
 users: []
+ssh_deletekeys: false
+ssh_genkeytypes: []
 apt: {preserve_sources_list: true}
 manage_etc_hosts: true
 `,
@@ -40,9 +42,10 @@ manage_etc_hosts: true
 	"etc/resolv.conf":            "",
 }
 
-// imageMasks are units that machines do not need for some minutes.
+// imageMasks are units that most machines do not need.
 var imageMasks = []string{"apt-daily.timer", "apt-daily-upgrade.timer", "e2scrub_all.timer",
-	"fstrim.timer", "dpkg-db-backup.timer", "console-getty.service"}
+	"fstrim.timer", "dpkg-db-backup.timer", "console-getty.service", "ssh.service",
+	"prometheus.service"}
 
 // prepareImage returns the root file system of the machines. It installs this machine's release of
 // Debian, and caches the result.

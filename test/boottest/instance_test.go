@@ -62,7 +62,8 @@ func newInstance(t *testing.T, number int, slot string, v *volume, userData,
 			i.check(i.unplug())
 		}
 		if t.Failed() {
-			t.Logf("%s in slot %s:\n%s", i.id, slot, i.journal())
+			console, _ := os.ReadFile(filepath.Join(dir, "console")) // empty if it has not booted
+			t.Logf("%s in slot %s:\n%s\n%s", i.id, slot, console[max(0, len(console)-2000):], i.journal())
 		}
 		if err := syscall.Unmount(i.root, 0); err != nil {
 			t.Errorf("unmount the root of %s: %v", i.id, err)
@@ -92,15 +93,20 @@ func (i *instance) unplug() error {
 // boot boots an instance that is connected and off.
 func (i *instance) boot() {
 	i.t.Helper()
+	i.spawn("--boot", "--bind="+i.disks+":/dev/disk/by-id")
+}
+
+// spawn starts the container, with more arguments for systemd-nspawn.
+func (i *instance) spawn(args ...string) {
+	i.t.Helper()
 	console, err := os.OpenFile(filepath.Join(filepath.Dir(i.root), "console"),
 		os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	i.check(err)
 	defer console.Close()
-	i.container = exec.Command("systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit",
-		"--console=pipe", "--resolv-conf=off",
-		"--timezone=off", "--link-journal=no", "--machine="+i.id, "--directory="+i.root,
-		"--network-namespace-path=/run/netns/"+i.id,
-		"--bind="+i.disks+":/dev/disk/by-id")
+	i.container = exec.Command("systemd-nspawn", append([]string{"--quiet", "--register=no",
+		"--keep-unit", "--console=pipe", "--resolv-conf=off", "--timezone=off", "--link-journal=no",
+		"--machine=" + i.id, "--directory=" + i.root, "--network-namespace-path=/run/netns/" + i.id},
+		args...)...)
 	i.container.Stdout, i.container.Stderr = console, console
 	i.ended = make(chan struct{})
 	i.booted = time.Now()

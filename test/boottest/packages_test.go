@@ -14,7 +14,7 @@ import (
 const root = "../.."
 
 // preparePackages returns the package from `make package`, and that of the previous release.
-// previous is empty if this clone lacks its commit.
+// previous is empty if no commit is named, or this clone lacks it.
 func preparePackages(ctx context.Context) (current, previous string, err error) {
 	if current, err = packageIn(root); err != nil {
 		return "", "", err

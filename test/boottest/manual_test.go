@@ -1,0 +1,226 @@
+package boottest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// manual is the equipment of a reader: three hosts, and a laptop that also runs Prometheus.
+type manual struct {
+	t      *testing.T
+	hosts  []host
+	laptop host
+	cid    string // of the picture that start.md adds
+}
+
+// TestManual follows the manual on fresh machines, with the commands of the pages themselves. Each
+// command of a page is run, or skipped with a reason.
+func TestManual(t *testing.T) {
+	need(t)
+	m := &manual{t: t, laptop: bootHost(t, 9, "laptop"),
+		hosts: []host{bootHost(t, 1, "host-1"), bootHost(t, 2, "host-2"), bootHost(t, 3, "host-3")}}
+	for _, h := range append(m.hosts, m.laptop) {
+		h.await("systemctl is-active ssh", "active")
+	}
+	m.readme(readPage(t, "README.md"))
+	m.start(readPage(t, "docs/start.md"))
+	alerts := readPage(t, "docs/operate/alerts.md")
+	m.prometheus(alerts) // from here on the API needs a token
+	m.runBook(alerts)
+	m.upgrade(readPage(t, "docs/operate/upgrade.md"))
+	backup := readPage(t, "docs/operate/backup.md")
+	m.backups(backup)
+	m.foreignData(backup)
+	m.lostMajority(backup)
+	m.restore(backup)
+}
+
+// whole waits until every host sees three healthy voters.
+func (m *manual) whole() {
+	m.t.Helper()
+	for _, h := range m.hosts {
+		h.await(`sudo underlay status --json | jq -c '[.peers[] | .voter and .error == null]'`,
+			"[true,true,true]")
+	}
+}
+
+func (m *manual) readme(p *page) {
+	h := m.laptop
+	p.skip("it needs the source or the Internet", "go install", "docker build", "make build",
+		"make test")
+	apt, _, _ := strings.Cut(p.take("apt install"), "\nsudo dnf")
+	h.sh(apt)
+	interrupt := h.terminal(p.take("underlay dev"))
+	h.await("sudo journalctl -u terminal", "gateway http")
+	for _, item := range p.rest() {
+		h.sh(item)
+	}
+	h.await("curl -fsSL http://127.0.0.1:8080/ipns/holiday/", "Holiday")
+	interrupt()
+}
+
+func (m *manual) start(p *page) {
+	p.skip("the test has done so", "make package", "underlay dev")
+	secret := strings.TrimSpace(m.laptop.sh(p.take("openssl rand")))
+	for _, h := range m.hosts {
+		h.sh(p.take("apt install"))
+		h.typing(secret, p.take("tee /etc/underlay/secret"))
+		h.add("/etc/underlay/underlay.yaml", p.take("cluster:"))
+		h.sh(p.take("systemctl enable"))
+	}
+	h := m.hosts[0]
+	m.whole()
+	p.skip("it is output", "Nothing is pinned", "ROLE")
+	h.sh("echo a picture >picture.jpg")
+	tunnel := p.take("ssh -N")
+	for _, item := range p.rest() {
+		h.sh(item)
+	}
+	m.cid = strings.TrimSpace(h.sh("underlay pin ls --quiet"))
+	m.laptop.await("curl -fsS http://10.0.0.2:8080/ipfs/"+m.cid, "a picture")
+
+	interrupt := m.laptop.terminal(tunnel)
+	m.laptop.await("curl -fsSL http://127.0.0.1:9095/ui/", "host-1")
+	m.laptop.await("curl -fsS http://127.0.0.1:8080/ipfs/"+m.cid, "a picture")
+	interrupt()
+}
+
+func (m *manual) prometheus(p *page) {
+	tokens := strings.Fields(m.laptop.sh(p.take("openssl rand")))
+	m.hosts[0].sh(p.take("rpc() {") + "\nrpc id") // still without a token
+	for _, h := range m.hosts {
+		h.typing(tokens[0], p.take("tee /etc/underlay/metrics-token"))
+		h.typing(tokens[1], p.take("tee /etc/underlay/admin-token"))
+		h.add("/etc/underlay/underlay.yaml", p.take("api:"))
+		h.sh(p.take("systemctl restart underlay"))
+	}
+	m.whole()
+	m.hosts[0].fails("underlay status", "token")
+
+	h := m.laptop
+	h.await("curl -fsSL -u :"+tokens[1]+" http://10.0.0.1:9095/ui/", "host-1")
+	h.sh("sudo systemctl unmask prometheus")
+	h.typing(tokens[0], p.take("scp "))
+	h.sh(p.take("promtool test"))
+	h.sh(p.take("restart prometheus"))
+	h.await("curl -fsS 'http://127.0.0.1:9090/api/v1/query?query=sum(up)'", `"3"`)
+	h.await("curl -fsS http://127.0.0.1:9090/api/v1/rules", "#no-leader")
+	h.sh("sudo systemctl stop prometheus")
+}
+
+func (m *manual) runBook(p *page) {
+	h := m.hosts[0]
+	p.skip("it is a message or a span", "entry applied late", "lost an entry", "wait until applied",
+		"wait for holders")
+	p.skip("it is in another package", "iostat")
+	h.edit(p.take("systemctl edit"), p.take("OTEL_"))
+	h.await("systemctl show -p Environment underlay", "OTEL_TRACES_EXPORTER=otlp")
+	h.sh("sudo rm /etc/systemd/system/underlay.service.d/override.conf\nsudo systemctl daemon-reload")
+
+	spare := strings.TrimSpace(h.sh("echo spare | sudo underlay add --quiet -"))
+	h.sh(strings.Replace(p.take("pin rm"), "CID", spare, 1))
+	// Without the public network, these two can only report its absence.
+	h.fails(strings.Replace(p.take("check CID"), "CID", m.cid, 1), "public")
+	h.fails(p.take("rpc() {")+"\n"+p.take("provide/stat"), "stats not available")
+
+	node := m.hosts[1].sh("sudo underlay id --json | jq -j .ipfs.id")
+	fill := strings.NewReplacer("/dns4/node.example.org", "/ip4/10.0.0.2", "12D3KooW...", node,
+		"rpc log/tail", "export -f rpc; timeout 3 bash -c 'rpc log/tail' || [ $? = 124 ]")
+	for _, item := range p.rest() {
+		if strings.Contains(item, "rpc ") {
+			item = p.take("rpc() {") + "\n" + item
+		}
+		h.sh(fill.Replace(item))
+	}
+}
+
+func (m *manual) upgrade(p *page) {
+	h := m.hosts[0]
+	const pid = "systemctl show --value -p MainPID underlay"
+	h.sh(`dpkg-deb -R underlay_*.deb next
+		sed -i 's/^Version:.*/Version: 99/' next/DEBIAN/control
+		dpkg-deb --root-owner-group -Znone -b next underlay_99_amd64.deb`)
+	for _, version := range []string{"99", "0.*"} { // up, and back
+		before := h.sh(pid)
+		h.typing("y", strings.Replace(p.take("apt install"), "VERSION", version, 1))
+		if h.sh(pid) == before {
+			m.t.Errorf("installing the version %s did not restart the peer", version)
+		}
+		m.whole()
+	}
+	h.sh(p.take("systemctl stop"))
+	h.sh(p.take("systemctl start"))
+	m.whole()
+	for _, item := range p.rest() {
+		h.sh(item)
+	}
+}
+
+func (m *manual) backups(p *page) {
+	h := m.hosts[0]
+	h.sh(p.take("underlay backup"))
+	h.add("/etc/underlay/backup.env", p.take("BACKUP_TO="))
+	h.sh(p.take("underlay-backup.timer"))
+	h.sh(p.take("start underlay-backup"))
+	h.await("sudo ls /var/lib/underlay-backups", ".backup")
+
+	h.sh("sudo install -d -o underlay /srv/backups")
+	h.add("/etc/underlay/backup.env", "BACKUP_TO=/srv/backups")
+	h.edit(p.take("systemctl edit"), p.take("ReadWritePaths"))
+	h.sh(p.take("start underlay-backup"))
+	h.await("sudo ls /srv/backups", ".backup")
+}
+
+// foreignData gets a pin back that only a copy of the consensus data has.
+func (m *manual) foreignData(p *page) {
+	h := m.hosts[0]
+	h.sh(`sudo systemctl stop underlay
+		sudo cp -a /var/lib/underlay/cluster /var/lib/underlay/cluster.foreign-TIME
+		sudo systemctl start underlay`)
+	m.whole()
+	h.sh("sudo underlay pin rm " + m.cid)
+	h.sh(p.take("mkdir /tmp/old"))
+	m.hosts[1].await("sudo underlay pin ls", m.cid)
+	m.whole()
+}
+
+// lostMajority stops two peers, and recovers with the third. Then the two take the part of other
+// survivors.
+func (m *manual) lostMajority(p *page) {
+	h, others := m.hosts[0], m.hosts[1:]
+	for _, other := range others {
+		other.sh("sudo systemctl stop underlay")
+	}
+	h.await("! sudo underlay health", "Applied")
+	if out := h.sh("set +e\n" + p.take("underlay health")); !strings.Contains(out, "Applied") {
+		m.t.Errorf("step 1 does not print the applied entry:\n%s", out)
+	}
+	h.typing("recover", p.take("recover-majority --data-dir"))
+	for _, other := range others {
+		other.sh(p.take("cluster.old"))
+	}
+	m.whole()
+	others[0].await("sudo underlay pin ls", m.cid)
+}
+
+// restore restores the backup into a new cluster.
+func (m *manual) restore(p *page) {
+	h := m.hosts[0]
+	h.sh("sudo underlay pin ls --json >export.json")
+	for _, h := range m.hosts {
+		h.sh("sudo systemctl stop underlay\nsudo find /var/lib/underlay -mindepth 1 -delete")
+	}
+	// The containers share their control groups. Only the host that removed one creates it again.
+	for _, h := range slices.Backward(m.hosts) {
+		h.sh("sudo systemctl start underlay")
+	}
+	m.whole()
+	h.sh(p.take("underlay restore"))
+	m.hosts[2].await("sudo underlay pin ls", m.cid)
+	p.skip("it is only the name of a tool", "state export", "ipfs files", "rsync")
+	h.sh("sudo underlay add picture.jpg") // else verify waits for its blocks
+	for _, item := range p.rest() {
+		h.sh(item)
+	}
+}
