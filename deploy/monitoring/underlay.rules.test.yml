@@ -364,6 +364,19 @@ tests:
             exp_annotations:
               summary: "one has 90% of its file descriptors open."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#file-descriptors-run-out
+  - name: UnderlayCertificateExpires
+    interval: 1m
+    input_series:
+      - {series: 'underlay_certificate_remaining_seconds{cluster="prod", instance="one", use="api"}', values: '86400-60x70'}
+      - {series: 'underlay_certificate_remaining_seconds{cluster="prod", instance="one", use="client_ca"}', values: '1300000-60x70'}
+    alert_rule_test:
+      - alertname: UnderlayCertificateExpires
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one, use: api}
+            exp_annotations:
+              summary: "The api certificate of one expires within two weeks."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-certificate-expires
   - name: UnderlayGatewayErrors
     interval: 1m
     input_series:

@@ -188,6 +188,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#file-descriptors-run-out
+  - name: underlay-certificates
+    rules:
+      - alert: UnderlayCertificateExpires
+        expr: |
+          underlay_certificate_remaining_seconds < 14 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires within two weeks."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-certificate-expires
   - name: underlay-gateway
     rules:
       - alert: UnderlayGatewayErrors

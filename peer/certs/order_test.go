@@ -6,6 +6,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
+
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
 // Pebble, with which test/itest orders certificates, states no CAA names.
@@ -20,5 +24,23 @@ func TestIssuers(t *testing.T) {
 	defer c.Close()
 	if got, err := c.Issuers(t.Context()); fmt.Sprint(got) != "[ca.test]" {
 		t.Errorf("issuers %v, %v", got, err)
+	}
+}
+
+func TestUnrenewed(t *testing.T) {
+	c := &Certs{o: Options{State: sharedlog.New().Join(t), Now: time.Now}}
+	c.hosts = records.Table[record]{State: c.o.State, Prefix: "cert/", Codec: records.JSON[record](1)}
+	later, earlier := time.Now().Add(time.Hour), time.Now().Add(-time.Hour)
+	for host, r := range map[string]record{
+		"failing": {PEM: "a", Due: later, Failures: 1}, "overdue": {PEM: "a", Due: earlier},
+		"fresh": {PEM: "a", Due: later}, "never issued": {Due: earlier, Failures: 1},
+	} {
+		if err := c.set(t.Context(), records.Record[record]{ID: host, Value: r}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	late, err := c.Unrenewed(t.Context())
+	if err != nil || len(late) != 2 || late[0].Name != "failing" || late[1].Name != "overdue" {
+		t.Errorf("got %+v, %v, want the failing and the overdue one", late, err)
 	}
 }
