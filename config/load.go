@@ -26,7 +26,7 @@ type LoadOptions struct {
 
 // Load reads the settings from all sources and checks them. The error joins all faults, each a
 // *[Fault], or says why the file cannot be read. The Config is valid for display even with an
-// error: a setting with an invalid value then has that of the previous source.
+// error: a setting with an invalid value then keeps its previous value.
 func Load(opts LoadOptions) (Config, error) {
 	l := loader{config: Default(opts.Getenv), sources: make(map[string]string)}
 	var fileErr error

@@ -39,9 +39,9 @@ func table() []row {
 		{"name", "the host's name", "Name of this peer in lists and logs."},
 		{"data_dir", "$HOME/.underlay", "Directory for everything that the peer stores."},
 		{"public_network", "true", "Join the public IPFS network."},
-		{"shutdown_timeout", "10s", "Time for a clean stop, such as 10s or 1m."},
-		{"drain_delay", "0s", "Time to keep serving at a stop while /readyz and /health already answer " +
-			"503; about 25s behind a load balancer."},
+		{"shutdown_timeout", "10s", "Timeout of a clean stop, such as 10s or 1m."},
+		{"drain_delay", "0s", "How long to keep serving after a stop signal, while /readyz and /health " +
+			"return 503; about 25s behind a load balancer."},
 		{"cloud", "", "ec2: stop cleanly before EC2 ends this machine; empty: no cloud."},
 		{"gateway.listen", "127.0.0.1:8080", "Address of the gateway, host:port; 0.0.0.0:8080 opens it " +
 			"to the network. See docs/reference/access.md."},
@@ -54,13 +54,13 @@ func table() []row {
 		{"gateway.routing_api", "false", "Serve the delegated routing API to everybody, under " +
 			"/routing/v1."},
 	}, gatewayLimits(), []row{
-		{"gateway.pinned_only", "false", "Serve only content that the peers hold; answer 404 for all " +
-			"else without a search."},
-		{"gateway.public_url", "", "URL of the gateway for links in the console; empty: the first host " +
-			"of gateway.hosts, else the console's host with the gateway's port."},
+		{"gateway.pinned_only", "false", "Serve only content that the peers hold; return 404 for " +
+			"anything else, without a search."},
+		{"gateway.public_url", "", "URL of the gateway for links; empty: the first host of " +
+			"gateway.hosts, else the peer's host with the gateway's port."},
 		{"gateway.sites_domain", "", "Domain whose subdomains lead to published names: with " +
 			"sites.example.org, price-list has price-list.sites.example.org; empty: none."},
-		{"gateway.dns_server", "", "Resolver for checks of own domains, IP:port; empty: the system's."},
+		{"gateway.dns_server", "", "Resolver for checks of custom domains, IP:port; empty: the system's."},
 		{"gateway.tls_listen", "", "Address for HTTPS with automatic certificates, such as " +
 			"0.0.0.0:443; empty: off, as behind a load balancer. See docs/operate/domains.md."},
 		{"gateway.acme_directory", "", "URL of the certificate authority's ACME server. Setting it " +
@@ -106,15 +106,14 @@ func table() []row {
 		{"api.tls_key", "", "Key of that certificate, a PEM file."},
 		{"api.tls_client_ca", "", "Authorities of client certificates, a PEM file; every client then " +
 			"needs a certificate."},
-		{"access.tenants", "false", "Show tokens and users without the scope admin only their own " +
-			"things. It holds for the whole cluster while any peer has it. See docs/reference/access.md."},
+		{"access.tenants", "false", "Show tokens and users without the scope admin only what they " +
+			"own. It applies to the whole cluster while any peer has it. See docs/reference/access.md."},
 		{"access.oidc.issuer", "", "URL of the OpenID Connect provider at which people sign in to the " +
 			"console; empty: none. See docs/reference/access.md."},
-		{"access.oidc.client_id", "", "ID that the provider has given to the cluster."},
-		{"access.oidc.client_secret_file", "", "File with the secret that the provider has given to the " +
-			"cluster."},
+		{"access.oidc.client_id", "", "The cluster's client ID at the provider."},
+		{"access.oidc.client_secret_file", "", "File with the cluster's client secret."},
 		{"access.oidc.groups_claim", "groups", "Claim of the provider with the groups of a person."},
-		{"access.oidc.groups", "", "Scopes of each group, separated by blanks, such as staff: add pin. " +
+		{"access.oidc.groups", "", "Scopes of each group, separated by spaces, such as staff: add pin. " +
 			"Others cannot sign in."},
 		{"psa.listen", "127.0.0.1:9097", "Address of the Pinning Service API, host:port; empty: only " +
 			"api.listen serves it, under /psa/."},
@@ -144,7 +143,7 @@ func table() []row {
 		{"cluster.replication_max", "-1", "Maximum number of peers that hold a pin; -1: every peer."},
 		{"cluster.ack_replicas", "2", "Number of peers that must hold the content before a pin is " +
 			"acknowledged; fewer if it has fewer holders."},
-		{"cluster.ack_timeout", "1m0s", "Time that a request waits for these peers while they make no " +
+		{"cluster.ack_timeout", "1m0s", "How long a request waits for these peers while they make no " +
 			"progress."},
 		{"cluster.heartbeat", "1s", "Heartbeat and election timeout of the consensus, at least 5ms."},
 		{"cluster.dead_after", "24h0m0s", "Absence after which a member is removed, if three voters " +

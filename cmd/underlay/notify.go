@@ -21,8 +21,8 @@ const (
 
 // notifier reports the peer's state to systemd, for a service of Type=notify.
 //
-// It feeds the watchdog as long as the gateway answers a request and the consensus reports its
-// state. So systemd restarts a peer that hangs, but not one under load or without a quorum.
+// It feeds the watchdog as long as the gateway responds and the consensus reports its state.
+// Systemd thus restarts a peer that hangs, but not one under load or without a quorum.
 type notifier struct {
 	alive    string        // URL
 	ready    func() error  // the reason why the peer takes no part in the cluster

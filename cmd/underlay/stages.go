@@ -27,13 +27,13 @@ func serveInStages(ctx context.Context, inside, clients []func(context.Context) 
 	return all.Wait()
 }
 
-// outlive returns a context that is cancelled delay() after ctx. It calls tell when ctx ends. The
+// outlive returns a context that is cancelled delay() after ctx. It calls notify when ctx ends. The
 // returned function cancels the context at once.
 func outlive(ctx context.Context, delay func() time.Duration,
-	tell func()) (context.Context, context.CancelFunc) {
+	notify func()) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		tell()
+		notify()
 		time.AfterFunc(delay(), cancel)
 	})
 	return later, func() {

@@ -179,7 +179,7 @@ func (e *Entry) readPlain(line string) {
 	}
 }
 
-// IsCAR reports whether a name is that of a CAR file.
+// IsCAR reports whether a name has the suffix of CAR files.
 func IsCAR(name string) bool { return strings.HasSuffix(strings.ToLower(name), ".car") }
 
 // link is a CID as a string, or as {"/": CID}.

@@ -43,7 +43,7 @@ func Misplaced(r rune) (name, remedy string) {
 // slip is a common mistake in a line of YAML.
 type slip struct {
 	pattern *regexp.Regexp // its group is the wrong character
-	remedy  string         // empty: that of Misplaced
+	remedy  string         // empty: the character's usual one
 	silent  bool           // the parser may accept it, and read something else than was meant
 }
 
