@@ -39,7 +39,7 @@ func isAllowed(status int) bool { return status == http.StatusOK || status == ht
 // The first credential closes all peers at once. A token works on all peers until its revocation is
 // acknowledged, also under load and on a peer that was suspended meanwhile.
 func TestCredentialsOfACluster(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t)
 	expectAccess(t, c.Peers, "", true)
 	admin := mustToken(t, c.Peers[0], `"admin"`)
@@ -76,7 +76,7 @@ func TestCredentialsOfACluster(t *testing.T) {
 // A peer without a quorum does not know about revocations, so it refuses tokens with 503. The admin
 // token of its settings still works.
 func TestCredentialsWithoutAMajority(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := startWithAdmin(t, "")
 	token := mustToken(t, c.Peers[0], `"read"`)
 	last := c.Peers[0]
@@ -262,6 +262,7 @@ func expectRateLimit(t *testing.T, p *Peer, token string) {
 
 // A peer does not start if other hosts can reach its private APIs and no credential is configured.
 func TestNoOpenBinding(t *testing.T) {
+	t.Parallel()
 	short := settingsFile(t, "too short")
 	for _, r := range []struct {
 		name  string

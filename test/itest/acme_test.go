@@ -150,6 +150,7 @@ func (a *pebble) await(t *testing.T, p *Peer, url string) (serial string) {
 }
 
 func TestCertificates(t *testing.T) {
+	t.Parallel()
 	a := startPebble(t, time.Hour)
 	c := Start(t, "--config", a.settings)
 	u, leader := c.shell(), c.leader()

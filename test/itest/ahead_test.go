@@ -108,6 +108,7 @@ func (c *Cluster) awaitHelper(t *testing.T) (helper, other *Peer) {
 // While a large add is still running, the peers for which the answer waits fetch most of its
 // blocks.
 func TestPeersFetchDuringAnAdd(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster: {ack_replicas: 3}\n"))
 	for i, route := range addRoutes {
 		c.expectFetchDuringAdd(t, route, i+1)
@@ -136,6 +137,7 @@ func (c *Cluster) expectFetchDuringAdd(t *testing.T, route string, n int) {
 
 // A cancelled add leaves no pin, and a garbage collection removes its blocks on every peer.
 func TestCancelledAddLeavesNoPin(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	start := c.startBlocks()
 	add := c.Peers[0].beginAdd(t, addRoutes[0], randomContent(2, slowSize))
@@ -154,6 +156,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 
 // Only the future holders of a pin fetch its blocks during the add.
 func TestOnlyHoldersFetchDuringAnAdd(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 2, replication_max: 2}\n"))
 	content := randomContent(3, slowSize)
 	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize-1])

@@ -47,6 +47,7 @@ func (c *Cluster) fill(n int) map[string]string {
 // A backup of a running cluster restores exactly its pinset in a new one. A cluster with pins is
 // overwritten only with --force.
 func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
 	old := Start(t)
 	want := old.fill(60)
 	file := filepath.Join(t.TempDir(), "pins.backup")
@@ -107,6 +108,7 @@ func (p *Peer) restore(file []byte, query string) error {
 // A backup also restores keys, names and settings in a cluster with the same secret. With another
 // secret it is refused, and only its pins can be restored.
 func TestRestoreBesideThePins(t *testing.T) {
+	t.Parallel()
 	old := Start(t)
 	key, err := old.Peers[0].RPC("key/gen", "restored")
 	if err != nil {
@@ -173,6 +175,7 @@ func TestRestoreBesideThePins(t *testing.T) {
 // `underlay import` adds the output of `ipfs-cluster-service state export` to the pinset. Pins
 // allocated to unknown peers get new holders.
 func TestImportOfStockExport(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	c.add(c.Peers[0], []byte("was here before"), "")
 	moved := c.Peers[0].mustAdd(t, []byte("moved over"), "pin=false")

@@ -39,6 +39,7 @@ func flagsFor(t *testing.T, dir string) []string {
 
 // A peer that cannot start ends with a message about the reason.
 func TestBadStarts(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	taken := strings.TrimPrefix(c.Peers[0].Gateway, "http://")
 	unwritable := filepath.Join(t.TempDir(), "file", "dir")

@@ -52,6 +52,7 @@ func (p *Peer) repoSize() (n int, err error) {
 
 // Every peer serves unpinned content of another one, through the RPC API and through the gateway.
 func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	for i, size := range []int{1, 5_000, 3 << 20} {
 		content := randomContent(uint64(i), size)
@@ -76,7 +77,7 @@ func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
 
 // If the peer that sends the blocks of a pin dies or hangs, another holder continues.
 func TestHolderGoesInTheMiddle(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	const size = 96 << 20
 	for i, r := range []struct {
 		how  string
@@ -122,6 +123,7 @@ func TestHolderGoesInTheMiddle(t *testing.T) {
 
 // A peer that was stopped fetches all missed pins from the other members when it is back.
 func TestPeerThatWasAwayCatchesUp(t *testing.T) {
+	t.Parallel()
 	const large, files = 64 << 20, 300
 	c := Start(t)
 	away := c.Peers[2]
@@ -153,6 +155,7 @@ func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 
 // pin/ls on any peer includes the indirect pins below a pin of another peer.
 func TestListsHaveWhatOthersHold(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	content := make([]byte, 3_000_000) // three blocks and their root
 	for i := range content {

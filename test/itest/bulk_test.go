@@ -42,6 +42,7 @@ func (p *Peer) bulk(lines io.Reader) ([]bulkAnswer, error) {
 
 // POST /pins answers each line by itself, and processes lines about the same CID in order.
 func TestBulk(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	one, two, again := InlineCID("one"), InlineCID("two"), InlineCID("again and again")
 	lines := []struct {
@@ -108,6 +109,7 @@ func TestBulk(t *testing.T) {
 
 // A client of POST /pins can wait for each answer before it sends the next line.
 func TestBulkAnswersAtOnce(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	body, lines := io.Pipe()
 	answered := make(chan *http.Response, 1)

@@ -14,6 +14,7 @@ import (
 // A CDN in front of three gateways requests immutable content once and caches no errors. It updates
 // names after their TTL, and drops denied content.
 func TestCDN(t *testing.T) {
+	t.Parallel()
 	cdn, hook := NewCDN(t)
 	token := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(token, []byte(cdnToken+"\n"), 0o600); err != nil {

@@ -13,6 +13,7 @@ import (
 
 // Each kind of failure has its exit code. Errors go to standard error only.
 func TestCommandLineExitCodes(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	closed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -62,7 +63,7 @@ func TestCommandLineExitCodes(t *testing.T) {
 
 // Commands on a peer without a quorum exit with code 4. `health` shows the reason.
 func TestCommandLineWithoutQuorum(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	alone := c.Peers[1]
@@ -90,6 +91,7 @@ func TestCommandLineWithoutQuorum(t *testing.T) {
 // The command line finds a running peer of its user. With several clusters it prints which one it
 // has chosen.
 func TestCommandLineFindsPeers(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	apiOf := func(u *commandLine, args ...string) string {

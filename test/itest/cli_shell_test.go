@@ -12,6 +12,7 @@ import (
 
 // Each shell loads its completion script, and completes commands, flags and names of peers.
 func TestCommandLineCompletion(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	bin := t.TempDir()
@@ -70,6 +71,7 @@ complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C '
 
 // On a terminal, add and --wait show progress and remove it at the end.
 func TestCommandLineAtATerminal(t *testing.T) {
+	t.Parallel()
 	script, err := exec.LookPath("script")
 	if err != nil {
 		t.Skip("script, which simulates a terminal, is not installed")
@@ -109,6 +111,7 @@ func TestCommandLineAtATerminal(t *testing.T) {
 
 // `underlay events` prints events live. Another peer continues after any of them.
 func TestCommandLineEvents(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	cmd := exec.Command(u.exe, "events", "--json", "--type=pinned,unpinned", "--count=2",

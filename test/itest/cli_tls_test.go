@@ -88,6 +88,7 @@ func startDaemon(t *testing.T, flags ...string) *Cluster {
 // The command line connects to a peer with a private certificate authority. The user configures it
 // with flags, environment variables or a settings file.
 func TestCommandLineOverTLS(t *testing.T) {
+	t.Parallel()
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	cert, key, _, _ := ours.issue("peer", false)
 	api := startTLS(t, "--api-tls-cert", cert, "--api-tls-key", key)
@@ -123,6 +124,7 @@ func TestCommandLineOverTLS(t *testing.T) {
 // A peer can require client certificates. The command line connects with a certificate of the right
 // authority only.
 func TestCommandLineOverMutualTLS(t *testing.T) {
+	t.Parallel()
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	cert, key, _, _ := ours.issue("peer", false)
 	api := startTLS(t, "--api-tls-cert", cert, "--api-tls-key", key, "--api-tls-client-ca", ours.file)

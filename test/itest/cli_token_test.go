@@ -8,6 +8,7 @@ import (
 // After the first token the cluster needs credentials. Each token allows what its scope says until
 // it is revoked, and is shown only when it is created.
 func TestCommandLineTokens(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	if out := u.run("", "token", "self"); strings.Contains(out.stderr, "does not support this") {
@@ -64,6 +65,7 @@ func TestCommandLineTokens(t *testing.T) {
 // Users have quotas, which the command line sets, shows and changes. A request over a quota fails
 // with the reason.
 func TestCommandLineUsers(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	open := append([]string(nil), u.env...)

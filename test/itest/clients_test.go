@@ -14,6 +14,7 @@ import (
 
 // The examples for stock clients in docs/clients work through the balancer.
 func TestClientExamples(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	b := c.Balance()
 	examples := filepath.Join(root(), "docs", "clients")

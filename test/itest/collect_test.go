@@ -159,13 +159,10 @@ func (s *stress) addDirectories(p *Peer, stream int) {
 
 // Garbage collections spare the blocks that a peer has fetched for a pin so far.
 func TestCollectionWhilePeersFetch(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	start := c.startBlocks()
-	content := make([]byte, scaled(24, 200)<<20)
-	random := rand.New(rand.NewPCG(seed(t), 0))
-	for i := range content {
-		content[i] = byte(random.Uint32())
-	}
+	content := randomContent(seed(t), scaled(24, 200)<<20)
 	s := &stress{t: t, quit: make(chan struct{}), pinned: make(map[string]bool)}
 	var collectors sync.WaitGroup
 	for _, p := range c.Peers[1:] {
@@ -206,6 +203,7 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 
 // Clients that disconnect during a request leave no pins and no blocks.
 func TestClientsThatGoAwayPinNothing(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	b := c.Balance()
 	start := c.startBlocks()

@@ -18,6 +18,7 @@ import (
 // TestDamagedDisk damages the disk of a stopped peer in several ways. After its start the peer
 // serves no wrong byte, and repairs all content within a minute.
 func TestDamagedDisk(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	victim, random := c.Peers[2], rand.New(rand.NewPCG(seed(t), 0))
 	files := make(map[string][]byte)

@@ -40,6 +40,7 @@ func (p *Peer) status(path string) int {
 // Content denied through one peer is denied by all gateways, after a restart and after a restore
 // too. The private APIs still serve it.
 func TestDeny(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	u := c.shell()
 	cid := c.Peers[0].mustAdd(t, []byte("denied"), "cid-version=1")
@@ -111,6 +112,7 @@ func denyReportedPage(t *testing.T, c *Cluster, run func(...string) string) {
 
 // A peer applies the denylists in its data directory, also after a restart, and follows changes.
 func TestDenylistFiles(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--peers", "1")
 	p := c.Peers[0]
 	cid := p.mustAdd(t, []byte("denied by a file"), "cid-version=1")

@@ -15,6 +15,7 @@ import (
 // `underlay dev` prints the addresses of the peers, reports the end of a peer, and stops all of
 // them after SIGINT.
 func TestDevTellsAndStops(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	output := func() string {
 		raw, err := os.ReadFile(filepath.Join(c.Dir, "dev.log"))
@@ -61,6 +62,7 @@ func contains(s, text string) error {
 
 // `underlay dev --dir` keeps the data of a cluster. Settings of --config apply to every peer.
 func TestDevKeepsDataAndAppliesSettings(t *testing.T) {
+	t.Parallel()
 	settings := settingsFile(t, "ipfs:\n  Pubsub:\n    Enabled: true\n")
 	dir := t.TempDir()
 	args := []string{"--dir", dir, "--config", settings}
@@ -89,6 +91,7 @@ func TestDevKeepsDataAndAppliesSettings(t *testing.T) {
 // `underlay dev` names the ports in use before it starts or writes anything. Its peers end if it
 // is killed.
 func TestDevNamesTakenPorts(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	port := func(url string) string { return url[strings.LastIndex(url, ":")+1:] }
 	base, err := strconv.Atoi(port(c.Peers[0].API))

@@ -80,6 +80,7 @@ func (p *Peer) privateKeys(t *testing.T) (keys []string) {
 // A diagnostic report has all its parts and no secrets, with and without a leader. Only
 // administrators get it.
 func TestAReportOnAPeer(t *testing.T) {
+	t.Parallel()
 	const key, auth = "key-of-a-remote-service", "secret-of-a-kubo-user"
 	c := startWithAdmin(t, "ipfs: {API.Authorizations: {ann: {AuthSecret: 'bearer:"+auth+
 		"', AllowedPaths: [/api/v0/id]}}}\n")

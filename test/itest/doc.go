@@ -4,4 +4,6 @@
 // [Start] starts a [Cluster] with `underlay dev`. Tests use it as clients do: over HTTP (client.go)
 // and with the stock programs ([IPFS], [Ctl]). When a test ends, the cluster checks that every
 // acknowledged pin exists, and that all peers have the same pinset and the same files.
+//
+// Tests run in parallel, except those that measure times or set environment variables.
 package itest

@@ -57,6 +57,7 @@ func (l *listener) address() string {
 
 // Peers connect to addresses from clients only in the networks of api.dial_networks.
 func TestWhatClientsName(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		networks string
 		dials    bool

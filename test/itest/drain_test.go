@@ -82,7 +82,7 @@ func (v *visitors) end() {
 // After SIGTERM a peer first reports to load balancers that it drains, and still answers requests
 // for drain_delay. No visitor sees an error.
 func TestStopBehindABalancer(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 5s\n"))
 	content := randomContent(1, 4096)
 	cid := c.add(c.Peers[0], content, "cid-version=1")

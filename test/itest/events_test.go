@@ -131,6 +131,7 @@ func sameChanges(t *testing.T, n int, followers ...*follower) []clusterEvent {
 // All peers report the same changes of the pinset in the same order, from any event on. They also
 // report the progress of every peer and the leader.
 func TestEvents(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	for query, want := range map[string]int{"?since=x": 400, "?since=1-": 400, "?since=-1": 400,
 		"?type=pinned,nonsense": 400} {

@@ -12,9 +12,10 @@ import (
 
 // A file written through the balancer is read at once through it, on whichever peer.
 func TestFilesThroughBalancer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	balancer := c.Balance()
-	const pairs = 1000
+	pairs := scaled(100, 1000)
 	writeThenRead := roundTrip{"files", func(w, r *Peer, label string) error {
 		if err := w.WriteFile("/pairs/"+label, []byte(label)); err != nil {
 			return err
@@ -40,6 +41,7 @@ func TestFilesThroughBalancer(t *testing.T) {
 
 // A change through one peer is visible at once through the others, also with flush=false.
 func TestFilesAreOneFileSystem(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	for i, p := range c.Peers {
 		q := c.Peers[(i+1)%3]
@@ -75,6 +77,7 @@ func TestFilesAreOneFileSystem(t *testing.T) {
 // Garbage collections on all peers spare the blocks of files, while these are written and after
 // restarts.
 func TestCollectionsSpareFiles(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	contents := make(map[string][]byte)
 	var mu sync.Mutex
@@ -153,6 +156,7 @@ func TestCollectionsSpareFiles(t *testing.T) {
 // A restarted peer fetches the files that were written meanwhile, even if it first collects
 // garbage.
 func TestPeerCatchesUpWithFiles(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	away := c.others(c.leader())[0]
 	c.Kill(away)

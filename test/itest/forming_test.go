@@ -141,6 +141,7 @@ func (p *Peer) pose(q question) (*http.Response, []byte, error) {
 // With two of three peers running there is no cluster yet. Every API says so at once in its error
 // format, and requests that need no cluster succeed. After the third peer has started, all work.
 func TestTwoOfThreeStarted(t *testing.T) {
+	t.Parallel()
 	c := prepareThree(t)
 	const reason = "waiting for 3 peers, have 2"
 	for _, p := range c.Peers[:2] {

@@ -13,6 +13,7 @@ import (
 // the reason, and its gateway still serves content, missing blocks included. After unpins it
 // fetches the missing pins by itself.
 func TestFullPeer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	small := c.Peers[2]
 	c.Stop(small)
@@ -56,6 +57,7 @@ func TestFullPeer(t *testing.T) {
 // TestFullCluster fills the storage of all peers. A write to the files is refused and leaves
 // nothing.
 func TestFullCluster(t *testing.T) {
+	t.Parallel()
 	alone := Start(t, "--peers=1", "--config", settingsFile(t, "storage: {max: 40MB}\n")).Peers[0]
 	var err error
 	for n := uint64(0); n < 10 && err == nil; n++ {

@@ -151,6 +151,7 @@ func (c *Cluster) expectSearch() {
 // With gateway.pinned_only every gateway serves the content that any member has pinned. Other
 // content gets 404 soon.
 func TestGatewayServesOnlyWhatIsPinned(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: "+
 		"1}\ngateway: {pinned_only: true}\n"))
 	tree, err := c.Peers[0].AddTree(map[string][]byte{"docs/large": randomContent(1, 3<<20),

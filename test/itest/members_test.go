@@ -11,7 +11,7 @@ import (
 // A new peer that knows the address of one member joins, fetches the content and then gets a vote.
 // After its removal it ends with the reason, and joins again only when an operator allows it.
 func TestJoinAndRemove(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t)
 	cid := c.add(c.Peers[0], []byte("there before the fourth peer"), "")
 	fourth := c.prepare("peer4", 1)
@@ -64,6 +64,7 @@ func (c *Cluster) awaitRefusal(p *Peer) {
 // Peers that restart at new addresses find each other, although all settings have the old ones. The
 // address book has the latest address of every member.
 func TestNewAddresses(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	c.add(c.Peers[0], []byte("before the move"), "")
 	for _, n := range []int{1, 0, 2} {

@@ -86,10 +86,11 @@ func (c *Cluster) expectName(name, cid string, content []byte) {
 
 // Through the balancer, every key command sees the effect of the one before, on whichever peers.
 func TestKeysThroughTheBalancer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	all := c.Balance()
 	var kept []string
-	for i := range 50 {
+	for i := range scaled(12, 50) {
 		first, second := fmt.Sprintf("key %d", i), fmt.Sprintf("renamed %d", i)
 		id := all.keyCommand(t, "key/gen", first).Id
 		if names := all.keyNames(t); !slices.Contains(names, first) {
@@ -125,10 +126,11 @@ func TestKeysThroughTheBalancer(t *testing.T) {
 
 // A name published through the balancer resolves to the new content on every peer at once.
 func TestPublishThroughTheBalancer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	all := c.Balance()
 	names := map[string]string{"self": "", "key": all.keyCommand(t, "key/gen", "key").Id}
-	for i := range 200 {
+	for i := range scaled(30, 200) {
 		content := fmt.Appendf(nil, "content %d", i)
 		cid := c.add(all, content, "cid-version=1")
 		key := []string{"self", "key"}[i%2]
@@ -164,7 +166,7 @@ func TestPublishThroughTheBalancer(t *testing.T) {
 
 // Names survive a kill of the leader and of all peers. The new leader republishes them.
 func TestNamesOutliveTheLeader(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t,
 		"ipfs: {Ipns: {RepublishPeriod: 1m, RecordLifetime: 5h}}\n"))
 	content := []byte("content")
@@ -211,6 +213,7 @@ func TestNamesOutliveTheLeader(t *testing.T) {
 
 // No file of a peer or a backup has a private key in the clear.
 func TestNoFileShowsAKey(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	secret := make(map[string]crypto.PrivKey)
 	for i, kind := range []int{crypto.Ed25519, crypto.RSA, crypto.Ed25519} {

@@ -35,6 +35,7 @@ func nodeID(t *testing.T, through *Peer, node string) (id, answeredBy string) {
 // A request through the balancer reaches the peer that its header selects. Every answer has the ID
 // of the peer that gave it.
 func TestAPeerIsAddressedThroughTheBalancer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	b := c.Balance()
 	seen, nodes := make(map[string]bool), make(map[string]bool)
@@ -112,6 +113,7 @@ func addThroughAnother(t *testing.T, c *Cluster, b *Peer) {
 // For clients the cluster is one node. Unpinned blocks of one peer can be listed, read, pinned and
 // removed through the others, with offline=true too.
 func TestUnpinnedBlocksAreThoseOfTheCluster(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	put := func(name string) (cid string) {
@@ -166,6 +168,7 @@ func holdsBlock(p *Peer, cid string) error {
 // A garbage collection after an unpin removes the blocks from all peers, through whichever peers
 // the requests go.
 func TestCollectionFollowsAnUnpinThroughAnotherPeer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	kept := c.add(first, []byte("kept"), "cid-version=1")
@@ -210,6 +213,7 @@ func TestCollectionFollowsAnUnpinThroughAnotherPeer(t *testing.T) {
 
 // repo/stat of the cluster returns about the same as that of a single node with the same content.
 func TestRepoStatIsThatOfOneNode(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	type stat struct {
 		RepoSize, StorageMax, NumObjects uint64

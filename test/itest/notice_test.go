@@ -59,7 +59,7 @@ func awaitUnready(t *testing.T, p *Peer) {
 // scaling group terminates the next leader's machine. That peer drains, stops and notifies the
 // group once. No visitor sees an error.
 func TestMachinesThatEnd(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 3s\n"))
 	machines := c.onMachines()
 	content := randomContent(1, 4096)

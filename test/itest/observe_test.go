@@ -124,6 +124,7 @@ func TestARequestIsSeenOnAllPeers(t *testing.T) {
 
 // Kubo's log commands apply to the selected peer, and to our loggers as to kubo's.
 func TestTheLogCommandsOfAPeer(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "log: {format: json}\n"))
 	here, there := c.Peers[0], c.Peers[2]
 	list, err := here.RPC("log/ls")

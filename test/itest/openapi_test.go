@@ -25,6 +25,7 @@ type example struct {
 
 // The answers of a real cluster match docs/reference/openapi.yaml, for every operation in it.
 func TestOpenAPI(t *testing.T) {
+	t.Parallel()
 	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
 	if err != nil {
 		t.Fatal(err)

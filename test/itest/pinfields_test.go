@@ -59,6 +59,7 @@ func (s pinSpec) check(pin api.Pin) error {
 // Options of one pin never appear in the next one. The order of the pins would show it if entries
 // were decoded into a reused value. Peers that were down get the same options.
 func TestPinFieldsDoNotLeak(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	expiry := time.Now().Add(24 * time.Hour).UTC().Truncate(time.Second)
 	full := pinSpec{"full", "", expiry, map[string]string{"owner": "someone", "kind": "all fields"}}
@@ -116,6 +117,7 @@ func (c *Cluster) checkLocalMode(cid string, spec pinSpec) {
 
 // A new pin request for a CID replaces all options of the old one.
 func TestRepinReplacesFields(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	cid := c.Peers[0].mustAdd(t, []byte("pinned twice"), "")
 	first := pinSpec{name: "first", meta: map[string]string{"k": "v"},

@@ -18,6 +18,7 @@ const complianceChecks = 9
 // The compliance checker of the Pinning Service API passes, on one peer and through a balancer in
 // front of three.
 func TestPinningServiceCompliance(t *testing.T) {
+	t.Parallel()
 	spec := complianceSpec(t)
 	one, three := Start(t, "--peers", "1"), Start(t)
 	balancer := three.Balance()

@@ -11,6 +11,7 @@ import (
 // After a rebalance, deleting the last pinning request still removes the pin, unless another API
 // has pinned the CID too.
 func TestRequestsOfMovedPins(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--config", settingsFile(t,
 		"cluster:\n  replication_min: 1\n  replication_max: 1\n"))
 	const total = 12

@@ -72,6 +72,7 @@ func (k *plainKubo) run(args ...string) string {
 // Stock kubo uses the cluster as a remote pinning service, on both ports and through a balancer. It
 // pins content that only its own node has.
 func TestPinRemoteOfKubo(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	b, k := c.Balance(), startPlainKubo(t)
 	file := filepath.Join(t.TempDir(), "file")
@@ -119,6 +120,7 @@ func TestPinRemoteOfKubo(t *testing.T) {
 
 // Kubo's client lists more requests than fit on a page.
 func TestKuboListsAllPages(t *testing.T) {
+	t.Parallel()
 	const total = 45
 	c := Start(t)
 	k := startPlainKubo(t)
@@ -145,6 +147,7 @@ func TestKuboListsAllPages(t *testing.T) {
 // Pinning requests and pins of other APIs for the same content are independent, through whichever
 // peers they come.
 func TestRequestsBesidePins(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	added := c.Peers[0].mustAdd(t, []byte("pinned by both"), "cid-version=1")
 	made, err := c.Peers[1].RequestPin(added, "ours")
@@ -185,6 +188,7 @@ func TestRequestsBesidePins(t *testing.T) {
 // Many clients create and delete requests for the same content at once, through all peers. Content
 // with a request is always pinned, and nothing remains at the end.
 func TestManyRequestsForOneCid(t *testing.T) {
+	t.Parallel()
 	const each, rounds = 3, 8
 	c := Start(t)
 	contents := []string{InlineCID("one of two"), InlineCID("two of two")}
@@ -228,6 +232,7 @@ func TestManyRequestsForOneCid(t *testing.T) {
 
 // A request right after an unpin through another peer creates a new pin.
 func TestRequestRightAfterUnpin(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	content := InlineCID("pinned and unpinned")
 	for n := range 30 {

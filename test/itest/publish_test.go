@@ -42,6 +42,7 @@ func (c *Cluster) allShow(want string, paths ...string) error {
 // Once a command has returned, the very next request to any gateway has its effect. While a name
 // changes, a visitor who has seen the next version never gets a file of the one before.
 func TestPublishedEverywhereAtOnce(t *testing.T) {
+	t.Parallel()
 	cdn, hook := NewCDN(t)
 	c := Start(t, "--config", settingsFile(t, fmt.Sprintf("gateway: {purge_url: %q, "+
 		"purge_token_file: %q}", hook, settingsFile(t, cdnToken))))
@@ -126,6 +127,7 @@ func runWorkflow(t *testing.T, u *commandLine, values ...string) string {
 }
 
 func TestPublishFromCI(t *testing.T) {
+	t.Parallel()
 	c := startWithAdmin(t, "access: {tenants: true}", "--peers", "1")
 	p, admin, runner := c.Peers[0], c.shell(), newUser(t)
 	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
@@ -171,6 +173,7 @@ func TestPublishFromCI(t *testing.T) {
 }
 
 func TestPublishMistakes(t *testing.T) {
+	t.Parallel()
 	c := Start(t, "--peers", "1")
 	u := c.shell()
 	for _, version := range []string{"one", "two", "three"} {
@@ -191,6 +194,7 @@ func TestPublishMistakes(t *testing.T) {
 }
 
 func TestNamesInBackups(t *testing.T) {
+	t.Parallel()
 	from := Start(t, "--peers", "1")
 	u := from.shell()
 	for _, version := range []string{"one", "two"} {

@@ -176,6 +176,7 @@ var roundTrips = []roundTrip{
 
 // A write through one peer is visible through every other one, and through the balancer, at once.
 func TestWriteHereReadThere(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	balanced := []*Peer{c.Balance()}
 	for _, clients := range []int{scaled(6, 16), 1} {
@@ -229,6 +230,7 @@ func repeat(trip roundTrip, peers []*Peer, clients, count int) error {
 // dag/import pins each root with a complete DAG, on whichever peers its blocks are. With
 // pin-roots=false it pins none.
 func TestImportOfAPartialCAR(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	d := dagShape{seed: 3, roots: 3, branches: 2, leaves: 5, size: 2000}
 	roots, err := c.Peers[1].importDAG(d, "pin-roots=false")
@@ -255,6 +257,7 @@ func TestImportOfAPartialCAR(t *testing.T) {
 
 // A peer that pins a node also fetches the blocks below it from other peers.
 func TestPinnedNodeAboveABlockElsewhere(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	for name, put := range map[string]func(p *Peer, below string) ([]byte, error){
 		"dag put": func(p *Peer, below string) ([]byte, error) {

@@ -12,6 +12,7 @@ import (
 // content. `underlay recover-majority` makes it a cluster of one with all acknowledged pins, which
 // new peers can join.
 func TestRecoverFromLostMajority(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	cid := c.add(c.Peers[0], []byte("on all three"), "")
 	survivor := c.Peers[2]

@@ -69,6 +69,7 @@ func (r reloading) write(name, text string) (file string) {
 // After SIGHUP a peer applies changes of its settings and of the files that they name, without an
 // interruption. It logs which ones need a restart, and ignores invalid settings.
 func TestSettingsAreReadAgain(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	r := startReloading(t, c)
 	long, v := r.page+"?"+strings.Repeat("q", 200), startVisitors(t, 4, 20*time.Millisecond,

@@ -46,7 +46,6 @@ func (c *Cluster) pinOn(n, copies int, preferred *Peer) {
 // If a member is down for longer than cluster.repin_after, other peers hold its pins. A restart
 // within that time changes nothing.
 func TestPinsOfAbsentMember(t *testing.T) {
-	t.Parallel() // it waits most of the time
 	c := Start(t, "--config", settingsFile(t, "cluster:\n  repin_after: 4s\n"))
 	gone := c.others(c.leader())[0]
 	stay := c.others(gone)
@@ -108,6 +107,7 @@ func (p *Peer) heldBy(pins, copies int) error {
 // A rebalance moves pins from a peer that holds all to the others. A dry run returns the same
 // moves, and makes none.
 func TestRebalance(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	const files = 30
 	c.pinOn(files, 1, c.Peers[0])
@@ -179,6 +179,7 @@ func (c *Cluster) spread() map[string]int {
 
 // The replication factor limits the holders of a pin. The gateways of all peers serve it.
 func TestReplicationFactor(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	Eventually(t, time.Minute, func() error { // allocation needs the metrics of all peers
 		_, err := c.Peers[0].Do("POST", "/pins/"+missingCID+"?replication=3")

@@ -14,7 +14,7 @@ import (
 // A peer dies, and EC2 terminates its instance. A new peer with an empty disk in the same slot
 // takes its place: the cluster has three voters again, and all pins have as many holders as before.
 func TestReplaceLostVolume(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t)
 	cloud := c.onEC2()
 	old := c.others(c.leader())[0]
@@ -112,7 +112,7 @@ func (p *Peer) checkHeld(peers ...*Peer) error {
 // in the same slot gets no vote. `underlay status` shows the reason, and the log has each reason
 // once.
 func TestNoReplacementOfTheLiving(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t)
 	cloud := c.onEC2()
 	leader := c.leader()
@@ -183,7 +183,7 @@ func (c *Cluster) awaitReason(leader, fresh *Peer, text string) {
 // joins, and they found no cluster of their own. They join after `underlay recover-majority` on the
 // survivor.
 func TestTwoVolumesLost(t *testing.T) {
-	t.Parallel() // it waits most of the time
+	t.Parallel()
 	c := Start(t)
 	cloud := c.onEC2()
 	cid := c.add(c.Peers[0], []byte("on all three"), "")

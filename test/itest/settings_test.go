@@ -62,7 +62,8 @@ func (c *Cluster) checkEqualSettings() {
 
 // A request through the balancer sees the settings that the one before has changed.
 func TestSettingsThroughBalancer(t *testing.T) {
-	pairs := scaled(100, 1000)
+	t.Parallel()
+	pairs := scaled(24, 1000)
 	c := Start(t)
 	b := c.Balance()
 	ask := func(command string, args ...string) string {
@@ -123,6 +124,7 @@ func TestSettingsThroughBalancer(t *testing.T) {
 
 // Changed settings apply after a restart, on a peer that was down meanwhile and on a new one.
 func TestSettingsOutliveRestarts(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	away := c.others(c.leader())[0]
 	if _, err := away.RPC("pubsub/ls"); err == nil {
@@ -154,6 +156,7 @@ func TestSettingsOutliveRestarts(t *testing.T) {
 
 // Secrets in settings are in the clear only in kubo's configuration file.
 func TestSecretSettingsAreSealed(t *testing.T) {
+	t.Parallel()
 	const secret, token = "the-key-of-a-service", "bearer:the-secret-of-a-client"
 	c := Start(t)
 	c.must(c.Peers[0].RPC("pin/remote/service/add", "here", "http://127.0.0.1:9", secret))

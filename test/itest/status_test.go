@@ -58,6 +58,7 @@ func summary(all []pinStatus) string {
 // Every peer reports the status of every pin on all peers, also of pins that other peers hold or
 // that cannot be fetched. A peer that is down has an error status for each of its pins.
 func TestStatusOfAllPins(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	const many = 3000 // more than a peer reads at a time
 	var lines, want []string
@@ -165,6 +166,7 @@ func (c *Cluster) pages(url string) (names []string, pages int) {
 
 // Lists can be filtered by name, metadata and status, and read page by page through any peer.
 func TestListingsBySelection(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	var lines []string
 	for i := range 100 {
@@ -222,6 +224,7 @@ func TestListingsBySelection(t *testing.T) {
 
 // While a peer fetches a pin, the status shows the blocks that it already has.
 func TestStatusShowsProgress(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	leaf := c.Peers[0].mustAdd(t, []byte("a leaf that is there"), "pin=false&cid-version=1")
 	// Two blocks of the DAG are on one peer, and the third is missing.

@@ -22,6 +22,7 @@ import (
 // TestStoredBefore starts peers with the data of an earlier build of each format. Every peer must
 // give the answers of that build.
 func TestStoredBefore(t *testing.T) {
+	t.Parallel()
 	for build, ports := range map[string]int{"c2083a9": 46000, "9726211": 14000} {
 		t.Run(build, func(t *testing.T) {
 			c := startStored(t, filepath.Join("testdata", "stored-by-"+build+".tar.gz"), ports)

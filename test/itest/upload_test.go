@@ -70,6 +70,7 @@ func cutRequest(t testing.TB, url string) {
 // A client can add many files through a balancer that streams in both directions. The answer to the
 // first file does not end the upload of the others.
 func TestAddOfManyFilesThroughBalancer(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	b := c.Balance()
 	for _, query := range []string{"", "progress=true", "wrap-with-directory=true&progress=true",
@@ -113,6 +114,7 @@ func TestAddOfManyFilesThroughBalancer(t *testing.T) {
 // A stalled upload ends after a while and releases the pin lock, for which garbage collections
 // wait.
 func TestStandingUploadLetsCollectionsPass(t *testing.T) {
+	t.Parallel()
 	if !faultMode() {
 		t.Skip("waits for a minute; runs in make fault")
 	}
@@ -159,6 +161,7 @@ func TestStandingUploadLetsCollectionsPass(t *testing.T) {
 
 // `pin add --progress` reports the fetched blocks, through the balancer too.
 func TestPinAddShowsProgress(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
 	for i, p := range []*Peer{c.Peers[1], c.Balance()} {
 		d := dagShape{seed: uint64(i), roots: 1, branches: 4, leaves: 200, size: 5000}
