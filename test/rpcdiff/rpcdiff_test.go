@@ -45,11 +45,16 @@ func cases() []testCase {
 	)
 }
 
-// TestRPC runs one case after the other, each against all targets at the same time.
+// TestRPC runs one case after the other, each against all targets at the same time. nginx changes
+// only the transport, so its target gets the cases up to the first uploads.
 func TestRPC(t *testing.T) {
 	kubo, ours := startTargets(t)
 	known := differences()
+	firstWithoutLB := addNameCases()[0].name
 	for _, c := range cases() {
+		if c.name == firstWithoutLB {
+			ours = slices.DeleteFunc(ours, func(tg *target) bool { return tg.name == throughLB })
+		}
 		t.Run(c.name, func(t *testing.T) {
 			check(t, c, kubo, ours, known)
 		})
