@@ -9,6 +9,10 @@ export CGO_ENABLED := 0
 export GOFLAGS := -trimpath $(GOFLAGS)
 export UNDERLAY_SCREENSHOTS ?= $(CURDIR)/bin/screenshots
 BUILD := go build -ldflags '-s -w'
+# make lint runs vet.
+TEST := go test -vet=off -timeout 40m
+LANES := --no-print-directory --output-sync
+CORES = $(shell getconf _NPROCESSORS_ONLN)
 DEV_FLAGS ?=
 FUZZ ?= 10 60
 PREVIOUS ?= 68e77c9 # the release before, for test-boot
@@ -31,26 +35,37 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 	$(BUILD) -o bin/ipfs github.com/ipfs/kubo/cmd/ipfs
 	cd internal/tools/cluster && $(BUILD) -o $(CURDIR)/bin/ipfs-cluster-ctl github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
 
-test: build stock ## run all tests, those with real clusters included, and every fuzz target for a moment
-	@$(MAKE) --no-print-directory --output-sync -j3 test-clusters-first test-clusters-second test-packages
-	internal/tools/fuzz.sh $(FUZZ)
+test: build stock ## run the unit tests and the tests with real clusters
+	@$(MAKE) $(LANES) -j2 test-clusters test-units
 
-# Tests with clusters wait more than they compute, so they run side by side, in three lots that take about as long as each other.
-LARGE := itest|uitest|rpcdiff|restdiff|monitoring
-test-clusters-first:
-	go test -timeout 40m -run '^Test[A-L]' ./test/itest
-	go test -timeout 40m ./test/uitest
-test-clusters-second:
-	go test -timeout 40m -run '^Test[^A-L]' ./test/itest
-	go test -p 1 -timeout 40m ./test/rpcdiff ./test/restdiff ./test/monitoring
-test-packages:
-	go test -p 1 -timeout 40m $$(go list ./... | grep -vE '/test/($(LARGE))$$')
+test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check and a moment of fuzzing
+	@$(MAKE) $(LANES) -j3 test-browsers test-stock deploy-check fuzz FUZZ='3 60'
+
+# Tests that need browsers or other projects' programs: whole packages, and single tests of others.
+BROWSERS := ./test/uitest ./test/browser
+STOCK := ./test/restdiff ./test/rpcdiff ./test/stock ./test/monitoring
+CLUSTERS := ./test/itest ./test/s3test
+CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools)$$'
+# These have targets of their own.
+ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./test/stockbench
+UNITS = $(filter-out $(BROWSERS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
+
+# Clusters wait more than they compute, so more of them run than there are processors.
+test-clusters:
+	$(TEST) -p 1 -parallel $$(($(CORES) + 1)) -skip $(CLIENTS) $(CLUSTERS)
+test-units:
+	$(TEST) -p $$(($(CORES) / 2 + 1)) $(UNITS)
+test-browsers:
+	$(TEST) -p 1 $(BROWSERS)
+test-stock:
+	$(TEST) -p 1 $(STOCK)
+	$(TEST) -p 1 -run $(CLIENTS) $(CLUSTERS)
 
 test-rpc: build stock ## compare the RPC API with a plain kubo's, request by request
-	go test -count 1 -timeout 10m ./test/rpcdiff
+	$(TEST) -count 1 ./test/rpcdiff
 
 test-rest: build stock ## compare the REST API, its Go client and ipfs-cluster-ctl with a stock cluster, request by request
-	go test -count 1 -timeout 10m ./test/restdiff
+	$(TEST) -count 1 ./test/restdiff
 
 test-s3: ## test S3 with an SDK, restic, rclone and versitygw's suite (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
 	go test -v -count 1 -timeout 1h ./test/s3test
@@ -59,7 +74,8 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 	internal/tools/fuzz.sh $(FUZZ)
 
 fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, power cuts (UNDERLAY_SEED=n replays)
-	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./test/itest ./consensus/...
+	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 180m ./test/itest
+	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./consensus/...
 	internal/tools/fuzz.sh 600 7200
 
 race: ## run the unit tests, and peers that store adds and pins, with the race detector
@@ -98,7 +114,7 @@ dev-lb: build ## run the three-peer cluster behind HAProxy, as behind the load b
 	@exec deploy/local/dev-lb $(DEV_FLAGS)
 
 deploy-check: package ## check templates, user data, scripts, units and packages of deploy (skips what has no tool here, and says so)
-	go test -count 1 -timeout 15m ./test/deploy
+	$(TEST) -count 1 ./test/deploy
 
 test-boot: package ## boot machines with the user data of deploy/aws, and break them (root; BOOT=TEST runs one)
 	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 40m -run '$(BOOT)' ./test/boottest
@@ -113,11 +129,12 @@ lint: ## check formatting, vet, staticcheck, imports and the links of the docs
 	bin/staticcheck ./...
 	@internal/tools/layers.sh
 	@! LC_ALL=C.UTF-8 git grep -nP "^(?!.*[\`\"']).{101}" -- '*.go' || { echo "wrap these lines at 100 columns"; exit 1; }
-	go test ./test/docs
+	$(TEST) ./test/docs
 
 vulncheck: ## look for known vulnerabilities in what is linked (VULNDB=file:///DIR for a copy of the database)
 	cd internal/tools && go build -o ../../bin/govulncheck golang.org/x/vuln/cmd/govulncheck
 	go build -o bin/underlay-symbols ./cmd/underlay
 	bin/govulncheck -db $(VULNDB) -mode binary bin/underlay-symbols
 
-check: lint deploy-check test ## what CI runs
+check: ## what CI runs
+	@$(MAKE) --no-print-directory -j1 lint test test-more

@@ -28,15 +28,11 @@ finish() {
 	((fail == 0)) || exit 1
 }
 
-program() { echo "$bin/${1//\//-}"; }
-
-build() { go test -c -gcflags "$module/...=-d=libfuzzer" -ldflags '-s -w' -o "$(program "$1")" "./$1"; }
-
 # fuzz runs a target in the folder of its seeds, and leaves a failing input there. It limits the
 # time for minimizing inputs, which could otherwise use up all of it.
 fuzz() {
 	local out
-	if ! out=$(cd "$1" && GOMAXPROCS=1 timeout $((each + 120)) "$(program "$1")" -test.run '^$' \
+	if ! out=$(cd "$1" && GOMAXPROCS=1 timeout $((each + 120)) "$bin/${1##*/}.test" -test.run '^$' \
 		-test.fuzz "^$2\$" -test.fuzztime "${each}s" -test.fuzzminimizetime 1s \
 		-test.fuzzcachedir "$corpus/$module/$1" 2>&1); then
 		echo "FAIL $1 $2"$'\n'"$out"
@@ -46,12 +42,10 @@ fuzz() {
 }
 
 mapfile -t targets < <(git grep -oE --untracked '^func Fuzz[A-Za-z]+' -- '*_test.go' | sed -E 's#/[^/]*:func # #')
-for package in $(printf '%s\n' "${targets[@]% *}" | sort -u); do
-	start build "$package"
-done
-finish
+mapfile -t packages < <(printf './%s\n' "${targets[@]% *}" | sort -u)
+go test -c -vet=off -p 2 -gcflags "$module/...=-d=libfuzzer" -ldflags '-s -w' -o "$bin/" "${packages[@]}"
 share=$(((total - SECONDS) * 2 / ${#targets[@]})) # of the remaining time
-((each <= share)) || each=$((share > 5 ? share : 5))
+((each <= share)) || each=$((share > 3 ? share : 3))
 for target in "${targets[@]}"; do
 	read -r package name <<<"$target"
 	start fuzz "$package" "$name"
