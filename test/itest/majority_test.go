@@ -21,8 +21,7 @@ func TestWithoutMajority(t *testing.T) {
 	c.must(alone.RPC("config", "Pubsub.Router", "floodsub"))
 	start := c.startBlocks()
 	block := alone.mustPut(t, []byte("stored, not pinned"))
-	lost := c.others(alone)
-	c.KillAll(lost...)
+	c.KillAll(c.others(alone)...)
 	c.must(nil, alone.reads(`"/ipfs/`+content+`"`, "name/resolve", name, "consistency=stale"))
 
 	var asking sync.WaitGroup
@@ -67,13 +66,16 @@ func TestWithoutMajority(t *testing.T) {
 	}
 	asking.Wait()
 	c.must(nil, alone.reads("floodsub", "config", "Pubsub.Router", "consistency=stale"))
-
-	c.RestartReady(lost...)
 	c.expectUnchanged(name, content, start)
 }
 
-// expectUnchanged checks that the refused requests of TestWithoutMajority have left nothing.
+// expectUnchanged restarts the killed peers, and checks that the refused requests left nothing.
 func (c *Cluster) expectUnchanged(name, content string, start map[string]bool) {
+	for _, p := range c.Peers {
+		if !p.running {
+			c.Restart(p)
+		}
+	}
 	c.AwaitReady(c.Peers...)
 	c.expectName(name, content, []byte("content"))
 	Eventually(c.t, 20*time.Second, func() error { return c.checkCollected(start) })
