@@ -27,14 +27,14 @@ func (h *Holdings) Summaries(ctx context.Context, cids []api.Cid,
 	for first := 0; first < len(cids); first += summaryPage {
 		page := cids[first:min(first+summaryPage, len(cids))]
 		timely, cancel := context.WithTimeout(ctx, summaryTimeout)
-		err := h.surveyOf(timely, page, func(n int, accounts []*account) error {
+		err := h.surveyOf(timely, page, func(n int, reports []*report) error {
 			pin, err := h.o.Pinset.Local().Get(ctx, page[n])
 			if errors.Is(err, state.ErrNotFound) {
 				return nil
 			} else if err != nil {
 				return fmt.Errorf("read pin of %s: %w", page[n], err)
 			}
-			status, _ := merge(pin, accounts, api.TrackerStatusUndefined)
+			status, _ := merge(pin, reports, api.TrackerStatusUndefined)
 			found[first+n] = status.Summary()
 			found[first+n].Need = need
 			return nil

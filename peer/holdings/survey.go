@@ -36,14 +36,14 @@ func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	if err != nil {
 		return err
 	}
-	accounts, end, err := h.openAccounts(ctx, nil)
+	reports, end, err := h.openReports(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer end()
 	return consensus.EachPage(ctx, pins, surveyPage, consensus.Every, func(page []api.Pin) error {
 		for _, pin := range page {
-			info, matches := merge(pin, accounts, filter)
+			info, matches := merge(pin, reports, filter)
 			if !matches {
 				continue
 			}
@@ -67,8 +67,8 @@ func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
 		cids[i] = pin.Cid
 	}
 	infos := make([]*pinstatus.Status, len(pins))
-	err := h.surveyOf(ctx, cids, func(i int, accounts []*account) error {
-		if info, matches := merge(pins[i], accounts, filter); matches {
+	err := h.surveyOf(ctx, cids, func(i int, reports []*report) error {
+		if info, matches := merge(pins[i], reports, filter); matches {
 			infos[i] = &info
 		}
 		return nil
@@ -98,9 +98,9 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 }
 
 // surveyOf asks every member about some CIDs, at most MaxStatusOf. It calls f once per CID, with
-// the CID's index and all accounts, in the order that the accounts need.
+// the CID's index and all reports, in the order that the reports need.
 func (h *Holdings) surveyOf(ctx context.Context, cids []api.Cid,
-	f func(i int, accounts []*account) error) error {
+	f func(i int, reports []*report) error) error {
 	order := make([]int, len(cids))
 	for i := range cids {
 		order[i] = i
@@ -112,23 +112,23 @@ func (h *Holdings) surveyOf(ctx context.Context, cids []api.Cid,
 	for n, i := range order {
 		sorted[n] = cids[i]
 	}
-	accounts, end, err := h.openAccounts(ctx, sorted)
+	reports, end, err := h.openReports(ctx, sorted)
 	if err != nil {
 		return err
 	}
 	defer end()
 	for _, i := range order {
-		if err := f(i, accounts); err != nil {
+		if err := f(i, reports); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// openAccounts asks every member for the status of some CIDs, or of all pins if cids is empty. end
-// closes the accounts.
-func (h *Holdings) openAccounts(ctx context.Context,
-	cids []api.Cid) (accounts []*account, end func(), err error) {
+// openReports asks every member for the status of some CIDs, or of all pins if cids is empty. end
+// closes the reports.
+func (h *Holdings) openReports(ctx context.Context,
+	cids []api.Cid) (reports []*report, end func(), err error) {
 	members, err := h.o.Pinset.Peers(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -136,21 +136,21 @@ func (h *Holdings) openAccounts(ctx context.Context,
 	ctx, cancel := context.WithCancel(ctx)
 	question := reconcile.Survey{Index: h.o.Pinset.Applied(), Cids: cids}
 	var running sync.WaitGroup
-	accounts = ask.Each(members, func(id peer.ID) *account {
+	reports = ask.Each(members, func(id peer.ID) *report {
 		return h.askSurvey(ctx, id, question, &running)
 	})
-	return accounts, func() { cancel(); running.Wait() }, nil
+	return reports, func() { cancel(); running.Wait() }, nil
 }
 
 // merge combines the members' status of one pin. It reports whether one of them matches the filter.
-func merge(pin api.Pin, accounts []*account, filter api.TrackerStatus) (pinstatus.Status, bool) {
+func merge(pin api.Pin, reports []*report, filter api.TrackerStatus) (pinstatus.Status, bool) {
 	info := pinstatus.Status{GlobalPinInfo: api.GlobalPinInfo{
 		Cid: pin.Cid, Name: pin.Name, Allocations: pin.Allocations, Origins: pin.Origins,
 		Created: pin.Timestamp, Metadata: pin.Metadata, PeerMap: make(map[string]api.PinInfoShort,
-			len(accounts)),
+			len(reports)),
 	}}
 	matches := false
-	for _, a := range accounts {
+	for _, a := range reports {
 		status, fetched := a.of(pin)
 		failed := status.Status == api.TrackerStatusClusterError
 		if status.Status.Match(filter) {

@@ -41,15 +41,15 @@ func surveyedPins(t *testing.T, n int) []api.Pin {
 	return pins
 }
 
-// accountOf tells the records, and then fails with end.
-func accountOf(t *testing.T, end error, records ...surveyRecord) *account {
+// reportOf tells the records, and then fails with end.
+func reportOf(t *testing.T, end error, records ...surveyRecord) *report {
 	t.Helper()
 	var raw []byte
 	for _, r := range records {
 		raw = r.append(raw)
 	}
 	id := testID(t)
-	return &account{id: id, name: id.String(), self: api.PinInfoShort{PeerName: "name"},
+	return &report{id: id, name: id.String(), self: api.PinInfoShort{PeerName: "name"},
 		in: bufio.NewReader(io.MultiReader(bytes.NewReader(raw), iotest.ErrReader(end)))}
 }
 
@@ -59,25 +59,25 @@ func differing(pin api.Pin, status api.TrackerStatus) surveyRecord {
 }
 
 // What members tell, and what they leave out, becomes the status of each pin.
-func TestSurveyMergesAccounts(t *testing.T) {
+func TestSurveyMergesReports(t *testing.T) {
 	pins := surveyedPins(t, 6)
 	gone := api.PinCid(pins[3].Cid) // told of, but not in the pinset any more
 	asked := slices.Delete(slices.Clone(pins), 3, 4)
-	whole := accountOf(t, errors.New("read too far"),
+	whole := reportOf(t, errors.New("read too far"),
 		differing(pins[1], api.TrackerStatusPinError), surveyRecord{kind: surveyPassed,
 			key: pins[2].Cid.KeyString()},
 		differing(gone, api.TrackerStatusPinning), differing(pins[4], api.TrackerStatusPinQueued),
 		surveyRecord{kind: surveyEnd})
-	cut := accountOf(t, errors.New("cut off"), surveyRecord{kind: surveyPassed,
+	cut := reportOf(t, errors.New("cut off"), surveyRecord{kind: surveyPassed,
 		key: pins[1].Cid.KeyString()})
-	want := map[*account][]api.TrackerStatus{
+	want := map[*report][]api.TrackerStatus{
 		whole: {api.TrackerStatusPinned, api.TrackerStatusPinError, api.TrackerStatusPinned,
 			api.TrackerStatusPinQueued, api.TrackerStatusPinned},
 		cut: {api.TrackerStatusPinned, api.TrackerStatusPinned,
 			api.TrackerStatusClusterError, api.TrackerStatusClusterError, api.TrackerStatusClusterError},
 	}
 	for i, pin := range asked {
-		info, matches := merge(pin, []*account{whole, cut}, api.TrackerStatusUndefined)
+		info, matches := merge(pin, []*report{whole, cut}, api.TrackerStatusUndefined)
 		if !matches || info.Cid != pin.Cid || len(info.PeerMap) != 2 {
 			t.Fatalf("pin %d: got %+v, %v", i, info, matches)
 		}
@@ -102,17 +102,17 @@ func TestSurveyMergesAccounts(t *testing.T) {
 // one matches.
 func TestSurveyFilters(t *testing.T) {
 	pins := surveyedPins(t, 2)
-	told := accountOf(t, io.EOF, differing(pins[0], api.TrackerStatusPinError),
+	told := reportOf(t, io.EOF, differing(pins[0], api.TrackerStatusPinError),
 		surveyRecord{kind: surveyEnd})
-	calm := accountOf(t, io.EOF, surveyRecord{kind: surveyEnd})
-	away := accountOf(t, errors.New("away"))
-	info, matches := merge(pins[0], []*account{told, calm, away}, api.TrackerStatusError)
+	calm := reportOf(t, io.EOF, surveyRecord{kind: surveyEnd})
+	away := reportOf(t, errors.New("away"))
+	info, matches := merge(pins[0], []*report{told, calm, away}, api.TrackerStatusError)
 	if !matches || len(info.PeerMap) != 2 ||
 		info.PeerMap[told.name].Status != api.TrackerStatusPinError ||
 		info.PeerMap[away.name].Error != "away" {
 		t.Errorf("got %+v, %v", info.PeerMap, matches)
 	}
-	if info, matches := merge(pins[1], []*account{told, calm}, api.TrackerStatusError); matches {
+	if info, matches := merge(pins[1], []*report{told, calm}, api.TrackerStatusError); matches {
 		t.Errorf("nobody is in error, got %+v", info.PeerMap)
 	}
 }
@@ -129,12 +129,12 @@ func TestCalmFollowsAllocations(t *testing.T) {
 		want api.TrackerStatus
 	}{{pin, api.TrackerStatusPinned}, {elsewhere, api.TrackerStatusRemote},
 		{meta, api.TrackerStatusSharded}} {
-		a := accountOf(t, io.EOF, surveyRecord{kind: surveyEnd})
+		a := reportOf(t, io.EOF, surveyRecord{kind: surveyEnd})
 		if got, _ := a.of(c.pin); got.Status != c.want {
 			t.Errorf("got %v, want %v", got.Status, c.want)
 		}
 	}
-	away := accountOf(t, errors.New("away"))
+	away := reportOf(t, errors.New("away"))
 	if got, _ := away.of(elsewhere); got.Status != api.TrackerStatusRemote || got.Error != "" {
 		t.Errorf("a pin of others is %+v on an absent member", got)
 	}

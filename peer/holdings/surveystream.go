@@ -40,8 +40,8 @@ func (h *Holdings) open(ctx context.Context, id peer.ID, over protocol.ID,
 // askSurvey returns the answer of a member, which may be this peer. The caller must cancel ctx, and
 // then wait for running.
 func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
-	running *sync.WaitGroup) *account {
-	a := &account{id: id, name: id.String()}
+	running *sync.WaitGroup) *report {
+	a := &report{id: id, name: id.String()}
 	var err error
 	if id == h.o.Host.ID() {
 		here, there := io.Pipe()
