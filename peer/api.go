@@ -2,15 +2,22 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs-cluster/ipfs-cluster/version"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/secrets"
 )
 
 // API is the cluster's interface for the REST API and other clients in this process, with the types
@@ -18,34 +25,13 @@ import (
 type API struct {
 	*pins.Pinset
 	*members.Others
+	*placement.Placement
+	*secrets.Secrets
 	peer *Peer
 }
 
-// API returns the cluster's Go API. It belongs to the peer.
-func (p *Peer) API() API { return API{p.pinset, p.others, p} }
-
-// Replicated returns the state that all members share. It belongs to the peer.
-func (p *Peer) Replicated() *consensus.Consensus { return p.consensus }
-
-// Now returns the time at which pins end, by the clocks of all members.
-func (a API) Now() time.Time { return a.peer.Now() }
-
 // Members lists the peers of the cluster.
 func (a API) Members(ctx context.Context) ([]peer.ID, error) { return a.peer.consensus.Peers(ctx) }
-
-// Proof returns what a backup needs so that clusters with the same secret can open its values.
-func (a API) Proof() ([]byte, error) { return a.peer.secrets.Proof() }
-
-// Accept reports whether this cluster can open the values of a backup with a proof.
-func (a API) Accept(ctx context.Context, proof []byte) (bool, error) {
-	return a.peer.secrets.Accept(ctx, proof)
-}
-
-// RotateSecret gives the cluster a new secret; nil: a random one. It returns the secret, and the
-// names of the members that get it when they come back.
-func (a API) RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []string, err error) {
-	return a.peer.secrets.Rotate(ctx, secret)
-}
 
 // PinPath resolves an IPFS or IPNS path and pins its CID.
 func (a API) PinPath(ctx context.Context, path string, opts api.PinOptions) (api.Pin, error) {
@@ -90,4 +76,81 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	}
 	added.ClusterPeers = members
 	return &added, nil
+}
+
+// ID describes this peer.
+func (a API) ID(ctx context.Context) api.ID {
+	p := a.peer
+	members, _ := p.consensus.Peers(ctx) // empty outside a cluster
+	id := api.ID{
+		ID: p.ID(), Peername: p.opts.Name, Addresses: fullAddrs(p.ID(), p.host.Addrs()),
+		ClusterPeers: members, ClusterPeersAddresses: []api.Multiaddr{},
+		Version: version.Version.String(), RPCProtocolVersion: version.RPCProtocol,
+		IPFS: api.IPFSID{ID: p.node.Identity, Addresses: ipfs.Addrs(p.node)},
+	}
+	if members == nil {
+		id.ClusterPeers = []peer.ID{}
+	}
+	for _, m := range members {
+		if m != p.ID() {
+			id.ClusterPeersAddresses = append(id.ClusterPeersAddresses,
+				fullAddrs(m, p.host.Peerstore().Addrs(m))...)
+		}
+	}
+	return id
+}
+
+// fullAddrs returns a peer's addresses, each with its ID at the end.
+func fullAddrs(id peer.ID, addrs []ma.Multiaddr) []api.Multiaddr {
+	full, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: id, Addrs: addrs})
+	if err != nil {
+		return nil
+	}
+	out := make([]api.Multiaddr, len(full))
+	for i, addr := range full {
+		out[i] = api.NewMultiaddrWithValue(addr)
+	}
+	return out
+}
+
+// Version returns the version of IPFS Cluster whose clients this peer supports.
+func (a API) Version() string { return version.Version.String() }
+
+// BandwidthByProtocol returns the traffic of each protocol on the private network.
+func (a API) BandwidthByProtocol() api.BandwidthByProtocol {
+	all := make(api.BandwidthByProtocol)
+	for id, s := range a.peer.bandwidth.GetBandwidthByProtocol() {
+		all[id] = api.Bandwidth{TotalIn: s.TotalIn, TotalOut: s.TotalOut, RateIn: s.RateIn,
+			RateOut: s.RateOut}
+	}
+	return all
+}
+
+// StatusAll sends the status of every pin on every member and closes out; see holdings.Holdings.
+func (a API) StatusAll(ctx context.Context, filter api.TrackerStatus,
+	out chan<- pinstatus.Status) error {
+	return a.peer.status.StatusAll(ctx, filter, out)
+}
+
+// StatusOf is StatusAll for some pins of the pinset, at most holdings.MaxStatusOf. It returns one
+// item per pin, nil where no member matches the filter.
+func (a API) StatusOf(ctx context.Context, pins []api.Pin,
+	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
+	return a.peer.status.StatusOf(ctx, pins, filter)
+}
+
+// Status returns the status of a CID on every member, pinned or not.
+func (a API) Status(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
+	pin, err := a.PinGet(ctx, c)
+	if errors.Is(err, state.ErrNotFound) {
+		return a.peer.status.Unpinned(ctx, c)
+	}
+	if err != nil {
+		return pinstatus.Status{}, err
+	}
+	found, err := a.StatusOf(ctx, []api.Pin{pin}, api.TrackerStatusUndefined)
+	if err != nil {
+		return pinstatus.Status{}, err
+	}
+	return *found[0], nil
 }

@@ -12,9 +12,11 @@
 // Vocabulary: the node is the embedded IPFS node. The host is the libp2p host of the private
 // network. A peer is a member of the cluster. Node and host have different identities.
 //
-// Start reading at peer.go, which opens the parts in order, on a directory of package datadir.
+// Start reading at open.go, which opens the parts in order, on a directory of package datadir.
+// peer.go runs them, parts.go hands them out, and api.go and cluster.go implement the REST API.
+//
 // Package members finds the other peers and founds the cluster, over the private network of package
 // link. Package pins changes pins, package placement chooses their holders, package holdings asks
 // these for their status, and package reconcile makes the node follow. Packages files, keys, names
-// and settings share what kubo keeps on one node.
+// and settings share what kubo keeps on one node. Package compat supports earlier releases.
 package peer

@@ -2,16 +2,23 @@ package peer
 
 import (
 	"context"
+	"net"
+	"net/http"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/internal/complaint"
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/peer/genesis"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/outages"
 )
 
 // openBallot reads this peer's vote for the first members.
@@ -100,4 +107,73 @@ func (p *Peer) setWaiting(err error) {
 	p.waitingMu.Lock()
 	defer p.waitingMu.Unlock()
 	p.waiting = err
+}
+
+// capacity returns this peer's part of the greetings that decides how many pins it gets.
+func (p *Peer) capacity(ctx context.Context) *members.Capacity {
+	s := &members.Capacity{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
+		Tags: p.opts.Tags}
+	if len(s.Tags) == 0 {
+		s.Tags = map[string]string{"group": "default"} // as IPFS Cluster has it
+	}
+	if repo, err := p.connector.RepoStat(ctx); err == nil && repo.StorageMax > repo.RepoSize {
+		s.Room = repo.StorageMax - repo.RepoSize
+	}
+	return s
+}
+
+// Calls returns the listener and the handler for HTTP requests of the members, this peer included.
+// Their server must end before Close.
+func (p *Peer) Calls() (net.Listener, http.Handler) { return p.calls, link.FromMembers(&p.routes) }
+
+// Handle adds a route for the requests of members.
+func (p *Peer) Handle(pattern string, h http.Handler) { p.routes.Handle(pattern, h) }
+
+// Transport sends HTTP requests to the member whose ID is the host of the URL; see link.Calls.
+func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }
+
+// handoverLimit bounds the transfer of leadership.
+const handoverLimit = 3 * time.Second
+
+// Yield hands over leadership if this peer has it, so that the cluster keeps a leader when this
+// peer stops. The peer stays a member and may lead again. Yield blocks until another peer leads,
+// for some seconds at most.
+func (p *Peer) Yield(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
+	defer cancel()
+	return p.consensus.Handover(ctx)
+}
+
+// outageInterval is the interval of the checks for absent members.
+const outageInterval = time.Second
+
+func (p *Peer) openOutages(context.Context) (err error) {
+	p.outages, err = outages.Open(p.dir.Outages(), p.ID().String(), time.Now())
+	return err
+}
+
+// Outages lists the absences of members that this peer remembers.
+func (p *Peer) Outages(context.Context) ([]wire.Outage, error) { return p.outages.All(), nil }
+
+// watchOutages records absent members until ctx ends.
+func (p *Peer) watchOutages(ctx context.Context) error {
+	unsaved := complaint.Complaint{Logger: p.logger, Fails: "cannot save the outage log",
+		Works: "the outage log is saved again"}
+	for pause.For(ctx, outageInterval) {
+		members, err := p.consensus.Peers(ctx)
+		if err != nil {
+			continue // outside a cluster
+		}
+		var away []string
+		for _, id := range members {
+			if !p.others.Connected(id) {
+				away = append(away, id.String())
+			}
+		}
+		if p.consensus.Status().Leader == "" {
+			away = append(away, "")
+		}
+		unsaved.Note(p.outages.Note(time.Now(), away))
+	}
+	return nil
 }

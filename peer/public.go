@@ -32,9 +32,6 @@ func (p *Peer) openFound(context.Context) error {
 	return nil
 }
 
-// Found shows whether the public network finds content. It belongs to the peer.
-func (p *Peer) Found() *found.Found { return p.found }
-
 // selectAnnounced tells the node what to announce, as soon as this peer knows the members, the
 // pins and the files.
 func (p *Peer) selectAnnounced(ctx context.Context) error {

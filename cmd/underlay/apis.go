@@ -106,7 +106,7 @@ func withCredentials(cluster, credentials http.Handler) http.Handler {
 func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	blocks := p.Node().Blocks
 	if !conf.PublicNetwork {
-		blocks = blockservice.New(p.Node().Blockstore, p.Held())
+		blocks = blockservice.New(p.Node().Blockstore, p.API().Blocks())
 	}
 	return webui.Handler(blocks, webui.Release(), console.Root)
 }

@@ -14,7 +14,6 @@ import (
 // itself with its members.
 func duties(p *peer.Peer, denied *denials, private apis, door *entrance) []duty.Duty {
 	return append(append(p.Duties(), door.buckets.Duties()...), denied.list.Purging(),
-		p.RemotePinning(),
 		private.pinning.Settling())
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/proxy/console"
 	"github.com/underlay/underlay/proxy/psa"
 	"github.com/underlay/underlay/proxy/rest"
@@ -64,22 +65,22 @@ func gatewayOptions(c config.Config, p *peer.Peer, denied *denials, env environm
 	logger *slog.Logger) gateway.Options {
 	o := gatewayListenerOptions(c, env, logger)
 	o.Removals, o.Domains = p.Removals, p.AnswerDomains
-	o.Node, o.NamesOver, o.Held, o.HeldOnly = p.PublicNode(), p.NamesOver, p.Held(),
-		c.Gateway.PinnedOnly
+	o.Node, o.NamesOver = p.IPNS().PublicNode(), p.IPNS().Over
+	o.Held, o.HeldOnly = p.API().Blocks(), c.Gateway.PinnedOnly
 	o.LandingPage, o.RobotsFile, o.RootRedirect = c.Gateway.LandingPage, c.Gateway.RobotsFile,
 		c.Gateway.RootRedirect
 	o.Hosts, o.CodecConversion, o.RoutingAPI = gatewayHosts(c.Gateway.Hosts),
 		c.Gateway.CodecConversion, c.Gateway.RoutingAPI
 	o.Policy, o.Metrics, o.BoxoMetrics = denied.policy, env.figures.Registerer(),
 		env.figures.BoxoRegisterer()
-	o.Published, o.ForBlocks = gatewayNames(p), peer.ForVisitor
+	o.Published, o.ForBlocks = gatewayNames(p), blocks.ForVisitor
 	return o
 }
 
 // gatewayNames returns the lookup of published names for the gateway.
 func gatewayNames(p *peer.Peer) func(context.Context, string) (gateway.Name, bool) {
 	return func(ctx context.Context, address string) (gateway.Name, bool) {
-		n, ok := p.NameAt(ctx, address)
+		n, ok := p.IPNS().At(ctx, address)
 		if !ok {
 			return gateway.Name{}, false
 		}
@@ -176,10 +177,10 @@ func tuning(c config.Config) peer.Tuning {
 	}
 }
 
-func spaceLimits(s config.Storage) peer.SpaceLimits {
+func spaceLimits(s config.Storage) blocks.Limits {
 	most, _ := config.ParseSpace(s.Max) // validated when loaded
 	cache, _ := config.ParseSpace(s.Cache)
-	return peer.SpaceLimits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes}
+	return blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes}
 }
 
 // readiness returns a function with the reason why the private APIs want no requests, or nil.

@@ -28,7 +28,7 @@ func s3Keys(conf config.Config, p *peer.Peer) access.S3 {
 			own = "https://" + address
 		}
 	}
-	return access.S3{Sealer: p.Sealer(), Region: conf.S3.Region,
+	return access.S3{Sealer: p.API().Secrets, Region: conf.S3.Region,
 		Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), own)}
 }
 

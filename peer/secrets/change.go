@@ -129,9 +129,10 @@ func (s *Secrets) offer(ctx context.Context) error {
 	return nil
 }
 
-// Rotate gives the cluster a new secret; nil: a random one. It returns the secret, and the names of
-// the members that do not have it yet.
-func (s *Secrets) Rotate(ctx context.Context, secret []byte) (_ []byte, late []string, err error) {
+// RotateSecret gives the cluster a new secret; nil: a random one. It returns the secret, and the
+// names of the members that do not have it yet.
+func (s *Secrets) RotateSecret(ctx context.Context,
+	secret []byte) (_ []byte, late []string, err error) {
 	if secret == nil {
 		secret = make([]byte, 32)
 		_, _ = rand.Read(secret) // never fails: it ends the process instead

@@ -108,7 +108,7 @@ func TestChange(t *testing.T) {
 	f.stop(f.open(away, secret(1)))
 	f.store("key/old", two)
 	for n := byte(2); n < 5; n++ {
-		got, late, err := one.Rotate(t.Context(), secret(n))
+		got, late, err := one.RotateSecret(t.Context(), secret(n))
 		// The other peer follows when it must open something.
 		if err != nil || !bytes.Equal(got, secret(n)) || len(late) != 1 {
 			t.Fatalf("rotate: %x, %v, %v", got, late, err)
@@ -141,16 +141,16 @@ func TestRefusedChanges(t *testing.T) {
 	f := newFleet(t)
 	one := f.open(t.TempDir(), secret(1))
 	f.older = []string{"peer3"}
-	if _, _, err := one.Rotate(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "peer3") {
+	if _, _, err := one.RotateSecret(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "peer3") {
 		t.Errorf("with a member of an earlier release: %v", err)
 	}
 	f.older = nil
-	if _, _, err := one.Rotate(t.Context(), secret(2)); err != nil {
+	if _, _, err := one.RotateSecret(t.Context(), secret(2)); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range []byte{1, 2} {
 		var status interface{ HTTPStatus() int }
-		if _, _, err := one.Rotate(t.Context(), secret(n)); !errors.As(err, &status) ||
+		if _, _, err := one.RotateSecret(t.Context(), secret(n)); !errors.As(err, &status) ||
 			status.HTTPStatus() != 409 {
 			t.Errorf("secret %d again: %v", n, err)
 		}
@@ -192,7 +192,7 @@ func TestBackups(t *testing.T) {
 		f := newFleet(t)
 		from := f.open(t.TempDir(), secret(1))
 		if rotated {
-			if _, _, err := from.Rotate(t.Context(), secret(2)); err != nil {
+			if _, _, err := from.RotateSecret(t.Context(), secret(2)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -212,7 +212,7 @@ func TestBackups(t *testing.T) {
 				t.Errorf("rotated %v: a cluster with the secret %d opens %q, %v", rotated, n, plain, err)
 			}
 		}
-		if _, _, err := from.Rotate(t.Context(), secret(9)); err != nil {
+		if _, _, err := from.RotateSecret(t.Context(), secret(9)); err != nil {
 			t.Fatal(err)
 		}
 		if ok, err := from.Accept(t.Context(), proof); err != nil || !ok {

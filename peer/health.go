@@ -1,0 +1,241 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/reconcile"
+)
+
+// Vitals returns this peer's state for the overview. It calls no other peer, so it needs no leader.
+func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
+	status := p.consensus.Status()
+	v := wire.Vitals{
+		ID: p.ID().String(), Name: p.opts.Name, Version: p.opts.Version, Tags: p.opts.Tags,
+		Started: p.started,
+		Consensus: wire.ConsensusVitals{
+			Term: status.Term, Voter: status.Voter, Applied: status.Applied,
+			LastContactMs: status.LastContact.Milliseconds(),
+		},
+		Memory: memory(),
+		Pins:   p.reconciler.Unfinished(),
+		Apart:  p.others.Apart(),
+		Unmet:  p.others.Unmet(ctx),
+	}
+	if status.Leader != "" {
+		v.Consensus.Leader = status.Leader.String()
+	}
+	if len(status.Waiting) > 0 {
+		v.Consensus.Waiting = make(map[string]string)
+	}
+	for id, why := range status.Waiting {
+		v.Consensus.Waiting[id.String()] = why
+	}
+	if p.opts.Public {
+		known, _ := ipfs.PublicPeers(p.node, 0)
+		v.Public = &wire.PublicVitals{Known: known}
+	}
+	var err error
+	if v.SetAside, err = p.dir.Damaged(); err != nil {
+		return v, fmt.Errorf("look for damaged data: %w", err)
+	}
+	if v.Pins.Total, err = p.consensus.Len(ctx); err != nil {
+		return v, fmt.Errorf("count the pins: %w", err)
+	}
+	repo, err := p.connector.RepoStat(ctx)
+	if err != nil {
+		return v, err
+	}
+	space, err := p.keeper.Space()
+	if err != nil {
+		return v, err
+	}
+	v.Disk = wire.DiskVitals{
+		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
+		Cached:  uint64(space.Cached),
+		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
+	}
+	return v, nil
+}
+
+// memory returns the resident memory by the kernel's count, like the metrics and the system's
+// tools. Without that count it is the memory of the Go runtime.
+func memory() wire.MemoryVitals {
+	m := wire.MemoryVitals{Used: resident()}
+	if m.Used == 0 {
+		samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"},
+			{Name: "/memory/classes/heap/released:bytes"}}
+		metrics.Read(samples)
+		m.Used = samples[0].Value.Uint64() - samples[1].Value.Uint64()
+	}
+	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
+		m.Limit = uint64(limit)
+	}
+	return m
+}
+
+// resident returns 0 on systems without /proc.
+func resident() uint64 {
+	text, err := os.ReadFile("/proc/self/statm")
+	if fields := strings.Fields(string(text)); err == nil && len(fields) > 1 {
+		pages, _ := strconv.ParseUint(fields[1], 10, 64) // 0 for another format
+		return pages * uint64(os.Getpagesize())
+	}
+	return 0
+}
+
+// Caution names the new members that still lack their vote or their pins, or is empty. Until then
+// no further disk may be replaced. Caution asks no other peer.
+func (p *Peer) Caution(ctx context.Context) string {
+	names, err := p.others.Names(ctx)
+	if err != nil {
+		return "" // the peer is in no cluster, and says so elsewhere
+	}
+	voters := p.consensus.Voters()
+	called := make(map[string]int)
+	for _, name := range names {
+		called[name]++
+	}
+	var why []string
+	for _, id := range slices.Sorted(maps.Keys(names)) {
+		name := names[id]
+		if name == "" || called[name] > 1 { // such as a replaced member and its successor
+			name = strings.TrimSpace(name + " (" + id.String() + ")")
+		}
+		switch {
+		case len(voters) > 3 && len(voters)%2 == 0 && !p.others.Connected(id):
+			why = append(why, name+" does not answer") // perhaps its successor was not recognised
+		case !slices.Contains(voters, id):
+			why = append(why, name+" has no vote yet")
+		case p.isFetching(id):
+			why = append(why, name+" is still fetching its pins")
+		}
+	}
+	if len(why) == 0 {
+		return ""
+	}
+	return "do not replace another disk yet: " + strings.Join(why, ", ")
+}
+
+// isFetching reports whether a new member is still fetching its pins.
+func (p *Peer) isFetching(id peer.ID) bool {
+	if id == p.ID() {
+		return p.startedEmpty && p.reconciler.Filling()
+	}
+	return p.others.Fetching(id)
+}
+
+// Links lists the current connections of this peer and of its node. It calls no other peer.
+func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
+	found := wire.Links{Node: p.node.Identity.String(), Peers: []string{}, Swarm: []string{}}
+	names, err := p.Names(ctx)
+	if err != nil {
+		return found, err
+	}
+	for id := range names {
+		if id != p.ID() && p.host.Network().Connectedness(id) == network.Connected {
+			found.Peers = append(found.Peers, id.String())
+		}
+	}
+	swarm, err := p.connector.SwarmPeers(ctx)
+	if err != nil {
+		return found, fmt.Errorf("list the connections of the node: %w", err)
+	}
+	for _, id := range swarm {
+		found.Swarm = append(found.Swarm, id.String())
+	}
+	return found, nil
+}
+
+// Stats are a peer's figures for monitoring.
+type Stats struct {
+	Consensus   consensus.Stats
+	Pins        reconcile.Stats
+	Members     members.Count
+	Blocks      uint64 // size of the node's repository on the disk
+	MaxBlocks   uint64 // its greatest size
+	Space       ipfs.Space
+	Disk        DiskSpace
+	Public      PublicCount
+	Collections CollectionCount
+	// Traffic on the private network, in bytes.
+	Received, Sent int64
+}
+
+// PublicCount is the node's state in the public IPFS network: whether it should join, and how many
+// nodes it can ask.
+type PublicCount struct {
+	Joins   bool
+	Known   int
+	Overdue int64 // pins that it has failed to announce in time
+}
+
+// DiskSpace is the space of the data directory's file system, in bytes.
+type DiskSpace struct{ Size, Free uint64 }
+
+// CollectionCount counts the finished garbage collections on this peer's node.
+type CollectionCount struct {
+	Runs, Freed uint64 // Freed is in bytes
+	Took        time.Duration
+}
+
+// statsTimeout bounds the calls of Stats to the node.
+const statsTimeout = 2 * time.Second
+
+// Stats may be called until Close. Unknown figures are 0.
+func (p *Peer) Stats() Stats {
+	ctx, cancel := context.WithTimeout(context.Background(), statsTimeout)
+	defer cancel()
+	traffic := p.bandwidth.GetBandwidthTotals()
+	s := Stats{
+		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.others.Count(ctx),
+		Disk: diskSpace(p.opts.Dir),
+		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
+			time.Duration(p.collections.nanoseconds.Load())},
+		Received: traffic.TotalIn, Sent: traffic.TotalOut,
+	}
+	s.Space, _ = p.keeper.Space()
+	s.Public.Joins, s.Public.Overdue = p.opts.Public, p.found.Overdue()
+	s.Public.Known, _ = ipfs.PublicPeers(p.node, 0)
+	if repo, err := p.connector.RepoStat(ctx); err == nil {
+		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax // not negative
+	}
+	return s
+}
+
+// RepoStat returns the size of the node's repository without cached blocks, and its greatest size.
+func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
+	return p.connector.RepoStat(ctx)
+}
+
+func diskSpace(dir string) DiskSpace {
+	s, _ := disk.Measure(dir) // zero if unknown
+	return DiskSpace{Size: uint64(s.Size), Free: uint64(s.Free)}
+}
+
+// Verify reads all blocks of this peer and reports its progress. With repair it waits until the
+// damaged ones are fetched from other peers, or no more arrive.
+func (p *Peer) Verify(ctx context.Context, repair bool, tell func(wire.BlockCheck)) error {
+	id := p.ID().String()
+	return p.keeper.Verify(ctx, repair, func(v ipfs.Verification) {
+		tell(wire.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged})
+	})
+}

@@ -1,0 +1,304 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
+	"github.com/libp2p/go-libp2p/core/metrics"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/peer/certs"
+	"github.com/underlay/underlay/peer/datadir"
+	"github.com/underlay/underlay/peer/domains"
+	"github.com/underlay/underlay/peer/files"
+	"github.com/underlay/underlay/peer/holdings"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/keys"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/names"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/published"
+	"github.com/underlay/underlay/peer/reconcile"
+	"github.com/underlay/underlay/peer/secrets"
+	"github.com/underlay/underlay/peer/settings"
+)
+
+// Open starts a peer on its data directory. It locks the directory, and answers other peers. It
+// takes part in the cluster when Serve runs. A peer with damaged consensus data waits for the
+// others; cancelling ctx ends only that wait.
+func Open(ctx context.Context, o Options) (*Peer, error) {
+	p, err := open(ctx, o)
+	if !errors.Is(err, datadir.ErrDamaged) {
+		return p, err
+	}
+	if err := succeed(ctx, o, err); err != nil {
+		return nil, err
+	}
+	return open(ctx, o)
+}
+
+func open(ctx context.Context, o Options) (_ *Peer, err error) {
+	p := &Peer{
+		opts: o, logger: o.Logger, requests: logging.Named(o.Logger, logging.Requests),
+		started: time.Now(), foreign: make(chan error, 1),
+	}
+	p.Tune(o.Tuning)
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, p.Close())
+		}
+	}()
+	ctx = context.WithoutCancel(ctx)
+	for _, open := range []func(context.Context) error{
+		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
+		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
+		p.openPlacement, p.answerOthers, p.openFound,
+		p.openCalls, p.openAhead, p.openFiles, p.openQuestions, p.openLeaving, p.openOutages,
+	} {
+		if err := open(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+func (p *Peer) onClose(name string, f func() error) {
+	p.closers = append(p.closers, closer{name, f})
+}
+
+func (p *Peer) openDir(context.Context) (err error) {
+	if p.dir, err = datadir.Open(p.opts.Dir); err != nil {
+		return err
+	}
+	p.onClose("data directory", p.dir.Close)
+	if p.identity, err = p.dir.Identity(); err != nil {
+		return err
+	}
+	p.secrets, err = openSecrets(p.dir, p.opts)
+	return err
+}
+
+// openSecrets reads the cluster's secrets. A peer that is alone makes one if there is none.
+func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
+	secret, generated, err := dir.Secret(o.Secret, o.Places == nil)
+	if generated {
+		o.Logger.Info("made a cluster secret; peers that join this one need the same", "file",
+			dir.SecretFile())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return secrets.Open(secrets.Options{File: dir.Secrets(), SecretFile: dir.SecretFile(),
+		Write: privatefile.Write, Logger: o.Logger}, secret)
+}
+
+// openLocalSettings reads the settings for the node's start.
+func (p *Peer) openLocalSettings(context.Context) error {
+	p.localSettings = settings.OpenLocal(settings.LocalOptions{
+		File: p.dir.Settings(), Write: privatefile.Write, Public: p.opts.Public,
+		Own: p.opts.ConfigureIPFS, Sealer: p.secrets, Logger: p.logger,
+	})
+	return nil
+}
+
+func (p *Peer) openNode(ctx context.Context) (err error) {
+	p.node, err = ipfs.Open(ctx, ipfs.Options{
+		Dir: p.dir.IPFS(), Public: p.opts.Public, Arrange: p.localSettings.Arrange,
+		CloseTimeout: p.opts.CloseTimeout,
+		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
+		NoteFailure: p.opts.NoteFailure,
+	})
+	if err != nil {
+		return err
+	}
+	p.onClose("IPFS node", func() error { return ipfs.Close(p.node) })
+	if p.pins, err = ipfs.NewPins(p.node, p.opts.Dials); err != nil {
+		return err
+	}
+	if p.opts.Fatal != nil {
+		p.pins.WhenBlocksFail(p.opts.Fatal)
+	}
+	p.keeper = ipfs.NewKeeper(p.node, p.pins, logging.Named(p.logger, logging.Blocks))
+	return nil
+}
+
+func (p *Peer) openHost(context.Context) (err error) {
+	p.bandwidth = metrics.NewBandwidthCounter()
+	p.host, err = link.OpenHost(link.HostOptions{
+		Listen: p.opts.Listen, Announce: p.opts.Announce, Key: p.identity.PrivateKey,
+		Secrets: p.secrets.Network, Bandwidth: p.bandwidth,
+	})
+	if err != nil {
+		return err
+	}
+	p.onClose("cluster host", p.host.Close)
+	return nil
+}
+
+func (p *Peer) openConsensus(context.Context) (err error) {
+	if err := p.dir.CheckOriginal(); err != nil {
+		return err
+	}
+	p.consensus, err = consensus.Open(consensus.Options{
+		Dir:       p.dir.Cluster(),
+		Host:      p.host,
+		Logger:    logging.Named(p.logger, logging.Consensus),
+		Heartbeat: p.opts.Heartbeat,
+		DeadAfter: p.opts.DeadAfter,
+		Slot:      members.SlotOf,
+		Gone:      members.Gone(p.opts.Machines),
+		Replaced:  members.Replaced,
+		Weigh: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
+			bytes, known, err := p.pins.Size(ctx, pin, most)
+			return bytes, known && err == nil
+		},
+		Outside: p.outside,
+		Now:     p.Now,
+		Observe: p.opts.Observe,
+		Tracer:  p.opts.Tracer,
+		Fatal:   p.endConsensus,
+	})
+	if errors.Is(err, consensus.ErrCorrupt) || errors.Is(err, consensus.ErrForeign) {
+		err = fmt.Errorf("%w: %w", datadir.ErrDamaged, err)
+	}
+	if err != nil {
+		return fmt.Errorf("open replicated pinset: %w", err)
+	}
+	p.onClose("replicated pinset", p.consensus.Close)
+	p.startedEmpty = !p.consensus.HasState()
+	return nil
+}
+
+// openNames opens the keys and the names of the cluster, and the node that uses them.
+func (p *Peer) openNames(context.Context) (err error) {
+	note := p.opts.NoteFailure
+	if note == nil {
+		note = func(_ context.Context, err error) error { return err }
+	}
+	p.keys = keys.New(p.consensus, p.secrets)
+	p.names, err = names.New(names.Options{
+		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
+		Sites: p.opts.Sites.Domains.Sites, Nodes: p.nodeIDs,
+		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error {
+			return p.published.Follow(ctx, name, to, ops)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	p.connector = ipfs.NewConnector(p.Node(), p.pins, p.dir.IPFS())
+	return nil
+}
+
+func (p *Peer) openSettings(context.Context) error {
+	if err := os.RemoveAll(p.dir.Scratch()); err != nil { // left over from a killed process
+		return fmt.Errorf("clear scratch repository: %w", err)
+	}
+	p.settings = settings.New(settings.Options{
+		Local: p.localSettings, Cluster: p.consensus, Scratch: p.dir.Scratch(),
+		Write: func(tree map[string]any) error { return ipfs.SetConfig(p.node.Repo, p.dir.IPFS(), tree) },
+	})
+	return nil
+}
+
+func (p *Peer) openReconciler(context.Context) error {
+	p.reconciler = reconcile.New(reconcile.Options{
+		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.pins, Feed: p.consensus,
+		Workers: p.opts.PinWorkers, Logger: p.logger,
+	})
+	p.pins.CollectOnlyIf(p.reconciler.Checked)
+	return nil
+}
+
+func (p *Peer) openPins(context.Context) error {
+	p.status = holdings.Open(holdings.Options{
+		Host: p.host, Pinset: p.consensus, Local: p.reconciler, LastKnown: p.others.LastKnown,
+		Stalled: func() time.Duration { return p.tuning.Load().AckTimeout },
+		Logger:  p.requests, Tracer: p.opts.Tracer,
+	})
+	p.onClose("questions about pins", p.status.Close)
+	p.pinset = pins.New(pins.Options{
+		ID: p.ID(), Consensus: p.consensus, Node: p.pins, DAG: p.node.DAG, Reconciler: p.reconciler,
+		Holdings: p.status, Candidates: p.others.Candidates, Alive: p.others.Alive, Now: p.Now,
+		ReplicationMin: p.opts.ReplicationMin, ReplicationMax: p.opts.ReplicationMax,
+		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
+	})
+	return nil
+}
+
+func (p *Peer) openPublished(context.Context) error {
+	sites := p.opts.Sites
+	hosts := domains.Options{Settings: sites.Domains, NameAt: p.names.At, Dials: p.opts.Dials}
+	if sites.HTTPS != nil {
+		p.certs = certs.Open(certs.Options{Settings: *sites.HTTPS, State: p.consensus,
+			Sealer: p.secrets, Serves: domains.New(hosts).Serves, Now: p.Now, Logger: p.logger})
+		p.onClose("certificates", p.certs.Close)
+		hosts.Certs = p.certs
+	}
+	p.domains = domains.New(hosts)
+	p.published = published.Open(published.Options{Outside: sites.Outside, State: p.consensus,
+		Names: p.names, Keys: p.keys, Domains: p.domains, Pins: p.pinset, DAG: p.node.DAG,
+		Locker: p.node.Blockstore, Now: p.Now, Logger: p.logger})
+	p.onClose("published names", p.published.Close)
+	return nil
+}
+
+func (p *Peer) openPlacement(context.Context) error {
+	p.placement = placement.New(placement.Options{
+		ID: p.ID(), Pinset: p.consensus, Connected: p.others.Connected,
+		Candidates: p.others.Candidates, Room: p.others.Room,
+		Crowded:    p.keeper.Crowded,
+		RepinAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
+		Await: func(ctx context.Context, id peer.ID, pin api.Pin, index uint64) (gone bool, err error) {
+			return p.status.Wait(ctx, id, holdings.Receipt{Pin: pin, Index: index})
+		},
+		Logger: p.logger,
+	})
+	return nil
+}
+
+func (p *Peer) openCalls(context.Context) error {
+	p.calls = link.NewCalls(p.host, p.consensus.Peers)
+	p.onClose("requests of members", p.calls.Close)
+	return nil
+}
+
+func (p *Peer) openFiles(context.Context) (err error) {
+	p.files, err = files.Open(files.Options{
+		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.pins.SyncBlocks,
+		Transport: p.Transport(),
+		Connected: func(id peer.ID) bool {
+			return p.host.Network().Connectedness(id) == network.Connected
+		},
+		Logger: p.logger, Reached: p.opts.FilesReached,
+	})
+	if err != nil {
+		return err
+	}
+	p.onClose("files", p.files.Close)
+	p.pins.SpareAlso(p.files.Spare)
+	return nil
+}
+
+// openLeaving hands over leadership at Close, so that the others need no election.
+func (p *Peer) openLeaving(context.Context) error {
+	p.onClose("leadership", func() error {
+		if err := p.Yield(context.Background()); err != nil {
+			p.logger.Warn("could not hand over leadership; the others will elect a leader", "error", err)
+		}
+		return nil
+	})
+	return nil
+}

@@ -1,0 +1,99 @@
+package peer
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	kuboconfig "github.com/ipfs/kubo/config"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/certs"
+	"github.com/underlay/underlay/peer/domains"
+	"github.com/underlay/underlay/peer/files"
+	"github.com/underlay/underlay/peer/genesis"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/published"
+)
+
+// Options configure a peer. The zero value of a field means its default where one is named.
+type Options struct {
+	Dir      string   // data directory, created when absent
+	Name     string   // human-readable name, shown in status
+	Listen   string   // host:port of the private network
+	Announce []string // host:port under which others reach it; default: the listen addresses
+	// 32 bytes shared by all peers; nil: kept in the data directory, made on first start
+	Secret []byte
+
+	Places members.Places // where other peers may be; nil: this one is a cluster of one
+	// Expect is the number of first members of a new cluster; 0: one at each address of Places.
+	Expect int
+	Record *genesis.Record // decides about the first members; nil: they vote
+
+	Tuning // the initial one, see Peer.Tune
+
+	ReplicationMin int               // least number of holders of a pin; -1: every peer
+	ReplicationMax int               // greatest number of holders of a pin; -1: every peer
+	Heartbeat      time.Duration     // raft heartbeat and election time-out
+	DeadAfter      time.Duration     // how long a member may be away before it is removed; 0: for ever
+	PinWorkers     int               // pins that are fetched at the same time
+	Tags           map[string]string // for placing pins, for example the zone
+	// The place in the cluster that this peer fills; empty: none in particular.
+	Slot     string
+	Machines members.Machines // facts about the peers' machines; may be nil
+
+	// Stays keeps this peer in an empty cluster, see members.ErrMoves.
+	Stays bool
+
+	Sites  Sites      // how published names are reached
+	Public bool       // the node joins the public IPFS network
+	Dials  reach.Rule // which origins of pins the node connects to
+	// Applied to the node's default configuration at every start.
+	ConfigureIPFS func(*kuboconfig.Config) error
+	CloseTimeout  time.Duration // bound on closing the embedded node
+	Version       string        // of this program
+	Logger        *slog.Logger
+	Tracer        trace.Tracer // nil: nothing is traced
+
+	// Observe receives durations and sizes of commits and disk writes.
+	Observe consensus.Observers
+	// NoteFailure, unless nil, receives errors of the cluster that kubo's code would lose, with the
+	// context of the request, and returns them.
+	NoteFailure func(context.Context, error) error
+	// FilesReached lets tests end a change of the files at one of its steps, see files.Options.
+	FilesReached func(context.Context, files.Step) error
+	// FoundingReached lets tests end a peer before it founds the cluster.
+	FoundingReached func(context.Context) error
+
+	// Fatal must end the process. It is called when this peer can no longer keep its promises, for
+	// example after a failed sync of its log.
+	Fatal func(error)
+}
+
+// Sites configure published names, their domains and their certificates.
+type Sites struct {
+	published.Outside
+	Domains domains.Settings
+	HTTPS   *certs.Settings // nil: the gateway serves no HTTPS
+}
+
+// Tuning is the part of the options that may change while the peer runs.
+type Tuning struct {
+	AckReplicas int           // number of holders of an acknowledged pin
+	AckTimeout  time.Duration // how long a holder may make no progress before the request fails
+	// RepinAfter is how long a member may be away before its pins get other holders; 0: for ever.
+	RepinAfter  time.Duration
+	Space       blocks.Limits // of the blocks
+	VerifyEvery time.Duration // time in which every block is checked once; 0: never
+}
+
+// Tune changes these options. Any goroutine may call it.
+func (p *Peer) Tune(t Tuning) {
+	p.tuning.Store(&t)
+	if p.keeper != nil {
+		p.keeper.Limit(t.Space)
+	}
+}
