@@ -86,6 +86,7 @@ func TestRules(t *testing.T) {
 			[]string{here}, nil},
 		"unknown status":   {here + " gateway_status=200", 410, []string{here}, nil},
 		"carriage returns": {"version: 1\r\n---\r\n" + here + "\r\n", 410, []string{here}, nil},
+		"no line feeds":    {"# ours\r" + here + "\r", 410, []string{here}, nil},
 		"key": {"/ipns/" + keyName, 410,
 			[]string{"/ipns/" + keyName + "/a", "/ipns/" + key.Peer().String(),
 				"/ipns/" + key.Peer().String() + "/a"}, []string{here}},

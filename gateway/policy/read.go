@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"strings"
 
 	"github.com/ipfs-shipyard/nopfs"
 	"go.yaml.in/yaml/v3"
@@ -48,6 +49,9 @@ type reader struct {
 // has no such rule, and more faults than other rules.
 func readList(name string, data []byte) (*list, error) {
 	data = textfile.Plain(data)
+	if bytes.Count(data, []byte("\r")) > bytes.Count(data, []byte("\r\n")) { // line ends of old Macs
+		data = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data)))
+	}
 	r := &reader{list: &list{name: name, named: named{text: data, seed: maphash.MakeSeed()}},
 		exempts: exemptsHashes(data), others: []byte(separator + "\n")}
 	r.read(data)
