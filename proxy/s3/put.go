@@ -3,6 +3,7 @@ package s3
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -140,7 +141,10 @@ func (c *call) original(source, owner *string, when backend.PreConditions) (b *b
 		return b, o, buckets.ErrNoKey
 	}
 	c.set("x-amz-copy-source-version-id", cmp.Or(version, o.ID))
-	return b, o, checkRead(o, when)
+	if err = checkRead(o, when); errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) {
+		err = s3err.GetAPIError(s3err.ErrPreconditionFailed) // clients take 304 for a success
+	}
+	return b, o, err
 }
 
 // reread is the source of a range of stored content.

@@ -107,11 +107,32 @@ func links(t *testing.T, c *cluster, u user) {
 	same(t, "the host", must(url.Parse(link))(t).Host, "links.s3.test")
 	same(t, "host style", c.send(t, "GET", link, "\r\n", false), "200 content")
 
-	older := func(end time.Time) string {
+	sign := func(date any, resource string) string {
 		mac := hmac.New(sha1.New, []byte(u.key.Secret))
-		fmt.Fprintf(mac, "GET\n\n\n%d\n/links/healthz", end.Unix())
+		fmt.Fprintf(mac, "GET\n\n\n%v\n%s", date, resource)
+		return base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	}
+	for _, r := range []struct {
+		sent, signed string
+		age          time.Duration
+		want         string
+	}{
+		{"/links/healthz", "/links/healthz", 0, "200 content"},
+		{"/links?prefix=h", "/links/", 0, "<Key>healthz</Key>"},
+		{"/links/healthz", "/links/other", 0, "SignatureDoesNotMatch"},
+		{"/links?acl", "/links/", 0, "SignatureDoesNotMatch"},
+		{"/links?ownershipControls", "/links/", 0, "403 "},
+		{"/links/healthz", "/links/healthz", time.Hour, "RequestTimeTooSkewed"},
+	} {
+		date := time.Now().Add(-r.age).UTC().Format(http.TimeFormat)
+		if got := c.send(t, "GET", c.url+r.sent, fmt.Sprintf("Date: %s\r\nAuthorization: AWS %s:%s\r\n\r\n",
+			date, u.key.ID, sign(date, r.signed)), false); !strings.Contains(got, r.want) {
+			t.Errorf("version 2 in a header, %+v: got %s", r, got)
+		}
+	}
+	older := func(end time.Time) string {
 		return fmt.Sprintf("%s/links/healthz?AWSAccessKeyId=%s&Expires=%d&Signature=%s", c.url, u.key.ID,
-			end.Unix(), url.QueryEscape(base64.StdEncoding.EncodeToString(mac.Sum(nil))))
+			end.Unix(), url.QueryEscape(sign(end.Unix(), "/links/healthz")))
 	}
 	link = older(time.Now().Add(time.Hour))
 	same(t, "version 2", c.send(t, "GET", link, "\r\n", false), "200 content")

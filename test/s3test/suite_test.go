@@ -127,6 +127,8 @@ func differences() map[string]string {
 			CreateBucket_owned_by_you`,
 		"an ACL turns ACLs on, as s3-tests requires": `
 			PutBucketAcl_disabled`,
+		"a copy whose source is not modified fails with 412, as in AWS": `
+			CopyObject_conditional_reads UploadPartCopy_conditional_reads`,
 		"the code is right, and the message is our own": `
 			CompleteMultipartUpload_different_checksum_part CompleteMultipartUpload_missing_part_checksum`,
 		"a list of uploads continues after an upload that has ended, and repeats no folder": `
