@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/pause"
@@ -22,8 +24,9 @@ const (
 	batchPins  = 512
 	batchBytes = 1 << 20
 	pinBytes   = 70 << 10
-	// askPins is the number of pins whose holders are asked together.
-	askPins = 4096
+	// askPins is the number of pins in one question to the holders.
+	askPins     = 4096
+	askTogether = 2 // questions at a time
 )
 
 // pinLocal pins content whose blocks the source has brought. This peer becomes a holder.
@@ -144,7 +147,9 @@ func (r *run) secure(ctx context.Context) error {
 			r.update(func(m *move) { m.Pending = 0 })
 			return r.listUnsafe(ctx)
 		}
-		if !pause.For(ctx, max(100*time.Millisecond, 3*time.Since(began))) {
+		// Asking takes a quarter of the time at most. The next round asks only for the rest.
+		next := time.Since(began) / time.Duration(before) * time.Duration(len(r.pending))
+		if !pause.For(ctx, max(100*time.Millisecond, 3*next)) {
 			break
 		}
 	}
@@ -153,23 +158,32 @@ func (r *run) secure(ctx context.Context) error {
 
 // eachUnsafe removes the pins that have their holders from r.pending, and calls f for the others.
 func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary) error) error {
-	left := r.pending[:0]
+	var left []api.Cid
+	var mu sync.Mutex
+	var asking errgroup.Group
+	asking.SetLimit(askTogether)
 	for some := range slices.Chunk(r.pending, askPins) {
-		summaries, err := r.o.Pinset.Summaries(ctx, some)
-		if err != nil { // the next round asks again
-			summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
-		}
-		for i, s := range summaries {
-			if s.Pinned && !s.Safe() {
-				left = append(left, some[i])
-				if err := f(some[i], s); err != nil {
-					return err
+		asking.Go(func() error {
+			summaries, err := r.o.Pinset.Summaries(ctx, some)
+			if err != nil { // the next round asks again
+				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for i, s := range summaries {
+				if s.Pinned && !s.Safe() {
+					left = append(left, some[i])
+					if err := f(some[i], s); err != nil {
+						return err
+					}
 				}
 			}
-		}
+			return nil
+		})
 	}
+	err := asking.Wait()
 	r.pending = left
-	return ctx.Err()
+	return cmp.Or(err, ctx.Err())
 }
 
 func (r *run) listUnsafe(ctx context.Context) error {
