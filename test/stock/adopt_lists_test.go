@@ -155,6 +155,11 @@ func bucketStory(t *testing.T, from, to operator) {
 	check(t, err)
 	to.with(env...).move("1 pin", "adopt", "s3://moving/out")
 	to.with(env...).move("1 pin", "adopt", "s3://moving/my", "--gateway", from.on.Gateway)
+	_, err = store.PutObject(t.Context(), &s3.PutObjectInput{Bucket: new("moving"),
+		Key: new("filebase/site.car"), Metadata: map[string]string{"cid": itest.InlineCID("site")}})
+	check(t, err)
+	to.with(env...).move("1 pin", "adopt", "--kind=filebase", "s3://moving/filebase")
+	to.expectPin(itest.InlineCID("site"), "filebase/site.car")
 	to.expectPin(large, "large")
 	to.expectPin(photo, "my/photo.jpg")
 }

@@ -193,6 +193,7 @@ func TestAdoptEveryDatastore(t *testing.T) {
 			t.Errorf("%s: got %q, %v, or the repository has changed", store, got, err)
 		}
 	}
+	adoptEarlierVersions(t, op)
 
 	old := newRepo(t, "flatfs")
 	roots := old.fill(3, 2, 20)
@@ -209,7 +210,7 @@ func TestAdoptEveryDatastore(t *testing.T) {
 	check(t, os.Rename(old.dir, old.dir+".moved"))
 	c.RestartReady(op.on)
 	op.move("no pins", "adopt", "--release", old.dir)
-	writeFile(t, old.dir+".moved", "version", []byte("12\n"))
+	writeFile(t, old.dir+".moved", "version", []byte("11\n"))
 	op.fails("migrate it", "adopt", old.dir+".moved")
 }
 

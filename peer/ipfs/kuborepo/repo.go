@@ -1,4 +1,4 @@
-// Package kuborepo reads a repository of kubo, of the versions 15 to 18.
+// Package kuborepo reads a repository of kubo, of versions 12 to 18.
 //
 // Promise: it changes no file, so kubo can use the repository afterwards. Not promised: that a
 // block matches its hash.
@@ -26,8 +26,8 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 )
 
-// The versions of repositories that this package reads.
-const oldest, newest = 15, 18
+// The supported versions. They differ only in their settings; earlier ones key blocks by CID.
+const oldest, newest = 12, 18
 
 // Repo is an open repository. Any goroutine may use it.
 type Repo struct {
