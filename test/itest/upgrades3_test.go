@@ -1,0 +1,93 @@
+package itest
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Members of the previous release know no objects, and stop at a state key of more than 512 bytes.
+// They replicate objects all the same, also as the leader, and serve them after their upgrade.
+func TestObjectsDuringUpgrade(t *testing.T) {
+	old, c, ctx, bucket := previousProgram(t), newCluster(t), t.Context(), new("kept")
+	for _, p := range c.prepareThree() {
+		p.program = old
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	c.As(mustToken(t, c.Peers[0], `"admin"`))
+	var key wire.S3Key
+	upgrade := func(p *Peer) *s3.Client {
+		c.Stop(p)
+		port := FreePorts(t)
+		p.program, p.env = "", []string{"UNDERLAY_S3_LISTEN=" + localAddr(port)}
+		c.RestartReady(p)
+		if key.ID == "" {
+			p.postFor(t, "/access/s3keys", `{}`, &key)
+		}
+		return s3.New(s3.Options{BaseEndpoint: new(localURL(port)), Region: key.Region,
+			UsePathStyle: true, HTTPClient: http.DefaultClient,
+			Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})
+	}
+
+	writer, want := upgrade(c.Peers[0]), make(map[string]string)
+	if c.leader() == c.Peers[0] {
+		t.Fatal("the restarted peer leads")
+	}
+	c.must(writer.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}))
+	for i, size := range []int{1, 450, 511, 512, 513, 1023, 1024, 1024} { // the last replaces
+		name := strings.Repeat("k", size)
+		want[name] = strings.Repeat(fmt.Sprint("object ", i), 1<<(2*i+2))
+		c.must(writer.PutObject(ctx, &s3.PutObjectInput{Bucket: bucket, Key: &name,
+			Body: strings.NewReader(want[name])}))
+	}
+	gone := strings.Repeat("k", 1023)
+	c.must(writer.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: bucket, Key: &gone}))
+	delete(want, gone)
+
+	last := c.Peers[2]
+	c.Kill(last)
+	c.RestartReady(last)
+	Eventually(t, time.Minute, func() error { return last.heldBy(len(want), 3) })
+	c.must(nil, last.collect())
+	c.add(last, []byte("an old member still writes"), "")
+
+	readers := []*s3.Client{upgrade(c.Peers[1]), upgrade(last)}
+	c.Stop(c.Peers[0])
+	c.leader()
+	for _, reader := range readers {
+		expectObjects(t, reader, bucket, want)
+	}
+}
+
+func expectObjects(t *testing.T, from *s3.Client, bucket *string, want map[string]string) {
+	page, err := from.ListObjectsV2(t.Context(), &s3.ListObjectsV2Input{Bucket: bucket})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listed []string
+	for _, o := range page.Contents {
+		listed = append(listed, *o.Key)
+		object, err := from.GetObject(t.Context(), &s3.GetObjectInput{Bucket: bucket, Key: o.Key})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(object.Body)
+		if object.Body.Close(); err != nil || string(got) != want[*o.Key] {
+			t.Errorf("the key of %d bytes has %.40q: %v", len(*o.Key), got, err)
+		}
+	}
+	if !slices.Equal(listed, slices.Sorted(maps.Keys(want))) {
+		t.Errorf("got the keys %q", listed)
+	}
+}
