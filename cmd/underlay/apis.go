@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/proxy/psa"
 	"github.com/underlay/underlay/proxy/rest"
 	"github.com/underlay/underlay/proxy/rpc"
+	"github.com/underlay/underlay/proxy/s3"
 	"github.com/underlay/underlay/proxy/unfinished"
 	"github.com/underlay/underlay/proxy/webui"
 )
@@ -57,7 +58,7 @@ func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, den
 	}
 	cluster, pinning := restOptions(ctx, ready, p, denied, asked, logger), psaOptions(p, logger)
 	cluster.HTTPHeaders, pinning.HTTPHeaders = node.API.HTTPHeaders, node.API.HTTPHeaders
-	moving := p.NewMoves()
+	moving := p.NewMoves(s3.Mover{Buckets: door.buckets})
 	cluster.Moves = moving
 	if err := access.Check(slices.Concat(rest.Routes(), console.Routes(),
 		psa.Routes(), rpc.Commands())); err != nil {

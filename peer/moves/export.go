@@ -195,33 +195,44 @@ func (r *run) selects(account string) bool {
 	return r.request.Account == "" || r.request.Account == cmp.Or(account, consensus.ByCluster)
 }
 
-// selectedPins returns an entry for each selected claim, except for the versions of names.
+// selectedPins returns an entry for each selected object and claim. It skips the claims of
+// published names, and those of buckets on the content of a current object.
 func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err error) {
 	key, value, labelled := strings.Cut(r.request.Label, "=")
-	objects := false
+	current := make(map[string]bool)
+	add := func(account string, e pinlist.Entry) {
+		if r.selects(account) && strings.HasPrefix(e.Name, r.request.Name) &&
+			(!labelled || e.Metadata[key] == value) {
+			entries = append(entries, &e)
+		}
+	}
+	if err := r.o.Buckets.EachObject(ctx, func(account, c string, as api.PinOptions) {
+		current[c] = true
+		add(account, pinlist.Entry{Cid: c, PinOptions: as})
+	}); err != nil {
+		return nil, err
+	}
+	if len(entries) > 0 {
+		r.note("the settings of buckets and the locks of objects are left out; a backup has them")
+	}
 	err = r.o.Pinset.EachSaved(ctx, func(saved backup.Pin) error {
 		if saved.Type != api.DataType && saved.Type != api.MetaType {
 			return nil
 		}
 		for _, claim := range saved.Claims {
+			if strings.HasPrefix(claim.Owner, consensus.ForName) ||
+				strings.HasPrefix(claim.Owner, consensus.ForBucket) && current[saved.Cid.String()] {
+				continue
+			}
 			pin := cmp.Or(claim.Pin, &saved.Pin)
 			if saved.Type == api.MetaType {
 				pin.Mode = api.PinModeRecursive
 			}
-			if r.selects(consensus.AccountOf(consensus.Claim{Owner: claim.Owner, Account: claim.Account})) &&
-				strings.HasPrefix(pin.Name, r.request.Name) && (!labelled || pin.Metadata[key] == value) &&
-				!strings.HasPrefix(claim.Owner, consensus.ForName) {
-				objects = objects || strings.HasPrefix(claim.Owner, consensus.ForBucket)
-				entries = append(entries, &pinlist.Entry{Cid: saved.Cid.String(), Timestamp: pin.Timestamp,
-					PinOptions: api.PinOptions{Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata,
-						ExpireAt: pin.ExpireAt}})
-			}
+			add(consensus.AccountOf(consensus.Claim{Owner: claim.Owner, Account: claim.Account}),
+				pinlist.Entry{Cid: saved.Cid.String(), Timestamp: pin.Timestamp, PinOptions: api.PinOptions{
+					Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt}})
 		}
 		return nil
 	})
-	if objects {
-		r.note("buckets and their keys are left out, only their content is exported as pins; " +
-			"copy buckets with an S3 client")
-	}
 	return entries, err
 }

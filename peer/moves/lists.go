@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -127,7 +128,12 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		r.note("%s has no root; its blocks stay only as parts of other pins", shown(e.CAR))
 	}
 	for _, c := range roots {
-		pin := func(ctx context.Context) error { return r.pinLocal(ctx, pinOf(c, e)) }
+		pin := func(ctx context.Context) error {
+			if strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != "" {
+				return r.report(ctx, c.String(), e.Name, r.storeObject(ctx, c, e.PinOptions))
+			}
+			return r.pinLocal(ctx, pinOf(c, e))
+		}
 		if partial(c) {
 			r.afterwards(pin)
 		} else if err := pin(ctx); err != nil {
@@ -135,6 +141,30 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		}
 	}
 	return nil
+}
+
+// storeObject puts an exported object into its bucket. It counts as a pin.
+func (r *run) storeObject(ctx context.Context, c cid.Cid, as api.PinOptions) error {
+	if err := r.whole(ctx, api.PinCid(api.NewCid(c))); err != nil {
+		return err
+	}
+	return r.retry(ctx, func() error {
+		var content io.Reader
+		if !r.dry {
+			root, err := r.o.Node.DAG.Get(ctx, c)
+			if err == nil {
+				content, err = uio.NewDagReader(ctx, root, r.o.Node.DAG)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		known, err := r.o.Buckets.AdoptObject(ctx, as, content)
+		if err == nil {
+			r.count(&r.now.Pins, known)
+		}
+		return err
+	})
 }
 
 // publish creates a name of an export, unless the cluster has it with that version.

@@ -66,11 +66,18 @@ type Options struct {
 	Published *published.Published
 	Files     *files.Files
 	Settings  *settings.Settings
+	Buckets   Buckets
 	Logger    *slog.Logger
 	// Account returns the account with a name or ID; may be nil.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
 	// Recover makes the holders of a pin try again at once.
 	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
+}
+
+// Buckets lists and stores the objects of S3, see s3.Mover.
+type Buckets interface {
+	EachObject(ctx context.Context, f func(account, cid string, as api.PinOptions)) error
+	AdoptObject(ctx context.Context, as api.PinOptions, content io.Reader) (known bool, err error)
 }
 
 // Moves are the moves of a cluster. Any goroutine may use them, for administrators only.

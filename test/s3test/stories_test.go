@@ -224,20 +224,57 @@ func websiteName(t *testing.T, c *cluster, u user) {
 	listed("removed, or handed over")
 }
 
-func export(t *testing.T, c *cluster, _ user) {
+func export(t *testing.T, c *cluster, operator user) {
 	u := c.newUser(t, "--for=mover")
-	must(u.put(t, u.makeBucket(t, "exported"), "a", random(100)))(t)
+	b, data, dir := u.makeBucket(t, "exported"), random(300_000), t.TempDir()
+	keys := []string{"a", "a/b//" + strings.Repeat("é", 500), "empty/"}
+	for i, key := range keys {
+		must(u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: b, Key: &key,
+			Body: bytes.NewReader(data[:len(data)*(1-i/2)]), ContentType: new("image/png"),
+			CacheControl: new("no-cache"), Metadata: map[string]string{"n": fmt.Sprint(i)},
+			Tagging: new("a=b%20c")}))(t)
+	}
 	c.underlay(t, "publish", "--name=paused", itest.InlineCID("paused"))
 	c.underlay(t, "names", "give", "paused", "mover")
 	c.underlay(t, "names", "down", "paused")
-	out := c.underlay(t, "export", "--account=mover", t.TempDir()) + c.underlay(t, "s3", "ls")
-	for _, want := range []string{"1 pin", "(1): paused", "copy buckets", " mover "} {
+	out := c.underlay(t, "export", "--account=mover", dir) + c.underlay(t, "s3", "ls")
+	for _, want := range []string{"3 pins", "(1): paused", "settings of buckets", " mover "} {
 		if !strings.Contains(out, want) {
 			t.Errorf("got %q, want %q", out, want)
 		}
 	}
 	refused(run(t, nil, itest.Underlay(t), "export", "--account=nobody", "--api", c.Peers[0].API,
 		t.TempDir()))(t, "no account")
+
+	describe := func(u user) (all string) {
+		for _, key := range keys {
+			o := must(u.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: b, Key: &key}))(t)
+			tags := must(u.GetObjectTagging(t.Context(), &s3.GetObjectTaggingInput{Bucket: b, Key: &key}))(t)
+			all += fmt.Sprintln(*o.ETag, *o.ContentType, *o.CacheControl, o.Metadata, *tags.TagSet[0].Value)
+		}
+		return all
+	}
+	adopt := func(args ...string) (string, error) {
+		return run(t, nil, itest.Underlay(t), append([]string{"adopt", dir, "--api", c.Peers[1].API},
+			args...)...)
+	}
+	before, pins := describe(u), len(must(c.Peers[0].Allocations())(t))
+	refused(adopt())(t, "belongs to another account")
+	for _, key := range keys {
+		must(u.remove(t, b, key))(t)
+	}
+	must(u.DeleteBucket(t.Context(), &s3.DeleteBucketInput{Bucket: b}))(t)
+	must(adopt("--dry-run"))(t)
+	refused(u.get(t, b, "a"))(t, "NoSuchBucket")
+	must(adopt())(t)
+	same(t, "the adopted objects", describe(operator), before)
+	same(t, "the adopted content", must(operator.get(t, b, keys[1]))(t), data)
+	if now := len(must(c.Peers[0].Allocations())(t)); now != pins {
+		t.Errorf("got %d pins, want %d", now, pins)
+	}
+	must(operator.put(t, b, "a", []byte("changed")))(t)
+	refused(adopt())(t, "2 of them there already, 1 refused")
+	same(t, "the changed object", must(operator.get(t, b, "a"))(t), []byte("changed"))
 }
 
 func expire(t *testing.T, u user, bucket *string, prefix string) (any, error) {
