@@ -154,7 +154,8 @@ func eachBlock(ctx context.Context, in *car.BlockReader, f func(blocks.Block) er
 	return ctx.Err()
 }
 
-// download asks the gateways for a pin that no member holds, and reports whether it is here then.
+// download fetches a pin from the gateways, unless a member holds it. It reports whether this peer
+// has all blocks.
 func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
 	if r.whole(ctx, pin) == nil {
 		return true, nil

@@ -75,7 +75,7 @@ func (r *run) export(ctx context.Context) error {
 	})
 }
 
-// exportFile writes the file of some entries, and enters it there if it is complete.
+// exportFile writes a CAR file. If it is complete, the entries get its name.
 func (r *run) exportFile(ctx context.Context, to folder, name string, known bool,
 	users []*pinlist.Entry) error {
 	c, err := cid.Decode(users[0].Cid)

@@ -24,7 +24,7 @@ import (
 )
 
 // adoptRepo serves the blocks of a kubo repository from where they are, and takes over its state.
-// A release takes nothing over: that would bring back pins that were removed since.
+// A release imports no state, because that would restore pins that were removed since.
 func (r *run) adoptRepo(ctx context.Context) (err error) {
 	tier, dir := r.o.Local.Adopted(), r.request.From
 	if tier == nil {

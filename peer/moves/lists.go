@@ -186,8 +186,8 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 	return nil
 }
 
-// readFolder reads the lists of exports in a folder or bucket, then its other CAR files. Of other
-// objects in a bucket it pins the CIDs that their metadata names.
+// readFolder reads the lists of exports in a folder or bucket, then its other CAR files. For any
+// other object in a bucket, it pins the CID in the metadata.
 func (r *run) readFolder(ctx context.Context) error {
 	from, err := r.openFolder(ctx, r.request.From)
 	if err != nil {

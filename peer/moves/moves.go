@@ -1,11 +1,11 @@
 // Package moves brings content into the cluster and out of it. A move reads a source, commits its
 // pins in batches, and waits until their holders have the blocks.
 //
-// Promise: every step leaves alone what the cluster has already. So a move keeps no position: after
-// a stop or a crash it begins again, and skips what is done. Its record is replicated, so every
-// peer shows and stops it. Missing content is waited for only while blocks arrive.
+// Promise: every step is idempotent. A move therefore keeps no position: after a stop or a crash it
+// starts over and skips finished items. Its record is replicated, so any peer can show and stop it.
+// It waits for missing content only while blocks arrive.
 //
-// Not promised: that another member continues a move. Its paths are those of one machine.
+// Not promised: that another member continues a move, because its paths are local.
 //
 // Start reading at run.go. The sources are in kubo.go, lists.go and services.go; export.go is the
 // way out.
@@ -84,7 +84,7 @@ type Buckets interface {
 type Moves struct {
 	o     Options
 	table records.Table[move]
-	// tidying is held while a list has no record yet, and while files without one are removed.
+	// tidying keeps tidy from removing a list whose record is not committed yet.
 	tidying sync.Mutex
 }
 
@@ -98,10 +98,10 @@ type move struct {
 	Identity string           `json:"identity,omitempty"` // of the node whose repository it adopts
 }
 
-// end sets a final state, and forgets the credentials.
+// end sets a final state, and drops the credentials.
 func (m *move) end(state string) { m.State, m.Request, m.Nodes = state, wire.MoveRequest{}, nil }
 
-// kept is the number of moves from which on the oldest finished ones are forgotten.
+// kept is the number of moves to keep. Older finished ones are deleted.
 const kept = 50
 
 // New returns the moves. They run in Serve.
@@ -110,13 +110,13 @@ func New(o Options) *Moves {
 		Codec: records.JSON[move](1), Sealer: o.Sealer}}
 }
 
-// refusal is an error with the status of the APIs' answer.
+// refusal is an error with an HTTP status.
 type refusal struct {
 	error
 	status int
 }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the response.
 func (r refusal) HTTPStatus() int { return r.status }
 
 // Start begins a move on this peer, for the owner of ctx. If the same request still runs, Start
@@ -210,7 +210,7 @@ func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
 	return r.Value.MoveStatus, err
 }
 
-// Stop ends a move of any member within seconds. Everything that has come stays.
+// Stop ends a move of any member within seconds. Adopted items stay.
 func (m *Moves) Stop(ctx context.Context, id string) (wire.MoveStatus, error) {
 	return m.change(ctx, id, func(old *move) error {
 		if old.ID == "" {
@@ -232,7 +232,7 @@ func (m *Moves) Problems(of wire.MoveStatus) (io.ReadCloser, error) {
 	return file, err
 }
 
-// tidy forgets old moves, and removes this peer's files of forgotten ones.
+// tidy deletes old moves and their files on this peer.
 func (m *Moves) tidy(ctx context.Context) error {
 	m.tidying.Lock()
 	defer m.tidying.Unlock()

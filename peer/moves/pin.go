@@ -29,7 +29,7 @@ const (
 	askTogether = 2 // questions at a time
 )
 
-// pinLocal pins content whose blocks the source has brought. This peer becomes a holder.
+// pinLocal pins content whose blocks are on this peer, and makes it a holder.
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	pin.Allocations = []peer.ID{r.o.ID}
 	added, err := r.pin(ctx, pin)
@@ -66,7 +66,7 @@ func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// pin commits a pin with the next batch, unless the source has had it before.
+// pin adds a pin to the next batch, unless it is a duplicate.
 func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	raw, err := pin.ProtoMarshal()
 	if len(raw) > pinBytes {
@@ -116,8 +116,8 @@ func (r *run) flush(ctx context.Context) error {
 	return nil
 }
 
-// secure waits until the holders have all pins. When none has advanced for the patience of the
-// move, it lists the rest. They stay pinned, so the holders keep trying.
+// secure waits until the holders have all pins. After r.patience without progress, it reports the
+// rest as incomplete. They stay pinned, so the holders keep trying.
 func (r *run) secure(ctx context.Context) error {
 	best := make(map[api.Cid]uint64) // a new attempt counts from zero, which is no progress
 	woken := make(map[api.Cid]bool)
@@ -125,7 +125,7 @@ func (r *run) secure(ctx context.Context) error {
 		r.update(func(m *move) { m.State, m.Pending = wire.MoveSecuring, len(r.pending) })
 		began, before := time.Now(), len(r.pending)
 		if err := r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
-			if s.Any(api.TrackerStatusPinError) && !woken[c] { // its pauses may have grown long
+			if s.Any(api.TrackerStatusPinError) && !woken[c] { // its backoff may be long
 				woken[c] = true
 				_, _ = r.o.Recover(ctx, c) // the next round shows the result
 			}

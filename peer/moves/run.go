@@ -102,7 +102,7 @@ func (r *run) do(ctx context.Context) (err error) {
 	return r.secure(ctx)
 }
 
-// pinAll reads a source and commits its pins, even if it breaks off.
+// pinAll reads a source and commits its pins, even if reading fails midway.
 func (r *run) pinAll(ctx context.Context, source func(context.Context) error) error {
 	err := r.together(ctx, source)
 	for i := 0; err == nil && i < len(r.late); i++ {
@@ -125,7 +125,7 @@ func (r *run) together(ctx context.Context, f func(context.Context) error) error
 	return r.work.Wait()
 }
 
-// afterwards puts a step off until the whole source is read.
+// afterwards defers a step until the whole source is read.
 func (r *run) afterwards(step func(context.Context) error) {
 	r.update(func(*move) { r.late = append(r.late, step) })
 }
@@ -158,7 +158,7 @@ func (r *run) note(format string, args ...any) {
 // missing reports content that lacks blocks.
 type missing struct{ error }
 
-// fatal is an error that would hit every further item too.
+// fatal is an error that ends the move, because every further item would fail too.
 type fatal struct{ error }
 
 // report lists an item if err is not nil. It returns an error if the move must end instead.

@@ -94,7 +94,7 @@ func (r *run) save(ctx context.Context) error {
 	return err
 }
 
-// connect connects this peer's node to those that have the content of running moves.
+// connect connects this peer's node to the source nodes of running moves.
 func (m *Moves) connect(ctx context.Context) error {
 	all, err := m.all(consensus.WithStale(ctx))
 	ctx, cancel := context.WithTimeout(ctx, connectLimit)
@@ -111,7 +111,7 @@ func (m *Moves) connect(ctx context.Context) error {
 	return err
 }
 
-// retry repeats f while the cluster or a server is unavailable, for the patience of the move.
+// retry repeats f while the cluster or a server is unavailable, for at most r.patience.
 func (r *run) retry(ctx context.Context, f func() error) error {
 	var first time.Time
 	for wait := 250 * time.Millisecond; ; wait = min(2*wait, 30*time.Second) {

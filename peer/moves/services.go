@@ -51,8 +51,8 @@ func (r *run) readCluster(ctx context.Context) error {
 	})
 }
 
-// meetCluster meets the nodes of an IPFS Cluster. It returns for its peers the members that have
-// adopted their repositories.
+// meetCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
+// has adopted its repository.
 func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
 	earlier, err := r.all(ctx)
 	if err != nil {
@@ -94,7 +94,7 @@ func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
 	return heirs, nil
 }
 
-// servicePage is an answer of a pinning service to GET /pins, latest first.
+// servicePage is a response of a pinning service to GET /pins, latest first.
 type servicePage struct {
 	Count   *int
 	Results []serviceRequest
@@ -110,7 +110,7 @@ type serviceRequest struct {
 	}
 }
 
-// readService reads the pins of a pinning service, and meets the nodes that hold them.
+// readService reads the pins of a pinning service, and connects to their delegates.
 func (r *run) readService(ctx context.Context) error {
 	met := make(map[string]bool)
 	unseen, err := eachRequest(func(before time.Time) (servicePage, error) {
@@ -165,7 +165,7 @@ func (r *run) askPage(ctx context.Context, before time.Time) (page servicePage, 
 func eachRequest(ask func(before time.Time) (servicePage, error),
 	f func(serviceRequest) error) (unseen int, err error) {
 	seen, total := make(map[string]bool), 0
-	tick := time.Second // the precision of the service's times, as far as they have shown it
+	tick := time.Second // the finest precision seen in the service's times
 	for before := (time.Time{}); ; {
 		page, err := ask(before)
 		if err != nil {

@@ -17,8 +17,8 @@ import (
 // mostNodes bounds the addresses of nodes in the record of a move.
 const mostNodes = 64
 
-// newClient returns a client that connects only to allowed addresses, also after a redirect, and
-// leaves servers that fall silent.
+// newClient returns a client that connects only to allowed addresses, also after a redirect. It
+// times out on idle connections.
 func (r *run) newClient() *http.Client {
 	dialer := &net.Dialer{Timeout: connectLimit}
 	if !r.anywhere {
@@ -50,7 +50,7 @@ func (c impatient) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// get returns the body at a URL. It waits for a server that limits its rate.
+// get returns the body at a URL. It retries if the server limits the rate.
 func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadCloser, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -26,11 +26,11 @@ type Keys interface {
 	HasAccount(id string) bool
 }
 
-// imported is the prefix of the accounts that began with a key from another server.
+// imported is the prefix of accounts that were created for an imported key.
 const imported = access.KindS3 + " "
 
-// principal returns the name of an account in policies and grants. That is its ID, or the access
-// key that it began with.
+// principal returns the name of an account in policies and grants: its ID, or its imported access
+// key.
 func principal(account string) string {
 	return strings.TrimPrefix(cmp.Or(account, consensus.ByCluster), imported)
 }
@@ -135,8 +135,8 @@ func ownerOf(b *buckets.Bucket) *types.Owner {
 	return &types.Owner{ID: new(principal(b.Account)), DisplayName: new(principal(b.Account))}
 }
 
-// GetBucketPolicy returns the policy by which the library decides. Once a bucket has one, that
-// admits nobody else, not even the owner. So the owner gets a statement that allows everything.
+// GetBucketPolicy returns the policy that the library evaluates. The library denies everything that
+// a policy does not allow, even to the owner, so the owner gets a statement that allows everything.
 func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 	return within(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
 		stored, owner := b.Documents[docPolicy], principal(b.Account)

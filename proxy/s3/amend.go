@@ -13,7 +13,7 @@ import (
 	"github.com/versity/versitygw/s3log"
 )
 
-// outcomes notes how the library has answered a request.
+// outcomes records the library's result of a request.
 type outcomes struct{ s3log.AuditLogger }
 
 // Log implements s3log.AuditLogger.
@@ -40,8 +40,8 @@ func around(ctx fiber.Ctx) error {
 // maxDropped is more than the size of the parts that SDKs send by default.
 const maxDropped = 16 << 20
 
-// dropBody ends a refused upload, all of which the library would ask for and read. It reads only
-// small ones with a key: boto3 misreads the next answer on a connection after a refusal without
+// dropBody keeps the library from reading the whole body of a refused upload. It drains small
+// signed uploads, because boto3 misreads the next response on a connection after a refusal without
 // 100 Continue, and balancers keep that connection open.
 func (c *call) dropBody() {
 	if c.key.ID != "" && c.body.err == nil && c.r.ContentLength != 0 &&

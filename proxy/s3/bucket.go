@@ -209,7 +209,7 @@ func encodeTags(tags map[string]string) string {
 	if tags == nil {
 		return ""
 	}
-	document, _ := json.Marshal(tags) // texts always encode
+	document, _ := json.Marshal(tags) // strings always encode
 	return string(document)
 }
 

@@ -124,10 +124,10 @@ func (c *call) unsupported() s3err.S3Error {
 	return nil
 }
 
-// text returns the empty text for nil.
+// text returns the empty string for nil.
 func text(s *string) string { return backend.GetStringFromPtr(s) }
 
-// optional returns nil for the empty text.
+// optional returns nil for the empty string.
 func optional(s string) *string { return backend.GetPtrFromString(s) }
 
 // acl returns the ACL of the request's bucket. It is zero until the library has checked the

@@ -20,8 +20,8 @@ import (
 // defaultChecksum is computed when a client chooses none.
 const defaultChecksum = string(types.ChecksumAlgorithmCrc64nvme)
 
-// A dozen types of S3 have a field for each of ten algorithms. These functions take a pointer to
-// one.
+// A dozen types of S3 have a field for each of ten algorithms. The next three functions take a
+// pointer to any of these types.
 
 func checksumField(of any, algorithm string) reflect.Value {
 	return reflect.ValueOf(of).Elem().FieldByName("Checksum" + algorithm)
@@ -55,7 +55,7 @@ func typeOf(sum buckets.Checksum) types.ChecksumType {
 
 func hashType(algorithm string) utils.HashType { return utils.HashType(strings.ToLower(algorithm)) }
 
-// summed is content with a checksum, which is verified and known when it was read to its end.
+// summed is content with a checksum, which is verified and available at EOF.
 type summed struct {
 	io.Reader
 	algorithm string // empty: none
@@ -95,7 +95,7 @@ func (s summed) source(algorithm string, size int64) buckets.Source {
 	}
 }
 
-// expect admits content as the body of the request, and returns its size; -1: unknown.
+// expect raises the limit of the body to maxContent, and returns its size, or -1 if it is unknown.
 func (c *call) expect(b *buckets.Bucket, declared int64) (size int64, err error) {
 	c.body.left = maxContent + maxContent/64 // with the signatures of chunks
 	if size = declared; c.r.Method == http.MethodPost || c.r.ContentLength < 0 && declared == 0 {

@@ -70,7 +70,7 @@ func (store) DeleteObjects(ctx context.Context, in *s3.DeleteObjectsInput) (s3re
 	})
 }
 
-// quieten leaves only the errors in the answer to DeleteObjects, if the request asks for that.
+// quieten removes the successes from the response to a quiet DeleteObjects.
 func (c *call) quieten() controllers.Controller {
 	var asked struct{ Quiet bool }
 	if xml.Unmarshal(c.fast.Request.Body(), &asked) != nil || !asked.Quiet {

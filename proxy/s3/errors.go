@@ -25,7 +25,7 @@ func errIncomplete(cause error) s3err.APIError {
 	return refusal(http.StatusBadRequest, "IncompleteBody", "The upload was cut off: %s.", cause)
 }
 
-// translate returns the error of S3 for one that concerns a bucket.
+// translate converts an error of the store to an error of S3.
 func (c *call) translate(err error, bucket string) error {
 	if known, ok := errors.AsType[s3err.S3Error](err); ok {
 		return known
@@ -61,7 +61,7 @@ func (c *call) translate(err error, bucket string) error {
 	return byStatus(err)
 }
 
-// byStatus returns an error with the status that all APIs give it.
+// byStatus converts an error by its HTTP status.
 func byStatus(err error) s3err.APIError {
 	status, code := fault.Status(err), "InvalidRequest"
 	switch {

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/proxy/buckets"
 )
 
-// object returns a version with content, and names it in the answer.
+// object returns a version that is not a delete marker, and sets its headers.
 func (c *call) object(b *buckets.Bucket, key, version string) (buckets.Object, error) {
 	o, err := b.Get(c.ctx, key, version)
 	if err != nil {

@@ -33,7 +33,7 @@ import (
 const (
 	maxRequests    = 4096    // at once; further ones get SlowDown
 	maxHeaderBytes = 8 << 10 // as in S3
-	// maxDocument bounds a body that is no content. The library reads those into memory.
+	// maxDocument bounds XML and JSON bodies, which the library reads into memory.
 	maxDocument = 4 << 20
 	maxContent  = 5 << 30 // of an object that is stored at once, and of a part
 )
@@ -97,7 +97,7 @@ func (h *Handler) Target(r *http.Request) string {
 
 // ServeHTTP implements http.Handler. Bodies stream in both directions.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	// net/http sends this only for a body. Without it, boto3 misreads the connection's next answer.
+	// net/http sends this only for a body. Without it, boto3 misreads the connection's next response.
 	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		w.WriteHeader(http.StatusContinue)
 	}
@@ -151,7 +151,8 @@ func (c *call) set(name, value string) {
 	}
 }
 
-// convert fills in the library's form of the request. That reads metadata from the header's text.
+// convert builds the library's request. It parses the headers again, because the library reads
+// metadata from their raw text.
 func (c *call) convert() s3err.S3Error {
 	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
@@ -181,7 +182,7 @@ func (c *call) convert() s3err.S3Error {
 	return c.unsupported()
 }
 
-// client is a connection as far as the library looks at it, for the conditions of policies.
+// client is the part of a connection that the conditions of policies need.
 type client struct {
 	net.Conn
 	from net.Addr

@@ -57,7 +57,7 @@ func (c *call) lifecycle(ctx fiber.Ctx) (*controllers.Response, error) {
 	return out, c.translate(err, b.Name)
 }
 
-// unknown has the elements that no field takes. Ignoring one might delete too much.
+// unknown collects unsupported elements. Ignoring one might delete too much.
 type unknown []struct{ XMLName xml.Name }
 
 type filter struct {

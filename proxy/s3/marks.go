@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/proxy/buckets"
 )
 
-// Tags and locks are the marks of a version. They change without a new one.
+// Tags and locks are the marks of a version. Changing them creates no new version.
 
-// markable returns why a version can have no tags, or no lock.
+// markable returns an error if a version cannot have tags or a lock.
 func markable(b *buckets.Bucket, o buckets.Object, lock bool) error {
 	switch {
 	case lock && b.Documents[docLock] == "":

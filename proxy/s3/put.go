@@ -82,7 +82,7 @@ func (c *call) mayReplace(o buckets.Object) error {
 	return nil
 }
 
-// put stores an object, and names its CID in the answer.
+// put stores an object, and names its CID in the response.
 func (c *call) put(b *buckets.Bucket, o buckets.Object, from buckets.Source) (
 	buckets.Object, error) {
 	o, err := b.Put(c.ctx, o, from, c.mayReplace)
@@ -147,7 +147,7 @@ func (c *call) original(source, owner *string, when backend.PreConditions) (b *b
 	return b, o, err
 }
 
-// reread is the source of a range of stored content.
+// reread returns a source that copies a range of stored content.
 func reread(b *buckets.Bucket, c buckets.Content, from, length int64,
 	checksum string) buckets.Source {
 	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
