@@ -165,7 +165,7 @@ func (d *autopilotDelegate) RemoveFailedServer(s *autopilot.Server) {
 	if busy {
 		return
 	}
-	d.c.background.start(func() {
+	d.c.background.Go(func() {
 		defer func() {
 			d.mu.Lock()
 			defer d.mu.Unlock()
@@ -235,10 +235,10 @@ func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) (*autopilot.S
 
 // statsHere returns this peer's log position.
 func (c *Consensus) statsHere() statsReply {
-	if !c.gate.enter() {
+	if !c.gate.Enter() {
 		return statsReply{Code: codeClosed}
 	}
-	defer c.gate.leave()
+	defer c.gate.Leave()
 	stats := c.raft.Stats()
 	term, _ := strconv.ParseUint(stats["last_log_term"], 10, 64) // raft always sets it
 	return statsReply{

@@ -81,7 +81,7 @@ func (c *Consensus) joinRound() (*round, error) {
 	}
 	r := c.rounds.next
 	if !c.rounds.running {
-		if !c.background.start(c.runRounds) {
+		if !c.background.Go(c.runRounds) {
 			c.rounds.next = nil
 			return nil, ErrClosed
 		}
@@ -150,10 +150,10 @@ func (c *Consensus) noLeader(err error) error {
 // per term, covers those of earlier leaders. A majority that still follows proves that no later
 // leader has acknowledged others.
 func (c *Consensus) readIndexHere() indexReply {
-	if !c.gate.enter() {
+	if !c.gate.Enter() {
 		return indexReply{Code: codeClosed}
 	}
-	defer c.gate.leave()
+	defer c.gate.Leave()
 	term := c.raft.CurrentTerm()
 	if c.barrierTerm.Load() != term {
 		if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {

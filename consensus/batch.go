@@ -98,7 +98,7 @@ func (b *batcher) send(calls []*call, ops int) {
 // ends.
 func (b *batcher) close(ctx context.Context) {
 	b.queue.close()
-	if err := waitGroup(ctx, &b.workers); err != nil {
+	if err := within(ctx, b.workers.Wait); err != nil {
 		b.cancel()
 		b.workers.Wait()
 	}

@@ -17,10 +17,10 @@ func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	if len(peers) == 0 {
 		return fmt.Errorf("bootstrap cluster: %w: no peers", ErrInvalid)
 	}
-	if !c.gate.enter() {
+	if !c.gate.Enter() {
 		return fmt.Errorf("bootstrap cluster: %w", ErrClosed)
 	}
-	defer c.gate.leave()
+	defer c.gate.Leave()
 	err := ErrClosed
 	c.guard.withoutCalls(func() { err = c.storeFirst(firstMembers(peers)) })
 	if err != nil {

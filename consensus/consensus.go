@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/gate"
 )
 
 // Names below Options.Dir. The snapshot store fixes its own name.
@@ -33,6 +34,7 @@ const (
 
 // Consensus is one peer's part in the replicated pinset. Any goroutine may call its methods.
 type Consensus struct {
+	appliedState
 	opts Options
 	id   peer.ID
 	host host.Host
@@ -60,8 +62,9 @@ type Consensus struct {
 	ctx        context.Context // cancels background work
 	cancel     context.CancelFunc
 	closing    chan struct{}
-	background gate // our own goroutines
-	gate       gate // uses of raft
+	background gate.Gate // our own goroutines
+	// raft never answers calls made while it shuts down, so every call passes this gate first.
+	gate gate.Gate
 
 	closeOnce sync.Once
 	closeErr  error
@@ -91,7 +94,7 @@ func open(o Options, on medium) (_ *Consensus, err error) {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", err)
 	}
-	c.machine = c.stores.machine
+	c.machine, c.appliedState = c.stores.machine, c.stores.machine
 	if err := c.startRaft(); err != nil {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stores.close()))
@@ -109,10 +112,10 @@ func open(o Options, on medium) (_ *Consensus, err error) {
 		},
 	}
 	c.batcher.start(o.InFlight)
-	c.background.start(c.awaitReady)
-	c.background.start(c.superviseMembers)
-	c.background.start(c.hastenElections)
-	c.background.start(c.watchDisk)
+	c.background.Go(c.awaitReady)
+	c.background.Go(c.superviseMembers)
+	c.background.Go(c.hastenElections)
+	c.background.Go(c.watchDisk)
 	return c, nil
 }
 
@@ -210,8 +213,8 @@ func (c *Consensus) close() error {
 	defer cancel()
 	// raft still runs here, so every call that waits for it gets an answer.
 	return errors.Join(
-		named("wait for calls of raft", c.gate.close(step)),
-		named("wait for background work", c.background.close(step)),
+		named("wait for calls of raft", within(step, c.gate.Close)),
+		named("wait for background work", within(step, c.background.Close)),
 		c.stopRaft(),
 		c.stores.close())
 }

@@ -122,11 +122,11 @@ func (c *Consensus) handOverForSpace() {
 		if err != nil || id == c.id || s.Suffrage != raft.Voter || !c.reaches(id) || !c.hasRoomAt(id) {
 			continue
 		}
-		if !c.gate.enter() {
+		if !c.gate.Enter() {
 			return
 		}
 		err = c.raft.LeadershipTransferToServer(s.ID, s.Address).Error()
-		c.gate.leave()
+		c.gate.Leave()
 		if err == nil {
 			c.log.Info("leadership handed over for lack of space", "leader", id)
 			return

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // raft detects a missing leader by a timeout of one to two Heartbeats. The peers mostly know
@@ -37,12 +39,7 @@ type elector struct{ wake chan struct{} }
 
 func newElector() *elector { return &elector{wake: make(chan struct{}, 1)} }
 
-func (e *elector) signal() {
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
-}
+func (e *elector) signal() { wake.One(e.wake) }
 
 // hastenElections runs until the consensus closes.
 func (c *Consensus) hastenElections() {

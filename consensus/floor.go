@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // A disk that goes back to an earlier moment forgets terms and votes. Its peer could then help to
@@ -64,10 +66,7 @@ func (g *guard) raise() {
 func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {
-		select {
-		case g.low <- struct{}{}:
-		default:
-		}
+		wake.One(g.low)
 		return errBelowFloor
 	}
 	return g.NetworkTransport.RequestVote(id, target, req, resp)

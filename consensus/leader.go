@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // leaderWatch caches the leader that this peer's raft knows.
@@ -22,7 +24,7 @@ type leaderWatch struct {
 
 	mu      sync.Mutex
 	id      peer.ID // empty: no leader
-	changed chan struct{}
+	changed wake.All
 
 	changes atomic.Uint64 // leaders found so far
 }
@@ -34,10 +36,9 @@ func watchLeader(r *raft.Raft, hangs func() bool, log *slog.Logger) *leaderWatch
 		hangs: hangs,
 		log:   log,
 		// One buffered event is enough, because refresh asks raft for the current leader.
-		events:  make(chan raft.Observation, 1),
-		stop:    make(chan struct{}),
-		done:    make(chan struct{}),
-		changed: make(chan struct{}),
+		events: make(chan raft.Observation, 1),
+		stop:   make(chan struct{}),
+		done:   make(chan struct{}),
 	}
 	contacts := newContacts(log)
 	w.observer = raft.NewObserver(w.events, false, func(o *raft.Observation) bool {
@@ -89,10 +90,9 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 			w.changes.Add(1)
 			w.log.Info("the cluster has a leader", "leader", id, "term", w.raft.CurrentTerm())
 		}
-		close(w.changed)
-		w.changed = make(chan struct{})
+		w.changed.Wake()
 	}
-	return w.id, w.changed
+	return w.id, w.changed.Next()
 }
 
 // wait returns the leader as soon as there is one.

@@ -137,10 +137,10 @@ func (c *Consensus) Handover(ctx context.Context) error {
 
 // transfer makes one attempt, bounded by raft's election timeout.
 func (c *Consensus) transfer() error {
-	if !c.gate.enter() {
+	if !c.gate.Enter() {
 		return ErrClosed
 	}
-	defer c.gate.leave()
+	defer c.gate.Leave()
 	return c.raft.LeadershipTransfer().Error()
 }
 
@@ -187,10 +187,10 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange, id pe
 // changeMemberHere changes the configuration if this peer leads. A new member votes only when it
 // has caught up: see superviseMembers.
 func (c *Consensus) changeMemberHere(change memberChange, id string) memberReply {
-	if !c.gate.enter() {
+	if !c.gate.Enter() {
 		return memberReply{Code: codeClosed}
 	}
-	defer c.gate.leave()
+	defer c.gate.Leave()
 	if _, err := peer.Decode(id); err != nil {
 		return memberReply{Code: codeInvalid, Message: fmt.Sprintf("peer ID %q: %v", id, err)}
 	}

@@ -16,8 +16,6 @@ import (
 type (
 	// Op is one operation, for Commit.
 	Op = pinset.Op
-	// OpKind is the kind of an operation.
-	OpKind = pinset.OpKind
 	// Changes lists the CIDs and members that changed in the state.
 	Changes = pinset.Changes
 	// MemberRecord is the cluster's record of a peer.
@@ -38,12 +36,9 @@ type (
 
 // The kinds of operations.
 const (
-	OpPin       = pinset.OpPin
-	OpUnpin     = pinset.OpUnpin
-	OpSetMember = pinset.OpSetMember
-	OpDelMember = pinset.OpDelMember
-	OpSetValue  = pinset.OpSetValue
-	OpDelValue  = pinset.OpDelValue
+	OpPin      = pinset.OpPin
+	OpUnpin    = pinset.OpUnpin
+	OpDelValue = pinset.OpDelValue
 )
 
 // ErrForgotten reports that the requested changes are no longer kept, see Events.
@@ -55,9 +50,6 @@ func Strictest(a, b api.Pin) api.Pin { return pinset.Strictest(a, b) }
 // Behind returns the position after all changes of a log entry.
 func Behind(index uint64) Position { return pinset.Behind(index) }
 
-// MaxRecordBytes bounds a member record.
-const MaxRecordBytes = pinset.MaxRecordBytes
-
 // PinOp returns the operation that pins p.
 func PinOp(p api.Pin) Op { return pinset.PinOp(p) }
 
@@ -65,7 +57,7 @@ func PinOp(p api.Pin) Op { return pinset.PinOp(p) }
 // when c is not pinned.
 func UnpinOp(c api.Cid) Op { return pinset.UnpinOp(c) }
 
-// SetMemberOp returns the operation that sets the record of a peer, of at most MaxRecordBytes.
+// SetMemberOp returns the operation that sets the record of a peer.
 // Setting an equal record changes nothing and causes no Changes.
 func SetMemberOp(id peer.ID, record []byte) Op { return pinset.SetMemberOp(id, record) }
 
@@ -116,6 +108,23 @@ func EachPage(ctx context.Context, pins Pins, size int, keep func(api.Pin) bool,
 // Every selects all pins, for EachPage.
 func Every(api.Pin) bool { return true }
 
+// appliedState reads this peer's applied state, which may lag behind the cluster. Consensus has
+// these methods, and pinset.Machine documents them.
+type appliedState interface {
+	Applied() uint64
+	WaitApplied(ctx context.Context, index uint64) error
+	Len(context.Context) (uint64, error)
+	Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
+	Members(context.Context) ([]MemberRecord, error)
+	Next(context.Context) (Changes, error)
+	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
+	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
+	Remembers(Position) bool
+	Recent(limit int) []Event
+	Events(ctx context.Context, after Position, limit int) ([]Event, error)
+	EventsBefore(ctx context.Context, until time.Time, f func(Event) bool) error
+}
+
 // Local returns this peer's applied state, which may lag behind the cluster. Reads after Close fail
 // with ErrClosed.
 func (c *Consensus) Local() Pins { return c.machine.Store }
@@ -144,36 +153,6 @@ func (c *Consensus) Shown(ctx context.Context) (Pins, error) {
 		Now: c.opts.Now()}, nil
 }
 
-// Ended returns the first CIDs on which a claim has expired by now, by this peer's applied state.
-func (c *Consensus) Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error) {
-	return c.machine.Ended(ctx, now, limit)
-}
-
-// Members returns all records of peers, by this peer's applied state. A peer with a record need not
-// be a member: see Peers.
-func (c *Consensus) Members(ctx context.Context) ([]MemberRecord, error) {
-	return c.machine.Members(ctx)
-}
-
-// Len returns the number of pins that this peer has applied, from a counter.
-func (c *Consensus) Len(ctx context.Context) (uint64, error) { return c.machine.Len(ctx) }
-
-// Next waits for changes of pins or member records since the previous call and returns them. Only
-// one consumer may use it at a time. After a start it includes changes that raft replays from the
-// log, but none from before: read Local once at start. It fails with ErrClosed or ctx's error.
-func (c *Consensus) Next(ctx context.Context) (Changes, error) { return c.machine.Next(ctx) }
-
-// Remembers reports whether Events can continue from a position now.
-func (c *Consensus) Remembers(p Position) bool { return c.machine.Remembers(p) }
-
-// Events waits for changes of the pinset after a position and returns up to limit of them. It
-// returns changes that this peer has applied. Positions mean the same on every peer. A peer keeps
-// a million changes, and none from before the last snapshot that it received; for older positions
-// the error is ErrForgotten. The other errors are ErrClosed and ctx's.
-func (c *Consensus) Events(ctx context.Context, after Position, limit int) ([]Event, error) {
-	return c.machine.Events(ctx, after, limit)
-}
-
 // EventsAfter is Events without the wait. It skips changes that this peer no longer keeps.
 func (c *Consensus) EventsAfter(ctx context.Context, after Position, limit int) ([]Event, error) {
 	oldest, err := c.machine.OldestEvent()
@@ -184,29 +163,4 @@ func (c *Consensus) EventsAfter(ctx context.Context, after Position, limit int) 
 		after = oldest
 	}
 	return c.machine.EventsAfter(ctx, after, limit)
-}
-
-// Recent returns up to limit of the latest changes that this peer keeps, oldest first.
-func (c *Consensus) Recent(limit int) []Event { return c.machine.Recent(limit) }
-
-// EventsBefore calls f with the changes that this peer keeps from before a time, latest first,
-// until f returns false. The zero time selects all.
-func (c *Consensus) EventsBefore(ctx context.Context, until time.Time, f func(Event) bool) error {
-	return c.machine.EventsBefore(ctx, until, f)
-}
-
-// Removed returns the CIDs unpinned on this peer after log index seen, and the index for the next
-// call. Some of them may be pinned again. ok is false if the changes since seen are no longer
-// known, or too many; the caller must then compare with the whole pinset. Any number of
-// callers may use it.
-func (c *Consensus) Removed(seen uint64) (cids []api.Cid, now uint64, ok bool) {
-	return c.machine.Removed(seen)
-}
-
-// Applied returns the index of the last applied entry that holds operations.
-func (c *Consensus) Applied() uint64 { return c.machine.Applied() }
-
-// WaitApplied waits until Applied reaches index. It fails with ErrClosed or ctx's error.
-func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
-	return c.machine.WaitApplied(ctx, index)
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -16,6 +19,8 @@ const (
 	enqueueTimeout = time.Second
 	// retryPause is the pause after a failed attempt. A change of leader ends it early.
 	retryPause = 25 * time.Millisecond
+	// slowEntry is the time above which the leader logs an entry as late.
+	slowEntry = 2 * time.Second
 )
 
 // proposal is the outcome of an entry.
@@ -82,13 +87,44 @@ func (c *Consensus) pause(ctx context.Context, changed <-chan struct{}) error {
 	return nil
 }
 
+// lead is proposeHere with spans and a log line for the requests behind the entry.
+func (c *Consensus) lead(from peer.ID, entry []byte, w work) proposeReply {
+	began := time.Now()
+	r := c.proposeHere(entry)
+	took, err := time.Since(began), codeError(r.Code)
+	if len(w.spans) > 0 {
+		w.end(err, attribute.Int64("raft.index", int64(r.Index))) // far below the maximum
+	}
+	level, message := slog.LevelDebug, "entry applied"
+	switch {
+	case r.Code == codeUnknown || r.Code == codeForgotten:
+		level, message = slog.LevelWarn, "lost an entry"
+	case err != nil:
+		message = "entry not taken" // the proposer retries or reports it
+	case took > slowEntry:
+		level, message = slog.LevelWarn, "entry applied late"
+	}
+	if ctx := context.Background(); c.log.Enabled(ctx, level) {
+		attrs := append(w.of.logAttrs(), slog.String("proposer", from.String()),
+			slog.Int("bytes", len(entry)),
+			slog.Duration("took", took))
+		if err != nil {
+			attrs = append(attrs, slog.Any("error", err))
+		} else {
+			attrs = append(attrs, slog.Uint64("index", r.Index))
+		}
+		c.log.LogAttrs(ctx, level, message, attrs...)
+	}
+	return r
+}
+
 // proposeHere appends an entry to the log if this peer leads, and waits until it is applied or
 // lost. It needs no context, because raft answers within its lease even without a majority.
 func (c *Consensus) proposeHere(entry []byte) proposeReply {
-	if !c.gate.enter() {
+	if !c.gate.Enter() {
 		return proposeReply{Code: codeClosed}
 	}
-	defer c.gate.leave()
+	defer c.gate.Leave()
 	if !c.disk.hasRoom() && !pinset.Urgent(entry) {
 		return proposeReply{Code: codeDiskFull}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // call is one Commit in progress.
@@ -111,12 +113,7 @@ func (q *queue) size() (ops, bytes int) {
 	return q.ops, q.bytes
 }
 
-func (q *queue) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
+func (q *queue) signal() { wake.One(q.wake) }
 
 // close refuses later calls and fails the waiting ones.
 func (q *queue) close() {

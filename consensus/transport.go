@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 const raftProtocol protocol.ID = "/underlay/raft/1"
@@ -39,22 +41,21 @@ type streams struct {
 	isCut     bool
 	open      map[*conn]struct{}
 	handlers  sync.WaitGroup // incoming conns that raft has not closed yet
-	connected chan struct{}  // closed and replaced when any peer connects
+	connected wake.All       // when any peer connects
 }
 
 var _ raft.StreamLayer = (*streams)(nil)
 
 func newStreams(h host.Host) *streams {
 	s := &streams{
-		host:      h,
-		incoming:  make(chan net.Conn),
-		closed:    make(chan struct{}),
-		open:      make(map[*conn]struct{}),
-		connected: make(chan struct{}),
+		host:     h,
+		incoming: make(chan net.Conn),
+		closed:   make(chan struct{}),
+		open:     make(map[*conn]struct{}),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.notifiee = &network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) {
-		s.wakeDials()
+		s.connected.Wake()
 	}}
 	h.Network().Notify(s.notifiee)
 	h.SetStreamHandler(raftProtocol, s.handle)
@@ -127,9 +128,7 @@ func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	hold := time.NewTimer(holdDial)
 	defer hold.Stop()
 	for {
-		s.mu.Lock()
-		connected := s.connected
-		s.mu.Unlock()
+		connected := s.connected.Next()
 		c, err := s.dial(id, timeout)
 		if err == nil {
 			return c, nil
@@ -172,17 +171,8 @@ func (s *streams) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan t
 		if s.host.Network().Connectedness(id) == network.Connected {
 			return true
 		}
-		s.mu.Lock()
-		connected = s.connected
-		s.mu.Unlock()
+		connected = s.connected.Next()
 	}
-}
-
-func (s *streams) wakeDials() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	close(s.connected)
-	s.connected = make(chan struct{})
 }
 
 // cut resets every stream, refuses new ones and waits until raft has closed the incoming ones.
@@ -200,7 +190,7 @@ func (s *streams) cut(ctx context.Context) error {
 	for c := range open {
 		_ = c.Reset()
 	}
-	if err := waitGroup(ctx, &s.handlers); err != nil {
+	if err := within(ctx, s.handlers.Wait); err != nil {
 		return fmt.Errorf("wait for raft's stream handlers: %w", err)
 	}
 	return nil
@@ -252,11 +242,11 @@ func (peerAddr) Network() string { return "libp2p" }
 
 func (a peerAddr) String() string { return peer.ID(a).String() }
 
-// waitGroup waits for g until ctx ends.
-func waitGroup(ctx context.Context, g *sync.WaitGroup) error {
+// within calls wait, and returns when that does or ctx ends.
+func within(ctx context.Context, wait func()) error {
 	done := make(chan struct{})
 	go func() {
-		g.Wait()
+		wait()
 		close(done)
 	}()
 	select {

@@ -48,11 +48,3 @@ func (c *Consensus) ValuesBetween(ctx context.Context, from, to string,
 	}
 	return c.machine.ValuesBetween(ctx, from, to, limit)
 }
-
-// NextValues waits until this peer has applied a change of a value in space after entry seen. It
-// returns the entry for the next call. The space of a value is the part of its key before the first
-// slash. The first call, with 0, returns at once unless nothing was ever applied. Any number of
-// callers may wait. It fails with ErrClosed or ctx's error.
-func (c *Consensus) NextValues(ctx context.Context, space string, seen uint64) (uint64, error) {
-	return c.machine.NextValues(ctx, space, seen)
-}

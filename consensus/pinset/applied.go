@@ -2,53 +2,38 @@ package pinset
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
-// appliedIndex is the index of the last applied entry that holds operations. Callers can wait for
-// it to grow.
+// appliedIndex is the index of the last applied entry that holds operations.
 type appliedIndex struct {
-	mu    sync.Mutex
-	index uint64
-	grown chan struct{} // closed and replaced at each change
+	index atomic.Uint64
+	grown wake.All
 }
 
-func newAppliedIndex(index uint64) *appliedIndex {
-	return &appliedIndex{index: index, grown: make(chan struct{})}
-}
-
-func (a *appliedIndex) get() uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.index
-}
+func (a *appliedIndex) get() uint64 { return a.index.Load() }
 
 func (a *appliedIndex) set(index uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.index != index {
-		a.index = index
-		close(a.grown)
-		a.grown = make(chan struct{})
+	if a.index.Swap(index) != index {
+		a.grown.Wake()
 	}
 }
 
-// wait waits until the index is reached. It fails with ctx's error, or with ErrClosed when closing
-// is closed.
-func (a *appliedIndex) wait(ctx context.Context, closing <-chan struct{}, index uint64) error {
-	for {
-		a.mu.Lock()
-		now, grown := a.index, a.grown
-		a.mu.Unlock()
-		if now >= index {
-			return nil
-		}
+// Applied returns the index of the last applied entry that holds operations.
+func (m *Machine) Applied() uint64 { return m.applied.get() }
+
+// WaitApplied waits until Applied reaches index. It fails with ErrClosed or ctx's error.
+func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
+	for grown := m.applied.grown.Next(); m.Applied() < index; grown = m.applied.grown.Next() {
 		select {
 		case <-grown:
-		case <-closing:
+		case <-m.done:
 			return ErrClosed
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
+	return nil
 }

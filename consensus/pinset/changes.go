@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // maxDirty bounds the set of changed CIDs that wait for the consumer.
@@ -61,12 +63,7 @@ func (d *dirtySet) addAll() {
 	d.signal()
 }
 
-func (d *dirtySet) signal() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
-}
+func (d *dirtySet) signal() { wake.One(d.wake) }
 
 // take empties the set. It returns false if the set was empty.
 func (d *dirtySet) take() (Changes, bool) {

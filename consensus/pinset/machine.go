@@ -1,7 +1,6 @@
 package pinset
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -40,7 +39,7 @@ type Machine struct {
 	fatal   func(error)
 	done    <-chan struct{}
 
-	applied *appliedIndex
+	applied appliedIndex
 	dirty   *dirtySet
 	spaces  *spaces
 
@@ -64,7 +63,7 @@ func Open(o Options) (*Machine, error) {
 	}
 	m := &Machine{
 		Store: s, scratch: o.Scratch, fatal: o.Fatal, done: o.Done,
-		dirty: newDirtySet(), spaces: newSpaces(), applied: newAppliedIndex(0),
+		dirty: newDirtySet(), spaces: newSpaces(),
 	}
 	if err := m.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), s.close())
@@ -98,14 +97,6 @@ func (m *Machine) load() error {
 	m.spaces.changedAll(index)
 	m.applied.set(index)
 	return nil
-}
-
-// Applied returns the index of the last applied entry that holds operations.
-func (m *Machine) Applied() uint64 { return m.applied.get() }
-
-// WaitApplied waits until Applied reaches index. It fails with ErrClosed or ctx's error.
-func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
-	return m.applied.wait(ctx, m.done, index)
 }
 
 // fail stops the machine for good. If it skipped an entry that the others apply, this peer's pinset

@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"sync"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // spaces records the last change of values by the space of their keys. Callers can wait for the
@@ -12,12 +14,10 @@ type spaces struct {
 	mu   sync.Mutex
 	all  uint64            // index at which any value may have changed
 	last map[string]uint64 // by space
-	grew chan struct{}     // closed and replaced at each change
+	grew wake.All
 }
 
-func newSpaces() *spaces {
-	return &spaces{last: make(map[string]uint64), grew: make(chan struct{})}
-}
+func newSpaces() *spaces { return &spaces{last: make(map[string]uint64)} }
 
 // changed records that entry index changed the values of keys.
 func (s *spaces) changed(index uint64, keys []string) {
@@ -30,7 +30,7 @@ func (s *spaces) changed(index uint64, keys []string) {
 		space, _, _ := strings.Cut(key, "/")
 		s.last[space] = index
 	}
-	s.wake()
+	s.grew.Wake()
 }
 
 // changedAll records that a snapshot of entry index replaced the whole state.
@@ -38,12 +38,7 @@ func (s *spaces) changedAll(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all, s.last = index, make(map[string]uint64)
-	s.wake()
-}
-
-func (s *spaces) wake() {
-	close(s.grew)
-	s.grew = make(chan struct{})
+	s.grew.Wake()
 }
 
 // NextValues waits until a value of a space may have changed after entry seen, and returns the
@@ -53,7 +48,7 @@ func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (ui
 	s := m.spaces
 	for {
 		s.mu.Lock()
-		now, grew := max(s.last[space], s.all), s.grew
+		now, grew := max(s.last[space], s.all), s.grew.Next()
 		s.mu.Unlock()
 		if now > seen {
 			return now, nil

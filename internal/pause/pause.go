@@ -17,3 +17,12 @@ func For(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// Doubled returns the pause after a number of failures. It begins with least and doubles each time,
+// up to most.
+func Doubled(least, most time.Duration, failures int) time.Duration {
+	for ; failures > 0 && least < most; failures-- {
+		least *= 2
+	}
+	return min(least, most)
+}

@@ -20,3 +20,12 @@ func TestPauseEndsWithItsContext(t *testing.T) {
 		}
 	})
 }
+
+func TestDoubled(t *testing.T) {
+	for failures, want := range map[int]time.Duration{0: time.Second, 3: 8 * time.Second,
+		6: time.Minute, 1 << 40: time.Minute} {
+		if got := Doubled(time.Second, time.Minute, failures); got != want {
+			t.Errorf("after %d failures: %s, want %s", failures, got, want)
+		}
+	}
+}

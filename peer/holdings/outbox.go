@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // sendLimit bounds a blocked write. Then the stream is reset.
@@ -33,10 +35,7 @@ func (o *outbox) post(add func([]byte) []byte) {
 	o.mu.Lock()
 	o.bytes = add(o.bytes)
 	o.mu.Unlock()
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
+	wake.One(o.wake)
 }
 
 // run sends until end is called or a write fails. Then the stream is reset.

@@ -16,15 +16,15 @@ import (
 	golibp2p "github.com/libp2p/go-libp2p"
 )
 
-// gate makes a private node refuse connections from the public network. Public peers remember its
+// privateGater makes a private node refuse connections from the public network, which remembers its
 // address after it has left. Members' nodes and peers under Peering may connect from anywhere.
-type gate struct {
+type privateGater struct {
 	connmgr.ConnectionGater                               // of kubo, with Swarm.AddrFilters
 	node                    atomic.Pointer[core.IpfsNode] // nil during the start
 }
 
 // host makes the node's host as kubo does, behind the gate.
-func (g *gate) host(id peer.ID, known peerstore.Peerstore,
+func (g *privateGater) host(id peer.ID, known peerstore.Peerstore,
 	options ...golibp2p.Option) (host.Host, error) {
 	return libp2p.DefaultHostOption(id, known, append(options, func(c *golibp2p.Config) error {
 		g.ConnectionGater, c.ConnectionGater = c.ConnectionGater, g
@@ -33,13 +33,13 @@ func (g *gate) host(id peer.ID, known peerstore.Peerstore,
 }
 
 // InterceptSecured implements connmgr.ConnectionGater.
-func (g *gate) InterceptSecured(dir network.Direction, id peer.ID,
+func (g *privateGater) InterceptSecured(dir network.Direction, id peer.ID,
 	conn network.ConnMultiaddrs) bool {
 	return g.ConnectionGater.InterceptSecured(dir, id, conn) &&
 		(dir == network.DirOutbound || !manet.IsPublicAddr(conn.RemoteMultiaddr()) || g.expects(id))
 }
 
-func (g *gate) expects(id peer.ID) bool {
+func (g *privateGater) expects(id peer.ID) bool {
 	node := g.node.Load()
 	if node == nil {
 		return false

@@ -90,7 +90,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		},
 		ShutdownTimeout: o.CloseTimeout,
 	}
-	var strangers gate
+	var strangers privateGater
 	if !o.Public {
 		build.Host = strangers.host
 		if err := r.Datastore().Delete(ctx, core.TempBootstrapPeersKey); err != nil {

@@ -19,6 +19,7 @@ import (
 	pebbleds "github.com/ipfs/go-ds-pebble"
 
 	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/gate"
 )
 
 // pinDir is the directory of the local pins in the node's repository.
@@ -47,10 +48,8 @@ type pinTable struct {
 	store   datastore.Batching
 	closing chan struct{}
 	removed atomic.Uint64 // counts removals
-
-	mu     sync.Mutex
-	closed bool
-	users  sync.WaitGroup // of db
+	users   gate.Gate     // of the store
+	once    sync.Once
 }
 
 func newPinTable(store datastore.Batching) *pinTable {
@@ -59,26 +58,17 @@ func newPinTable(store datastore.Batching) *pinTable {
 
 // use calls f unless the table is closed. close waits for f.
 func (t *pinTable) use(f func() error) error {
-	t.mu.Lock()
-	if t.closed {
-		t.mu.Unlock()
+	if !t.users.Enter() {
 		return pin.ErrClosed
 	}
-	t.users.Add(1)
-	t.mu.Unlock()
-	defer t.users.Done()
+	defer t.users.Leave()
 	return f()
 }
 
 // close cancels listings and waits for all users of the store. Then the store may be closed.
 func (t *pinTable) close() {
-	t.mu.Lock()
-	if !t.closed {
-		t.closed = true
-		close(t.closing)
-	}
-	t.mu.Unlock()
-	t.users.Wait()
+	t.once.Do(func() { close(t.closing) })
+	t.users.Close()
 }
 
 // Values of the table.

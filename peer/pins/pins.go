@@ -75,11 +75,6 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 	return p.o.Consensus.Shown(ctx)
 }
 
-// HeldPins is State with the pins as the cluster holds them, for all owners.
-func (p *Pinset) HeldPins(ctx context.Context) (state.ReadOnly, error) {
-	return p.o.Consensus.State(ctx)
-}
-
 // Pins sends all pins and closes out.
 func (p *Pinset) Pins(ctx context.Context, out chan<- api.Pin) error {
 	pins, err := p.o.Consensus.Shown(ctx)

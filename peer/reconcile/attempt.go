@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -133,7 +134,7 @@ func (a *attempt) seek(ctx context.Context, pin api.Pin) (found bool, err error)
 	a.lock.drop(ctx)
 	a.release()
 	op, _ := a.operation(a.cid)
-	patience := min(seekLeast<<min(op.attempts, 20), seekMost)
+	patience := pause.Doubled(seekLeast, seekMost, op.attempts)
 	root := pin
 	root.MaxDepth = 0
 	err = a.pins.Fetch(ctx, root, progress, func(idle time.Duration) error {

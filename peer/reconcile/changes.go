@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // changesLen is the number of status changes that are kept for followers.
@@ -22,10 +24,10 @@ type Change struct {
 
 // changes are the latest changes, numbered from 0.
 type changes struct {
-	mu   sync.Mutex
-	ring [changesLen]Change
-	next uint64        // number of the next change
-	wake chan struct{} // closed by the next change; nil without waiters
+	mu    sync.Mutex
+	ring  [changesLen]Change
+	next  uint64 // number of the next change
+	added wake.All
 }
 
 func (c *changes) add(change Change) {
@@ -33,15 +35,12 @@ func (c *changes) add(change Change) {
 	defer c.mu.Unlock()
 	c.ring[c.next%changesLen] = change
 	c.next++
-	if c.wake != nil {
-		close(c.wake)
-		c.wake = nil
-	}
+	c.added.Wake()
 }
 
-// from returns the kept changes from number n on, and the number after them. If there are none,
-// wake is closed by the next one.
-func (c *changes) from(n uint64) (found []Change, next uint64, wake <-chan struct{}) {
+// from returns the kept changes from number n on, and the number after them. The next change
+// closes more.
+func (c *changes) from(n uint64) (found []Change, next uint64, more <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n > c.next {
@@ -53,10 +52,7 @@ func (c *changes) from(n uint64) (found []Change, next uint64, wake <-chan struc
 	for ; n < c.next; n++ {
 		found = append(found, c.ring[n%changesLen])
 	}
-	if len(found) == 0 && c.wake == nil {
-		c.wake = make(chan struct{})
-	}
-	return found, c.next, c.wake
+	return found, c.next, c.added.Next()
 }
 
 // Follow calls f with every change of status from now on. It returns when f fails or ctx ends, with
@@ -64,7 +60,7 @@ func (c *changes) from(n uint64) (found []Change, next uint64, wake <-chan struc
 func (r *Reconciler) Follow(ctx context.Context, f func(Change) error) error {
 	_, next, _ := r.changes.from(math.MaxUint64)
 	for {
-		found, behind, wake := r.changes.from(next)
+		found, behind, more := r.changes.from(next)
 		next = behind
 		for _, change := range found {
 			if err := f(change); err != nil {
@@ -75,7 +71,7 @@ func (r *Reconciler) Follow(ctx context.Context, f func(Change) error) error {
 			continue
 		}
 		select {
-		case <-wake:
+		case <-more:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

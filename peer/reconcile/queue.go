@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // queue hands out CIDs to reconcile. Only one worker has a CID at a time. A CID that is added
@@ -20,7 +22,7 @@ type queue struct {
 	waiting int // entries without a worker
 	timers  map[cid.Cid]*time.Timer
 	wake    chan struct{} // has a token when a CID may be available
-	room    chan struct{} // closed and replaced when a CID is taken
+	room    wake.All      // when a CID is taken
 	closed  bool
 }
 
@@ -35,7 +37,6 @@ func newQueue() *queue {
 		entries: make(map[cid.Cid]queueEntry),
 		timers:  make(map[cid.Cid]*time.Timer),
 		wake:    make(chan struct{}, 1),
-		room:    make(chan struct{}),
 	}
 }
 
@@ -69,18 +70,13 @@ func (q *queue) push(c cid.Cid, fresh bool) {
 	q.signal()
 }
 
-func (q *queue) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
+func (q *queue) signal() { wake.One(q.wake) }
 
 // awaitRoom waits until fewer than limit CIDs are queued.
 func (q *queue) awaitRoom(ctx context.Context, limit int) error {
 	for {
 		q.mu.Lock()
-		waiting, room := q.waiting, q.room
+		waiting, room := q.waiting, q.room.Next()
 		q.mu.Unlock()
 		if waiting < limit {
 			return nil
@@ -142,8 +138,7 @@ func (q *queue) pop() (cid.Cid, bool) {
 			}
 			q.entries[c] = queueEntry{taken: true}
 			q.waiting--
-			close(q.room)
-			q.room = make(chan struct{})
+			q.room.Wake()
 			if q.waiting > 0 {
 				q.signal() // wake another worker
 			}

@@ -20,6 +20,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/wake"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -154,10 +156,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			return fmt.Errorf("follow the pinset: %w", err)
 		}
 		if changes.All {
-			select {
-			case r.rescan <- struct{}{}:
-			default:
-			}
+			wake.One(r.rescan)
 		}
 		for _, c := range changes.CIDs {
 			r.enqueue(c.Cid, true)
@@ -217,10 +216,7 @@ func (r *Reconciler) settle(c cid.Cid, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for watcher := range r.watchers[c] {
-		select {
-		case watcher <- struct{}{}:
-		default:
-		}
+		wake.One(watcher)
 	}
 	op := r.unsettled.at(c)
 	ended, failed := api.TrackerStatusPinned, api.TrackerStatusPinError
@@ -233,9 +229,9 @@ func (r *Reconciler) settle(c cid.Cid, err error) {
 		r.changes.add(Change{Cid: api.NewCid(c), Status: ended, At: now})
 		return
 	}
-	wait := min(retryMin<<min(op.attempts, 20), retryMax)
+	wait := pause.Doubled(retryMin, retryMax, op.attempts)
 	if errors.Is(err, syscall.ENOSPC) {
-		wait = min(retryFull<<min(2*op.attempts, 20), retryMax)
+		wait = pause.Doubled(retryFull, retryMax, 2*op.attempts)
 	}
 	if op.failed != failed {
 		op.since = now

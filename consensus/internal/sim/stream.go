@@ -8,6 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // Stream is one end of a stream. The network's lock guards all fields.
@@ -88,12 +90,7 @@ func (s *Stream) untilArrival(at time.Time) time.Duration {
 	return max(0, time.Until(at))
 }
 
-func (s *Stream) signal() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
-}
+func (s *Stream) signal() { wake.One(s.changed) }
 
 // wait waits for a change, but at most d.
 func (s *Stream) wait(d time.Duration) {

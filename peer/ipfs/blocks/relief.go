@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // reliefPatience bounds how long a writer waits for room.
@@ -59,10 +61,7 @@ func (r *Relief) await(ctx context.Context) bool {
 	}
 	r.waiting.Add(1)
 	defer r.waiting.Add(-1)
-	select {
-	case wanted <- struct{}{}:
-	default: // a token is there already
-	}
+	wake.One(wanted)
 	ctx, cancel := context.WithTimeout(ctx, reliefPatience)
 	defer cancel()
 	select {

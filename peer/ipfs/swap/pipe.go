@@ -11,6 +11,8 @@ import (
 
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // pipe is a stream with its open questions.
@@ -38,12 +40,7 @@ func (p *pipe) send(q question) error {
 	return nil
 }
 
-func (p *pipe) signal() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
+func (p *pipe) signal() { wake.One(p.wake) }
 
 // end closes the stream and fails all questions with the error. It may be called more than once.
 func (p *pipe) end(err error) {

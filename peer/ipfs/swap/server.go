@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/gate"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -35,11 +36,10 @@ type server struct {
 	keep    func(context.Context, []block.Block) // stores offered blocks
 	ending  context.Context                      // ends with close
 	end     context.CancelFunc
-	running sync.WaitGroup
+	running gate.Gate
 
-	mu     sync.Mutex
-	closed bool
-	open   map[peer.ID][]network.Stream
+	mu   sync.Mutex
+	open map[peer.ID][]network.Stream
 }
 
 func newServer(store blockstore.Blockstore, admits func(peer.ID) bool,
@@ -73,11 +73,10 @@ func (s *server) handle(stream network.Stream) {
 func (s *server) enter(from peer.ID, stream network.Stream) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || !s.admits(from) || len(s.open[from]) == maxStreams {
+	if !s.admits(from) || len(s.open[from]) == maxStreams || !s.running.Enter() {
 		return false
 	}
 	s.open[from] = append(s.open[from], stream)
-	s.running.Add(1)
 	return true
 }
 
@@ -89,7 +88,7 @@ func (s *server) leave(from peer.ID, stream network.Stream) {
 	if len(s.open[from]) == 0 {
 		delete(s.open, from)
 	}
-	s.running.Done()
+	s.running.Leave()
 }
 
 // drop ends the streams of a node that is no longer a member.
@@ -165,9 +164,6 @@ func (s *server) answer(r request) (answer, error) {
 
 // close ends all streams and waits for their handlers.
 func (s *server) close() {
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
 	s.end()
-	s.running.Wait()
+	s.running.Close()
 }

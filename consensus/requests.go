@@ -5,17 +5,12 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/internal/request"
 )
-
-// slowEntry is the time above which the leader logs an entry as late.
-const slowEntry = 2 * time.Second
 
 // requests are the requests behind an entry, one context for each call. The contexts only identify
 // requests: their calls may be over. They never enter the log.
@@ -88,35 +83,4 @@ func (w work) end(err error, attributes ...attribute.KeyValue) {
 		span.SetAttributes(attributes...)
 		span.Done(err)
 	}
-}
-
-// lead is proposeHere with spans and a log line for the requests behind the entry.
-func (c *Consensus) lead(from peer.ID, entry []byte, w work) proposeReply {
-	began := time.Now()
-	r := c.proposeHere(entry)
-	took, err := time.Since(began), codeError(r.Code)
-	if len(w.spans) > 0 {
-		w.end(err, attribute.Int64("raft.index", int64(r.Index))) // far below the maximum
-	}
-	level, message := slog.LevelDebug, "entry applied"
-	switch {
-	case r.Code == codeUnknown || r.Code == codeForgotten:
-		level, message = slog.LevelWarn, "lost an entry"
-	case err != nil:
-		message = "entry not taken" // the proposer retries or reports it
-	case took > slowEntry:
-		level, message = slog.LevelWarn, "entry applied late"
-	}
-	if ctx := context.Background(); c.log.Enabled(ctx, level) {
-		attrs := append(w.of.logAttrs(), slog.String("proposer", from.String()),
-			slog.Int("bytes", len(entry)),
-			slog.Duration("took", took))
-		if err != nil {
-			attrs = append(attrs, slog.Any("error", err))
-		} else {
-			attrs = append(attrs, slog.Uint64("index", r.Index))
-		}
-		c.log.LogAttrs(ctx, level, message, attrs...)
-	}
-	return r
 }

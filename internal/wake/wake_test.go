@@ -1,0 +1,34 @@
+package wake
+
+import "testing"
+
+func woken(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+func TestOneKeepsOneToken(t *testing.T) {
+	c := make(chan struct{}, 1)
+	One(c)
+	One(c)
+	if !woken(c) || woken(c) {
+		t.Error("two calls must leave exactly one token")
+	}
+}
+
+func TestAllWakesOnlyCurrentWaiters(t *testing.T) {
+	var a All
+	a.Wake()
+	first, second := a.Next(), a.Next()
+	if woken(first) {
+		t.Error("woken by an earlier change")
+	}
+	a.Wake()
+	if !woken(first) || !woken(second) || woken(a.Next()) {
+		t.Error("a change must wake both waiters, and no later one")
+	}
+}
