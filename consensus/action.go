@@ -75,8 +75,9 @@ func ActionOf(ctx context.Context) *Action {
 // NoOp returns an operation without an effect. Its commit stores the action of its context.
 func NoOp() Op { return SetValueOp(pinset.ByKey, nil) }
 
-// signature returns the operations that name the author of a call's changes of pins, if it has any.
-func signature(ctx context.Context, ops []Op) []Op {
+// attribution returns the operations that name the author of a call's changes of pins, if it has
+// any.
+func attribution(ctx context.Context, ops []Op) []Op {
 	by := func(text string) Op { return SetValueOp(pinset.ByKey, []byte(text)) }
 	switch account, a := OwnerOf(ctx).Name, ActionOf(ctx); {
 	case !slices.ContainsFunc(ops, func(o Op) bool { return o.Kind == OpPin || o.Kind == OpUnpin }):

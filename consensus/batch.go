@@ -24,8 +24,8 @@ type batcher struct {
 	maxOps  int
 	timeout time.Duration
 	observe func(operations float64)
-	// propose retries one entry until its outcome is known.
-	propose func(ctx context.Context, entry []byte, of requests) (proposal, error)
+	// toLeader retries one entry until its outcome is known.
+	toLeader func(ctx context.Context, entry []byte, of requests) (proposal, error)
 	// leader waits until there is a leader.
 	leader func(ctx context.Context) error
 
@@ -79,7 +79,7 @@ func (b *batcher) send(calls []*call, ops int) {
 	ctx, cancel := context.WithTimeout(b.ctx, b.timeout)
 	defer cancel()
 	var errs []error
-	o, err := b.propose(ctx, pinset.EncodeEntry(b.client, seq, bodies...), w.of)
+	o, err := b.toLeader(ctx, pinset.EncodeEntry(b.client, seq, bodies...), w.of)
 	if err == nil {
 		errs, err = pinset.UnpackResults(o.packed, ops)
 	}
@@ -176,24 +176,24 @@ func (c Commit) Err() error {
 // ErrInvalid, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of them, means
 // that the operations may or may not take effect. Single operations can fail too: see Commit.Errs.
 func (c *Consensus) Commit(ctx context.Context, ops ...Op) (Commit, error) {
-	return c.commit(ctx, false, ops)
+	return c.commitAndApply(ctx, false, ops)
 }
 
 // CommitAtomic is Commit, but all operations take effect or none. If one fails, because of its
 // condition or because it unpins an absent CID, the others have the result ErrNotApplied.
 func (c *Consensus) CommitAtomic(ctx context.Context, ops ...Op) (Commit, error) {
-	return c.commit(ctx, true, ops)
+	return c.commitAndApply(ctx, true, ops)
 }
 
-// Propose is Commit without the wait for this peer. It returns when the entry is committed on a
-// majority and applied on the leader. Every read after a Barrier then sees it, on any peer, but
-// Local may not yet.
-func (c *Consensus) Propose(ctx context.Context, ops ...Op) (Commit, error) {
-	return c.submit(ctx, false, ops)
+// CommitOnLeader is Commit without the wait for this peer. It returns when the entry is committed
+// on a majority and applied on the leader. Every read after a Barrier then sees it, on any peer,
+// but Local may not yet.
+func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...Op) (Commit, error) {
+	return c.commitOnLeader(ctx, false, ops)
 }
 
-func (c *Consensus) commit(ctx context.Context, atomic bool, ops []Op) (Commit, error) {
-	r, err := c.submit(ctx, atomic, ops)
+func (c *Consensus) commitAndApply(ctx context.Context, atomic bool, ops []Op) (Commit, error) {
+	r, err := c.commitOnLeader(ctx, atomic, ops)
 	if err != nil {
 		return Commit{}, err
 	}
@@ -209,8 +209,9 @@ func (c *Consensus) commit(ctx context.Context, atomic bool, ops []Op) (Commit, 
 	return r, nil
 }
 
-// submit commits the operations through the queue and counts the outcome.
-func (c *Consensus) submit(ctx context.Context, atomic bool, ops []Op) (_ Commit, err error) {
+// commitOnLeader commits the operations through the queue and counts the outcome.
+func (c *Consensus) commitOnLeader(ctx context.Context, atomic bool,
+	ops []Op) (_ Commit, err error) {
 	ctx, span := request.Start(ctx, "commit")
 	defer func() { span.Done(err) }()
 	if len(ops) == 0 {
@@ -232,14 +233,14 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit,
 	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, Op.Urgent) {
 		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, freeDisk)
 	}
-	if err := c.spare(ctx, ops); err != nil {
+	if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}
 	account := PayerOf(ctx)
 	if account.Limited() {
 		ops = c.charge(ctx, account, ops)
 	}
-	signed := signature(ctx, ops)
+	signed := attribution(ctx, ops)
 	if len(signed) > 0 {
 		ops = append(signed, ops...)
 	}

@@ -58,7 +58,7 @@ func BenchmarkForward(b *testing.B) {
 					if kind == "traced" {
 						ctx, _ = traced.Start(ctx, "request")
 					}
-					if _, err := followers[i%2].Propose(ctx, PinOp(plainPin(i))); err != nil {
+					if _, err := followers[i%2].CommitOnLeader(ctx, PinOp(plainPin(i))); err != nil {
 						b.Error(err)
 					}
 				}

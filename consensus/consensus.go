@@ -104,8 +104,8 @@ func open(o Options, on medium) (_ *Consensus, err error) {
 	}
 	c.batcher = &batcher{
 		queue: newQueue(o.QueueOps, queueBytes), maxOps: o.BatchOps, timeout: o.CommitTimeout,
-		observe: o.Observe.Batch,
-		propose: c.propose,
+		observe:  o.Observe.Batch,
+		toLeader: c.sendToLeader,
 		leader: func(ctx context.Context) error {
 			_, _, err := c.leaders.wait(ctx, c.closing)
 			return err

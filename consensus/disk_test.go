@@ -93,7 +93,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 	}
 	few.Store(true)
 	leader.disk.look()
-	r := leader.proposeHere([]byte("anything"))
+	r := leader.appendAsLeader([]byte("anything"))
 	if r.Code != codeDiskFull {
 		t.Errorf("got %+v", r)
 	}

@@ -92,7 +92,7 @@ func (s *service) ProposeFor(ctx context.Context, in forwarded, out *proposeRepl
 		out.Code = codeInvalid
 		return nil
 	}
-	*out = s.c.lead(from, in.Entry, w)
+	*out = s.c.appendTraced(from, in.Entry, w)
 	return nil
 }
 
@@ -172,8 +172,8 @@ func (f *forwarder) call(ctx context.Context, leader peer.ID, changed <-chan str
 	return true, nil
 }
 
-// propose forwards an entry and its requests to the leader.
-func (f *forwarder) propose(ctx context.Context, leader peer.ID, changed <-chan struct{},
+// sendEntry forwards an entry and its requests to the leader.
+func (f *forwarder) sendEntry(ctx context.Context, leader peer.ID, changed <-chan struct{},
 	entry []byte, of requests) proposeReply {
 	out := new(proposeReply)
 	reached, err := f.call(ctx, leader, changed, "ProposeFor", forwarded{entry, of.pack()}, out)

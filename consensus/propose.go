@@ -29,9 +29,9 @@ type proposal struct {
 	packed []byte // results of its operations
 }
 
-// propose sends an entry to the current leader and retries until ctx ends. The log may thus hold
-// the entry more than once; the state machine applies it once.
-func (c *Consensus) propose(ctx context.Context, entry []byte, of requests) (proposal, error) {
+// sendToLeader sends an entry to the current leader and retries until ctx ends. The log may thus
+// hold the entry more than once; the state machine applies it once.
+func (c *Consensus) sendToLeader(ctx context.Context, entry []byte, of requests) (proposal, error) {
 	sent := false // an earlier attempt may have succeeded
 	giveUp := func(err error) (proposal, error) {
 		if sent {
@@ -46,9 +46,9 @@ func (c *Consensus) propose(ctx context.Context, entry []byte, of requests) (pro
 		}
 		var r proposeReply
 		if leader == c.id {
-			r = c.lead(c.id, entry, of.begin("replicate"))
+			r = c.appendTraced(c.id, entry, of.begin("replicate"))
 		} else {
-			r = c.forward.propose(ctx, leader, changed, entry, of)
+			r = c.forward.sendEntry(ctx, leader, changed, entry, of)
 		}
 		switch r.Code {
 		case codeOK:
@@ -87,10 +87,10 @@ func (c *Consensus) pause(ctx context.Context, changed <-chan struct{}) error {
 	return nil
 }
 
-// lead is proposeHere with spans and a log line for the requests behind the entry.
-func (c *Consensus) lead(from peer.ID, entry []byte, w work) proposeReply {
+// appendTraced is appendAsLeader with spans and a log line for the requests behind the entry.
+func (c *Consensus) appendTraced(from peer.ID, entry []byte, w work) proposeReply {
 	began := time.Now()
-	r := c.proposeHere(entry)
+	r := c.appendAsLeader(entry)
 	took, err := time.Since(began), codeError(r.Code)
 	if len(w.spans) > 0 {
 		w.end(err, attribute.Int64("raft.index", int64(r.Index))) // far below the maximum
@@ -118,9 +118,9 @@ func (c *Consensus) lead(from peer.ID, entry []byte, w work) proposeReply {
 	return r
 }
 
-// proposeHere appends an entry to the log if this peer leads, and waits until it is applied or
+// appendAsLeader appends an entry to the log if this peer leads, and waits until it is applied or
 // lost. It needs no context, because raft answers within its lease even without a majority.
-func (c *Consensus) proposeHere(entry []byte) proposeReply {
+func (c *Consensus) appendAsLeader(entry []byte) proposeReply {
 	if !c.gate.Enter() {
 		return proposeReply{Code: codeClosed}
 	}

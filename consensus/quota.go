@@ -77,16 +77,16 @@ type upkeepKey struct{}
 const ByCluster = "cluster"
 
 // WithUpkeep returns a context for changes that the cluster makes by itself, such as new holders.
-// They do not call Spare.
+// They do not call protect.
 func WithUpkeep(ctx context.Context) context.Context {
 	return context.WithValue(ctx, upkeepKey{}, true)
 }
 
-// Spare protects pins from removal by the quotas of accounts other than ctx's. Callers that rely on
+// protect keeps pins from removal by the quotas of accounts other than ctx's. Callers that rely on
 // an existing pin need it; operations that pin call it themselves. A quota removes a pin only while
-// its size is unknown, so Spare settles these pins with 0 bytes. A pin that Local has after Spare
-// is safe.
-func (c *Consensus) Spare(ctx context.Context, cids ...api.Cid) error {
+// its size is unknown, so protect settles these pins with 0 bytes. A pin that Local has after
+// protect is safe.
+func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	account := OwnerOf(ctx)
 	var ops []Op
 	for _, cid := range cids {
@@ -110,8 +110,8 @@ func (c *Consensus) Spare(ctx context.Context, cids ...api.Cid) error {
 	return nil
 }
 
-// spare is Spare for the pins among the operations.
-func (c *Consensus) spare(ctx context.Context, ops []Op) error {
+// protectPinned is protect for the pins among the operations.
+func (c *Consensus) protectPinned(ctx context.Context, ops []Op) error {
 	if ctx.Value(upkeepKey{}) != nil {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (c *Consensus) spare(ctx context.Context, ops []Op) error {
 			cids = append(cids, op.Pin.Cid)
 		}
 	}
-	return c.Spare(ctx, cids...)
+	return c.protect(ctx, cids...)
 }
 
 // Unsettled returns the first CIDs after one whose pins count for an account with an unknown size,

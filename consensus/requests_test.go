@@ -190,7 +190,7 @@ func TestLateAndLostEntries(t *testing.T) {
 	leader, followers := tc.leader()
 	slow.Store(true)
 	ctx, _ := w.request(t, "late")
-	if _, err := followers[0].Propose(ctx, PinOp(plainPin(1))); err != nil {
+	if _, err := followers[0].CommitOnLeader(ctx, PinOp(plainPin(1))); err != nil {
 		t.Fatal(err)
 	}
 	slow.Store(false)

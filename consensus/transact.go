@@ -33,7 +33,7 @@ func (c *Consensus) Transact(ctx context.Context, decide func(context.Context) (
 		if err != nil {
 			return Commit{}, err
 		}
-		done, err := c.submit(ctx, true, ops)
+		done, err := c.commitOnLeader(ctx, true, ops)
 		if err != nil {
 			return done, err
 		}

@@ -52,7 +52,7 @@ func TestOverdueAfterTwoReviews(t *testing.T) {
 	}
 	_, mine, others := testkit.Tree(t, "late")
 	for _, c := range []cid.Cid{mine.Cid(), others.Cid()} {
-		if err := pins.Pin(t.Context(), api.PinCid(api.NewCid(c))); err != nil {
+		if err := pins.PinLocally(t.Context(), api.PinCid(api.NewCid(c))); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -130,10 +130,10 @@ func TestRepoStatKeepsToTheLimits(t *testing.T) {
 func TestRepoGCSparesWhatIsPinned(t *testing.T) {
 	conn, node := newConnector(t)
 	whole, top, loose := addTree(t, node, "whole"), addTree(t, node, "top"), addTree(t, node, "loose")
-	if err := conn.pins.Pin(t.Context(), pinOf(whole.root, api.PinModeRecursive)); err != nil {
+	if err := conn.pins.PinLocally(t.Context(), pinOf(whole.root, api.PinModeRecursive)); err != nil {
 		t.Fatal(err)
 	}
-	if err := conn.pins.Pin(t.Context(), pinOf(top.root, api.PinModeDirect)); err != nil {
+	if err := conn.pins.PinLocally(t.Context(), pinOf(top.root, api.PinModeDirect)); err != nil {
 		t.Fatal(err)
 	}
 	report, err := conn.Collect(t.Context(), node.Blockstore)

@@ -16,8 +16,9 @@ import (
 	golibp2p "github.com/libp2p/go-libp2p"
 )
 
-// privateGater makes a private node refuse connections from the public network, which remembers its
-// address after it has left. Members' nodes and peers under Peering may connect from anywhere.
+// privateGater makes a private node refuse connections from the public network. Public peers
+// remember its address after it has left. Members' nodes and peers under Peering may connect from
+// anywhere.
 type privateGater struct {
 	connmgr.ConnectionGater                               // of kubo, with Swarm.AddrFilters
 	node                    atomic.Pointer[core.IpfsNode] // nil during the start

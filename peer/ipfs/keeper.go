@@ -21,12 +21,12 @@ type Keeper struct {
 	locks *generationLocks
 	log   *slog.Logger
 
-	futile   futile
-	ages     ages
-	mending  mending
-	urgent   atomic.Bool // mend runs without a pause
-	checking patience
-	growth   growth
+	emptySearch emptySearch
+	ages        ages
+	mending     mending
+	urgent      atomic.Bool // mend runs without a pause
+	checking    patience
+	growth      growth
 }
 
 // NewKeeper returns the keeper of a node that Open has opened.

@@ -45,7 +45,7 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	k, pins := newKeeper(t, node)
 	pinned, unpinned, again := addTree(t, node, "pinned"), addTree(t, node, "unpinned"),
 		addTree(t, node, "uploaded again")
-	if err := pins.Pin(t.Context(), pinOf(pinned.root, -1)); err != nil {
+	if err := pins.PinLocally(t.Context(), pinOf(pinned.root, -1)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := k.locks.next(); err != nil {
@@ -113,8 +113,8 @@ func TestAges(t *testing.T) {
 		after      time.Duration
 		generation uint32
 		want       uint32
-	}{{0, 5, 0}, {time.Minute, 6, 0}, {spareFor, 7, 5}, {spareFor + time.Minute, 8, 5},
-		{2 * spareFor, 9, 7}} {
+	}{{0, 5, 0}, {time.Minute, 6, 0}, {keepFor, 7, 5}, {keepFor + time.Minute, 8, 5},
+		{2 * keepFor, 9, 7}} {
 		if got := a.note(now.Add(c.after), c.generation); got != c.want {
 			t.Errorf("after %s: generation %d, want %d", c.after, got, c.want)
 		}
@@ -218,7 +218,7 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 	k, pins := newKeeper(t, node)
 	lost := merkledag.NewRawNode([]byte("lost"))
 	if err := errors.Join(node.DAG.Add(t.Context(), lost),
-		pins.Pin(t.Context(), pinOf(lost, -1))); err != nil {
+		pins.PinLocally(t.Context(), pinOf(lost, -1))); err != nil {
 		t.Fatal(err)
 	}
 	hash := lost.Cid().Hash()
@@ -249,7 +249,7 @@ func TestInlinedBlockIsNotMissed(t *testing.T) {
 	k, pins := newKeeper(t, node)
 	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {
 		inlined := cid.NewCidV1(codec, multihash.Multihash{multihash.IDENTITY, 0})
-		if err := pins.Pin(t.Context(), api.PinWithOpts(api.NewCid(inlined),
+		if err := pins.PinLocally(t.Context(), api.PinWithOpts(api.NewCid(inlined),
 			api.PinOptions{})); err != nil {
 			t.Fatal(err)
 		}
@@ -277,7 +277,7 @@ func TestLostStoreIsMended(t *testing.T) {
 	if err := node.DAG.AddMany(t.Context(), tr.nodes()); err != nil {
 		t.Fatal(err)
 	}
-	if err := newPins(t, node).Pin(t.Context(), pinOf(tr.root, -1)); err != nil {
+	if err := newPins(t, node).PinLocally(t.Context(), pinOf(tr.root, -1)); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, node)

@@ -26,7 +26,8 @@ func TestNodeUsesOurPinner(t *testing.T) {
 			return nil
 		})
 		tr := addTree(t, node, strategy)
-		if err := newPins(t, node).Pin(t.Context(), pinOf(tr.root, api.PinModeRecursive)); err != nil {
+		if err := newPins(t, node).PinLocally(t.Context(),
+			pinOf(tr.root, api.PinModeRecursive)); err != nil {
 			t.Fatal(err)
 		}
 		if how, is, err := node.Pinning.IsPinned(t.Context(), tr.left.Cid()); err != nil || !is ||

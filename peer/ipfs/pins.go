@@ -237,8 +237,8 @@ func watchProgress(ctx context.Context, cancel context.CancelCauseFunc,
 	}
 }
 
-// Pin pins blocks that are here. The caller holds the pin lock and the CID's lock.
-func (p *Pins) Pin(ctx context.Context, wanted api.Pin) error {
+// PinLocally pins blocks that are here. The caller holds the pin lock and the CID's lock.
+func (p *Pins) PinLocally(ctx context.Context, wanted api.Pin) error {
 	return p.pinner.put(ctx, wanted.Cid.Cid, wantedMode(wanted))
 }
 

@@ -31,22 +31,22 @@ func TestPinChangesMode(t *testing.T) {
 		{"unpin what is not pinned", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
 		}, api.IPFSPinStatusUnpinned},
-		{"direct", func() error { return pins.Pin(t.Context(), direct) }, api.IPFSPinStatusDirect},
-		{"direct again", func() error { return pins.Pin(t.Context(), direct) }, api.IPFSPinStatusDirect},
+		{"direct", func() error { return pins.PinLocally(t.Context(), direct) }, api.IPFSPinStatusDirect},
+		{"direct again", func() error { return pins.PinLocally(t.Context(), direct) }, api.IPFSPinStatusDirect},
 		{"direct to recursive", func() error {
-			return pins.Pin(t.Context(), recursive)
+			return pins.PinLocally(t.Context(), recursive)
 		}, api.IPFSPinStatusRecursive},
 		{"recursive again", func() error {
-			return pins.Pin(t.Context(), recursive)
+			return pins.PinLocally(t.Context(), recursive)
 		}, api.IPFSPinStatusRecursive},
 		{"recursive to direct", func() error {
-			return pins.Pin(t.Context(), direct)
+			return pins.PinLocally(t.Context(), direct)
 		}, api.IPFSPinStatusDirect},
 		{"unpin direct", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
 		}, api.IPFSPinStatusUnpinned},
 		{"recursive", func() error {
-			return pins.Pin(t.Context(), recursive)
+			return pins.PinLocally(t.Context(), recursive)
 		}, api.IPFSPinStatusRecursive},
 		{"unpin recursive", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
@@ -72,7 +72,7 @@ func TestIndirectPinIsNotAPin(t *testing.T) {
 	node := newNode(t)
 	pins := newPins(t, node)
 	tr := addTree(t, node, "indirect")
-	if err := pins.Pin(t.Context(), pinOf(tr.root, api.PinModeRecursive)); err != nil {
+	if err := pins.PinLocally(t.Context(), pinOf(tr.root, api.PinModeRecursive)); err != nil {
 		t.Fatal(err)
 	}
 	if status, err := pins.Status(t.Context(), tr.left.Cid()); err != nil ||
@@ -88,7 +88,7 @@ func TestEachListsEveryPinOnce(t *testing.T) {
 	for i, name := range []string{"a", "b", "c", "d"} {
 		tr := addTree(t, node, name)
 		pin := pinOf(tr.root, api.PinMode(i%2)) // alternately recursive and direct
-		if err := pins.Pin(t.Context(), pin); err != nil {
+		if err := pins.PinLocally(t.Context(), pin); err != nil {
 			t.Fatal(err)
 		}
 		want[tr.root.Cid()] = wantedStatus(pin)

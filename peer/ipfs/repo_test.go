@@ -24,7 +24,7 @@ func TestOpenAgainKeepsIdentityAndBlocks(t *testing.T) {
 	first := openNode(t, dir)
 	tr := addTree(t, first, "kept")
 	pins := newPins(t, first)
-	if err := pins.Pin(t.Context(), pinOf(tr.root, 0)); err != nil {
+	if err := pins.PinLocally(t.Context(), pinOf(tr.root, 0)); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, first)

@@ -17,10 +17,10 @@ import (
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// futile records a search that found almost no unneeded blocks. The search is repeated when the
-// store or the pins have changed, and otherwise at growing intervals, because it reads every pinned
-// directory. Blocks of unfinished uploads or pins are found only by a later search.
-type futile struct {
+// emptySearch records a search that found almost no unneeded blocks. The search is repeated when
+// the store or the pins have changed, and otherwise at growing intervals, because it reads every
+// pinned directory. Blocks of unfinished uploads or pins are found only by a later search.
+type emptySearch struct {
 	at   time.Time
 	kept int64
 	pins uint64        // the number of removed pins at the search
@@ -29,23 +29,23 @@ type futile struct {
 }
 
 const (
-	futileLeast = 10 * time.Second
-	futileMost  = time.Hour
-	// spareFor is how long unneeded blocks stay at least, unless there is no room at all. A client may
+	searchLeast = 10 * time.Second
+	searchMost  = time.Hour
+	// keepFor is how long unneeded blocks stay at least, unless there is no room at all. A client may
 	// add content first and pin it afterwards.
-	spareFor = time.Hour
+	keepFor = time.Hour
 )
 
-// ages has two generations with the times at which they began, at least spareFor apart.
+// ages has two generations with the times at which they began, at least keepFor apart.
 type ages struct {
 	old, young uint32
 	since      time.Time // when young began
 }
 
-// note is called with a generation that begins now. It returns one that began spareFor ago or
+// note is called with a generation that begins now. It returns one that began keepFor ago or
 // earlier.
 func (a *ages) note(now time.Time, generation uint32) uint32 {
-	if now.Sub(a.since) >= spareFor {
+	if now.Sub(a.since) >= keepFor {
 		a.old, a.young, a.since = a.young, generation, now
 	}
 	return a.old
@@ -60,14 +60,15 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	if err != nil || short <= 0 {
 		return err
 	}
-	now := futile{at: time.Now(), kept: k.store.Stats().Kept, pins: k.pins.pinner.table.removed.Load(),
-		all: lack.Full || k.store.Relief.Wanted(), wait: futileLeast}
-	if f := k.futile; f.wait > 0 && now.pins == f.pins && now.kept < f.kept+short/2 &&
+	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
+		pins: k.pins.pinner.table.removed.Load(),
+		all:  lack.Full || k.store.Relief.Wanted(), wait: searchLeast}
+	if f := k.emptySearch; f.wait > 0 && now.pins == f.pins && now.kept < f.kept+short/2 &&
 		(f.all || !now.all) {
 		if now.at.Sub(f.at) < f.wait {
 			return nil
 		}
-		now.wait = min(2*f.wait, futileMost)
+		now.wait = min(2*f.wait, searchMost)
 	}
 	if err := dropUnwanted(ctx); err != nil {
 		return fmt.Errorf("compare the pins: %w", err)
@@ -81,8 +82,8 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 		k.log.Info("removed unreferenced blocks", "freed", freed, "wanted", short, "took",
 			time.Since(began))
 	}
-	if k.futile = now; freed >= short/2 {
-		k.futile = futile{}
+	if k.emptySearch = now; freed >= short/2 {
+		k.emptySearch = emptySearch{}
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []consensus.Op) []error
 		}
 		ops, places = append(ops, op), append(places, i)
 	}
-	done, err := p.o.Consensus.Propose(ctx, ops...)
+	done, err := p.o.Consensus.CommitOnLeader(ctx, ops...)
 	for i, place := range places {
 		if err != nil {
 			results[place] = fmt.Errorf("commit change of %s: %w", changes[place].Pin.Cid, err)
@@ -74,6 +74,6 @@ func (p *Pinset) change(ctx context.Context, change consensus.Op) error {
 		_, err := p.Unpin(ctx, c)
 		return err
 	}
-	_, err := p.commitPin(ctx, c, p.withOptions(ctx, c, change.Pin.PinOptions))
+	_, err := p.commitClaim(ctx, c, p.withOptions(ctx, c, change.Pin.PinOptions))
 	return err
 }

@@ -179,7 +179,7 @@ func (p *Pinset) Relax(ctx context.Context, e consensus.Entry) consensus.Entry {
 
 // letGo commits the end of the claim of the owner of ctx. It returns the pin as that owner saw it.
 func (p *Pinset) letGo(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	pins, current := p.o.Consensus.Local(), false // as in commitPin
+	pins, current := p.o.Consensus.Local(), false // as in commitClaim
 	for {
 		entry, err := pins.Entry(ctx, c)
 		if err != nil {
@@ -191,7 +191,7 @@ func (p *Pinset) letGo(ctx context.Context, c api.Cid) (pin api.Pin, index uint6
 		case err == nil && pin.Type != api.DataType:
 			return pin, 0, p.unpinSharded(ctx, pin)
 		case err == nil:
-			done, err := p.propose(ctx, rest.Op())
+			done, err := p.commitOne(ctx, rest.Op())
 			if !errors.Is(err, consensus.ErrConflict) {
 				return pin, done.Index, err
 			}

@@ -31,13 +31,13 @@ type pinned struct {
 	index uint64 // of the log entry
 }
 
-// commitPin commits the pin that decide returns for the current claim of the owner of ctx, which is
-// undefined if there is none. The log entry contains the replication factors, the holders and the
-// time, so all peers have the same.
+// commitClaim commits the pin that decide returns for the current claim of the owner of ctx, which
+// is undefined if there is none. The log entry contains the replication factors, the holders and
+// the time, so all peers have the same.
 //
-// The commit is compare-and-swap on the pin's revision. After a conflict commitPin decides again,
+// The commit is compare-and-swap on the pin's revision. After a conflict commitClaim decides again,
 // so no concurrent change is lost.
-func (p *Pinset) commitPin(ctx context.Context, c api.Cid, decide func(old api.Pin) (api.Pin,
+func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide func(old api.Pin) (api.Pin,
 	error)) (pinned, error) {
 	// Start with this peer's applied state, which is current most of the time and costs no round
 	// trip.
@@ -46,7 +46,7 @@ func (p *Pinset) commitPin(ctx context.Context, c api.Cid, decide func(old api.P
 		entry, err := p.decide(ctx, pins, c, decide)
 		switch {
 		case err == nil:
-			done, err := p.propose(ctx, entry.Op())
+			done, err := p.commitOne(ctx, entry.Op())
 			if err == nil {
 				return pinned{entry, done.Index}, nil
 			}
@@ -96,7 +96,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	if entry, err = p.Claim(ctx, entry, who, api.PinWithOpts(c, opts)); err != nil {
 		return api.Pin{}, err
 	}
-	if _, err := p.propose(ctx, entry.Op()); err != nil {
+	if _, err := p.commitOne(ctx, entry.Op()); err != nil {
 		return api.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
 	}
 	return entry.As(who, p.o.Now()), nil
@@ -112,17 +112,17 @@ func (p *Pinset) unchanged(ctx context.Context, c api.Cid,
 	return entry, err
 }
 
-// propose commits one operation. It does not wait until this peer has applied it.
-func (p *Pinset) propose(ctx context.Context, op consensus.Op) (consensus.Commit, error) {
-	done, err := p.o.Consensus.Propose(ctx, op)
+// commitOne commits one operation. It does not wait until this peer has applied it.
+func (p *Pinset) commitOne(ctx context.Context, op consensus.Op) (consensus.Commit, error) {
+	done, err := p.o.Consensus.CommitOnLeader(ctx, op)
 	if err != nil {
 		return done, err
 	}
 	return done, done.Errs[0]
 }
 
-// commit commits all operations or none. It returns the error of the operation that failed.
-func (p *Pinset) commit(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error) {
+// commitAtomic commits all operations or none. It returns the error of the operation that failed.
+func (p *Pinset) commitAtomic(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error) {
 	done, err := p.o.Consensus.CommitAtomic(ctx, ops...)
 	if err != nil {
 		return done, err

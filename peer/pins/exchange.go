@@ -50,7 +50,7 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 	defer p.o.Node.LockAll(gained)()
 	for _, c := range gained {
 		pin := api.PinCid(c)
-		if err := p.o.Node.Pin(ctx, pin); err != nil {
+		if err := p.o.Node.PinLocally(ctx, pin); err != nil {
 			return nil, err
 		}
 		local = append(local, pin)

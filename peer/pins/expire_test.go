@@ -31,7 +31,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 	if err := r.CommitPins(t.Context(), backup.Pins(*renewed), nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.o.Consensus.Propose(t.Context(), ops...); err != nil {
+	if _, err := r.o.Consensus.CommitOnLeader(t.Context(), ops...); err != nil {
 		t.Fatal(err)
 	}
 	for _, pin := range []*api.Pin{renewed, later, endless} {

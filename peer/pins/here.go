@@ -62,10 +62,10 @@ func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old ap
 	error)) (await func(context.Context) error, err error) {
 	// The lock keeps the local pin until this peer has applied the commit.
 	defer p.o.Node.Lock(wanted.Cid.Cid)()
-	if err := p.o.Node.Pin(ctx, wanted); err != nil {
+	if err := p.o.Node.PinLocally(ctx, wanted); err != nil {
 		return nil, err
 	}
-	done, err := p.commitPin(ctx, wanted.Cid, decide)
+	done, err := p.commitClaim(ctx, wanted.Cid, decide)
 	if err == nil {
 		if err = p.o.Consensus.WaitApplied(ctx, done.index); err != nil {
 			err = fmt.Errorf("%w: committed, but not applied here: %w", consensus.ErrUnknownOutcome, err)
@@ -170,10 +170,10 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		return nil, err
 	}
 	defer p.o.Node.Lock(to)()
-	if err := p.o.Node.Pin(ctx, entry.Pin); err != nil {
+	if err := p.o.Node.PinLocally(ctx, entry.Pin); err != nil {
 		return nil, err
 	}
-	done, err := p.commit(ctx, append(ops, entry.Op())...)
+	done, err := p.commitAtomic(ctx, append(ops, entry.Op())...)
 	if err != nil {
 		p.takeBack(entry.Pin, err)
 		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)

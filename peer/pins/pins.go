@@ -8,7 +8,8 @@
 // Not promised: members that follow the pinset. Package reconcile makes them, and package placement
 // moves pins to other holders.
 //
-// Start reading at commitPin in commit.go; claim.go has the rules. here.go serves kubo's commands.
+// Start reading at commitClaim in commit.go; claim.go has the rules. here.go serves kubo's
+// commands.
 package pins
 
 import (
@@ -168,7 +169,7 @@ func (p *Pinset) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Sum
 
 // Pin pins a CID with the given options.
 func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.Pin, error) {
-	done, err := p.commitPin(ctx, c, p.withOptions(ctx, c, opts))
+	done, err := p.commitClaim(ctx, c, p.withOptions(ctx, c, opts))
 	return done.As(consensus.OwnerOf(ctx).Name, p.o.Now()), err
 }
 

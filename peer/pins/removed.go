@@ -58,7 +58,7 @@ func (p *Pinset) BeginRemoval(ctx context.Context, title string, pins int) (id s
 	for _, v := range old {
 		ops = append(ops, consensus.DelValueOp(v.Key))
 	}
-	return id, p.commitAll(ctx, ops)
+	return id, p.commitEach(ctx, ops)
 }
 
 // Remove is Unpin on condition that the pin has the given revision; 0 means any. Otherwise the
@@ -88,7 +88,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 			key := fmt.Sprintf("%s%s/%s/%d", removedSpace, id, c, entry.Revision)
 			ops = append(ops, consensus.SetValueOp(key, data))
 		}
-		if _, err = p.commit(ctx, ops...); err == nil {
+		if _, err = p.commitAtomic(ctx, ops...); err == nil {
 			return nil
 		}
 		if revision != 0 || !errors.Is(err, consensus.ErrConflict) {
@@ -143,7 +143,7 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (pins int, err erro
 	forget := []consensus.Op{consensus.DelValueOp(removedSpace + id)}
 	if len(values) == 0 {
 		return 0, errors.Join(fmt.Errorf("removal %s: %w", id, state.ErrNotFound),
-			p.commitAll(ctx, forget))
+			p.commitEach(ctx, forget))
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(removalsAtOnce)
@@ -159,7 +159,7 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (pins int, err erro
 	for _, value := range values {
 		seen[strings.Split(value.Key, "/")[2]] = true
 	}
-	return len(seen), p.commitAll(ctx, forget)
+	return len(seen), p.commitEach(ctx, forget)
 }
 
 // pinAgain restores a pin of a removal, and deletes it there.
@@ -177,7 +177,7 @@ func (p *Pinset) pinAgain(ctx context.Context, value consensus.Value) error {
 			return err
 		}
 	}
-	return p.commitAll(ctx, []consensus.Op{consensus.DelValueOp(value.Key)})
+	return p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(value.Key)})
 }
 
 // claimAgain restores a claim, unless its owner has made a new one or it would have expired.
@@ -198,7 +198,7 @@ func (p *Pinset) claimAgain(ctx context.Context, c api.Cid, claim consensus.Clai
 		if entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, claim.Pin.PinOptions)); err != nil {
 			return err
 		}
-		if _, err = p.propose(ctx, entry.Op()); !errors.Is(err, consensus.ErrConflict) {
+		if _, err = p.commitOne(ctx, entry.Op()); !errors.Is(err, consensus.ErrConflict) {
 			return err
 		}
 	}

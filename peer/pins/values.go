@@ -48,10 +48,10 @@ func (p *Pinset) CommitValues(ctx context.Context, set map[string][]byte, remove
 	for _, key := range remove {
 		ops = append(ops, consensus.DelValueOp(key))
 	}
-	return p.commitAll(ctx, ops)
+	return p.commitEach(ctx, ops)
 }
 
-func (p *Pinset) commitAll(ctx context.Context, ops []consensus.Op) error {
+func (p *Pinset) commitEach(ctx context.Context, ops []consensus.Op) error {
 	done, err := p.o.Consensus.Commit(ctx, ops...)
 	if err != nil {
 		return fmt.Errorf("commit %d changes: %w", len(ops), err)

@@ -114,7 +114,7 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 	if !here || err != nil {
 		return pin, err
 	}
-	return api.Pin{}, a.pins.Pin(ctx, pin)
+	return api.Pin{}, a.pins.PinLocally(ctx, pin)
 }
 
 // seek fetches the root of a pin if it is missing, and reports whether it did. Possibly no peer has

@@ -258,7 +258,7 @@ func (g *rig) status(pin api.Pin) api.PinInfo { return g.tracker.Status(g.t.Cont
 // pinLocally pins on the node without the reconciler.
 func (g *rig) pinLocally(pin api.Pin) {
 	g.t.Helper()
-	if err := g.pins.Pin(g.t.Context(), pin); err != nil {
+	if err := g.pins.PinLocally(g.t.Context(), pin); err != nil {
 		g.t.Fatalf("pin locally: %v", err)
 	}
 }

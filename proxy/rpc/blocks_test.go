@@ -303,8 +303,8 @@ func TestAListEndsWithItsReader(t *testing.T) {
 	}
 }
 
-// "refs local | xargs block rm" removes what nothing needs. refs local lists blocks under other CIDs
-// than pins and files have.
+// "refs local | xargs block rm" removes what nothing needs. refs local lists blocks under other
+// CIDs than pins and files have.
 func TestBlockRmSparesPinsAndFiles(t *testing.T) {
 	r := newRPCRig(t)
 	leaf := merkledag.NodeWithData([]byte("leaf"))
