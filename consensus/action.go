@@ -29,9 +29,9 @@ type Action struct {
 
 // Source is the origin of a request.
 type Source struct {
-	Credential string  // that the request came with
+	Credential string  // the request's own
 	From       string  // address of the client
-	Via        peer.ID // that took the request
+	Via        peer.ID // that received the request
 }
 
 // Encode returns the form of the source in log entries and between members.
@@ -44,7 +44,7 @@ func DecodeSource(text string) Source {
 	return Source{credential, from, peer.ID(via)}
 }
 
-// AuditPrefix is that of the entries of the audit log among the values, followed by their time.
+// AuditPrefix is the key prefix of audit log entries. The entry's time follows it.
 const AuditPrefix = space.Audit + "/"
 
 // auditEntry is the stored form of an action; see api.AuditEntry.
@@ -75,7 +75,7 @@ func ActionOf(ctx context.Context) *Action {
 // NoOp returns an operation without an effect. Its commit stores the action of its context.
 func NoOp() Op { return SetValueOp(pinset.ByKey, nil) }
 
-// attribution returns the operations that name the author of a call's changes of pins, if it has
+// attribution returns the operations that name the author of a call's pin changes, if there are
 // any.
 func attribution(ctx context.Context, ops []Op) []Op {
 	by := func(text string) Op { return SetValueOp(pinset.ByKey, []byte(text)) }
@@ -91,7 +91,7 @@ func attribution(ctx context.Context, ops []Op) []Op {
 	return nil
 }
 
-// Describe adds what a request changes to its entry in the audit log. It must contain no secret.
+// Describe adds the details of a change to the request's audit entry. It must contain no secret.
 func Describe(ctx context.Context, format string, args ...any) {
 	if a := ActionOf(ctx); a != nil {
 		text := fmt.Sprintf(format, args...)

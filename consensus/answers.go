@@ -10,7 +10,7 @@ import (
 // numbers of the questions that this peer asked.
 //
 // raft's VerifyLeader also counts answers to heartbeats sent long before the call. A leader that
-// was frozen finds such answers waiting and takes itself for the leader still.
+// was frozen finds such answers waiting and believes that it still leads.
 type answers struct {
 	mu    sync.Mutex
 	clock uint64 // number of the latest question

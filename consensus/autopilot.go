@@ -68,8 +68,8 @@ func newSuccession(c *Consensus) *succession {
 		removing: make(map[raft.ServerID]bool)}}
 }
 
-// forget restarts the grace period of every member. A new leader does so, because it has not heard
-// from them yet.
+// forget restarts the grace period of every member. A new leader does so, because it has had no
+// contact with them yet.
 func (d *autopilotDelegate) forget() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -115,7 +115,7 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 	return known
 }
 
-// silence returns for how long a member has not answered. It is 0 if it answered the last question.
+// silence returns how long a member has been silent. It is 0 if it answered the last question.
 func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -177,7 +177,7 @@ func (d *autopilotDelegate) RemoveFailedServer(s *autopilot.Server) {
 	})
 }
 
-// remove removes a dead member. If it is gone for good, its record goes too.
+// remove removes a dead member. If it is gone for good, its record is deleted too.
 func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	if r := d.c.changeMemberHere(memberRemove, string(s.ID)); r.Code != codeOK {
 		return fmt.Errorf("remove member %s: code %d %s", s.ID, r.Code, r.Message)

@@ -16,15 +16,15 @@ const (
 	// diskInterval is the time between two checks of the disk.
 	diskInterval = time.Second
 	// hangBeats is how many heartbeats a write of the log may last before the disk counts as hanging.
-	// A leader then gives up its office: see guard.
+	// A leader then steps down: see guard.
 	hangBeats = 5
 )
 
 // freeDisk is the remedy for ErrDiskFull.
 const freeDisk = "enlarge that disk, delete other files on it, or remove pins"
 
-// diskWatch knows whether the disk of the data directory answers, and its free space. Below min
-// this peer accepts only urgent calls. They need no space, because the log's file is preallocated.
+// diskWatch tracks the responsiveness and free space of the data directory's disk. Below min this
+// peer accepts only urgent calls. They need no space, because the log's file is preallocated.
 type diskWatch struct {
 	dir  string
 	min  int64
@@ -55,14 +55,14 @@ func (w *diskWatch) write() (end func()) {
 	return func() { w.writing.Store(0) }
 }
 
-// hangs reports whether a write of the log lasts too long.
+// hangs reports whether the running log write is taking too long.
 func (w *diskWatch) hangs() bool {
 	since := w.writing.Load()
 	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.patience
 }
 
 // look reads the free space. It logs each change between enough and too little, and when the disk
-// begins or ceases to hang.
+// starts or stops hanging.
 func (w *diskWatch) look() {
 	if hangs := w.hangs(); hangs != w.hung {
 		w.hung = hangs

@@ -19,12 +19,12 @@ import (
 // Once a majority is connected, the voters stand for election one by one, in the order of their
 // IDs, electionStep apart. The first one with all committed entries wins, so votes are not split.
 //
-// To make a follower stand, the elector briefly shortens its heartbeat timeout to the leader's
+// To make a follower campaign, the elector briefly shortens its heartbeat timeout to the leader's
 // lease, half a Heartbeat. raft then checks the clock at once. A shorter timeout could elect a
 // second leader beside the old one. A timeout that stayed short would cost slow machines their
 // leaders.
 //
-// A living leader is safe: a peer that hears it neither stands nor votes for others.
+// A live leader is safe: a peer in contact with it neither campaigns nor votes for others.
 
 const (
 	// electionStep is the delay between two candidates. It is enough for an election between
@@ -88,8 +88,8 @@ type campaign struct {
 
 func newCampaign() campaign { return campaign{} }
 
-// due reports whether it is this peer's turn to stand, for the first time or again after a failed
-// election. A known leader must have been unreachable and silent for its lease.
+// due reports whether it is this peer's turn to campaign, for the first time or again after a
+// failed election. A known leader must have been unreachable and silent for its lease.
 func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	now := time.Now()
 	rank, quorum := c.electionRank(leader)

@@ -32,7 +32,7 @@ var (
 	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = corrupt.Err
 	// ErrForeign: this peer holds changes that the cluster does not know, because the disks of others
-	// went back to an earlier moment. It must not return under its old ID.
+	// were rolled back. It must not return under its old ID.
 	ErrForeign = pinset.ErrForeign
 	// ErrConflict is the result of an operation whose condition does not hold.
 	ErrConflict = pinset.ErrConflict

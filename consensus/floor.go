@@ -9,20 +9,20 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// A disk that goes back to an earlier moment forgets terms and votes. Its peer could then help to
-// elect a second leader for a term, and two entries could have the same index and term. So terms
-// grow with time: a peer takes part in elections only for terms above its floor, which is the time
-// of its start in milliseconds. All terms in use before a disk went back are below the floor of the
-// peer that starts on it. And the entries written since then win elections against those that other
-// disks have forgotten.
+// A disk that is rolled back forgets terms and votes. Its peer could then help to elect a second
+// leader for a term, and two entries could have the same index and term. Terms therefore grow with
+// time: a peer takes part in elections only for terms above its floor, which is the time of its
+// start in milliseconds. All terms in use before a rollback are below the floor of the peer that
+// starts on it. Entries written since then also win elections against entries that other disks have
+// lost.
 //
-// A candidate below the floor of a voter learns a new term from the refusal, and stands again. A
+// A candidate below the floor of a voter learns a new term from the refusal, and campaigns again. A
 // handover needs no floor, because its voters follow a leader, which they would not if there had
 // been a later one.
 
 const (
-	// termStep is the distance of the terms that peers choose at about the same time. So they mostly
-	// choose the same one, and an election needs one more round at most.
+	// termStep is the spacing of the terms that peers choose. Peers that choose at about the same time
+	// mostly get the same one, and an election needs one more round at most.
 	termStep = 1000
 	// termEra is more than any time in milliseconds. A term is a multiple of it, plus a time.
 	termEra = 10_000_000_000_000
@@ -32,7 +32,7 @@ const (
 
 var errBelowFloor = errors.New("the term began before this peer was started")
 
-// termOf returns the term with which elections go on at some time, given the latest known term.
+// termOf returns the term at which elections resume at a given time, given the latest known term.
 // Terms never go back, so after one wrong clock they would stay ahead of all floors, perhaps for
 // years. A term from the future therefore begins a new era, in which the time is right again.
 func termOf(now time.Time, known uint64) uint64 {

@@ -8,14 +8,13 @@ import (
 )
 
 // A committed entry is final. Raft lets a leader overwrite the log of a follower, and relies on the
-// voters to elect no leader that lacks a final entry. Voters whose disks went back to an earlier
-// moment may elect one all the same. A follower with more entries would then drop them from its log
-// and keep their effects in its state. So the guard compares a leader's entries with this peer's
-// final ones before raft sees them. If they differ, this peer ends with ErrForeign, and must not
-// return under its old ID.
+// voters to elect no leader that lacks a final entry. Voters whose disks were rolled back may elect
+// one anyway. A follower with more entries would then drop them from its log and keep their effects
+// in its state. The guard therefore compares a leader's entries with this peer's final ones before
+// raft sees them. If they differ, this peer ends with ErrForeign, and must not return under its old
+// ID.
 //
-// The terms of two entries tell whether they are the same, because no term has two leaders: see
-// floor.go.
+// Two entries can be compared by their terms, because no term has two leaders: see floor.go.
 
 // position is the place of an entry in the history of a cluster.
 type position struct{ index, term uint64 }
@@ -29,7 +28,7 @@ func positions(req *raft.AppendEntriesRequest) []position {
 	return all
 }
 
-// final returns the last entry beyond the snapshot of which this peer knows that it is committed.
+// final returns the last entry beyond the snapshot that this peer knows to be committed.
 func (g *guard) final() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
 // differs compares an entry of a leader with this peer's, and returns the term here. Entries before
@@ -73,7 +72,7 @@ func (g *guard) examineAppend(req *raft.AppendEntriesRequest) error {
 }
 
 // examineSnapshot compares the end of a leader's snapshot with this peer's entry there. They differ
-// if this peer has many foreign entries, committed or not. raft could not go on after the snapshot.
+// if this peer has many foreign entries, committed or not. raft could not resume after it.
 func (g *guard) examineSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
 	if own, differs := g.differs(end, g.snapshot()); differs {

@@ -49,8 +49,8 @@ func codeError(code int) error {
 	}
 }
 
-// The RPC library requires exported types on the wire, or types without a name. These have none,
-// and so stay private.
+// The RPC library requires wire types to be exported or unnamed. These are unnamed, so they stay
+// private.
 type (
 	forwarded = struct {
 		Entry []byte

@@ -43,7 +43,7 @@ type guard struct {
 	ended     atomic.Pointer[error] // why this peer has left its cluster
 	rpcs      chan raft.RPC
 	handing   chan struct{} // a lock, held while a call is passed to raft
-	hangs     func() bool   // this peer's disk does
+	hangs     func() bool   // whether this peer's disk hangs
 	stop      chan struct{}
 	once      sync.Once
 	serving   sync.WaitGroup
@@ -144,7 +144,7 @@ func (g *guard) pass(rpc raft.RPC) {
 // AppendEntries implements raft.Transport. It records the followers' acknowledgements.
 //
 // A leader whose disk hangs sends nothing, so that the others elect another one. raft itself would
-// go on sending heartbeats: their goroutines do not write, and the one that checks the lease waits
+// keep sending heartbeats: their goroutines do not write, and the one that checks the lease waits
 // for the disk.
 func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -177,7 +177,7 @@ func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// answer answers a call, by itself or with raft, or leaves it to raft and returns false.
+// answer handles a call, alone or through raft, or leaves it to raft and returns false.
 func (g *guard) answer(rpc raft.RPC) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:

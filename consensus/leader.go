@@ -15,7 +15,7 @@ import (
 // leaderWatch caches the leader that this peer's raft knows.
 type leaderWatch struct {
 	raft     *raft.Raft
-	hangs    func() bool // this peer's disk does
+	hangs    func() bool // whether this peer's disk hangs
 	log      *slog.Logger
 	observer *raft.Observer
 	events   chan raft.Observation
@@ -80,7 +80,7 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	_, server := w.raft.LeaderWithID()
 	id, err := peer.Decode(string(server))
 	if err != nil || w.raft.State() == raft.Leader && w.hangs() {
-		id = "" // raft knows of no leader, or does not know yet that this peer is none
+		id = "" // raft knows of no leader, or still names this peer while its disk hangs
 	}
 	if id != w.id {
 		w.id = id

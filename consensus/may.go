@@ -7,7 +7,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Act is what an account may do to a thing.
+// Act is an action of an account on a thing.
 type Act int
 
 // The acts.
@@ -16,13 +16,13 @@ const (
 	Change            // replace, rename, hand over or remove it
 )
 
-// Thing is a kind of things that belong to accounts.
+// Thing is a kind of resource that accounts own.
 type Thing int
 
 // The kinds of things.
 const (
-	APin    Thing = iota // a CID that somebody has pinned
-	AClaim               // the options with which an account has pinned a CID, or requested that
+	APin    Thing = iota // a pinned CID
+	AClaim               // an account's options for a CID that it has pinned or requested
 	AKey                 // a key, and the name that is published with it
 	AFile                // a tree of `ipfs files`
 	AnEvent              // a change of a pin
@@ -32,9 +32,8 @@ const (
 // release has stored without an account. They stay as open as they were.
 const Anybody = "anybody"
 
-// May is the one rule for who may do what to whose things. All APIs ask it. owner is the name of
-// the account that the thing belongs to. It is empty for the operator, who owns everything that no
-// other account does.
+// May is the single authorization rule, used by all APIs. owner is the name of the account that the
+// thing belongs to. It is empty for the operator, who owns everything that no other account does.
 //
 // Accounts may see and change their own things. Owners that are not Confined act for the operator
 // too, and may see and change all. Others see everybody's pins, keys and events, unless they are
@@ -76,8 +75,8 @@ func (o Owner) Mask(e Entry) Entry {
 	return e
 }
 
-// Event returns a change of the pinset as the owner sees it. To an owner that sees only its own, a
-// pin ends with its last claim.
+// Event returns a change of the pinset as the owner sees it. For an owner that sees only its own
+// pins, a pin ends with its last claim.
 func (o Owner) Event(e Event) (_ Event, sees bool) {
 	if o.May(See, AnEvent, Anybody) {
 		return e, true
@@ -101,7 +100,7 @@ func (o Owner) Event(e Event) (_ Event, sees bool) {
 // of the thing, and they name the account of the thing.
 const (
 	ForRequest = "request " // of the pinning service
-	ForName    = "name "    // that somebody has published
+	ForName    = "name "    // of a published name
 	ForBucket  = "bucket "  // of the S3 API
 )
 
@@ -124,8 +123,8 @@ func AccountOf(c Claim) string {
 	}
 }
 
-// ClaimOf returns a claim that an owner makes. by is the owner of the claim: the name of the
-// account, or of one of its requests.
+// ClaimOf returns a new claim for an owner. by is the owner of the claim: the name of the account,
+// or of one of its requests.
 func (o Owner) ClaimOf(by string) Claim {
 	c := Claim{Owner: by}
 	switch {

@@ -108,8 +108,8 @@ func (c *Consensus) AddPeer(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// RmPeer removes a member, which may be this peer or the leader. Removing a peer that is no member
-// does nothing. RmPeer retries until ctx ends or CommitTimeout is over.
+// RmPeer removes a member, which may be this peer or the leader. Removing a peer that is not a
+// member does nothing. RmPeer retries until ctx ends or CommitTimeout is over.
 func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 	if err := c.changeMember(ctx, memberRemove, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)

@@ -8,7 +8,7 @@ import (
 )
 
 // Followers learn of a commit with raft's next append, which an idle leader sends only after its
-// CommitTimeout. A notice tells them at once. It is an append without entries, so it needs no sync.
+// CommitTimeout. A notice updates them at once. It is an empty append, so it needs no sync.
 //
 // A notice follows the last entry that the follower has acknowledged, and commits nothing beyond
 // that entry. raft does not see it, and a lost one only costs time.
@@ -28,7 +28,7 @@ type follower struct {
 	notice raft.AppendEntriesRequest
 }
 
-// isHeartbeat reports whether an append says nothing about the log.
+// isHeartbeat reports whether an append carries no information about the log.
 func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.PrevLogEntry == 0 && len(req.Entries) == 0
 }
@@ -52,8 +52,8 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	n.followers[id] = &follower{target, req}
 }
 
-// announce sends a notice to each follower that has committed entries without knowing so. It does
-// not wait. Callers are raft's goroutines or inside the gate, so none meets Close.
+// announce sends a notice to each follower that has committed entries without knowing it. It does
+// not wait. Callers are raft's goroutines or inside the gate, so none races with Close.
 func (g *guard) announce() {
 	n := &g.notices
 	if n.proposing.Load() > 0 {
@@ -61,8 +61,8 @@ func (g *guard) announce() {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	// The term is read last. If it is still that of a follower, the commit index refers to the same
-	// log as that follower's entries.
+	// The term is read last. If it still matches a follower's term, the commit index refers to the
+	// same log as that follower's entries.
 	commit, term := g.raft.CommitIndex(), g.raft.CurrentTerm()
 	for id, f := range n.followers {
 		known := min(commit, f.notice.PrevLogEntry)

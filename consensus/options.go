@@ -44,7 +44,7 @@ type Options struct {
 	// member.
 	Gone func(context.Context, MemberRecord) error
 	// Replaced reports whether a new member runs in the place of a silent one, whose data is thus
-	// lost. others are the other members that answer. nil: nobody can tell.
+	// lost. others are the other members that answer. nil: unknown.
 	Replaced func(silent, fresh MemberRecord, others []MemberRecord) bool
 	// Weigh returns the size of a pin if it is known at once. It may stop counting above most. It is
 	// called for pins that count for an account with a limit on bytes. nil: no size is known.
@@ -58,7 +58,7 @@ type Options struct {
 	// ErrNotMember and the reason. nil: there is none.
 	Outside func() error
 
-	// Now returns the time at which pins end; nil: that of this machine.
+	// Now returns the time at which pins end; nil: this machine's clock.
 	Now func() time.Time
 
 	// Observe receives durations and sizes of commits and disk writes.

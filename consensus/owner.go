@@ -5,7 +5,7 @@ import "context"
 // Owner is the account that a request acts for. It owns the claims that the request makes. The zero
 // Owner is the cluster itself, for requests without a name.
 type Owner struct {
-	// Name is the ID of the account. Accounts that began with a credential are called as it: "user
+	// Name is the ID of the account. Accounts that began with a credential are named after it: "user
 	// NAME" or "token ID".
 	Name string
 	// Confined owners can change only their own things, see May.

@@ -30,7 +30,7 @@ type (
 	Position = pinset.Position
 	// Entry is a pin with the claims of its owners.
 	Entry = pinset.Entry
-	// Claim is the wish of one owner that a CID be pinned.
+	// Claim is one owner's request to keep a CID pinned.
 	Claim = pinset.Claim
 )
 
@@ -82,8 +82,8 @@ type Pins interface {
 var _ Pins = (*pinset.Store)(nil)
 
 // EachPage calls f with all pins for which keep returns true, page by page. It reads size pins at a
-// time, so that it holds no view of the state while f works. It may miss pins that come or go
-// meanwhile. It stops with f's error when f fails.
+// time, so that it holds no view of the state while f works. It may miss pins that are added or
+// removed meanwhile. It stops with f's error when f fails.
 func EachPage(ctx context.Context, pins Pins, size int, keep func(api.Pin) bool,
 	f func([]api.Pin) error) error {
 	query := Query{Limit: size}

@@ -51,7 +51,7 @@ func (e *QuotaError) Error() string {
 // Unwrap returns ErrOverPins or ErrOverBytes.
 func (e *QuotaError) Unwrap() error { return e.err }
 
-// HTTPStatus returns the status that the APIs answer with.
+// HTTPStatus returns the status that the APIs return.
 func (e *QuotaError) HTTPStatus() int { return http.StatusInsufficientStorage }
 
 // OverBytes returns the error for content of the given size that exceeds the account's quota.

@@ -16,7 +16,7 @@ import (
 const goneTimeout = 5 * time.Second
 
 // succession lets a new member replace a dead one that is gone for good. It is raft-autopilot's
-// promoter on the leader. It decides anew every few seconds from the current state, so a leader
+// promoter on the leader. It decides again every few seconds from the current state, so a leader
 // that dies in between leaves nothing unfinished.
 //
 // A new member is the heir of another one in the same slot, or of a silent one that it has
@@ -25,10 +25,10 @@ const goneTimeout = 5 * time.Second
 // has been stable for Stabilization, the other one has been silent for as long, and its data or its
 // machine is certainly gone. The heir gets its vote in the next pass.
 //
-// That order never needs more peers than the other. Before the removal, a majority of three voters
-// with one dead is both others. After it, a majority is both of two, the same two. With the new
-// vote it is any two of three. If the new member voted first, there would be four voters, one of
-// them dead. All three others would have to be up, including the new one, which is the least
+// This order never needs more peers than the reverse. Before the removal, a majority of three
+// voters with one dead is both others. After it, a majority is both of two, the same two. With the
+// new vote it is any two of three. If the new member voted first, there would be four voters, one
+// of them dead. All three others would have to be up, including the new one, which is the least
 // proven. If it lost its disk too, there would never be a majority again.
 //
 // Taking the dead member's vote is harmless only because that member cannot return. A member that
@@ -194,7 +194,7 @@ func (s *succession) ask(ctx context.Context, m candidate) goneAnswer {
 // withGone adds a member whose machine is gone to the members to remove.
 func withGone(failed *autopilot.FailedServers, m candidate) *autopilot.FailedServers {
 	gone := m.server.Server
-	gone.NodeStatus = autopilot.NodeLeft // tells RemoveFailedServer why
+	gone.NodeStatus = autopilot.NodeLeft // the reason, for RemoveFailedServer
 	list := &failed.FailedNonVoters
 	if m.voter {
 		list = &failed.FailedVoters

@@ -23,8 +23,8 @@ const (
 // handled, and only heartbeats of the current term bypass the main loop.
 //
 // A vote is stored as a whole. raft stores its term and then its candidate. If the peer dies in
-// between, the previous candidate gets a vote that raft takes for a repeated one, without checking
-// the candidate's log. terms stores the candidate first, so a crash leaves an old term instead.
+// between, the previous candidate gets a vote that raft mistakes for a repeat, without checking the
+// candidate's log. terms stores the candidate first, so a crash leaves an old term instead.
 type terms struct {
 	raft.StableStore
 	rising  chan struct{} // a lock, held while the term rises or a heartbeat is handled

@@ -11,7 +11,7 @@ import (
 // Transact commits the operations that decide derives from the state, all or none, in one entry.
 //
 // decide must read with the context that it gets, and each operation must name the revision that it
-// was decided on (Op.IfRevision). Transact calls decide again when a revision is outdated or an
+// is based on (Op.IfRevision). Transact calls decide again when a revision is outdated or an
 // operation has nothing to remove, so decide must have no other effect. The first call reads this
 // peer's applied state, which costs no request; later ones follow a Barrier. An error of decide
 // ends Transact only if it follows a Barrier; before that it only causes one.
@@ -43,7 +43,7 @@ func (c *Consensus) Transact(ctx context.Context, decide func(context.Context) (
 	}
 }
 
-// outdated reports whether an operation failed because it was decided on an old state.
+// outdated reports whether an operation failed because it was based on a stale state.
 func outdated(err error) bool {
 	return errors.Is(err, ErrConflict) || errors.Is(err, state.ErrNotFound)
 }

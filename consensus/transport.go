@@ -242,7 +242,7 @@ func (peerAddr) Network() string { return "libp2p" }
 
 func (a peerAddr) String() string { return peer.ID(a).String() }
 
-// within calls wait, and returns when that does or ctx ends.
+// within calls wait, and returns when wait returns or ctx ends.
 func within(ctx context.Context, wait func()) error {
 	done := make(chan struct{})
 	go func() {

@@ -1,8 +1,8 @@
-// Package duty runs the work that the leader does for the whole cluster, such as the end of expired
-// pins. A [Duty] runs on every member, and works only while that leads.
+// Package duty runs the leader's cluster-wide jobs, such as removing expired pins. A [Duty] runs on
+// every member, but works only on the leader.
 //
-// Promise: the duty of a lost leader goes on with the next one. Not promised: that two members
-// never do the same for a moment. So changes depend on the revision of what they change.
+// Promise: the next leader resumes the duties of a lost one. Not promised: that two members never
+// overlap briefly. Changes must therefore be conditional on a revision.
 package duty
 
 import (
@@ -23,9 +23,9 @@ const (
 	// firstRetry is the pause after a failure. It doubles with each further one, up to lastRetry.
 	firstRetry = time.Second
 	lastRetry  = time.Minute
-	// patience is the pause from which on failures are warnings. Shorter ones pass by themselves.
+	// patience is the retry pause at which failures become warnings. Briefer failures are transient.
 	patience = 10 * time.Second
-	// share bounds the time that a duty takes: a pause lasts so many times as long as the run before.
+	// share bounds a duty's share of time: a pause lasts this many times as long as the preceding run.
 	share = 10
 )
 
@@ -41,7 +41,7 @@ type Duty struct {
 	Space string
 	// Begin is called when this member becomes the leader; may be nil.
 	Begin func()
-	// Do does what is due. more reports whether work is left.
+	// Do does the work that is due. more reports whether work is left.
 	Do func(context.Context) (more bool, err error)
 }
 
@@ -95,7 +95,7 @@ func (r *runner) serve(ctx context.Context) error {
 	return nil
 }
 
-// run does what is due, and returns the pause before the next run.
+// run does the work that is due, and returns the pause before the next run.
 func (r *runner) run(ctx context.Context) (time.Duration, error) {
 	began, changed := time.Now(), uint64(0)
 	if r.Space != "" {

@@ -10,8 +10,8 @@ import (
 
 // Reply is the machine's response to a proposed entry.
 type Reply struct {
-	// Index of the entry whose operations took effect. If this entry repeats an earlier one, it is
-	// that of the earlier one.
+	// Index of the entry whose operations took effect. If this entry repeats an earlier one, it is the
+	// earlier one's index.
 	Index uint64
 	// Packed holds the results, see UnpackResults.
 	Packed []byte
@@ -103,7 +103,7 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 	return Reply{Index: o.index, Packed: o.packed}, nil
 }
 
-// applyCall applies the operations in order; each sees the effects of those before it. If one
+// applyCall applies the operations in order; each sees the effects of the earlier ones. If one
 // operation of an atomic call fails, all are undone.
 func (a *application) applyCall(call entryCall) ([]byte, error) {
 	a.undo = a.undo[:0]

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Claim is the wish of one owner that a CID be pinned. The content is held as its strictest claim
-// asks, until the last claim ends.
+// Claim is one owner's request to keep a CID pinned. The content is held as its strictest claim
+// requires, until the last claim ends.
 type Claim struct {
 	// Owner is empty for the cluster itself.
 	Owner string
@@ -115,7 +115,7 @@ func (e Entry) Op() Op {
 }
 
 // Counting returns the operations that store the entry and make the pin count for exactly these
-// accounts, whatever room they have. They belong into one atomic call.
+// accounts, regardless of quotas. They belong in one atomic call.
 func (e Entry) Counting(counted []Counted) []Op {
 	e.recount = e.recount || e.Revision > 0 || len(counted) > 0
 	op := e.Op()

@@ -134,7 +134,7 @@ func (t *clientTable) latest() (id ClientID, seq, index uint64) {
 	return id, seq, index
 }
 
-// has reports whether an entry was applied before this table's state, as far as the table tells.
+// has reports whether an entry was applied before this table's state, as far as the table shows.
 func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	switch o, v := t.lookup(id, seq); {
 	case v == entryRepeated:

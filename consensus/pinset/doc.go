@@ -10,7 +10,7 @@
 //   - Indexes and counters always agree with the pins.
 //
 // Applying reads no clock and no randomness. The package knows nothing of the network, of elections
-// or of other peers: package consensus adds them. Reads show what this peer has applied.
+// or of other peers: package consensus adds them. Reads show this peer's applied state.
 //
 // Start with op.go for the operations, apply.go for their effects, and read.go, scan.go and
 // value.go for reads.

@@ -15,7 +15,7 @@ var (
 	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = corrupt.Err
 	// ErrForeign: this peer holds changes that the cluster does not know, because the disks of others
-	// went back to an earlier moment.
+	// were rolled back.
 	ErrForeign = errors.New("this peer holds changes that the cluster does not know")
 	// ErrConflict is the result of an operation whose condition does not hold.
 	ErrConflict = errors.New("changed by another request meanwhile")

@@ -91,14 +91,14 @@ func isLocal(key []byte) bool {
 }
 
 // longEvents is a flag in metaLocal. Earlier builds cannot read events with a source. They find a
-// mismatch instead, and begin their events again.
+// mismatch instead, and restart their event history.
 const longEvents = 1 << 63
 
 // indexBatch is how many bytes of the indexes are written at once.
 const indexBatch = 4 << 20
 
 // buildIndexes rebuilds the local indexes after a restore, and after an earlier build has written
-// to the state. Then events may be missing too, so that they begin again.
+// to the state. Events may then be missing too, so the history restarts.
 func (s *Store) buildIndexes() error {
 	whole, err := s.number(metaLocal)
 	if err != nil {

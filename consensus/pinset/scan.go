@@ -108,7 +108,7 @@ func (q Query) bounds() (*pebble.IterOptions, error) {
 // at a time. It stops with f's error when f fails. next continues the scan after the last pin that
 // f accepted, and is empty at the end. It stays valid when the pinset changes: pins that stay are
 // returned once. f must not close the state. Other errors match ErrInvalid, ErrClosed or
-// ErrCorrupt, or are those of ctx and of the disk.
+// ErrCorrupt, or come from ctx or the disk.
 func (s *Store) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string, err error) {
 	return s.scan(ctx, q, nil, f)
 }
@@ -146,7 +146,7 @@ type cursor struct {
 	*Store
 	as     *Shown
 	ranges []keyRange       // which the scan merges
-	pins   *pebble.Iterator // nil if the range is that of the pins
+	pins   *pebble.Iterator // nil when scanning the pins themselves
 }
 
 // keyRange is a range of an index. All its keys have a prefix of some length that the scan ignores.
@@ -157,7 +157,7 @@ type keyRange struct {
 
 func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 
-// openIndex opens what a scan of an index also reads: the pins, and the claims of the viewer.
+// openIndex opens the other ranges that an index scan reads: the pins and the viewer's claims.
 func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
 	// Clones read the same moment.
 	clone := func(lower, upper []byte) (*pebble.Iterator, error) {

@@ -86,7 +86,7 @@ func (a *application) commit() error {
 		case keyMember:
 			members = true
 		case keyValue:
-			if key := string(s.key[1:]); key != ByKey { // nobody follows that
+			if key := string(s.key[1:]); key != ByKey { // no consumer follows these
 				values = append(values, key)
 			}
 		case keyAccount, keyCharge, keyUnsettled:

@@ -109,7 +109,7 @@ func (l *Log) open() (*wal.WAL, error) {
 	return w, nil
 }
 
-// Arm makes later faults fatal. Before, the caller that starts raft gets them as errors.
+// Arm makes later faults fatal. Until then, the caller that starts raft gets them as errors.
 func (l *Log) Arm() { l.armed.Store(true) }
 
 // Close closes the files. raft must have stopped. It may be called twice.
@@ -241,7 +241,7 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	case errors.Is(err, wal.ErrClosed):
 		return err
 	case isFull(err), errors.Is(err, wal.ErrSealed):
-		// Sealed: the next file could not be created. The repair finds out why.
+		// Sealed: the next file could not be created. The repair determines why.
 		l.stuck.Store(true)
 		return err
 	default:

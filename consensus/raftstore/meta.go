@@ -26,8 +26,8 @@ import (
 //	CRC-32C of everything before it (4 bytes, big endian)
 //
 // Zeros fill it up to metaBytes. It is replaced as a whole: the new content goes to a spare file
-// that already has its space on the disk, then the two files are exchanged. So an election needs no
-// free space. There is always one whole file, and damage cannot make it look like an older one.
+// that already has its space on the disk, then the two files are exchanged. An election thus needs
+// no free space. There is always one whole file, and damage cannot make it look like an older one.
 const (
 	metaName    = "meta"
 	spareName   = "meta.spare"

@@ -1,9 +1,8 @@
 // Package records keeps typed values in the replicated state. A [Table] has the values of one kind:
-// how they are encoded, whether they are sealed, and under which keys they are. Package space lists
-// the kinds.
+// how they are encoded, whether they are sealed, and their keys. Package space lists the kinds.
 //
-// Changes are operations, which callers commit together with others, on condition that a record is
-// still the one they have read.
+// Changes are operations, which callers commit together with others. They are compare-and-swap on
+// the record's revision.
 package records
 
 import (
@@ -78,7 +77,7 @@ func (t Table[T]) All(ctx context.Context) (all []Record[T], faults, err error) 
 	return all, faults, nil
 }
 
-// Read is All for values that were read before.
+// Read is All for values that the caller has already read.
 func (t Table[T]) Read(values []consensus.Value) (all []Record[T], faults error) {
 	all = make([]Record[T], 0, len(values))
 	for _, v := range values {
@@ -114,7 +113,7 @@ func (t Table[T]) Set(r Record[T]) (consensus.Op, error) {
 	return op.IfRevision(r.Revision), err
 }
 
-// Put returns the operation that stores a value, whatever is there.
+// Put returns the operation that stores a value unconditionally.
 func (t Table[T]) Put(id string, value T) (consensus.Op, error) {
 	key := t.Prefix + id
 	data, err := t.Codec.Encode(value)
@@ -144,7 +143,7 @@ func Commit(ctx context.Context, s State, ops ...consensus.Op) error {
 // retryPause is the pause after a failed call of Follow.
 const retryPause = time.Second
 
-// Follow calls apply at once and after every change in a space, until ctx ends. It repeats a failed
+// Follow calls apply at once and after every change in a space, until ctx ends. It retries a failed
 // call.
 func Follow(ctx context.Context, s State, space string, logger *slog.Logger,
 	apply func(context.Context) error) error {

@@ -6,12 +6,12 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// Use is content that the records of an owner use once more, or once less.
+// Use adds or removes one reference from an owner's records to content.
 type Use struct {
 	Cid  api.Cid
 	Name string // of the pin
 	Less bool
-	// Anew is no further use. It gives the claim this name, and the account that pays now.
+	// Anew adds no reference. It gives the claim this name, and the account that pays now.
 	Anew bool
 	// Uploaded ends the claim of the caller on the content, if that ends within an hour anyway: it
 	// only protected an upload.

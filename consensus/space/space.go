@@ -1,8 +1,8 @@
 // Package space lists all kinds of replicated values. The part of a key before its first slash is
 // the space of the value.
 //
-// A new kind of value is a new line in [All]. Backups, restores, crashes and empty clusters treat
-// it as its line says.
+// A new kind of value is a new line in [All]. Backups, restores, crashes and empty clusters handle
+// it according to that line.
 package space
 
 import "strings"
@@ -13,8 +13,8 @@ type Space struct {
 	// Guards restricts access. Such values are flushed to the disk at once: after a crash a peer needs
 	// them before it has a leader, without which raft cannot replay the log.
 	Guards bool
-	// Usual values exist in every cluster that has been used for a moment. A restore replaces them
-	// without being forced to.
+	// Usual values exist in every cluster that has seen any use. A restore replaces them without being
+	// forced to.
 	Usual bool
 	// Initial values exist in every new cluster, which counts as empty with them.
 	Initial bool

@@ -85,8 +85,8 @@ func Logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: level}))
 }
 
-// VerifyNoLeaks runs the tests of a package and fails if they leave goroutines behind, except those
-// in but.
+// VerifyNoLeaks runs the tests of a package and fails if they leave goroutines behind, except the
+// ones listed in but.
 func VerifyNoLeaks(m *testing.M, but ...goleak.Option) {
 	goleak.VerifyTestMain(m, append(but,
 		// Imported packages start these with the program.

@@ -79,7 +79,7 @@ func (d *Disk) SetDelay(delay time.Duration) {
 	d.delay = delay
 }
 
-// Hang stops all writes of the log until Thaw or Crash. Reads go on.
+// Hang stops all writes of the log until Thaw or Crash. Reads continue.
 func (d *Disk) Hang() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -88,7 +88,7 @@ func (d *Disk) Hang() {
 	}
 }
 
-// Thaw lets the waiting writes of the log go on.
+// Thaw resumes the blocked log writes.
 func (d *Disk) Thaw() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -50,7 +50,7 @@ func (h *Host) Close() error {
 	return nil
 }
 
-// Vanish ends the host without a sign to the others, like the loss of a machine. They notice by a
+// Vanish ends the host without notifying the others, like the loss of a machine. They notice by a
 // timeout, or when the next host of this ID starts.
 func (h *Host) Vanish() {
 	n := h.net

@@ -246,7 +246,7 @@ func (s *Stream) Protocol() protocol.ID { return s.protocol }
 // Conn implements network.Stream.
 func (s *Stream) Conn() network.Conn { return conn{s: s} }
 
-// conn returns the peers of a stream.
+// conn identifies the peers of a stream.
 type conn struct {
 	network.Conn // nil
 	s            *Stream
