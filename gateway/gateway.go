@@ -24,7 +24,7 @@ const (
 	readHeaderTimeout      = 10 * time.Second
 	idleTimeout            = 75 * time.Second
 	defaultShutdownTimeout = 5 * time.Second
-	// lastWord is how long before the end of a shutdown waiting requests are answered.
+	// lastWord is how long before the shutdown deadline waiting requests get a response.
 	lastWord = time.Second
 )
 
@@ -40,8 +40,8 @@ type Options struct {
 	// must resolve the same addresses. nil: there are no such names.
 	Published func(ctx context.Context, address string) (Name, bool)
 
-	// Hosts define what each host name serves, in addition to the node's Gateway.PublicGateways. Names
-	// are in lower case and without ports. See OtherHosts for names with a star.
+	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
+	// Names are in lower case and without ports. See OtherHosts for names with a star.
 	Hosts map[string]Host
 	// RootRedirect is the target of the path /; empty: the node's Gateway.RootRedirect.
 	RootRedirect string
@@ -66,8 +66,8 @@ type Options struct {
 
 	Trust  Trust // proxies whose headers name the client
 	Limits Limits
-	// Removals changes after content was removed from this peer, which the memory for popular files
-	// then forgets. nil: never.
+	// Removals changes after content was removed from this peer, which invalidates the cache of
+	// popular files. nil: never.
 	Removals func() uint64
 	// CacheBytes is the memory for popular files. 0 is a sixteenth of the available memory, a negative
 	// value turns the cache off.
@@ -84,8 +84,8 @@ type Options struct {
 	Domains func(http.Handler) http.Handler
 	// Observe wraps the whole handler. nil: no wrapper.
 	Observe func(http.Handler) http.Handler
-	// Metrics and BoxoMetrics register the gateway's metrics and those of boxo's handler. nil: a
-	// private registry.
+	// Metrics and BoxoMetrics register the gateway's metrics and boxo's, respectively. nil: a private
+	// registry.
 	Metrics, BoxoMetrics prometheus.Registerer
 	Logger               *slog.Logger // nil discards
 }
@@ -101,10 +101,10 @@ type Gateway struct {
 	log     *slog.Logger
 }
 
-// New returns a gateway on the listener l, which it owns from then on. It answers nothing before
-// Serve. Before Open it answers 503 to everything except /healthz. The caller must call Close, also
-// after Serve has returned. New uses only the options Trust, Limits, Observe, ShutdownTimeout and
-// Logger.
+// New returns a gateway on the listener l, which it owns from then on. It serves nothing before
+// Serve. Before Open it returns 503 for everything except /healthz. The caller must call Close,
+// also after Serve has returned. New uses only the options Trust, Limits, Observe, ShutdownTimeout
+// and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	o = o.withDefaults()
 	g := &Gateway{ready: newReadiness(starting), grace: o.ShutdownTimeout, log: o.Logger}
@@ -205,15 +205,15 @@ func (g *Gateway) Addr() net.Addr { return g.server.Addr() }
 // Ready reports whether load balancers may send requests, like /readyz.
 func (g *Gateway) Ready() bool { return g.ready.why() == nil }
 
-// Drain makes /readyz answer 503, so that load balancers use other peers. Everything else is still
+// Drain makes /readyz return 503, so that load balancers use other peers. Everything else is still
 // served. Drain does not block.
 func (g *Gateway) Drain() { g.ready.set(draining) }
 
-// Serve answers requests until ctx ends or Close is called. When ctx ends, it drains and refuses
+// Serve handles requests until ctx ends or Close is called. When ctx ends, it drains and refuses
 // new connections. Requests that run, or still arrive on open connections, get
-// Options.ShutdownTimeout. Shortly before that is over, those that wait for content are told to
-// retry elsewhere. Serve then cuts the rest and returns nil. It may be called once. An error means
-// that the listener failed, or that a handler did not end after its request was cut.
+// Options.ShutdownTimeout. Shortly before that is over, requests still waiting for content are
+// asked to retry elsewhere. Serve then cuts the rest and returns nil. It may be called once. An
+// error means that the listener failed, or that a handler did not end after its request was cut.
 func (g *Gateway) Serve(ctx context.Context) error {
 	g.log.Info("gateway serving", "address", g.Addr().String())
 	defer g.ready.stop()

@@ -25,8 +25,8 @@ func canonical(configured map[string][]string) http.Header {
 }
 
 // headers adds headers to every answer, including refusals and redirects: without CORS headers a
-// web page cannot tell a 429 from a broken network. So it comes before every step that can answer.
-// It answers preflight requests itself, because browsers follow no redirect of those.
+// web page cannot tell a 429 from a broken network. It therefore precedes every step that can
+// respond. It answers preflight requests itself, because browsers do not follow their redirects.
 func headers(configured map[string][]string) step {
 	all := http.Header{"Access-Control-Allow-Origin": {"*"},
 		"Access-Control-Allow-Methods": {"GET, HEAD, OPTIONS"}}

@@ -23,7 +23,7 @@ const (
 	Deserialised Kind = "deserialised"
 	// The same, with each CID and name on its own host below this one.
 	Subdomain Kind = "subdomain"
-	Trustless Kind = "trustless" // only what a client can verify: blocks, CARs and IPNS records
+	Trustless Kind = "trustless" // only verifiable formats: blocks, CARs and IPNS records
 	Website   Kind = "website"   // only the website of the host's own DNSLink
 	None      Kind = "none"      // nothing
 )
@@ -32,7 +32,7 @@ const (
 // with *., which matches one label.
 const OtherHosts = "*"
 
-// Host defines what the gateway serves under one host name.
+// Host defines the content that the gateway serves under one host name.
 type Host struct {
 	Kind    Kind
 	DNSLink bool     // serve the host's own DNSLink too, as a website
@@ -58,15 +58,15 @@ func (h Host) rule() *boxo.PublicGateway {
 	return rule
 }
 
-// hostRules define what each host may serve. Boxo's own table uses the exact text of the Host
-// header, so a wildcard, a port or another case would bypass it.
+// hostRules define the allowed content of each host. Boxo's own table uses the exact text of the
+// Host header, so a wildcard, a port or another case would bypass it.
 type hostRules struct {
 	named       map[string]*boxo.PublicGateway
 	others      bool // hosts without an entry serve content by path
 	deserialise bool // these hosts also serve formats that a client cannot verify
 }
 
-// newHostRules joins the hosts of the node's settings with those of the options, which have
+// newHostRules merges the hosts in the node's settings with the hosts in the options, which have
 // precedence.
 func newHostRules(c *boxo.Config, hosts map[string]Host) hostRules {
 	rules := hostRules{named: c.PublicGateways, others: true, deserialise: c.DeserializedResponses}
@@ -131,7 +131,7 @@ func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {
 }
 
 // onOneHost sets r.Host to the canonical name of the requested host. It removes a final dot,
-// changes capitals and uses the name that a balancer forwards. The labels before a namespace are
+// normalizes case and uses the name that a balancer forwards. The labels before a namespace are
 // content and stay as they are.
 func onOneHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -81,7 +81,7 @@ func (l locator) locate(next http.Handler) http.Handler {
 }
 
 // translation is the response for boxo's translation of a host name. Boxo does not see the query,
-// because it would take the parameter uri of any page for an ipfs:// link.
+// because it would mistake any page's uri parameter for an ipfs:// link.
 type translation struct {
 	http.ResponseWriter
 	query  string

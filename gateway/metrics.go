@@ -16,8 +16,7 @@ type refusals map[limits.Kind]prometheus.Counter
 // count counts one refusal.
 func (r refusals) count(kind limits.Kind) { r[kind].Inc() }
 
-// countRefusals registers the counters of refusals and denials. After a change of options they
-// continue.
+// countRefusals registers the counters of refusals and denials. They survive a change of options.
 func countRefusals(to prometheus.Registerer, denied *policy.Policy) (refusals, error) {
 	byKind := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "underlay_gateway_refusals_total",

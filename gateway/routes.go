@@ -98,7 +98,7 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 	return c, err
 }
 
-// unless passes on the requests that a function has not answered.
+// unless passes on the requests that a function has not handled.
 func unless(answered func(http.ResponseWriter, *http.Request) bool) step {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -122,7 +122,7 @@ func onCleanPath(next http.Handler) http.Handler {
 }
 
 // ownPages serves the built-in pages before host names are translated. The translation knows only
-// content and would answer 404 for / on localhost.
+// content and would return 404 for / on localhost.
 func ownPages(own *pages.Pages, conf boxo.Config, backend boxo.IPFSBackend) step {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -36,7 +36,7 @@ func settings(cfg *config.Config, o Options) boxo.Config {
 func publicGateways(specs map[string]*config.GatewaySpec,
 	deserialized bool) map[string]*boxo.PublicGateway {
 	hosts := map[string]*boxo.PublicGateway{
-		// kubo leaves DeserializedResponses unset here. So "localhost" serves only raw blocks on port 80,
+		// kubo leaves DeserializedResponses unset here, so "localhost" serves only raw blocks on port 80,
 		// although all other ports serve pages. Here all ports follow the general setting.
 		"localhost": {
 			Paths:                 []string{"/ipfs/", "/ipns/", "/p2p/"},

@@ -20,8 +20,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// extraTime bounds each of the two efforts that a listing can do without: reading more entries than
-// it shows, to find the first ones, and reading the entries' own blocks.
+// extraTime bounds each of two optional steps of a listing: reading more entries than it shows, to
+// find the first ones, and reading the entries' own blocks.
 const extraTime = 3 * time.Second
 
 func (v *visit) where(p place) pages.Place {
@@ -112,7 +112,7 @@ func (v *visit) describe(entries []pages.Entry) bool {
 	defer cancel()
 	var reading errgroup.Group
 	reading.SetLimit(atOnce)
-	for _, typed := range []bool{false, true} { // those that may well be directories come first
+	for _, typed := range []bool{false, true} { // likely directories come first
 		for i := range entries {
 			e := &entries[i]
 			if e.Type = typeByName(e.Name); (e.Type != "") != typed ||

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
-// smallAnswer is the length up to which sending an answer never waits for the reader.
+// smallAnswer is the largest response that can be sent without waiting for the reader.
 const smallAnswer = 12 << 10
 
 // serveFile completes the header for a file or symbolic link, sends the answer and caches it.
@@ -114,7 +114,7 @@ func (v *visit) setHeader(of http.Header) http.Header {
 }
 
 // sendPart sends one part of a file. The header waits for the first bytes. If later ones fail, the
-// server cuts the connection, because the announced length is not reached.
+// server cuts the connection, because the declared length is not reached.
 func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
 	begun := false
 	write := func(piece []byte) error {
@@ -205,7 +205,7 @@ func (v *visit) conditions(content http.Header) (done bool, err error) {
 	return false, nil
 }
 
-// modified returns the time of the last change, or zero if it is uncertain. That is so under a
+// modified returns the time of the last change, or zero if it is uncertain. It is uncertain under a
 // name, because a later version may have an older date.
 func (v *visit) modified(content http.Header) (at time.Time) {
 	if date := content.Get("Last-Modified"); date != "" && strings.HasPrefix(v.r.URL.Path, "/ipfs/") {

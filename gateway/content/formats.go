@@ -49,8 +49,8 @@ func (v *visit) data(p place) error {
 // Codecs that package cid has no names for.
 const plainCBOR, plainJSON = 0x51, 0x200
 
-// otherFormat lets boxo's handler make the whole answer. Conditions and ranges are applied here, as
-// for files.
+// otherFormat lets boxo's handler build the whole response. Conditions and ranges are applied here,
+// as for files.
 func (v *visit) otherFormat() error {
 	r := v.r.WithContext(context.WithValue(v.ctx, targetKey{}, v.target))
 	v.query.Del("uri")
@@ -121,7 +121,7 @@ const largestBlock = 4 << 20
 // complete gives a successful answer the same kind of header as a file has.
 func (f *formatted) complete() {
 	v, h := f.v, f.header
-	if tag := h.Get("Etag"); !strings.HasSuffix(tag, `"`) { // that of an IPNS record
+	if tag := h.Get("Etag"); !strings.HasSuffix(tag, `"`) { // an IPNS record's Etag is unquoted
 		h.Set("Etag", `"`+tag+`"`)
 	}
 	if v.aliases != nil {
@@ -138,7 +138,7 @@ func (f *formatted) complete() {
 	}
 }
 
-// Write implements io.Writer. Its error keeps boxo from building an archive that nobody gets.
+// Write implements io.Writer. Its error keeps boxo from building an unused archive.
 func (f *formatted) Write(b []byte) (int, error) {
 	if f.WriteHeader(http.StatusOK); f.body == nil {
 		return 0, http.ErrBodyNotAllowed

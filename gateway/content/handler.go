@@ -1,4 +1,4 @@
-// Package content answers requests for content paths. It serves files, directories and websites
+// Package content handles requests for content paths. It serves files, directories and websites
 // itself, and leaves blocks, CARs, TARs, IPNS records and structured data to boxo's handler.
 //
 // A request resolves its name once, so all parts of an answer are of one version. Every path and
@@ -54,7 +54,7 @@ type Options struct {
 // Name is a name under which people have published content.
 type Name struct {
 	Title     string            // not empty
-	Addresses []string          // its label, key and hosts; a denial of one holds at all
+	Addresses []string          // its label, key and hosts; a denial of one applies to all
 	Files     map[string]string // names of the versions that are single files, by CID
 	Preview   bool              // the address is that of a preview
 }
@@ -138,7 +138,7 @@ func (v *visit) serve() error {
 			return v.send(a, false)
 		}
 	} else if tag := v.r.Header.Get("If-None-Match"); tag != "" && !v.hasSlash() && !v.wantsZIP() {
-		// A file that the client has need not be fetched.
+		// A file that the client has cached need not be fetched.
 		if p, err := v.walk(v.below); err == nil && tag == `"`+p.cid().String()+`"` {
 			_, err = v.conditions(p.header())
 			return err

@@ -12,7 +12,7 @@ import (
 // mostRanges is the maximum number of ranges in a request.
 const mostRanges = 64
 
-// part is a range that a file has.
+// part is a satisfiable range of a file.
 type part struct{ first, length int64 }
 
 // contentRange returns the Content-Range header of the part.
@@ -36,7 +36,7 @@ func (v *visit) ranges(a *hot.Answer) ([]part, bool) {
 	return parseRanges(asked[0], a.Size)
 }
 
-// parseRanges returns the ranges of a header that a file of this size has. ok is false if the
+// parseRanges returns a header's satisfiable ranges for a file of this size. ok is false if the
 // header is invalid, has too many ranges, or asks for more bytes than the whole file.
 func parseRanges(header string, size int64) (parts []part, ok bool) {
 	unit, list, _ := strings.Cut(header, "=")

@@ -21,8 +21,8 @@ func (v *visit) hasRules() bool { return v.isPublished() || v.origin.Own != "" &
 
 func (v *visit) sitePath() string { return "/" + strings.Join(v.below, "/") }
 
-// site serves the path as a part of a website. The first of these answers: a forced rule, the
-// content at the path, a page at its clean address, another rule, 404.html.
+// site serves the path as a part of a website. The first match wins: a forced rule, the content at
+// the path, a page at its clean address, another rule, 404.html.
 func (v *visit) site() error {
 	var rule website.Redirect
 	var to string
@@ -91,7 +91,7 @@ func (v *visit) index(dir place) (place, error) {
 	return v.open(append(slices.Clip(dir.below), "index.html")...)
 }
 
-// show serves content that exists.
+// show serves existing content.
 func (v *visit) show(p place) error {
 	switch {
 	case p.Kind == hot.Other:
@@ -176,7 +176,7 @@ func (v *visit) rule(forced bool) (none website.Redirect, to string, err error) 
 	return none, "", nil
 }
 
-// follow answers as a rule says.
+// follow applies a rule to the response.
 func (v *visit) follow(rule website.Redirect, to string) error {
 	if rule.Status/100 == 3 {
 		if strings.HasPrefix(to, "/") && !strings.HasPrefix(to, "//") {

@@ -19,7 +19,7 @@ import (
 const (
 	forEver  = "public, max-age=29030400, immutable"
 	forAWeek = "public, max-age=604800, stale-while-revalidate=2678400" // listings under a CID
-	// Browsers ask for each file of a published name, so they never join files of two versions.
+	// Browsers revalidate each file of a published name, so they never mix files of two versions.
 	untilChanged = "public, max-age=0, s-maxage=10, must-revalidate"
 	unknownTTL   = time.Minute // for a name without a TTL
 )

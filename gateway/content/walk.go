@@ -34,7 +34,7 @@ type place struct {
 
 func (p place) cid() cid.Cid { return p.roots[len(p.roots)-1] }
 
-// header returns the headers that all answers for the place have.
+// header returns the headers common to all responses for the place.
 func (p place) header() http.Header {
 	roots := make([]string, len(p.roots))
 	for i, id := range p.roots {

@@ -125,14 +125,14 @@ func take(h http.Header) http.Header {
 	return taken
 }
 
-// IsProxy reports whether an address is that of a trusted proxy.
+// IsProxy reports whether an address belongs to a trusted proxy.
 func (o Options) IsProxy(a netip.Addr) bool {
 	return slices.ContainsFunc(o.Proxies, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// origin returns the first hop from the end that is no proxy. The proxy at addr has added the last
-// hop itself; hops before the first foreign one cannot be trusted. At an invalid hop it returns the
-// proxy that added that hop.
+// origin returns the first hop from the end that is not a proxy. The proxy at addr has added the
+// last hop itself; hops before the first foreign one cannot be trusted. At an invalid hop it
+// returns the proxy that added that hop.
 func (l layer) origin(addr netip.Addr, hops []string) netip.Addr {
 	for _, hop := range slices.Backward(hops) {
 		next, ok := parseHop(hop)

@@ -103,8 +103,8 @@ func newStore[K comparable, V any](bytes int64, weigh func(K, V) uint32,
 	})
 }
 
-// Generation returns the current generation. It first empties the cache if that is of another
-// generation, because the content may be denied or removed.
+// Generation returns the current generation. It first empties the cache if the generation has
+// changed, because the content may be denied or removed.
 func (c *Cache) Generation() uint64 {
 	now := c.o.Generation()
 	if c.generation.Load() == now {
@@ -177,7 +177,7 @@ type load struct {
 	err  error
 }
 
-// inTime is Node with the timeout, for answers that no other layer watches.
+// inTime is Node with the timeout, for answers that no other layer times out.
 func (c *Cache) inTime(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
 	if c.o.Timeout > 0 {
 		var cancel context.CancelFunc

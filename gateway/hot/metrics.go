@@ -13,7 +13,7 @@ type figures struct {
 	nodeHits, nodeMisses, evictedNodes       atomic.Uint64
 }
 
-// Show registers the metrics of this cache, in place of those of an earlier one. The label kind
+// Show registers the metrics of this cache, replacing an earlier cache's. The label kind
 // distinguishes answers and nodes.
 func (c *Cache) Show(to prometheus.Registerer) error {
 	counter := func(name, kind, help string, n *atomic.Uint64) prometheus.Collector {

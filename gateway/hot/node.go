@@ -27,8 +27,8 @@ const (
 	Directory
 )
 
-// Node is a decoded block. That of a file has its own content, followed by that of its children. It
-// is immutable.
+// Node is a decoded block. A file node has its own content, followed by its children's. It is
+// immutable.
 type Node struct {
 	Kind    Kind
 	Size    int64 // of all content of a file

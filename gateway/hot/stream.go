@@ -29,7 +29,7 @@ type Part struct {
 }
 
 // Read passes a part of a file to a function, piece by piece, until that fails. The function must
-// not change the pieces. Read needs only the blocks of the part and those above them.
+// not change the pieces. Read needs only the blocks of the part and their ancestors.
 func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 	if data, ok := c.inOneNode(p); ok {
 		return to(data)

@@ -18,14 +18,14 @@ type ClientOptions struct {
 	PathLength int // bytes of the address; required
 	PathDepth  int // parts of the path; required
 
-	LeastPace float64       // bytes a second that a reader must take on average
+	LeastPace float64       // minimum average read rate, in bytes a second
 	Grace     time.Duration // how long a reader may pause; required with LeastPace
 
 	Refused func(Kind) // called for each refusal; nil: no call
 }
 
-// Clients passes requests to next while each client keeps to its limits. It refuses others with
-// 400, 414, or 429 and a time to retry. It disconnects readers below the least pace.
+// Clients passes requests to next while each client stays within its limits. It refuses others with
+// 400, 414, or 429 and a time to retry. It disconnects readers below the minimum rate.
 func Clients(o ClientOptions, next http.Handler) http.Handler {
 	if o.Refused == nil {
 		o.Refused = ignoreRefusal

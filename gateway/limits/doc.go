@@ -5,10 +5,10 @@
 // for a refusal and when to retry.
 //
 // There are two layers. Clients is the outer one. It checks the form of requests, counts them by
-// client, and requires a least pace of readers. Work is directly around the expensive handler,
-// behind any cache. It bounds the number of concurrent requests and their wait for content. When
-// all slots are taken, a stuck request gives way to a new one, first one of the client with the
-// most slots. So requests for content that no peer has cannot block others.
+// client, and requires a minimum read rate. Work directly wraps the expensive handler, behind any
+// cache. It bounds the number of concurrent requests and their wait for content. When all slots are
+// taken, a stuck request gives way to a new one, starting with the client with the most slots.
+// Requests for unavailable content thus cannot block others.
 //
 // Connections without a request are bounded by the server, not here.
 //

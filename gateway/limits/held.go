@@ -8,8 +8,8 @@ import (
 )
 
 // mostHeld bounds the part of a body that is held back. It is more than the server buffers, so an
-// answer that is cut later has its status line. Load balancers consider a peer broken that closes a
-// connection without one.
+// answer that is cut later has its status line. Load balancers consider a peer broken if it closes
+// a connection without one.
 const mostHeld = 8 << 10
 
 // held is a response that holds back its header and the first bytes of its body. Until it begins,
@@ -78,7 +78,7 @@ func (h *held) renewDeadline() {
 	}
 }
 
-// lacks reports whether the handler gave up before the end of the answer.
+// lacks reports whether the handler gave up before the end of the response.
 func (h *held) lacks(method string) bool {
 	if h.begun.Load() {
 		return false

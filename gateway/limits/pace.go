@@ -11,18 +11,18 @@ const (
 	piece = 128 << 10
 	small = 16 << 10 // bytes of an answer that is not paced
 	// deadlineStep is the minimum change of a deadline before it is set again, because that takes a
-	// lock of the system.
+	// system lock.
 	deadlineStep = time.Second
 )
 
-// paced is a response whose reader must keep a least average pace. Time without data to send does
-// not count, and a pause of grace is always allowed. So a download of any length succeeds at any
-// rate above the least one.
+// paced is a response whose reader must keep a minimum average rate. Time without data to send does
+// not count, and a pause of grace is always allowed. A download of any length thus succeeds at any
+// rate above the minimum.
 type paced struct {
 	http.ResponseWriter
 	rate   float64 // bytes a second
 	grace  time.Duration
-	credit time.Duration // extra time, beyond the least pace, that the reader still has
+	credit time.Duration // the reader's remaining slack over the minimum rate
 	until  time.Time     // the current deadline
 }
 
@@ -53,7 +53,7 @@ func isSmall(h http.Header) bool {
 	return err == nil && length <= small
 }
 
-// worth returns the time for n bytes at the least pace.
+// worth returns the time for n bytes at the minimum rate.
 func (p *paced) worth(n int) time.Duration {
 	return time.Duration(float64(n) / p.rate * float64(time.Second))
 }

@@ -44,7 +44,7 @@ func (f *refusal) Error() string { return f.reason }
 // ignoreRefusal ignores refusals.
 func ignoreRefusal(Kind) {}
 
-// tell answers with the refusal. No cache may store the answer.
+// tell sends the refusal. No cache may store the response.
 func (f *refusal) tell(w http.ResponseWriter) {
 	h := w.Header()
 	for _, ofContent := range []string{"Content-Range", "Etag", "X-Ipfs-Roots"} {

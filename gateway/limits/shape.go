@@ -37,13 +37,13 @@ func (s shape) check(r *http.Request) *refusal {
 
 // takeBody bounds the time for the body of a request. It reads and drops the body of a GET or HEAD:
 // some proxies send an empty one with each request, and the server notices that a client has gone
-// only after the end of the body. If that does not come soon, the request is answered all the same,
-// as the last one of its connection.
+// only after the end of the body. If that does not come soon, the request is answered anyway, as
+// the last one on its connection.
 func takeBody(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 {
 		return
 	}
-	conn := http.NewResponseController(w) // without deadlines it is no connection
+	conn := http.NewResponseController(w) // not a connection if it has no deadlines
 	if !reads(r) {
 		_ = conn.SetReadDeadline(time.Now().Add(bodyTimeout))
 		return

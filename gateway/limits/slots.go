@@ -61,7 +61,7 @@ func (s *slot) touch() { s.progress.Store(time.Now().UnixNano()) }
 
 // take takes a slot for a client's request. If all are in use, it ends a stuck request with the
 // given cause. It prefers one of the client with the most slots, if that has more than this client
-// would have. It returns nil if no request is stuck. The caller must return the slot with give.
+// would have. It returns nil if no request is stuck. The caller must release the slot with give.
 func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error) *slot {
 	mine := &slot{client: client, end: end}
 	mine.touch()
@@ -121,8 +121,8 @@ func (s *slots) victim(share int) *slot {
 	return stuck
 }
 
-// longest returns the slot without progress for the longest time, at least since before, among
-// those with the greatest weight. Slots with weight 0 do not count.
+// longest returns the longest-stalled slot among the slots with the greatest weight. It must have
+// stalled since before. Slots with weight 0 do not count.
 func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
 	oldest, heaviest := before.UnixNano(), 0
 	for e := s.taken.Front(); e != nil; e = e.Next() {
@@ -136,7 +136,7 @@ func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
 	return found
 }
 
-// give returns a slot.
+// give releases a slot.
 func (s *slots) give(one *slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

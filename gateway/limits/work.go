@@ -36,7 +36,7 @@ type WorkOptions struct {
 }
 
 // Work passes a bounded number of concurrent requests to next, and ends those that take too long.
-// It answers 429 if all slots are taken, 503 to a request that had to give way, and 504 if no
+// It returns 429 if all slots are taken, 503 to a request that had to give way, and 504 if no
 // content arrives. It cuts a response that has begun, so that no client considers it complete.
 func Work(o WorkOptions, next http.Handler) http.Handler {
 	return newWork(o, patience, next)

@@ -1,4 +1,4 @@
-// Package pages makes the gateway's own pages: the landing page, error pages, listings of
+// Package pages renders the gateway's own pages: the landing page, error pages, listings of
 // directories, previews of structured data, robots.txt and the icon.
 //
 // Every page works without scripts, with a keyboard, on narrow screens, and in dark and light mode.

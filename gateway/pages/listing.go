@@ -68,7 +68,7 @@ func (e Entry) Badge() string {
 	return "FILE"
 }
 
-// List returns the page of a directory. That of a published name is for people who know no CIDs.
+// List returns the page of a directory. Under a published name it assumes no knowledge of CIDs.
 func (p *Pages) List(ctx context.Context, l Listing) ([]byte, error) {
 	data := &listingData{Listing: l, Style: p.style, Heading: l.Title, At: l.Root + "/",
 		Breadcrumbs: assets.Breadcrumbs(l.Path, l.Website)}
@@ -99,8 +99,8 @@ type listingData struct {
 	Last               string // name of the last entry
 }
 
-// Link returns the address of an entry. Tools that copy a site know a directory by its final slash.
-// On the subdomain of a CID, the conformance suite demands a link without one.
+// Link returns the address of an entry. Tools that copy a site recognize a directory by its final
+// slash. On the subdomain of a CID, the conformance suite demands a link without one.
 func (d *listingData) Link(e Entry) string {
 	to := Escape(gopath.Join(d.At, e.Name))
 	if e.Folder && (d.Host == "" || !strings.HasPrefix(d.Path, "/ipfs/")) {
@@ -117,7 +117,7 @@ func (d *listingData) Save(e Entry) link {
 	return link{URL: d.Link(e) + "?download=true", Name: e.Name}
 }
 
-// Pictures returns the pictures that all browsers show, or the other entries with folders first.
+// Pictures returns the pictures that all browsers support, or the other entries with folders first.
 func (d *listingData) Pictures(wanted bool) []Entry {
 	var folders, files []Entry
 	for _, e := range d.Entries {

@@ -34,7 +34,7 @@ type Options struct {
 	Logger *slog.Logger              // for failures of the gateway itself
 }
 
-// Pages makes the pages. Any goroutine may call its methods.
+// Pages renders the pages. Any goroutine may call its methods.
 type Pages struct {
 	Options
 	templates *template.Template

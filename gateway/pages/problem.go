@@ -55,7 +55,7 @@ func (p problem) text() string {
 	return b.String()
 }
 
-// Cause is an error that says more to a visitor than its status. It is no failure of the gateway.
+// Cause is an error with more detail for a visitor than its status. It is not a gateway failure.
 type Cause struct {
 	error
 	status  int

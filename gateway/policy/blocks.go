@@ -62,7 +62,7 @@ func (s allowedStore) GetSize(ctx context.Context, c cid.Cid) (int, error) {
 	return s.Blockstore.GetSize(ctx, c)
 }
 
-// View implements blockstore.Viewer, also for stores that do not.
+// View implements blockstore.Viewer, even for stores that do not.
 func (s allowedStore) View(ctx context.Context, c cid.Cid, f func([]byte) error) error {
 	if err := s.policy.CheckBlock(c); err != nil {
 		return err

@@ -27,7 +27,7 @@ type directory struct {
 	keep    string // directory for copies of the lists; empty: none
 	log     *slog.Logger
 	trouble complaint.Complaint // about the directory itself
-	ignored []string            // names of the files that are no lists, at the last look
+	ignored []string            // names of the files that are not lists, as of the last look
 
 	mu    sync.Mutex // held to change files, and to read it outside of look
 	files []*file    // ordered by name
@@ -224,7 +224,7 @@ func (f *file) readKept() *list {
 	return l
 }
 
-// logList logs a list that has been read from a file or URL, and its faults.
+// logList logs a list read from a file or URL, and its faults.
 func logList(log *slog.Logger, place string, l *list) {
 	log.Info("denylist read", "list", place, "rules", l.size, "faults", l.faults)
 	for _, f := range l.faulty {

@@ -27,8 +27,8 @@ func (h hashes) has(d digest) bool {
 	return found
 }
 
-// digestsOf returns the two hashes under which double hashes know a path below a CID. The older
-// form is the CID in base32, a slash and the path; the newer one has the multihash in base58.
+// digestsOf returns the two double hashes of a path below a CID. The older form is the CID in
+// base32, a slash and the path; the newer one has the multihash in base58.
 func digestsOf(c cid.Cid, below string) []digest {
 	older, newer := base32(c)+"/"+below, c.Hash().B58String()
 	if below != "" {

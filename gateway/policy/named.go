@@ -59,7 +59,7 @@ func parseRule(line []byte) (rule, error) {
 	return r, err
 }
 
-// isSafe reports whether a multihash is that of an empty file or directory. Programs break without
+// isSafe reports whether a multihash belongs to an empty file or directory. Programs break without
 // those.
 func isSafe(sum []byte) bool {
 	for c := range nopfs.SafeCids {

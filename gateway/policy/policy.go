@@ -68,8 +68,8 @@ func Open(o Options) *Policy {
 	return p
 }
 
-// Replace makes Serve use other sources and fetch their lists at once. Until those are read, the
-// previous rules stay in force. Only one goroutine at a time may call it.
+// Replace makes Serve use other sources and fetch their lists at once. Until the lists are read,
+// the previous rules stay in force. Only one goroutine at a time may call it.
 func (p *Policy) Replace(o Options) {
 	select {
 	case <-p.next: // Serve has not read it yet
@@ -182,8 +182,8 @@ func (p *Policy) renew() {
 		next.generation)
 }
 
-// Generation changes whenever other rules come into force. A cache of responses must read it before
-// it requests one and store it with the response. If the generation has changed, the response may
+// Generation changes whenever the active rules change. A cache of responses must read it before it
+// requests one and store it with the response. If the generation has changed, the response may
 // contain denied content and must not be used.
 func (p *Policy) Generation() uint64 { return p.rules.Load().generation }
 

@@ -117,7 +117,7 @@ func (r *reader) rule(line []byte, number, place int) {
 	r.places = append(r.places, number)
 }
 
-// match lets nopfs parse its rules, and reports those that it skipped.
+// match lets nopfs parse its rules, and reports the skipped ones.
 func (r *reader) match() error {
 	if len(r.places) == 0 {
 		return nil

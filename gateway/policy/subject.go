@@ -63,7 +63,7 @@ func newSubject(p path.Path) (s *subject, ok bool) {
 }
 
 // prefixes yields the paths that a rule may name: the path itself and its root, and if deep is set
-// also all between them.
+// all paths between them.
 func (s *subject) prefixes(deep bool) iter.Seq[path.Path] {
 	return func(yield func(path.Path) bool) {
 		for n := len(s.below); n >= 0; n-- {
