@@ -1,5 +1,5 @@
 // Package ahead lets the peers that will hold an upload fetch its blocks while it is still running.
-// It sends them a small root without a request, while the pin is committed.
+// It pushes a small root to them while the pin is committed.
 //
 // Promise: an upload never waits for another peer, and pins nothing before its end. The blocks of a
 // cancelled upload belong to no pin, so every peer removes them when it needs their space.
@@ -35,5 +35,5 @@ type Options struct {
 // Ahead is one peer's part in spreading uploads. Its methods may be called from any goroutine.
 type Ahead struct{ Options }
 
-// New makes the Ahead of a peer.
+// New returns a peer's Ahead.
 func New(o Options) *Ahead { return &Ahead{o} }

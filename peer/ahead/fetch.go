@@ -20,7 +20,7 @@ const (
 	maxList = 1 << 20
 )
 
-// ServeHTTP fetches the blocks that a member announces, and answers when no more of them come.
+// ServeHTTP fetches the blocks that a member announces, and responds when no more arrive.
 func (a *Ahead) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	cids, err := readList(http.MaxBytesReader(w, r.Body, maxList))
 	if err != nil {

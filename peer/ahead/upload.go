@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// large is how many bytes an upload stores before others are announced. Smaller ones end too soon.
+	// large is how many bytes an upload stores before announcements begin. Smaller ones end too soon.
 	large = 8 << 20
 	// backlog bounds the lists of blocks that wait for one peer. Further ones are dropped.
 	backlog = 1024
@@ -111,7 +111,7 @@ func (u *upload) note(fresh []blocks.Block) {
 	}
 }
 
-// start runs f beside the upload, which goes on if f fails.
+// start runs f alongside the upload, which continues if f fails.
 func (u *upload) start(f func() error) {
 	u.running.Go(func() { _ = request.Run(u.ctx, f) })
 }
@@ -134,7 +134,7 @@ func (u *upload) choose() error {
 	return nil
 }
 
-// announce sends lists to one peer, each when it has fetched the one before.
+// announce sends lists to one peer, each after it has fetched the previous one.
 func (u *upload) announce(id peer.ID, lists <-chan []byte) error {
 	for {
 		select {

@@ -76,7 +76,7 @@ func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry
 	return all[:min(len(all), q.Limit)], nil
 }
 
-// pins returns enough changes of pins for a query. It leaves out those of the cluster itself.
+// pins returns enough changes of pins for a query. It omits the cluster's own changes.
 func (l *Log) pins(ctx context.Context, q wire.AuditQuery,
 	after consensus.Position) (found []wire.AuditEntry, err error) {
 	add := func(e consensus.Event) bool {
@@ -105,7 +105,7 @@ func (l *Log) pins(ctx context.Context, q wire.AuditQuery,
 func entryOf(e consensus.Event) wire.AuditEntry {
 	what := "pin "
 	own, _ := consensus.Owner{Name: e.By, Confined: true, Apart: true}.Event(e)
-	if own.Kind == consensus.OpUnpin { // also if others keep the pin
+	if own.Kind == consensus.OpUnpin { // even if others keep the pin
 		what = "unpin "
 	}
 	s := consensus.DecodeSource(e.Source)

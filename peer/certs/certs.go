@@ -39,7 +39,7 @@ const (
 	// firstVisit is how long a handshake waits for a new certificate. The server ends it after 10 s.
 	firstVisit = 9 * time.Second
 	look       = 100 * time.Millisecond
-	// challengeProtocol is that of the TLS-ALPN challenge (RFC 8737).
+	// challengeProtocol is the protocol name of the TLS-ALPN challenge (RFC 8737).
 	challengeProtocol = "acme-tls/1"
 )
 
@@ -47,7 +47,7 @@ const (
 type Settings struct {
 	Directory   string         // URL of the ACME server; required
 	Email       string         // may be empty
-	Roots       *x509.CertPool // for connections to the ACME server; nil: those of the system
+	Roots       *x509.CertPool // for connections to the ACME server; nil: the system's
 	HTTP, HTTPS string         // host:port
 }
 
@@ -61,7 +61,7 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// record is the certificate of a host, or the wish for one.
+// record is the certificate of a host, or a request for one.
 type record struct {
 	PEM      string    `json:"pem,omitempty"` // the chain and the key
 	End      time.Time `json:"end,omitzero"`
@@ -90,7 +90,7 @@ type Certs struct {
 	orders   sync.WaitGroup
 }
 
-// Open returns the certificates. It connects to nobody. The caller runs Duties, and calls Close
+// Open returns the certificates. It makes no connections. The caller runs Duties, and calls Close
 // after they have ended.
 func Open(o Options) *Certs {
 	c := &Certs{o: o, ordering: make(map[string]bool), hosts: records.Table[record]{State: o.State,

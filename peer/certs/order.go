@@ -33,7 +33,7 @@ const (
 	maxFailures = 5
 )
 
-// Duties returns the leader's work: one duty reacts to new wishes, the other to time.
+// Duties returns the leader's work: one duty reacts to new requests, the other to time.
 func (c *Certs) Duties() []duty.Duty {
 	return []duty.Duty{
 		{Name: "order certificates", Every: look, Space: space.Cert, Do: c.orderDue},

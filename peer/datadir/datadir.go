@@ -1,8 +1,8 @@
 // Package datadir has the files of a peer: its identity, the cluster's secret, and the directories
 // of its other parts.
 //
-// Promise: one process uses a data directory at a time. A crash at any moment leaves an identity
-// that can go on. Nothing deletes damaged consensus data.
+// Promise: one process uses a data directory at a time. A crash at any moment leaves a usable
+// identity. Nothing deletes damaged consensus data.
 //
 // Start reading at [Open]; setaside.go gives a peer a new identity.
 package datadir
@@ -38,7 +38,7 @@ type Dir struct {
 	lock *flock.Flock
 }
 
-// Open locks a data directory, and makes it if there is none. Close must be called.
+// Open locks a data directory, and creates it if needed. Close must be called.
 func Open(root string) (*Dir, error) {
 	if err := os.MkdirAll(root, 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory %s: %w", root, err)
@@ -129,7 +129,7 @@ func writeIdentity(file string, ident *clusterconfig.Identity) error {
 var errNoSecret = errors.New("cluster.peers names other peers, but cluster.secret is empty; give " +
 	"all of them the same secret")
 
-// Secret returns the configured cluster secret, or the one of an earlier start. A peer that is
+// Secret returns the configured cluster secret, or the one from an earlier start. A peer that is
 // alone makes a new one if there is none.
 func (d *Dir) Secret(configured []byte,
 	alone bool) (secret []byte, generated bool, err error) {

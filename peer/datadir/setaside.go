@@ -26,13 +26,13 @@ const (
 	leftMark = ".left-"
 )
 
-// MarkForeign marks the consensus data as that of another history than the cluster's. The next start
-// replaces this peer by a new member.
+// MarkForeign marks the consensus data as having diverged from the cluster's history. The next
+// start replaces this peer by a new member.
 func (d *Dir) MarkForeign(reason error) error {
 	return privatefile.Write(d.copied(), []byte(reason.Error()))
 }
 
-// MarkOriginal ends the mark of MarkForeign or of a copy.
+// MarkOriginal clears the mark of MarkForeign or of a copy.
 func (d *Dir) MarkOriginal() error { return os.RemoveAll(d.copied()) }
 
 // copied is a file that marks the consensus data as a copy, for example on a volume from a

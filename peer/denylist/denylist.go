@@ -16,10 +16,10 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Places of the rules among the replicated values, followed by the ID of a rule.
+// Key prefixes of the rules among the replicated values. The rule's ID follows.
 const (
 	rulePlace  = space.Deny + "/rule/"
-	purgePlace = space.Deny + "/purge/" // marks a rule whose purge is open
+	purgePlace = space.Deny + "/purge/" // marks a rule whose purge is pending
 )
 
 // maxRules bounds the list, because it is read as a whole.
@@ -39,7 +39,7 @@ type Options struct {
 type Denylist struct {
 	o     Options
 	rules records.Table[wire.DenyRule]
-	open  records.Table[wire.DenyRule] // rules whose purge is open
+	open  records.Table[wire.DenyRule] // rules whose purge is pending
 	mu    sync.Mutex                   // held while rules are read and applied
 }
 
@@ -63,7 +63,7 @@ func (d *Denylist) Serve(ctx context.Context) error {
 	})
 }
 
-// apply puts the acknowledged rules into force, or those that this peer knows if ctx is stale.
+// apply puts the acknowledged rules into force, or this peer's cached ones if ctx is stale.
 func (d *Denylist) apply(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -78,7 +78,7 @@ func (d *Denylist) apply(ctx context.Context) error {
 }
 
 // List returns all acknowledged rules, oldest first. It leaves out unreadable ones, which a later
-// program has made.
+// release has written.
 func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
 	found, faults, err := d.rules.All(ctx)
 	if err != nil {
@@ -95,8 +95,8 @@ func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
 	return rules, nil
 }
 
-// Add denies content. The rule is in force on this peer when Add returns, and on another peer when
-// that has applied it. It replaces a rule for the same content. The errors are ErrInvalid,
+// Add denies content. The rule is in force on this peer when Add returns, and on another peer once
+// that peer has applied it. It replaces a rule for the same content. The errors are ErrInvalid,
 // ErrFull and those of consensus.Transact.
 func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, error) {
 	r, err := check(r)

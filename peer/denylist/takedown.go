@@ -11,8 +11,8 @@ import (
 // takenDown is the reason of the rules that published names make and remove.
 const takenDown = "taken down with a published name"
 
-// TakeDown returns the operations that deny a version of a name. There are none if it is denied
-// already, or cannot be, like the empty folder.
+// TakeDown returns the operations that deny a version of a name. There are none if it is already
+// denied, or cannot be, like the empty folder.
 func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]consensus.Op, error) {
 	r.Reason = takenDown
 	r, err := check(r)
@@ -25,7 +25,7 @@ func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]consensu
 	return adding(ctx, s, r)
 }
 
-// BringBack returns the operations that undo TakeDown. A rule of an administrator's own stays.
+// BringBack returns the operations that undo TakeDown. An administrator's own rule stays.
 func BringBack(ctx context.Context, s records.State, rule string) ([]consensus.Op, error) {
 	rules := tableAt(s, rulePlace)
 	old, err := rules.Get(ctx, idOf(rule))

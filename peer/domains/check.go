@@ -31,8 +31,8 @@ type check struct {
 	want   route  // of the gateway
 }
 
-// Check finds out whether visitors of a host reach the name with an IPNS name. If only the
-// certificate is missing, it orders that.
+// Check checks whether visitors of a host reach the name with an IPNS name. If only the certificate
+// is missing, it orders one.
 func (d *Domains) Check(ctx context.Context, host, name string) wire.Domain {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
@@ -117,7 +117,7 @@ func (c *check) isRight(r route) bool {
 		len(r.addrs) > 0 && len(c.strangers(r)) == 0
 }
 
-// checkGateway checks that the gateway answers behind a right record.
+// checkGateway checks that the gateway answers behind a correct record.
 func (c *check) checkGateway(ctx context.Context, seen route) {
 	host := c.result.Host
 	c.say(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
@@ -138,7 +138,7 @@ func (c *check) checkGateway(ctx context.Context, seen route) {
 	}
 }
 
-// checkDetour checks a host that leads elsewhere. That is fine for a CDN which asks the gateway.
+// checkDetour checks a host that leads elsewhere. That is fine for a CDN in front of the gateway.
 func (c *check) checkDetour(ctx context.Context, seen route) {
 	host, others := c.result.Host, c.strangers(seen)
 	wrong := func(kind string, to any) {
@@ -173,7 +173,7 @@ type answer struct {
 	ours, proxy, badCertificate bool
 }
 
-// probeOrigin returns where a probe goes. The gateway's own HTTPS cannot work before it succeeds.
+// probeOrigin returns the origin to probe. The gateway's own HTTPS cannot work before it succeeds.
 func (c *check) probeOrigin() string {
 	if c.o.Certs != nil {
 		return origin("http", c.result.Host, c.o.HTTPPort)

@@ -50,7 +50,7 @@ func (d *Domains) ask(ctx context.Context, server, name string, kind uint16) ([]
 	return nil, fmt.Errorf("look up %s: %w", name, failure)
 }
 
-// isReserved reports whether nobody can register a name (RFC 2606).
+// isReserved reports whether a name cannot be registered (RFC 2606).
 func isReserved(name string) bool {
 	return slices.ContainsFunc([]string{"test", "example", "invalid", "localhost", "example.com",
 		"example.net", "example.org"}, func(domain string) bool { return within(name, domain) })
@@ -115,7 +115,7 @@ func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string)
 	for _, zone := range upwards(host) {
 		records, _ := d.ask(ctx, "", zone, dns.TypeNS) // the check reports a failing resolver
 		for _, ns := range only[*dns.NS](records) {
-			if plain(ns.Hdr.Name) == zone { // not that of an alias
+			if plain(ns.Hdr.Name) == zone { // not an alias's zone
 				return zone, plain(ns.Ns)
 			}
 		}

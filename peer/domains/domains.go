@@ -31,12 +31,12 @@ type Settings struct {
 	// Hosts returns its further host names, which may begin with "*."; nil: there are none.
 	Hosts    func() []string
 	Sites    string // domain whose subdomains are labels; empty: there is none
-	Resolver string // host:port; empty: that of the system
+	Resolver string // host:port; empty: the system's
 	// HTTPPort and HTTPSPort are the ports that visitors use, if the gateway itself serves HTTPS.
 	HTTPPort, HTTPSPort string
 }
 
-// Certificates are those of a gateway that serves HTTPS, see certs.Certs.
+// Certificates are the certificates of an HTTPS gateway, see certs.Certs.
 type Certificates interface {
 	Has(ctx context.Context, host string) bool
 	Order(ctx context.Context, host string) error
@@ -47,7 +47,7 @@ type Certificates interface {
 type Options struct {
 	Settings
 	NameAt func(ctx context.Context, host string) (wire.Name, bool)
-	Certs  Certificates // nil: a balancer ends TLS, or nobody
+	Certs  Certificates // nil: a balancer terminates TLS, or there is none
 	Dials  reach.Rule
 }
 
@@ -112,7 +112,7 @@ func (d *Domains) own() []string {
 	return append(d.o.Hosts(), d.gateway.Hostname())
 }
 
-// Serves reports whether a domain is one of the gateway, of a name, or the twin of an own domain.
+// Serves reports whether a domain belongs to the gateway or a name, or is an own domain's twin.
 func (d *Domains) Serves(ctx context.Context, host string) bool {
 	if valid, ok := label.Host(host); !ok || valid != host {
 		return false

@@ -36,11 +36,11 @@ const stepLimit = 20 * time.Second
 
 type badTarget struct{ error }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (badTarget) HTTPStatus() int { return http.StatusBadRequest }
 
-// Check looks for a CID or name with a new node, which knows only some public nodes. That runs on
-// this machine, so it may pass a firewall that stops others.
+// Check looks for a CID or name with a new node, which knows only some public nodes. That node runs
+// on this machine, so it may pass a firewall that stops others.
 func (f *Found) Check(ctx context.Context, target string) (wire.Check, error) {
 	p, err := f.pathOf(ctx, target)
 	if err != nil {
@@ -101,7 +101,7 @@ type stranger struct {
 	dht       *dht.IpfsDHT
 	target    path.Path
 	root      cid.Cid
-	providers []peer.AddrInfo // those that are members
+	providers []peer.AddrInfo // the ones that are members
 }
 
 func (s *stranger) search(ctx context.Context) (c wire.Check) {

@@ -1,8 +1,8 @@
 // Package found shows whether the public network finds the cluster's content.
 //
-// Promise: the time of an announcement is that of a record which has left for a public node. Pins
-// that kubo's provider has missed are announced again. Not promised: that the receivers keep a
-// record. Check tests that.
+// Promise: the time of an announcement is when a record was sent to a public node. Pins that kubo's
+// provider has missed are announced again. Not promised: that the receivers keep a record. Check
+// tests that.
 //
 // Start reading at found.go; check.go is the stranger.
 package found
@@ -89,8 +89,8 @@ func (f *Found) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcem
 	return all, err
 }
 
-// announcement returns this member's last announcement of a pin, or nil if there is none and that
-// is not its task.
+// announcement returns this member's last announcement of a pin, or nil if there is none and
+// announcing it is not this member's task.
 func (f *Found) announcement(ctx context.Context, pin aboutPin) (*wire.Announcement, error) {
 	c := pin.Cid.Cid
 	at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
@@ -123,7 +123,7 @@ func (f *Found) Serve(ctx context.Context) error {
 	return nil
 }
 
-// review announces the late pins again, and returns them. They include pins of a burst, and those
+// review announces the late pins again, and returns them. They include pins of a burst, and pins
 // that a removed member used to announce.
 func (f *Found) review(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
 	late, overdue := cid.NewSet(), int64(0)

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Cell keeps one value that all peers can read, also peers that do not reach each other. Its
+// Cell keeps one value that all peers can read, even peers that do not reach each other. Its
 // methods may block until ctx ends.
 type Cell interface {
 	// Read returns the value, or an empty string if there is none.
 	Read(ctx context.Context) (string, error)
-	// Create stores the value if there is none. An existing value is no error.
+	// Create stores the value if there is none. An existing value is not an error.
 	Create(ctx context.Context, value string) error
 }
 

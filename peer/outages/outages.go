@@ -35,7 +35,7 @@ type Log struct {
 
 	mu     sync.Mutex
 	all    []wire.Outage        // oldest first
-	since  map[string]time.Time // start of each absence that is no outage yet
+	since  map[string]time.Time // start of each absence that is not an outage yet
 	beaten time.Time
 	stale  bool // the file lacks changes
 }

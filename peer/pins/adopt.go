@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// ErrPinned reports a pin that its owner has already.
+// ErrPinned reports a pin that its owner already has.
 var ErrPinned = errors.New("pinned already")
 
 // Adopt commits pins of different CIDs in one step, with their dates. Their allocations are the

@@ -12,9 +12,9 @@ import (
 )
 
 // ChangePins makes many changes, in one log entry as far as possible, and returns their errors in
-// the same order. The result is that of API.Pin and API.Unpin one by one. Only the CID and the
-// options of a pin count. Changes of the same CID take effect one after the other. ChangePins does
-// not wait for blocks.
+// the same order. The effect is the same as calling API.Pin and API.Unpin one by one. Only the CID
+// and the options of a pin count. Changes of the same CID take effect one after the other.
+// ChangePins does not wait for blocks.
 func (p *Pinset) ChangePins(ctx context.Context, changes []consensus.Op) []error {
 	results := make([]error, len(changes))
 	ops := make([]consensus.Op, 0, len(changes))

@@ -30,11 +30,11 @@ func (e notYours) Error() string {
 		e.cid)
 }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (notYours) HTTPStatus() int { return http.StatusForbidden }
 
-// Claim adds a claim to an entry: that of the owner of ctx, or of one of its requests. It chooses
-// the values that the request leaves open, and refuses impossible ones.
+// Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
+// values that the request omits, and refuses impossible ones.
 func (p *Pinset) Claim(ctx context.Context, e consensus.Entry, owner string,
 	wanted api.Pin) (consensus.Entry, error) {
 	return p.claim(ctx, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
@@ -76,8 +76,8 @@ func (p *Pinset) claim(ctx context.Context, e consensus.Entry, made consensus.Cl
 
 // added returns the pin of an add. If the caller has pinned the content before, the pin keeps
 // options that the add does not name. It never gets an earlier end or fewer holders than were
-// promised. held is the pin as all owners see it, if this one may. An add in the console does not
-// take its name from it.
+// promised. held is the pin as all owners see it, if this owner may see it. An add in the console
+// keeps held's name.
 func (p *Pinset) added(ctx context.Context, pin, before, held api.Pin) api.Pin {
 	if !adding.Of(ctx) {
 		return pin
@@ -114,7 +114,7 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 // inUse refuses to unpin content that a published name or a bucket keeps.
 type inUse struct{ error }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (inUse) HTTPStatus() int { return http.StatusConflict }
 
 // isVersion reports whether a claim belongs to a published name. It ends only with the version.
@@ -133,8 +133,8 @@ func (p *Pinset) isObject(ctx context.Context, c consensus.Claim) bool {
 }
 
 // release removes the claim of the owner of ctx from an entry. An owner without one removes all
-// claims that it may change, except those of names and buckets. The error is state.ErrNotFound when
-// there is no pin.
+// claims that it may change, except the claims of names and buckets. The error is state.ErrNotFound
+// when there is no pin.
 func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {

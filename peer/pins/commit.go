@@ -14,13 +14,13 @@ import (
 // badPin is an error in a request for a pin.
 type badPin struct{ error }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (badPin) HTTPStatus() int { return http.StatusBadRequest }
 
 // tooFewPeers reports a pin for which too few of the cluster's peers are connected.
 type tooFewPeers struct{ error }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (tooFewPeers) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 func (e tooFewPeers) Unwrap() error { return e.error }
@@ -33,7 +33,7 @@ type pinned struct {
 
 // commitClaim commits the pin that decide returns for the current claim of the owner of ctx, which
 // is undefined if there is none. The log entry contains the replication factors, the holders and
-// the time, so all peers have the same.
+// the time, so all peers agree on them.
 //
 // The commit is compare-and-swap on the pin's revision. After a conflict commitClaim decides again,
 // so no concurrent change is lost.

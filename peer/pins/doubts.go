@@ -59,7 +59,7 @@ func (p *Pinset) settleDoubts(ctx context.Context) error {
 	}
 }
 
-// lookAtDoubts resolves the doubts from before a time, as far as possible.
+// lookAtDoubts resolves the doubts older than a time, as far as possible.
 func (p *Pinset) lookAtDoubts(ctx context.Context, before time.Time) {
 	due := p.doubts.due(before)
 	if len(due) == 0 {
@@ -106,7 +106,7 @@ func (p *Pinset) heldByOthers(ctx context.Context, pin api.Pin) bool {
 	return false
 }
 
-// due removes and returns the doubts from before a time.
+// due removes and returns the doubts older than a time.
 func (d *doubts) due(before time.Time) []doubt {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -17,13 +17,13 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Use is content that its owner uses once more, or once less.
+// Use adds or removes one reference from an owner to content.
 type Use = records.Use
 
-// Exchange commits the operations that decide returns, together with the claims of an owner on the
-// content that it uses more or less: all or none. The owner has one claim on a CID, however often
-// it uses that. gained is the content that it may use more; Exchange fetches and pins it on this
-// peer first.
+// Exchange commits the operations that decide returns, together with an owner's claims on the
+// content whose use count changes: all or none. The owner has one claim on a CID, whatever the
+// count. gained is the content whose count may rise; Exchange fetches and pins it on this peer
+// first.
 //
 // decide may be called several times, as in consensus.Transact, whose errors Exchange returns. The
 // caller holds the node's pin lock during Exchange, and not during await, which waits for the
@@ -80,7 +80,7 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 }
 
 // awaitAll returns the function that waits for the holders of content that is here. That includes
-// content with an unchanged claim, because the request may repeat one whose wait has failed.
+// content with an unchanged claim, because the request may retry one whose wait has failed.
 func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
@@ -102,7 +102,7 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 	}
 }
 
-// claimUses returns the changed pins of the content that an owner uses more or less.
+// claimUses returns the changed pins of the content whose use count changes for an owner.
 func (p *Pinset) claimUses(ctx context.Context, owner string,
 	uses []Use) (changed []consensus.Entry, err error) {
 	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
@@ -122,7 +122,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		}
 		names[u.Cid], uploaded[u.Cid] = u.Name, u.Uploaded
 	}
-	slices.SortStableFunc(order, func(a, b api.Cid) int { // less first, so that its bytes are free
+	slices.SortStableFunc(order, func(a, b api.Cid) int { // decrements first, to free their bytes
 		return cmp.Compare(more[a], more[b])
 	})
 	for _, c := range order {
@@ -154,7 +154,7 @@ func temporary(owner string, now time.Time) func(consensus.Claim) bool {
 	}
 }
 
-// useMore returns an entry whose owner uses the content so many times more.
+// useMore returns an entry with its owner's use count raised by the given number.
 func (p *Pinset) useMore(ctx context.Context, entry consensus.Entry, owner, name string,
 	more int) (consensus.Entry, error) {
 	pin := entry.Of(owner)

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// handOverPage is the number of pins that are read together, and at most change in one entry.
+// handOverPage is the number of pins read together, and the most that one entry changes.
 const handOverPage = 64
 
 // HandOver gives all claims of an account to another one, and returns the number of their pins.

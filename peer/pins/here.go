@@ -57,7 +57,7 @@ func (p Here) Pin(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 }
 
 // pinHere pins on this peer's node, which has all blocks, and commits the pin that decide returns
-// for the existing one. The locks and await are those of Pin.
+// for the existing one. The locks and await are as in Pin.
 func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old api.Pin) (api.Pin,
 	error)) (await func(context.Context) error, err error) {
 	// The lock keeps the local pin until this peer has applied the commit.
@@ -82,7 +82,7 @@ func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old ap
 // blocks every add.
 const lockedPatience = 250 * time.Millisecond
 
-// fetchMissing fetches the missing blocks of a pin. The pin lock and pause are those of Pin.
+// fetchMissing fetches the missing blocks of a pin. The pin lock and pause are as in Pin.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 	pause func(context.Context) (resume func())) error {
 	defer p.o.Node.HoldPart(pin.Cid.Cid)()
@@ -133,7 +133,7 @@ func (p Here) Unpin(ctx context.Context, c cid.Cid) error {
 
 // Update pins to with all options of from. If unpin is set, it also unpins from, in the same step.
 // The error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict
-// when one of the pins has changed meanwhile. The locks, pause and await are those of Pin.
+// when one of the pins has changed meanwhile. The locks, pause and await are as in Pin.
 func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
 	old, err := p.entryNow(ctx, api.NewCid(from))

@@ -1,12 +1,11 @@
-// Package pins changes the pins of the cluster: who claims a pin, which members hold it, how long
-// and at the cost of whose quota.
+// Package pins changes the pins of the cluster: their claims, holders, expiry and quota charges.
 //
 // Promise: writes are compare-and-swap on the pin's revision, so no concurrent change is lost. The
-// log entry contains the holders and the times, so all members have the same. The blocks of a pin
+// log entry contains the holders and the times, so all members agree on them. The blocks of a pin
 // stay on this peer until its outcome is known.
 //
-// Not promised: members that follow the pinset. Package reconcile makes them, and package placement
-// moves pins to other holders.
+// Not promised: that members follow the pinset. Package reconcile ensures that, and package
+// placement moves pins to other holders.
 //
 // Start reading at commitClaim in commit.go; claim.go has the rules. here.go serves kubo's
 // commands.
@@ -44,10 +43,10 @@ type Options struct {
 	Holdings   *holdings.Holdings
 
 	Candidates func(context.Context) []placement.Candidate // connected members with room
-	Alive      func(context.Context) []peer.ID             // members that were heard of recently
+	Alive      func(context.Context) []peer.ID             // members seen recently
 	Now        func() time.Time                            // by the clocks of all members
 
-	ReplicationMin, ReplicationMax int        // of pins that do not say; -1: every member
+	ReplicationMin, ReplicationMax int        // the default for pins; -1: every member
 	AckReplicas                    func() int // number of holders of an acknowledged pin
 	Logger                         *slog.Logger
 }
@@ -70,7 +69,7 @@ func (p *Pinset) Serve(ctx context.Context) error {
 	return g.Wait()
 }
 
-// State returns the pinset as the owner of ctx may see it. It has everything that was acknowledged
+// State returns the pinset as the owner of ctx may see it. It includes every change acknowledged
 // before the call on any peer.
 func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 	return p.o.Consensus.Shown(ctx)
@@ -86,8 +85,8 @@ func (p *Pinset) Pins(ctx context.Context, out chan<- api.Pin) error {
 	return pins.List(ctx, out)
 }
 
-// ScanPins calls f with the pins that a query selects, see consensus.Pins. The state has everything
-// that was acknowledged before the call.
+// ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
+// change acknowledged before the call.
 func (p *Pinset) ScanPins(ctx context.Context, q consensus.Query,
 	f func(api.Pin) error) (next string, err error) {
 	pins, err := p.o.Consensus.Shown(ctx)
@@ -134,8 +133,8 @@ func (p *Pinset) shown(ctx context.Context, e consensus.Entry) api.Pin {
 	return who.Mask(e).As(who.Name, p.o.Now())
 }
 
-// entryNow returns a pin with its claims. It has everything that was acknowledged before. The error
-// is state.ErrNotFound when there is none.
+// entryNow returns a pin with its claims. It includes every acknowledged change. The error is
+// state.ErrNotFound when there is none.
 func (p *Pinset) entryNow(ctx context.Context, c api.Cid) (consensus.Entry, error) {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// sizeRound is the least interval between two rounds that measure pins.
+	// sizeRound is the minimum interval between two rounds that measure pins.
 	sizeRound = time.Second
 	// sizeShare is the pause after a round, as a multiple of its duration.
 	sizeShare = 10
@@ -34,7 +34,7 @@ func (p *Pinset) exceeds(ctx context.Context, bytes uint64) error {
 }
 
 // settleSizes measures pins that count for an account but were committed with an unknown size,
-// until ctx ends. The next round repeats failed measurements.
+// until ctx ends. The next round retries failed measurements.
 func (p *Pinset) settleSizes(ctx context.Context) error {
 	for {
 		began := time.Now()
@@ -72,7 +72,7 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 }
 
 // sizes returns the operations that set the sizes of pins. It measures the pins for which this peer
-// is responsible. It also reports running fetches that are too large already.
+// is responsible. It also reports running fetches that are already too large.
 func (p *Pinset) sizes(ctx context.Context, cids []api.Cid) (ops []consensus.Op, err error) {
 	fetching := make(map[cid.Cid]uint64) // bytes so far, of pins that are not held yet
 	err = p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
@@ -127,7 +127,7 @@ func (p *Pinset) allowance(ctx context.Context, c api.Cid) (uint64, error) {
 }
 
 // speaksFor reports whether this peer should measure a pin that it holds. That is the leader, or
-// every holder if the leader is none. Several measurements do no harm.
+// every holder if the leader is not a holder. Several measurements do no harm.
 func (p *Pinset) speaksFor(pin api.Pin) bool {
 	leader := p.o.Consensus.Status().Leader
 	return leader == p.o.ID || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)

@@ -184,7 +184,7 @@ func (p *Pinset) pinAgain(ctx context.Context, value consensus.Value) error {
 func (p *Pinset) claimAgain(ctx context.Context, c api.Cid, claim consensus.Claim) error {
 	if who := consensus.OwnerOf(ctx); consensus.AccountOf(claim) == who.Name {
 		claim.Account = who.ClaimOf(claim.Owner).Account
-	} else { // it must not count for who
+	} else { // it must not count for the caller
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
 	for {

@@ -15,8 +15,8 @@ import (
 // savedPage is the number of pins that are read together for a backup.
 const savedPage = 512
 
-// EachSaved calls f with all pins and their owners, ordered by the bytes of their CIDs. It has
-// everything that was acknowledged before the call.
+// EachSaved calls f with all pins and their owners, ordered by the bytes of their CIDs. It includes
+// every change acknowledged before the call.
 func (p *Pinset) EachSaved(ctx context.Context, f func(backup.Pin) error) error {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {
@@ -58,9 +58,9 @@ func saved(e consensus.Entry, counted []consensus.Counted) backup.Pin {
 	return s
 }
 
-// CommitPins commits pins as a backup has them, and removes others, in one log entry. Pins without
-// owners belong to the cluster, next to the claims of others. Removing a missing pin is no error.
-// Pins that no member holds get new holders. CommitPins does not wait for blocks.
+// CommitPins commits pins as stored in a backup, and removes others, in one log entry. Pins without
+// owners belong to the cluster, next to the claims of others. Removing a missing pin is not an
+// error. Pins that no member holds get new holders. CommitPins does not wait for blocks.
 func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
 	who := consensus.OwnerOf(ctx)
 	who.MaxPins, who.MaxBytes = 0, 0 // they do not count for the caller
@@ -125,8 +125,8 @@ func (p *Pinset) restored(ctx context.Context, pin backup.Pin,
 	return entry.Counting(counted), nil
 }
 
-// holdersOf returns the holders of a restored pin: those of the backup, or new ones if some of them
-// are not members. An expired pin keeps its own.
+// holdersOf returns the holders of a restored pin: the backup's, or new ones if some of them are
+// not members. An expired pin keeps its own.
 func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry consensus.Entry,
 	members []peer.ID) ([]peer.ID, error) {
 	stranger := func(id peer.ID) bool { return !slices.Contains(members, id) }

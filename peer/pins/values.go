@@ -39,7 +39,7 @@ func (p *Pinset) EachValue(ctx context.Context, f func(key string, data []byte) 
 // endOfKeys is greater than every key, because keys are UTF-8.
 const endOfKeys = "\xff"
 
-// CommitValues sets and deletes values in one log entry. Deleting a missing value is no error.
+// CommitValues sets and deletes values in one log entry. Deleting a missing value is not an error.
 func (p *Pinset) CommitValues(ctx context.Context, set map[string][]byte, remove []string) error {
 	ops := make([]consensus.Op, 0, len(set)+len(remove))
 	for key, data := range set {

@@ -86,9 +86,9 @@ func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {
 	})
 }
 
-// Rehold gives pins other holders in one log entry, and changes nothing else of them. It calls
-// holders again for pins that change meanwhile. It returns the pins with their new holders, without
-// those that are gone, and the log index.
+// Rehold gives pins other holders in one log entry, and changes nothing else. It calls holders
+// again for pins that change meanwhile. It returns the pins with their new holders, without the
+// removed ones, and the log index.
 func (p *Placement) Rehold(ctx context.Context, cids []api.Cid,
 	holders func(api.Pin) []peer.ID) (pins []api.Pin, index uint64, err error) {
 	done, err := p.o.Pinset.Transact(consensus.WithUpkeep(ctx),

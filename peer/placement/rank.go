@@ -20,8 +20,8 @@ type Candidate struct {
 	Share float64 // its weight among the candidates, see [Share]
 }
 
-// longQueue is the number of waiting pins that halves a member's share. It is more than a burst
-// leaves for a moment, because members learn each other's queues only now and then.
+// longQueue is the number of waiting pins that halves a member's share. It is more than a brief
+// burst leaves, because members learn each other's queues only periodically.
 const longQueue = 1000
 
 // Share is the weight of a member with some bytes of room and some pins in its queue.
@@ -37,8 +37,8 @@ func Equal(ids []peer.ID) []Candidate {
 }
 
 // Rank orders the candidates for a pin. Candidates of different groups come first. Each candidate
-// is the first one for its share of all keys. So a burst of pins spreads over the members, although
-// they learn each other's room only now and then.
+// is the first one for its share of all keys. A burst of pins thus spreads over the members,
+// although they learn each other's room only periodically.
 func Rank(key string, all []Candidate) []peer.ID {
 	scores := make(map[peer.ID]float64, len(all))
 	groups := make(map[string][]peer.ID)

@@ -35,7 +35,7 @@ func (m relocation) event() wire.Move {
 }
 
 // Rebalance moves pins until the connected members hold equal numbers, give or take one. It calls
-// each after every move, also after a failed one. With dry it only lists the moves. Pins that every
+// each after every move, even a failed one. With dry it only lists the moves. Pins that every
 // member holds, or whose holders the user has chosen, stay. A holder drops a pin only after the new
 // one has it.
 func (p *Placement) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error {
@@ -73,7 +73,7 @@ func (p *Placement) Rebalance(ctx context.Context, dry bool, each func(wire.Move
 	})
 }
 
-// carryOut makes the moves, and sets the error of those that fail.
+// carryOut makes the moves, and sets the error of each failed one.
 func (p *Placement) carryOut(ctx context.Context, moves []relocation) {
 	var all sync.WaitGroup
 	places := make(chan struct{}, moveParallel)

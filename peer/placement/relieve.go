@@ -18,7 +18,7 @@ const (
 	relieveEvery = time.Minute
 	// relieveBatch is the number of pins per move.
 	relieveBatch = 128
-	// roomier is how many times more room another member must have. So pins do not move back.
+	// roomier is how many times more room another member must have, so that pins do not move back.
 	roomier = 4
 )
 

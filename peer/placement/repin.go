@@ -16,7 +16,7 @@ import (
 const (
 	// rollInterval is how often the leader checks which members are connected.
 	rollInterval = time.Second
-	// repinCheck is how often the leader checks all pins although no member came or went. An earlier
+	// repinCheck is how often the leader checks all pins even if no member came or went. An earlier
 	// pass may have missed some.
 	repinCheck = time.Hour
 )

@@ -1,4 +1,4 @@
-// Package publicnet keeps the node of a member in the public IPFS network, also when the
+// Package publicnet keeps the node of a member in the public IPFS network, even when the
 // bootstrappers are gone. All members share the addresses of public nodes that each of them has
 // met.
 package publicnet
@@ -96,7 +96,7 @@ func (o Options) meetAgain(ctx context.Context) error {
 	return err
 }
 
-// recall returns the stored public nodes of all members, and those in kubo's own file. It reads
+// recall returns the stored public nodes of all members, and the ones in kubo's own file. It reads
 // this peer's applied state, so it works without a leader.
 func (o Options) recall(ctx context.Context) ([]peer.AddrInfo, error) {
 	stored, faults, err := o.table().All(consensus.WithStale(ctx))

@@ -20,7 +20,7 @@ import (
 )
 
 // Change makes all changes of a request in one step, and returns the name afterwards. With new
-// content it returns when enough peers hold that.
+// content it returns when enough peers hold it.
 func (p *Published) Change(ctx context.Context, address string, b wire.NameRequest) (wire.Name,
 	error) {
 	r, err := parse(b)
@@ -68,7 +68,7 @@ func (p *Published) Change(ctx context.Context, address string, b wire.NameReque
 }
 
 // Remove deletes a name with its versions and addresses. Its key stays, so that no other account
-// can publish behind links that were sent.
+// can publish behind links that were shared.
 func (p *Published) Remove(ctx context.Context, address string) error {
 	c, err := p.begin(ctx, address, false)
 	if err != nil {

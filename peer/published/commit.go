@@ -28,7 +28,7 @@ type change struct {
 	record  []consensus.Op // store an IPNS record that the caller has made
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *wire.Name) error
-	// decided, unless it is nil, is called before each attempt to commit.
+	// decided, if not nil, is called before each attempt to commit.
 	decided func()
 }
 

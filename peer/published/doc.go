@@ -2,8 +2,8 @@
 // current version, keeps earlier ones, and has any number of addresses.
 //
 // Promise: each change is one step for the whole cluster. It sets the versions, their pins, the
-// addresses and the IPNS record together or not at all. A publisher who has not seen the current
-// version does not replace it. The kept versions are pinned for the account that owns the name.
+// addresses and the IPNS record together or not at all. A publisher cannot replace a current
+// version without having seen it. The kept versions are pinned for the account that owns the name.
 //
 // Not promised: that other networks forget content that was taken down.
 //

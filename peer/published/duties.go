@@ -59,7 +59,7 @@ func (p *Published) tidy(ctx context.Context) (more bool, err error) {
 	return false, errors.Join(failed, err)
 }
 
-// purge is what a CDN must forget after a change.
+// purge lists the content that a CDN must drop after a change.
 type purge struct {
 	Paths []string `json:"paths"`
 	Hosts []string `json:"hosts"`
@@ -78,8 +78,8 @@ func (p *Published) purgeOf(s *step) purge {
 	return out
 }
 
-// purge sends the open purges to the CDN. It need not wait for the other peers, because each asks
-// the leader before it resolves a name.
+// purge sends the pending purges to the CDN. It need not wait for the other peers, because each
+// asks the leader before it resolves a name.
 func (p *Published) purge(ctx context.Context) (more bool, err error) {
 	open, _, err := p.purges.All(consensus.WithStale(ctx))
 	if err != nil || len(open) == 0 {

@@ -18,7 +18,7 @@ type failure struct {
 // Error implements error.
 func (f failure) Error() string { return f.text }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (f failure) HTTPStatus() int { return f.status }
 
 func notFound(address string) error {
@@ -39,10 +39,10 @@ func conflict(format string, args ...any) error {
 
 func taken(address string) error { return conflict("%s is taken; choose another one", address) }
 
-// operator stands for the account without a name in messages.
+// operator is the name of the unnamed account in messages.
 const operator = "the cluster's operator"
 
-// changed tells a publisher that somebody else was faster.
+// changed returns the error for a publisher that lost to a concurrent change.
 func changed(n wire.Name) error {
 	now := n.Current()
 	if now.At.IsZero() {

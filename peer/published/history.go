@@ -16,7 +16,7 @@ import (
 const keptChanges = 10_000
 
 // History returns the last changes of the name at an address, latest first. Without an address it
-// returns those of all names that the owner of ctx may see.
+// covers all names that the owner of ctx may see.
 func (p *Published) History(ctx context.Context, address string, limit int) ([]wire.NameChange,
 	error) {
 	var only wire.Name
@@ -66,7 +66,7 @@ func (p *Published) note(ctx context.Context, s *step) (ops []consensus.Op, err 
 	return append(ops, op), err
 }
 
-// describe names the most important thing that a step does. The end of old versions is none.
+// describe names the main effect of a step. The expiry of old versions does not count.
 func (s *step) describe() wire.NameChange {
 	was, is := s.before.Name, s.after
 	c := wire.NameChange{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}

@@ -40,7 +40,7 @@ func checkText(field, s string) error {
 	return nil
 }
 
-// parseHosts returns own domains as DNS has them, each once.
+// parseHosts returns own domains in DNS form, without duplicates.
 func parseHosts(given []string) (*[]string, error) {
 	if len(given) > maxHosts {
 		return nil, invalid("hosts: a name can have %d at most", maxHosts)

@@ -51,7 +51,7 @@ type Options struct {
 }
 
 // Published has the names of a cluster. Its methods act for the owner of their context, and may be
-// called from any goroutine. They find a name by an address: a label, an own domain or an IPNS
+// called from any goroutine. They find a name by an address: a label, a custom domain or an IPNS
 // name.
 type Published struct {
 	o         Options

@@ -26,7 +26,7 @@ type name struct {
 	wire.Name
 	// key has no private key if that was removed.
 	key keys.Key
-	// stored lacks what members of an earlier release have published: they write only IPNS records.
+	// stored lacks versions published by members of an earlier release, which write only IPNS records.
 	stored records.Record[wire.Name]
 }
 
@@ -56,7 +56,7 @@ func (p *Published) List(ctx context.Context) (list []wire.Name, err error) {
 	return list, err
 }
 
-// all loads the names of all keys, and those that have lost their key.
+// all loads the names of all keys, and the names that have lost their key.
 func (p *Published) all(ctx context.Context) (all []name, err error) {
 	known, err := p.o.Keys.All(ctx)
 	if err != nil {
@@ -106,7 +106,7 @@ func (p *Published) Domains(ctx context.Context, address string) ([]wire.Domain,
 	return checked, err
 }
 
-// find returns the name at an address, or that of the key which is called so, with all acknowledged
+// find returns the name at an address, or the name of the key with that name, with all acknowledged
 // changes. Without either it returns the zero name.
 func (p *Published) find(ctx context.Context, address string) (name, error) {
 	at, err := p.addresses.Get(ctx, address)
@@ -123,7 +123,7 @@ func (p *Published) find(ctx context.Context, address string) (name, error) {
 	return p.load(ctx, key)
 }
 
-// byID loads a name by its IPNS name. Most keys are called as a label, which saves the search.
+// byID loads a name by its IPNS name. Most keys are named after a label, which saves the search.
 func (p *Published) byID(ctx context.Context, id ipns.Name) (name, error) {
 	stored, err := p.names.Get(consensus.WithStale(ctx), id.String())
 	if err != nil {
@@ -187,7 +187,7 @@ func versionAt(to path.Path) (v wire.Version) {
 	return v
 }
 
-// target returns where the IPNS record of a name must lead.
+// target returns the required target of a name's IPNS record.
 func target(n wire.Name) string {
 	if n.Gone != nil {
 		return emptyFolder

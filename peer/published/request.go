@@ -158,7 +158,7 @@ func addVersion(n *wire.Name, v wire.Version) {
 		}
 		return same
 	})
-	if v.Preview && v.Label == "" { // nobody can guess it
+	if v.Preview && v.Label == "" { // unguessable
 		v.Label = "preview-" + strings.ToLower(rand.Text()[:16])
 	}
 	n.Versions = slices.Insert(n.Versions, 0, v)

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// parkAfter is how long an attempt may wait for a block before it gives up its slot. So pins
-	// whose blocks no peer has do not block the others.
+	// parkAfter is how long an attempt may wait for a block before it gives up its slot, so that pins
+	// with unavailable blocks do not block the others.
 	parkAfter = time.Second
-	// seekLeast is the time-out for fetching the root of a pin at the first attempt, while other pins
+	// seekLeast is the timeout for fetching the root of a pin at the first attempt, while other pins
 	// wait. It doubles with each attempt, up to seekMost.
 	seekLeast = 5 * time.Second
 	seekMost  = time.Minute
@@ -92,7 +92,7 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 }
 
-// decide pins or unpins as the pinset says. If blocks are missing, it returns the pin to fetch.
+// decide pins or unpins to match the pinset. If blocks are missing, it returns the pin to fetch.
 func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 	defer a.pins.Lock(a.cid)()
 	pin, wanted, err := a.wanted(ctx, a.cid)
@@ -117,8 +117,8 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 	return api.Pin{}, a.pins.PinLocally(ctx, pin)
 }
 
-// seek fetches the root of a pin if it is missing, and reports whether it did. Possibly no peer has
-// the root. So seek takes no slot, and its time-out is short while other pins wait.
+// seek fetches the root of a pin if it is missing, and reports whether it did. The root may be on
+// no peer, so seek takes no slot, and its timeout is short while other pins wait.
 func (a *attempt) seek(ctx context.Context, pin api.Pin) (found bool, err error) {
 	here, err := a.node.Blockstore.Has(ctx, pin.Cid.Cid)
 	if here || err != nil {

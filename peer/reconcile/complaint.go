@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// complaintPause is the least time between two warnings about failing pins. One fault, such as a
+// complaintPause is the minimum time between two warnings about failing pins. One fault, such as a
 // full disk, makes all of them fail.
 const complaintPause = time.Minute
 

@@ -8,8 +8,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// DropUnwanted removes every local pin that the applied state does not want on this peer. So a
-// following collection frees their blocks. The caller must not hold the node's pin lock.
+// DropUnwanted removes every local pin that the applied state does not want on this peer, so that
+// the next collection frees their blocks. The caller must not hold the node's pin lock.
 func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 	err := r.pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
 		_, wanted, err := r.wanted(ctx, c)

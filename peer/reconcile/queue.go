@@ -11,7 +11,7 @@ import (
 )
 
 // queue hands out CIDs to reconcile. Only one worker has a CID at a time. A CID that is added
-// meanwhile comes round again. The order is: CIDs with waiting requests, then new changes, then
+// meanwhile is queued again. The order is: CIDs with waiting requests, then new changes, then
 // results of scans.
 type queue struct {
 	mu      sync.Mutex
@@ -148,7 +148,7 @@ func (q *queue) pop() (cid.Cid, bool) {
 	return cid.Undef, false
 }
 
-// done returns c. It is queued again if it was added meanwhile.
+// done releases c. It is queued again if it was added meanwhile.
 func (q *queue) done(c cid.Cid) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -54,8 +54,8 @@ type Options struct {
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
-// CID, and the reconciler decides by this peer's applied state. So lost, repeated and late hints do
-// no harm.
+// CID, and the reconciler decides by this peer's applied state. Lost, repeated and late hints are
+// thus harmless.
 type Reconciler struct {
 	id     peer.ID
 	name   string
@@ -90,7 +90,7 @@ type operation struct {
 }
 
 // shown returns the status for users. After a failure it stays failed until an attempt succeeds,
-// also during the next attempts.
+// even during retries.
 func (o operation) shown() api.TrackerStatus {
 	switch {
 	case o.failed == api.TrackerStatusPinError && (o.status == api.TrackerStatusPinQueued ||
@@ -112,7 +112,7 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 	return o
 }
 
-// New makes a reconciler. Serve runs it.
+// New returns a reconciler. Serve runs it.
 func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
@@ -209,8 +209,8 @@ func (r *Reconciler) mark(c cid.Cid, status api.TrackerStatus) *merkledag.Progre
 	return op.progress
 }
 
-// settle records the result of an attempt and wakes its waiters. After a failure it plans the next
-// attempt.
+// settle records the result of an attempt and wakes its waiters. After a failure it schedules the
+// next attempt.
 func (r *Reconciler) settle(c cid.Cid, err error) {
 	r.check.ended(c)
 	r.mu.Lock()
@@ -243,7 +243,7 @@ func (r *Reconciler) settle(c cid.Cid, err error) {
 	r.queue.addAfter(c, wait)
 }
 
-// RetryFull queues the pins that found no room. Call it when there is more.
+// RetryFull queues the pins that found no room. Call it when room has been freed.
 func (r *Reconciler) RetryFull() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -254,7 +254,7 @@ func (r *Reconciler) RetryFull() {
 	}
 }
 
-// forget clears the failure of c before a retry that a user has asked for.
+// forget clears the failure of c before a user-requested retry.
 func (r *Reconciler) forget(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// scanPage is how many pins are read from the pinset at a time. So no view of the state stays
+	// scanPage is how many pins are read from the pinset at a time, so that no view of the state stays
 	// open for long.
 	scanPage = 1024
 	// maxScanned and maxFresh bound the queue, so that memory does not grow with the open work. A
@@ -41,7 +41,7 @@ func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 	}
 }
 
-// scan queues every CID whose local pin differs from what the pinset wants.
+// scan queues every CID whose local pin differs from the pinset.
 func (r *Reconciler) scan(ctx context.Context) error {
 	err := r.eachPin(ctx, func(pin api.Pin) error {
 		held, err := r.pins.Has(ctx, pin)
@@ -75,8 +75,8 @@ func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// eachPin calls f for every pin of this peer's applied state. It may miss pins that come or go
-// meanwhile.
+// eachPin calls f for every pin of this peer's applied state. It may miss pins that are added or
+// removed meanwhile.
 func (r *Reconciler) eachPin(ctx context.Context, f func(api.Pin) error) error {
 	return consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.Every,
 		func(page []api.Pin) error {

@@ -32,9 +32,9 @@ type Survey struct {
 	Cids  []api.Cid
 }
 
-// Unsettled calls differs with every pin of the survey whose status is not that of Calm. It also
-// calls passed now and then, with the last CID that it checked. The order is that of the given
-// CIDs, or of their bytes for all pins.
+// Unsettled calls differs with every pin of the survey whose status differs from Calm. It also
+// calls passed periodically, with the last CID that it checked. Pins come in the order of the given
+// CIDs, or in byte order if all are surveyed.
 func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error {
 	if err := r.feed.WaitApplied(ctx, s.Index); err != nil {

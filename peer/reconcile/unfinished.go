@@ -9,9 +9,9 @@ import (
 )
 
 // UnfinishedPins lists CIDs with open work whose status matches the filter. It returns up to limit
-// of them, sorted by their bytes: those after from, or with backward those before it, in the
-// opposite order. An undefined from means the first or last ones. scanning reports that a scan is
-// running and may find more. The cost depends only on the open work.
+// of them, sorted by their bytes: the ones after from, or with backward the ones before it, in
+// reverse. An undefined from means the first or last ones. scanning reports that a scan is running
+// and may find more. The cost depends only on the open work.
 func (r *Reconciler) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
 	limit int) (cids []api.Cid, scanning bool) {
 	order := strings.Compare

@@ -31,11 +31,11 @@ const (
 const (
 	// offerPause is the pause between attempts to give the cluster the secret of the settings.
 	offerPause = time.Second
-	// spread is how long a change waits for the connected members to take the new secret.
+	// spread is how long a change waits for the connected members to adopt the new secret.
 	spread = 10 * time.Second
 )
 
-// Member says which secret a member has.
+// Member reports which secret a member has.
 type Member struct {
 	Name      string
 	Mark      string // see link.Mark; empty: the member runs an earlier release
@@ -45,17 +45,17 @@ type Member struct {
 // Members lists the members of the cluster.
 type Members interface {
 	SecretsOfMembers(ctx context.Context) ([]Member, error)
-	// Announce tells the others which secret this peer has.
+	// Announce publishes which secret this peer has.
 	Announce(ctx context.Context) error
 }
 
 // refused is an error of a request that cannot succeed now.
 type refused struct{ error }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (refused) HTTPStatus() int { return http.StatusConflict }
 
-// errSame reports that the cluster has the secret already.
+// errSame reports that the cluster already has the secret.
 var errSame = refused{errors.New("this is the cluster's secret already")}
 
 // Join connects the secrets with the cluster. Serve must run afterwards.
@@ -73,7 +73,7 @@ func (s *Secrets) Serve(ctx context.Context) error {
 			if err := s.follow(); err != nil {
 				return err
 			}
-			_ = s.members.Announce(ctx) // it is repeated
+			_ = s.members.Announce(ctx) // it is retried
 			return nil
 		})
 	})
@@ -81,7 +81,7 @@ func (s *Secrets) Serve(ctx context.Context) error {
 	return g.Wait()
 }
 
-// follow takes the secrets that this peer has applied.
+// follow adopts the secrets that this peer has applied.
 func (s *Secrets) follow() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,12 +151,12 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 			}
 		}
 		if !waits || time.Now().After(end) || !pause.For(ctx, 100*time.Millisecond) {
-			return secret, late, nil // committed, whoever has it
+			return secret, late, nil // committed, whichever members have it
 		}
 	}
 }
 
-// change commits a new secret, and takes it here.
+// change commits a new secret, and adopts it here.
 func (s *Secrets) change(ctx context.Context, secret []byte) error {
 	return s.replace(ctx, func(old ring) (ring, error) {
 		switch old.position(secret) {
@@ -169,8 +169,8 @@ func (s *Secrets) change(ctx context.Context, secret []byte) error {
 	})
 }
 
-// replace commits the ring that edit returns for the current one, and takes it here. All members
-// must know rings.
+// replace commits the ring that edit returns for the current one, and adopts it here. All members
+// must support rings.
 func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) error {
 	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
 		if err := s.checkReleases(ctx); err != nil {

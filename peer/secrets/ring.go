@@ -23,8 +23,8 @@ type ring struct {
 	Offered bool `json:"offered,omitempty"`
 }
 
-// newRing returns the ring of a cluster that has had one secret. Its data key is derived from that,
-// because members of earlier releases know no other.
+// newRing returns the ring of a cluster that has had one secret. Its data key is derived from that
+// secret, because members of earlier releases know no other.
 func newRing(secret []byte) (ring, error) {
 	key, err := seal.Derive(secret, seal.Values)
 	return ring{Secrets: [][]byte{secret}, Keys: [][]byte{key}}, err

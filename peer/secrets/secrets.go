@@ -4,9 +4,9 @@
 // are a replicated value, sealed with the secret, so a new secret costs one commit and every old
 // value still opens.
 //
-// Promise: the members take a new secret while they run. One that is away comes back with the
-// secret that it has, and takes the new one then. A secret that the cluster has had never counts
-// again, whoever's settings still have it.
+// Promise: the members adopt a new secret while they run. An absent member returns with its old
+// secret and then adopts the new one. A former secret never becomes current again, even if some
+// peer's settings still have it.
 //
 // Not promised: a change while a member runs an earlier release, which knows one secret only.
 //
@@ -132,7 +132,7 @@ func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
 	if plain, err = before.open(key, sealed); err == nil || s.state == nil {
 		return plain, err
 	}
-	// Another member may have sealed it with a data key that this peer is about to take.
+	// Another member may have sealed it with a data key that this peer is about to adopt.
 	if s.follow() != nil || s.now.Load() == before {
 		return nil, err
 	}

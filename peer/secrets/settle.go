@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// settleEvery is the interval of the leader's look at the last change.
+// settleEvery is the interval at which the leader checks the last change.
 const settleEvery = time.Second
 
 // Settling returns the duty that completes a change: it seals all values with the newest data key,
@@ -53,7 +53,7 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 	})
 }
 
-// sealAnew seals values with the newest data key that have an earlier one. It returns true if one
+// sealAnew reseals values that have an earlier data key with the newest one. It returns true if one
 // of them has changed meanwhile.
 func (s *Secrets) sealAnew(ctx context.Context, now *opened) (more bool, err error) {
 	for _, kind := range space.All() {
@@ -91,7 +91,7 @@ func (s *Secrets) sealAnew(ctx context.Context, now *opened) (more bool, err err
 // proofKey is the key for which a proof is sealed.
 const proofKey = "backup"
 
-// Proof returns what a backup needs so that clusters with the same secret can open its values.
+// Proof returns the data that lets clusters with the same secret open a backup's values.
 func (s *Secrets) Proof() ([]byte, error) {
 	now := s.now.Load().ring
 	if len(now.Keys) == 1 { // a cluster of an earlier release opens it too
@@ -105,8 +105,8 @@ func (s *Secrets) Proof() ([]byte, error) {
 	return json.Marshal(w)
 }
 
-// Accept reports whether this cluster can open the values of a backup with a proof. It takes over
-// data keys that it lacks.
+// Accept reports whether this cluster can open the values of a backup with a proof. It imports
+// missing data keys.
 func (s *Secrets) Accept(ctx context.Context, proof []byte) (bool, error) {
 	if _, err := s.Open(proofKey, proof); err == nil {
 		return true, nil

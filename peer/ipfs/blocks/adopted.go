@@ -36,7 +36,7 @@ type Adopted struct {
 	log  *slog.Logger
 
 	used    atomic.Bool // there has been a repository since the start
-	lost    atomic.Bool // blocks of pins may have gone with one
+	lost    atomic.Bool // pinned blocks may have been lost with one
 	damaged sync.Map    // has blocks, as keys of the type copyIn
 
 	mu    sync.RWMutex
@@ -46,7 +46,7 @@ type Adopted struct {
 // copyIn is the copy of a block in one repository.
 type copyIn struct{ dir, hash string }
 
-// openAdopted goes on without repositories that it cannot open. Other members have their pins.
+// openAdopted skips repositories that it cannot open. Other members have their pins.
 func openAdopted(o Options, to *packs.Store) *Adopted {
 	a := &Adopted{file: filepath.Join(o.Repo, adoptedFile), to: to, log: o.Logger,
 		repos: make(map[string]*kuborepo.Repo)}
@@ -91,7 +91,7 @@ func (a *Adopted) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
 	return repo, adopted
 }
 
-// Add serves the blocks of a repository, also after a restart. Then the store owns it.
+// Add serves the blocks of a repository, now and after restarts. Then the store owns it.
 func (a *Adopted) Add(repo *kuborepo.Repo) error {
 	a.used.Store(true)
 	return a.change(func(repos map[string]*kuborepo.Repo) { repos[repo.Dir] = repo })
@@ -111,8 +111,8 @@ func (a *Adopted) change(edit func(map[string]*kuborepo.Repo)) error {
 }
 
 // Release copies the blocks of a repository into packs, and then stops using it. It calls copied
-// with the size of each block, and damaged for those that it leaves out. A second call continues
-// the first. A repository that is gone is only forgotten.
+// with the size of each block, and damaged for each skipped one. A second call continues the first.
+// A repository that is gone is only forgotten.
 func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int),
 	damaged func(multihash.Multihash)) error {
 	repo, _ := a.Repo(dir)
@@ -197,7 +197,7 @@ func (a *Adopted) refuseDelete(hash multihash.Multihash) error {
 	return errors.New("the block is in an adopted repository; release that, or deny the content")
 }
 
-// Stored is that of the packs, but it trusts adopted blocks until they are read.
+// Stored is the packs' Stored, but it trusts adopted blocks until they are read.
 func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	if size, err := s.Store.Stored(hash); err == nil || !s.Adopted.used.Load() {
 		return size, err

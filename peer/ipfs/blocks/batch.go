@@ -74,7 +74,7 @@ func (b *batch) Commit(ctx context.Context) error {
 	clear(b.last)
 	b.all = nil
 	for class, all := range puts {
-		for some := range slices.Chunk(all, 256) { // small steps, so that other writers can go between
+		for some := range slices.Chunk(all, 256) { // small steps, so that other writers can interleave
 			if err := b.store.put(ctx, class, some...); err != nil {
 				return err
 			}

@@ -1,14 +1,14 @@
 // Package packs stores blocks in packs: CAR v1 files of up to 64 MiB to which blocks are appended
-// once. An index in Pebble says where each block is. It can be rebuilt from the packs.
+// once. An index in Pebble locates each block. It can be rebuilt from the packs.
 //
 // Promise: a block that was put is on the disk when a later Sync has returned. A block is returned
 // whole or not at all: every read checks a CRC32C, and a damaged block counts as absent until it is
 // put again. Nothing is deleted because the index does not know it, and pack numbers are never
 // reused. After a failed sync the store refuses all writes, see ErrFailed.
 //
-// A block is kept or cached. Cached blocks go when space is needed, the oldest pack first. Putting
-// or reading a cached block as Kept copies it to a pack of kept blocks, so that eviction needs no
-// lock and never takes what a pin or an upload has used.
+// A block is kept or cached. Cached blocks are evicted when space is needed, the oldest pack first.
+// Putting or reading a cached block as Kept copies it to a pack of kept blocks, so that eviction
+// needs no lock and never takes blocks that a pin or an upload has used.
 //
 // Not promised: a rebuilt index forgets deletions whose space was not reclaimed. Such blocks come
 // back and stay until the next collection.

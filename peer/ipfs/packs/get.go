@@ -16,8 +16,8 @@ import (
 // errDamaged reports a stored copy that differs from its checksum in the index.
 var errDamaged = errors.New("the stored copy is damaged")
 
-// Get returns a block in memory of its own, or ErrNotFound. With Kept the caller needs the block
-// for longer than this read: a cached one is copied to a pack of kept blocks.
+// Get returns a block in a new buffer, or ErrNotFound. With Kept the caller needs the block for
+// longer than this read: a cached one is copied to a pack of kept blocks.
 func (s *Store) Get(class Class, hash multihash.Multihash) ([]byte, error) {
 	for {
 		at, err := s.find(hash)
@@ -207,7 +207,7 @@ func (s *Store) Doubtful() (bool, error) {
 	return doubtful, err
 }
 
-// Trust ends the doubt about a rebuilt index. Miss was called for every missing block.
+// Trust marks a rebuilt index as trusted. Miss must have been called for every missing block.
 func (s *Store) Trust() error {
 	return s.read(func(db *pebble.DB) error { return db.Delete([]byte{keyDoubt}, pebble.Sync) })
 }

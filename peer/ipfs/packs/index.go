@@ -20,8 +20,8 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// indexPrefix begins the names of index directories. The one with the highest number that is whole
-// is in use; a rebuild makes the next.
+// indexPrefix begins the names of index directories. The intact one with the highest number is in
+// use; a rebuild makes the next.
 const indexPrefix = "index-"
 
 func (s *Store) openPebble(dir string) (*index, error) {

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// A list says what is in a pack, so that a lost index is rebuilt without reading all data:
+// A list names the blocks in a pack, so that a lost index is rebuilt without reading all data:
 // listMagic, an item for each block, then a trailer. Numbers are big endian.
 //
 //	item     uvarint length of the multihash, multihash, uvarint codec,
@@ -70,8 +70,8 @@ func decodeItem(b []byte) (f found, rest []byte, err error) {
 	return f, b[12:], nil
 }
 
-// contents returns the blocks of a pack in their order: first those of its list, then those that a
-// scan finds behind them. The list may be wrong about damaged blocks, but reads check them.
+// contents returns the blocks of a pack in their order: first the listed ones, then any that a scan
+// finds after them. The list may be wrong about damaged blocks, but reads check them.
 func (s *Store) contents(p *pack) ([]found, error) {
 	var blocks []found
 	covers := int64(len(header))

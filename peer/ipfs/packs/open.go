@@ -225,7 +225,7 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
 	return s.recover(p, blocks)
 }
 
-// recover adds blocks of a pack to the index, unless that has another copy.
+// recover adds blocks of a pack to the index, unless the index has another copy.
 func (s *Store) recover(p *pack, blocks []found) error {
 	b := s.index.db.NewBatch()
 	defer b.Close()

@@ -22,7 +22,7 @@ const (
 	keyVerified = 'v'
 )
 
-// Class says why a block is stored.
+// Class is the reason why a block is stored.
 type Class uint8
 
 const (

@@ -147,7 +147,7 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 	})
 }
 
-// batch collects changes of the index. Its maker holds mu.
+// batch collects changes of the index. Its creator holds mu.
 type batch struct {
 	*pebble.Batch
 	store *Store

@@ -146,8 +146,8 @@ func nextSection(r io.ReaderAt, from, end int64) (int64, error) {
 	}
 }
 
-// sectionStart returns where the section begins whose hash comes behind the given bytes, which
-// begin at an offset. It returns 0 if there is no whole section.
+// sectionStart returns where the section begins whose hash follows the given bytes, which begin at
+// an offset. It returns 0 if there is no whole section.
 func sectionStart(r io.ReaderAt, at int64, before []byte, end int64) int64 {
 	const most = 16 // bytes of a length and the beginning of a CID
 	for back := 3; back <= min(most, len(before)); back++ {

@@ -15,7 +15,7 @@ type Stats struct {
 	Waste    int64 // of these, the bytes of removed blocks
 	Cached   int64 // bytes of packs of cached blocks
 	Index    int64 // bytes of the index
-	Damaged  int64 // damages found since the start
+	Damaged  int64 // faults found since the start
 	Rebuilds int64 // rebuilds of the index since the start
 	Missing  int64 // currently damaged or lost blocks
 }

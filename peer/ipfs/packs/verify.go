@@ -44,8 +44,8 @@ func (s *Store) Verify(ctx context.Context, pace Pace, tell func(Progress)) erro
 	return nil
 }
 
-// VerifyNext checks the next pack if it is due. So each pack is checked once in the given time,
-// also across restarts. It returns the pause until the next call.
+// VerifyNext checks the next pack if it is due, so that each pack is checked once in the given
+// time, even across restarts. It returns the pause until the next call.
 func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
 	pace Pace) (again time.Duration, err error) {
 	all := s.allPacks()

@@ -55,7 +55,7 @@ type link struct {
 
 	flight *semaphore.Weighted
 	size   atomic.Int64 // recent average size of a block, which estimates the cost of a request
-	heard  atomic.Int64 // how often the member has sent something
+	heard  atomic.Int64 // number of times the member has sent data
 	lateAt atomic.Int64 // heard, plus one, when the member was too slow; then it gets no new requests
 
 	rests atomic.Int64 // no requests before this Unix time in nanoseconds

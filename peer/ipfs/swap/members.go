@@ -19,7 +19,7 @@ type members struct {
 	closed bool
 }
 
-// member is a node with the ways to it, the preferred one first.
+// member is a node with its routes, the preferred one first.
 type member struct {
 	id   peer.ID // of its spare host
 	ways []way
@@ -86,7 +86,7 @@ func (m *members) admit(node, id peer.ID) {
 	}
 }
 
-// replace makes a member unless it is known with this spare host, and returns the known one.
+// replace creates a member unless it is known with this spare host, and returns the known one.
 func (m *members) replace(node, id peer.ID) (old member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -43,7 +43,7 @@ func (l *link) offer(block blocks.Block) {
 	case l.now != nil:
 		l.now.offer(block)
 	case !l.closed && !l.resting():
-		l.running.Go(func() { _, _ = l.pipe(context.Background()) }) // a failure rests the link
+		l.running.Go(func() { _, _ = l.pipe(context.Background()) }) // a failure pauses the link
 	}
 }
 
@@ -74,7 +74,7 @@ func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
 }
 
 // storeOffers stores blocks as needed ones, since a pin will soon ask for them. After an error that
-// pin fetches them, and reports the error if it lasts.
+// pin fetches them, and reports the error if it persists.
 func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
 	if x.blocks.PutMany(ctx, offered) == nil {
 		_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes

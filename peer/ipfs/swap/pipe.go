@@ -117,8 +117,7 @@ func (p *pipe) read() {
 	}
 }
 
-// heeded counts the reads that bring something. So the sender of a large block does not count as
-// silent.
+// heeded counts the reads that return data, so the sender of a large block does not seem silent.
 type heeded struct {
 	io.Reader
 	heard *atomic.Int64

@@ -28,8 +28,8 @@ const (
 	bufferSize   = 64 << 10
 )
 
-// server answers members from the node's own blocks, one request at a time on each stream. So a
-// block is in memory only while it is sent, and a slow member only slows down itself.
+// server answers members from the node's own blocks, one request at a time on each stream. A block
+// is thus in memory only while it is sent, and a slow member slows only itself.
 type server struct {
 	blocks  blockstore.Blockstore
 	admits  func(peer.ID) bool
