@@ -16,7 +16,7 @@ import (
 )
 
 // accountKeys is followed by the ID of an account. Members of an earlier release read the values as
-// credentials that nobody can use.
+// unusable credentials.
 const accountKeys = prefix + "account/"
 
 // newAccount is the prefix of the IDs of accounts that were made with a name of their own. Others
@@ -26,7 +26,7 @@ const newAccount = "account "
 // accountRecord is the stored form of an account.
 type accountRecord struct {
 	Version int    `json:"version"`
-	Name    string `json:"name"` // what people call it
+	Name    string `json:"name"` // display name
 	limits
 }
 
@@ -48,8 +48,8 @@ func (a *account) value() (consensus.Op, error) {
 	return consensus.SetValueOp(accountKeys+a.id, data), nil
 }
 
-// resolve completes the accounts with those of credentials without a record, and gives each
-// credential the quota of its account. The latest change counts, because members of an earlier
+// resolve completes the accounts with the implied ones of credentials without a record, and gives
+// each credential the quota of its account. The latest change counts, because members of an earlier
 // release change quotas only in the records of credentials.
 func (b *snapshot) resolve() {
 	for _, c := range b.byKey {
@@ -224,7 +224,7 @@ func (b *snapshot) surplus() (ops []consensus.Op) {
 	return ops
 }
 
-// accountsWhere returns  the accounts that match, by ID.
+// accountsWhere returns the accounts that match, by ID.
 func (b *snapshot) accountsWhere(matches func(*account) bool) (found []*account) {
 	for _, a := range b.accounts {
 		if matches(a) {

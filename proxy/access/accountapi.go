@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// Belongings is a kind of things that accounts own.
+// Belongings is a kind of resource that accounts own.
 type Belongings struct {
 	Name string // in the plural
 	// HandOver gives all such things of an account to another one, and counts them. The operator's
@@ -36,8 +36,8 @@ func noAccount(name string) error {
 		name)
 }
 
-// actors returns a credential for each account that has the scopes of all its valid ones, and the
-// names of those.
+// actors returns for each account a credential with the combined scopes of its valid ones, and
+// their names.
 func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]string) {
 	actors, names := make(map[string]*credential), make(map[string][]string)
 	for id, a := range b.accounts {
@@ -108,7 +108,7 @@ func (a accessAPI) changeAccount(r *http.Request) (int, any, error) {
 	return http.StatusOK, list[0], nil
 }
 
-// changed returns an account with the fields of a request that are set.
+// changed returns an account with the fields that a request sets.
 func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error) {
 	next := *old
 	switch {

@@ -201,7 +201,7 @@ func decode(r *http.Request, into any) error {
 	return nil
 }
 
-// apply copies the fields of a request that are set.
+// apply copies the fields that a request sets.
 func (r *record) apply(w wire.GrantRequest, now time.Time) error {
 	if w.Scopes != nil {
 		if err := r.setScopes(w.Scopes); err != nil {

@@ -26,8 +26,8 @@ type attempts struct {
 	others  bucket
 }
 
-// client is an address and a kind of credential, with the group of the user's name. So a program
-// with an old credential does not lock out others behind the same balancer.
+// client is an address and a kind of credential, with the group of the user's name. A program with
+// an old credential thus does not lock out others behind the same balancer.
 type client struct {
 	addr netip.Addr
 	kind string // token or password

@@ -37,7 +37,7 @@ type record struct {
 	// with it.
 	Parent string `json:"parent,omitempty"`
 	// Account is the ID of the account that the credential acts for. Records of earlier releases have
-	// none; then it is that of the credential.
+	// none; the credential's own ID is then used.
 	Account string `json:"account,omitempty"`
 	// Publishes is the label of the scope publish:NAME.
 	Publishes string `json:"publishes,omitempty"`
@@ -149,7 +149,7 @@ func decodeRecord(v consensus.Value, into any, found *int) error {
 }
 
 // find returns a credential, or nil. A token of POST /token acts for the account of its parent. The
-// scopes, quota and expiry of that limit its own.
+// parent's scopes, quota and expiry limit its own.
 func (b *snapshot) find(key string) *credential {
 	c := b.byKey[key]
 	if c == nil || c.Parent == "" {

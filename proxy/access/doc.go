@@ -1,5 +1,5 @@
 // Package access authorizes requests to the private APIs. A table lists the scope that each route
-// and command needs. Credentials are replicated values, so all peers have the same.
+// and command needs. Credentials are replicated values, so all peers share them.
 //
 // Promise: once a credential exists, every request needs one with the right scope. When a
 // revocation is acknowledged, all peers refuse the credential, and its running requests end soon

@@ -33,7 +33,7 @@ type Options struct {
 // Terms are the settings of this peer for access.
 type Terms struct {
 	AdminToken string // allows everything on this peer; empty: none
-	// MetricsToken only allows to read the metrics of this peer. Both tokens work without a quorum.
+	// MetricsToken only allows reading this peer's metrics. Both tokens work without a quorum.
 	MetricsToken string
 	// Hosts are further host names of this machine, in lower case. While no credential is needed, only
 	// pages under its own names may use the APIs.
@@ -101,7 +101,7 @@ func (g *Guard) Configured() bool {
 	return g.terms.Load().admin != nil || g.remembered()
 }
 
-// remembered reports whether there is a credential besides those of the terms.
+// remembered reports whether there is a credential besides the ones in the terms.
 func (g *Guard) remembered() bool { return len(g.kubo) > 0 || g.registry.exist() }
 
 // Closed reports whether these terms would lock out everybody: a credential is needed, but this

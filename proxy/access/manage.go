@@ -163,7 +163,7 @@ func (a accessAPI) derive(r *http.Request, parent *credential, lasts time.Durati
 	return secret, err
 }
 
-// change changes the fields of a credential that are set.
+// change updates a credential with the fields that a request sets.
 func (a accessAPI) change(below string) func(*http.Request) (int, any, error) {
 	return func(r *http.Request) (int, any, error) {
 		var w wire.GrantRequest

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/label"
 )
 
-// publishScope, followed by a label, allows only to publish versions of that name. Such a
+// publishScope, followed by a label, only allows publishing versions of that name. Such a
 // credential is stored without scopes, so members of an earlier release allow it nothing.
 const publishScope = "publish:"
 

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// loginCookie has the sealed state of a sign-in that has begun, for whichever peer finishes it.
+	// loginCookie has the sealed state of a pending sign-in, for whichever peer finishes it.
 	loginCookie = "underlay_login"
 	// loginFor is the time that people have to sign in at their provider.
 	loginFor = 10 * time.Minute
@@ -57,7 +57,7 @@ func newProvider(o OIDC) *provider {
 	if o.Issuer == "" {
 		return nil
 	}
-	// All peers know the client's secret, and nobody else does but the provider.
+	// Only the peers and the provider know the client's secret.
 	key := hashSecret("underlay sign-in " + o.ClientSecret)
 	sealer, _ := seal.New(key) // refuses only shorter keys
 	return &provider{OIDC: o, sealer: sealer, client: &http.Client{Timeout: providerTimeout}}
@@ -126,7 +126,7 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, session *http.Cookie,
 	return l.Next, session, err
 }
 
-// admitPerson stores the credential of a person, with the scopes of today's groups.
+// admitPerson stores the credential of a person, with the scopes of the current groups.
 func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error) {
 	if who.scopes == 0 {
 		return nil, refuse(http.StatusForbidden, "%s is in no group that may use this cluster; an "+
@@ -176,7 +176,7 @@ func (p *provider) login(r *http.Request, now time.Time) (l login, err error) {
 	if err != nil {
 		return l, expired
 	}
-	sealed, _ := base64.RawURLEncoding.DecodeString(c.Value) // Open refuses what is no Base64
+	sealed, _ := base64.RawURLEncoding.DecodeString(c.Value) // Open refuses invalid Base64
 	plain, err := p.sealer.Open(loginCookie, sealed)
 	if err != nil || json.Unmarshal(plain, &l) != nil || now.After(l.End) ||
 		subtle.ConstantTimeCompare([]byte(l.State), []byte(r.URL.Query().Get("state"))) != 1 {
@@ -189,7 +189,7 @@ func (p *provider) login(r *http.Request, now time.Time) (l login, err error) {
 	return l, nil
 }
 
-// person is who signs in.
+// person is a human user who signs in.
 type person struct {
 	subject, name string
 	scopes        Scopes

@@ -51,7 +51,7 @@ func (p *passwords) mark(user string, hash []byte, password string) string {
 	return string(mac.Sum(nil))
 }
 
-// group returns the group of a name, for the limit of attempts. Nobody can choose it.
+// group returns the group of a name, for the limit of attempts. Clients cannot choose it.
 func (p *passwords) group(user string) byte { return p.mark(user, nil, "")[0] }
 
 // remembered reports whether a mark belongs to a recent correct password.

@@ -42,7 +42,7 @@ func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error)
 	return q, nil
 }
 
-// apply copies the limits of a request that are set.
+// apply copies the limits that a request sets.
 func (l *limits) apply(w wire.GrantRequest) error {
 	for _, field := range []struct {
 		name  string

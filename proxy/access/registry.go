@@ -56,13 +56,13 @@ type Registry struct {
 	mu    sync.Mutex // held while known is replaced
 	seen  uint64     // the log entry of known
 	known atomic.Pointer[known]
-	aged  chan struct{} // tells Serve to query the leader before the trust ends
+	aged  chan struct{} // signals Serve to query the leader before the trust ends
 
 	running running
 	applied *ask.Question[logIndex, struct{}]
 
 	asks    atomic.Bool   // this peer's settings ask for tenants
-	compare chan struct{} // tells Serve to compare that with the cluster's record
+	compare chan struct{} // signals Serve to compare that with the cluster's record
 }
 
 // known is a snapshot with the start of its trust.

@@ -7,8 +7,8 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Restores returns whether a restore writes the value of a key. here has the keys of all values of
-// the cluster, and force says that it may be in use.
+// Restores returns a function that reports whether a restore writes a key's value. here has the
+// keys of all values of the cluster, and force means that it may be in use.
 //
 // A restore adds accounts and credentials, and replaces and removes none. A cluster in use that has
 // credentials gets no others, because they may have been revoked since the backup.

@@ -31,7 +31,7 @@ type inFlight struct {
 	cut     context.CancelCauseFunc
 }
 
-// holds reports whether the request may go on. Expiry and becoming a tenant only end endless ones.
+// holds reports whether the request may continue. Expiry and tenancy end only endless ones.
 func (q *inFlight) holds(b *snapshot, now time.Time) bool {
 	c := b.find(q.key)
 	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.allows(q.need) &&

@@ -12,8 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// KindS3 is a key of the S3 API. It opens no other API, so it does not end the free access to
-// those.
+// KindS3 is a key of the S3 API. It opens no other API, so it does not end the free access to them.
 const KindS3 = "s3"
 
 // s3Keys is followed by an access key.

@@ -12,9 +12,9 @@ type Scopes uint8
 const (
 	// Read allows requests that change nothing.
 	Read Scopes = 1 << iota
-	// Pin allows to pin and unpin. It includes Read.
+	// Pin allows pinning and unpinning. It includes Read.
 	Pin
-	// Add allows to add content, which pins it. It includes Read, but does not allow to unpin.
+	// Add allows adding content, which pins it. It includes Read, but does not allow unpinning.
 	Add
 	// Admin allows everything.
 	Admin

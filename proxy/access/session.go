@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/proxy/origin"
 )
 
-// Paths of the console, which the guard treats apart.
+// Paths of the console, which the guard handles specially.
 const (
 	consolePath = "/ui/"
 	// SignInPath is where browsers sign in. It is open to everybody.
@@ -70,8 +70,8 @@ func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error
 	return cookie(r, sessionCookie, secret, sessionFor), nil
 }
 
-// SignOut ends the session of a request that the guard has admitted. The cookie replaces that of
-// the browser.
+// SignOut ends the session of a request that the guard has admitted. The cookie replaces the
+// browser's.
 func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
 	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
 		consensus.Describe(r.Context(), "sign out")
@@ -166,7 +166,7 @@ func opensPage(r *http.Request) bool {
 }
 
 // fromScript reports whether the script of a page has sent a request. The browser would answer a
-// challenge with a dialog, in the midst of the page.
+// challenge with a dialog, in the middle of the page.
 func fromScript(r *http.Request) bool {
 	_, err := r.Cookie(sessionCookie)
 	return !opensPage(r) && (err == nil || r.Header.Get("HX-Request") != "")
@@ -199,7 +199,7 @@ func schemeOf(r *http.Request) string {
 }
 
 // ownSession returns the cookie for the admin token of the settings. That token is not replicated,
-// so its sessions are not either: they hold where the token does, also without a leader.
+// so its sessions are not either: they are valid wherever the token is, even without a leader.
 func ownSession(admin []byte, end time.Time) string {
 	at := strconv.FormatInt(end.Unix(), 10)
 	mac := hmac.New(sha256.New, admin)

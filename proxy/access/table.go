@@ -7,7 +7,7 @@ type Row struct {
 	Does  string // side effects on the network or machine; empty: none
 
 	// Shared rows return or change the data of all accounts, so tenants cannot use them. All others
-	// return nobody's data, content that the caller has named, or pass consensus.Owner.May.
+	// return no account's data, content that the caller has named, or pass consensus.Owner.May.
 	Shared bool
 
 	adds bool // the request adds content, which pins it

@@ -18,10 +18,10 @@ import (
 )
 
 // tenancyKey is in the space of the credentials, so peers learn of both alike. It lacks their
-// prefix, because earlier releases take every value there for a credential.
+// prefix, because earlier releases treat every value there as a credential.
 const tenancyKey = space.Access
 
-// tenancy has the reasons for which the cluster keeps its accounts apart.
+// tenancy has the reasons why the cluster keeps its accounts apart.
 type tenancy struct {
 	Chosen bool      `json:"chosen,omitempty"` // by an administrator
 	Peers  []peer.ID `json:"peers,omitempty"`  // whose settings ask for it; they may have left since

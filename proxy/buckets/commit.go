@@ -93,7 +93,7 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 	return err
 }
 
-// eachRecord commits what f collects for each record of the bucket, in batches.
+// eachRecord commits the changes that f collects for each record of the bucket, in batches.
 func (b *Bucket) eachRecord(ctx context.Context, f func(*change, records.Record[Content])) error {
 	all := table[Content](b.s.o.State, "")
 	for from := b.below(""); ; {
@@ -123,7 +123,7 @@ func (b *Bucket) sweep(ctx context.Context) error {
 
 // Give hands the bucket and its website over to the account with a name or ID, whose quota must
 // have room. After a failure some content still counts for the earlier account, until Give is
-// repeated.
+// retried.
 func (b *Bucket) Give(ctx context.Context, account string) error {
 	to, err := access.OwnerNamed(ctx, b.s.o.State, account)
 	if err == nil && b.Site.On {

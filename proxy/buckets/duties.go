@@ -11,14 +11,14 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// A note tells the leader that a bucket has changed. Its key ends with the bucket's name.
+// A note signals to the leader that a bucket has changed. Its key ends with the bucket's name.
 const (
 	siteNotes = space.Bucket + "/publish/"
 	ruleNotes = space.Bucket + "/expire/"
 )
 
 const (
-	// quiet is the pause in the writes after which a note is due. So one sync makes one version.
+	// quiet is the pause in writes after which a note is due, so that one sync makes one version.
 	quiet = 2 * time.Second
 	// mostDelay is the time after which it is due without a pause.
 	mostDelay = 5 * time.Minute
@@ -81,7 +81,7 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 }
 
 // tidy visits each bucket that has records. It applies the rules, retries a refused publication,
-// and sweeps what an interrupted removal has left.
+// and sweeps the remains of an interrupted removal.
 func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	const all = space.Object + "/"
 	for from := all; ; {

@@ -24,7 +24,7 @@ const (
 // Error implements error.
 func (e Error) Error() string { return string(e) }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus returns the status of the API response.
 func (e Error) HTTPStatus() int {
 	switch e {
 	case ErrNoBucket, ErrNoKey, ErrNoVersion, ErrNoUpload:

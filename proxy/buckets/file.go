@@ -34,8 +34,8 @@ type piece struct {
 	dagSize uint64
 }
 
-// tree builds a balanced file of leaves. Unlike boxo's builder it also takes leaves that are stored
-// already, so that joining parts reads no content.
+// tree builds a balanced file of leaves. Unlike boxo's builder it also takes leaves that are
+// already stored, so that joining parts reads no content.
 type tree struct {
 	batch  *ipld.Batch
 	levels [][]piece // the pieces without a parent, leaves first
@@ -93,7 +93,7 @@ func (t *tree) finish(ctx context.Context) (_ Content, err error) {
 }
 
 // strict remembers the first error of a reader. The chunker drops an error that comes with the last
-// bytes of a leaf, and takes io.ErrUnexpectedEOF for the end.
+// bytes of a leaf, and mistakes io.ErrUnexpectedEOF for the end.
 type strict struct {
 	io.Reader
 	err error

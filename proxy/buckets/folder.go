@@ -29,7 +29,7 @@ func (e entry) Cid() cid.Cid { return e.cid }
 // Size implements ipld.Node.
 func (e entry) Size() (uint64, error) { return e.dagSize, nil }
 
-// folders builds nested folders of keys that come in order. Only those of one path are in memory.
+// folders builds nested folders of keys that come in order. It keeps only one path in memory.
 type folders struct {
 	ipld.DAGService
 	path []string          // begins with the root, which has no name

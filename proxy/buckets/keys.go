@@ -14,7 +14,7 @@ import (
 )
 
 // Keys of objects may be longer than keys of the replicated state, whose limit is part of the log
-// format. So a long key is cut into stems and a rest. Each stem has an empty record, a link, in the
+// format. A long key is cut into stems and a rest. Each stem has an empty record, a link, in the
 // place where the key would be. The key continues in a range that is named by the hash of the link.
 // No short key begins with a stem, so a walk that follows the links visits all keys in order.
 const (
@@ -26,7 +26,7 @@ const (
 
 // Suffixes that make bounds of ranges. Keys are UTF-8.
 const (
-	first = "\x00" // makes the least key after another
+	first = "\x00" // makes the smallest key after another
 	last  = "\xff" // makes a bound after all keys with a prefix
 )
 

@@ -37,7 +37,7 @@ func (q Query) FolderOf(key string) string {
 	return ""
 }
 
-// start returns the least key that the page may have.
+// start returns the smallest key that the page may have.
 func (q Query) start() string {
 	if folder := q.FolderOf(q.After); folder != "" {
 		return folder + last

@@ -25,7 +25,7 @@ type Content struct {
 	Imported string `json:"imported,omitempty"`
 }
 
-// Root returns the CID that clients are told.
+// Root returns the CID that is reported to clients.
 func (c Content) Root() string { return cmp.Or(c.Imported, c.Cid) }
 
 // Checksum is a checksum in the terms of S3.

@@ -14,7 +14,7 @@ import (
 )
 
 // Recount claims content as often as records use it. A restore needs that, because its pins and the
-// records may be of different moments. It lowers no count, so writes may go on meanwhile.
+// records may be from different moments. It lowers no count, so writes may continue meanwhile.
 func (s *Store) Recount(ctx context.Context) error {
 	all, err := s.List(ctx)
 	for _, b := range all {

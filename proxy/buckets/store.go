@@ -196,7 +196,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 
 // Remove deletes an empty bucket with its unfinished uploads, and takes its website down.
 //
-// Writers do not lock the bucket. So Remove announces itself before it looks for objects, and each
+// Writers do not lock the bucket, so Remove announces itself before it looks for objects, and each
 // writer looks for that announcement after its commit. At least one of the two sees the other.
 func (b *Bucket) Remove(ctx context.Context) error {
 	for {
@@ -235,7 +235,7 @@ func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (
 	return len(all), err
 }
 
-// acting returns a context for work on behalf of the bucket's account, at the cost of its quota.
+// acting returns a context for work on behalf of the bucket's account, charged to its quota.
 func (b *Bucket) acting(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }

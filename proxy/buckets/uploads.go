@@ -32,7 +32,7 @@ type Part struct {
 	Modified time.Time `json:"modified"`
 }
 
-// Extent is what a finished object remembers of a part.
+// Extent is a finished object's record of a part.
 type Extent struct {
 	Size     int64  `json:"size"`
 	Checksum string `json:"sum,omitempty"`
@@ -107,7 +107,7 @@ func (b *Bucket) Parts(ctx context.Context, u Upload) ([]Part, error) {
 	return parts, err
 }
 
-// Extents returns the parts of which an object was made; none if it was stored at once.
+// Extents returns the parts that make up an object; none if it was stored at once.
 func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error) {
 	pages, err := valuesOf(ctx, b.layouts(o.Upload))
 	for _, page := range pages {
@@ -155,8 +155,8 @@ func (b *Bucket) Abort(ctx context.Context, u Upload) error {
 	return b.exchange(ctx, nil, func(ctx context.Context, c *change) error { return c.end(ctx, u) })
 }
 
-// Complete ends an upload, and puts some of its parts as u.Object, with the ETag and checksum of
-// that.
+// Complete ends an upload, and stores some of its parts as u.Object, with that object's ETag and
+// checksum.
 func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part, when Condition) (Object,
 	error) {
 	o, files, extents := u.Object, make([]Content, len(parts)), make([]Extent, len(parts))
@@ -192,7 +192,8 @@ func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, err
 const maxRecut = 1 << 30
 
 // join makes one file of several by linking their leaves. If a file ends within a leaf, that would
-// give another CID than a single upload. Then join cuts the bytes anew, unless they are too many.
+// give a different CID from a single upload. join then rechunks the bytes, unless there are too
+// many.
 func (b *Bucket) join(ctx context.Context, to ipld.DAGService, files []Content) (Content, error) {
 	size, aligned := int64(0), true
 	for _, file := range files {

@@ -14,7 +14,7 @@ import (
 // Source stores the content of an object or a part.
 type Source func(context.Context, ipld.DAGService) (Content, error)
 
-// Same is the source of content that the cluster has already.
+// Same is the source of content that the cluster already has.
 func Same(c Content) Source {
 	return func(context.Context, ipld.DAGService) (Content, error) { return c, nil }
 }
@@ -62,7 +62,7 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 	return stored, err
 }
 
-// storing returns the step of a commit that fills in a content.
+// storing returns the step of a commit that fills in a Content.
 func (b *Bucket) storing(from Source, c *Content, isCAR bool) storing {
 	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
 		if *c, err = from(ctx, to); err != nil {
@@ -145,7 +145,7 @@ func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) er
 }
 
 // Deletion deletes a version for good. Without a version it deletes the key, which only adds a
-// delete marker if the bucket has versions. A missing key or version is no error.
+// delete marker if the bucket has versions. A missing key or version is not an error.
 type Deletion struct {
 	Key, Version string
 	When         Condition
