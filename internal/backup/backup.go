@@ -7,8 +7,8 @@
 // the values are sealed, and need the cluster's secret.
 //
 // Read also accepts the output of `ipfs-cluster-service state export`, which has only pins in any
-// order, and the first version of this format, which had no values. Both may be in UTF-16 with the
-// line ends of Windows, because a redirect in PowerShell writes them so.
+// order, and the first version of this format, which had no values. Both may be in UTF-16 with
+// Windows line endings, because a redirect in PowerShell writes them that way.
 package backup
 
 import (
@@ -32,7 +32,7 @@ import (
 const version = 2
 
 var (
-	// ErrDamaged reports a file that is truncated, was changed, or is no backup.
+	// ErrDamaged reports a file that is truncated, was changed, or is not a backup.
 	ErrDamaged = errors.New("the backup is damaged or incomplete")
 	// ErrVersion reports a file of a newer format.
 	ErrVersion = errors.New("the backup was made by a newer version of this program")

@@ -11,11 +11,11 @@ type Pin struct {
 	Counted []Counted `json:"counted,omitempty"`
 }
 
-// Claim is the claim of an owner on a pin. It is empty for the cluster's own.
+// Claim is the claim of an owner on a pin. Owner is empty for the cluster's own.
 type Claim struct {
 	Owner   string   `json:"owner,omitempty"`
 	Account string   `json:"account,omitempty"`
-	Pin     *api.Pin `json:"pin,omitempty"` // with the options of the claim; nil: those of the pin
+	Pin     *api.Pin `json:"pin,omitempty"` // with the options of the claim; nil: the pin's
 }
 
 // Counted is an account in whose quota a pin counts.

@@ -14,16 +14,16 @@ import (
 const (
 	// retryEvery is the pause after a change that found no room.
 	retryEvery = time.Second
-	// maxHeld bounds the tables in memory, in bytes. A start needs as much as the logs of the last
-	// process have.
+	// maxHeld bounds the tables in memory, in bytes. A start needs as much as the last process's logs
+	// hold.
 	maxHeld = 64 << 20
 )
 
 // disk is the file system below one database. For Pebble a failed write of its log or its list of
 // tables is fatal, and it cannot open a database without writing.
 //
-// So when a change finds no room, that one and all later ones wait in memory, and reach the disk in
-// the same order when there is room. A process that ends before loses them all. Then the database
+// When a change finds no room, that one and all later ones wait in memory, and reach the disk in
+// the same order when there is room. A process that ends earlier loses them all. Then the database
 // is as it was at one earlier moment. Compactions fail meanwhile, so memory stays bounded: Pebble
 // stops accepting writes when it cannot flush.
 type disk struct {
@@ -44,7 +44,7 @@ func newDisk(below vfs.FS, log logger) *disk {
 }
 
 // do makes a change, now or when there is room. Before a change waits, do calls keep, which copies
-// what the caller may use again.
+// any data that the caller may reuse.
 func (d *disk) do(change func() error, keep func()) error {
 	d.mu.RLock()
 	if len(d.late) == 0 {
@@ -177,7 +177,7 @@ func (d *disk) OpenDir(name string) (vfs.File, error) {
 	return &file{File: f, disk: d, name: name}, err
 }
 
-// Remove implements vfs.FS. A missing file is no error.
+// Remove implements vfs.FS. A missing file is not an error.
 func (d *disk) Remove(name string) error {
 	return d.do(func() error {
 		if err := d.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {

@@ -9,7 +9,7 @@ import (
 )
 
 // file is a file or directory whose changes may wait for room. One goroutine at a time changes it,
-// and nobody reads it.
+// and it is never read.
 type file struct {
 	vfs.File // nil until it is created; guarded by disk.mu
 	disk     *disk
@@ -63,7 +63,7 @@ func (f *file) SyncData() error { return f.sync(vfs.File.SyncData) }
 func (f *file) sync(how func(vfs.File) error) error {
 	return f.disk.do(func() error {
 		if err := how(f.File); err != nil {
-			// Never retried, also for lack of space: the contents of the disk are unknown now.
+			// Never retried, even for lack of space: the contents of the disk are unknown now.
 			return fmt.Errorf("sync %s: %v", f.name, err)
 		}
 		return nil
@@ -122,7 +122,7 @@ func (f patient) Write(b []byte) (int, error) {
 	return n, pause(err)
 }
 
-// pause delays an error for lack of space, because Pebble tries again at once.
+// pause delays an error for lack of space, because Pebble retries at once.
 func pause(err error) error {
 	if full(err) {
 		time.Sleep(retryEvery)

@@ -74,7 +74,7 @@ func readAll(dir string, lock *pebble.Lock) (err error) {
 	return nil
 }
 
-// silent drops Pebble's log lines during the check, because its result says the same.
+// silent drops Pebble's log lines during the check, because its result has the same information.
 type silent struct{}
 
 func (silent) Infof(string, ...any)  {}

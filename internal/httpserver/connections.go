@@ -11,8 +11,8 @@ import (
 // longer than the transmission of a request that the client has just sent.
 const linger = 250 * time.Millisecond
 
-// connections has the open connections, and since when each waits for a request. Zero means that
-// one is being answered.
+// connections has the open connections, and since when each has been idle. Zero means that a
+// request is running.
 type connections struct {
 	mu   sync.Mutex
 	open map[net.Conn]time.Time
@@ -35,7 +35,7 @@ func (c *connections) changed(conn net.Conn, state http.ConnState) {
 }
 
 // closeQuiet closes the connections without a request for the time of linger, counted from began at
-// the earliest. It returns the number of open connections, including those.
+// the earliest. It returns the number of open connections, including the closed ones.
 func (c *connections) closeQuiet(began time.Time) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,7 +12,8 @@ import (
 // once, and no wrapper may replace it.
 //
 // net/http clones and sorts each header, which is a large part of a small answer's cost. Fields
-// that mean nothing to the server therefore leave h, and the connection inserts them itself.
+// that mean nothing to the server are therefore removed from h, and the connection inserts them
+// itself.
 func GatherHeader(r *http.Request, h, more http.Header) {
 	c := plainConn(r)
 	if c == nil {

@@ -1,7 +1,7 @@
 // Package httpserver serves HTTP on a listener and shuts down without losing a request.
 //
-// A stopping server answers running requests, those on connections that wait to be accepted, and
-// those that clients send on open connections before they learn of the stop. It does so for a
+// A stopping server answers running requests, requests on connections that wait to be accepted, and
+// requests that clients send on open connections before they learn of the stop. It does so for a
 // limited time, and then refuses. When Serve has returned, the port is free, no connection is open
 // and no handler runs, so the resources of the handlers can be closed.
 //
@@ -51,7 +51,7 @@ type Options struct {
 	Logger            *slog.Logger
 }
 
-// Server answers the requests to one listener. Any goroutine may call its methods.
+// Server serves the requests to one listener. Any goroutine may call its methods.
 type Server struct {
 	name     string
 	listener listener
@@ -73,7 +73,7 @@ type Server struct {
 	served chan struct{} // closed when Serve returns; nil before Serve
 }
 
-// New returns a server for the listener l, which it owns from then on. It answers nothing before
+// New returns a server for the listener l, which it owns from then on. It serves nothing before
 // Serve. The caller must call Serve or Close. l should come from Listen. The connections that it
 // accepts must be comparable, as pointers are.
 func New(l net.Listener, o Options) *Server {
@@ -125,7 +125,7 @@ func (s *Server) changed(c net.Conn, state http.ConnState) {
 // Addr returns the listener's address.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// lastWhenDraining tells clients of a draining server to send no more requests on the connection.
+// lastWhenDraining asks clients of a draining server to send no more requests on the connection.
 func (s *Server) lastWhenDraining(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.draining.Load() {
@@ -135,7 +135,7 @@ func (s *Server) lastWhenDraining(next http.Handler) http.Handler {
 	})
 }
 
-// Serve answers requests until ctx ends or Close is called. When ctx ends, it accepts the
+// Serve handles requests until ctx ends or Close is called. When ctx ends, it accepts the
 // established connections and refuses new ones. It answers running and arriving requests for at
 // most Options.Grace, cuts the rest, and returns nil. It may be called once. An error means that
 // the listener failed, or that a handler did not end after its request was cut.

@@ -51,7 +51,7 @@ func (v View) IsPinnedWithType(ctx context.Context, c cid.Cid,
 }
 
 // CheckIfPinned returns for each CID how its block is pinned, under any CID. Kubo asks before it
-// removes blocks, and lists blocks under other CIDs than pins have.
+// removes blocks, and lists blocks under CIDs that differ from the pins'.
 func (v View) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]pin.Pinned, error) {
 	return v.check(ctx, pin.Any, false, func(c cid.Cid) string { return string(c.Hash()) }, cids)
 }

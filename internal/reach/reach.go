@@ -44,7 +44,7 @@ func (r refused) Error() string {
 		"api.dial_networks", r.addr)
 }
 
-// HTTPStatus returns the status that the APIs answer with.
+// HTTPStatus returns the status that the APIs return.
 func (refused) HTTPStatus() int { return http.StatusForbidden }
 
 // Resolve replaces a name in addr by its IP addresses, and returns one address for each. The caller

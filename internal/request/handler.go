@@ -19,7 +19,7 @@ type Options struct {
 	Logger *slog.Logger // gets a line for each finished request, at level debug
 	Tracer trace.Tracer // nil: no traces
 	// Public means that anybody may send requests. Their traces are then linked and not continued,
-	// because clients must not decide what is recorded.
+	// because clients must not control recording.
 	Public bool
 	// Panicked is called for each panic of a request; nil: no call.
 	Panicked func()

@@ -33,7 +33,7 @@ func WithID(ctx context.Context, id string) context.Context {
 // newID returns a unique ID.
 func newID() string { return rand.Text() }
 
-// given returns the ID that a request came with, if any.
+// given returns a request's incoming ID, if any.
 func given(h http.Header) string {
 	if h[Header] == nil && h["X-Amzn-Trace-Id"] == nil && h["Traceparent"] == nil {
 		return ""

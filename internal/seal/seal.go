@@ -71,7 +71,7 @@ func (s *Sealer) Seal(place string, plain []byte) []byte {
 	return s.aead.Seal(sealed, nonce, plain, associated(place))
 }
 
-// Open decrypts what Seal made for the same place. The error matches ErrSealed.
+// Open decrypts the output of Seal for the same place. The error matches ErrSealed.
 func (s *Sealer) Open(place string, sealed []byte) ([]byte, error) {
 	n := 1 + s.aead.NonceSize()
 	if len(sealed) < n || sealed[0] != version {

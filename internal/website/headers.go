@@ -50,7 +50,7 @@ func ParseHeaders(text []byte) (rules Headers, mistakes []Mistake) {
 const nameCharacters = "abcdefghijklmnopqrstuvwxyz0123456789-"
 
 // For returns the headers for a decoded path. On an origin that the website shares with other
-// content, it returns only those that affect nothing but their own response.
+// content, it returns only headers whose effect is limited to their own response.
 func (rules Headers) For(path string, shared bool) http.Header {
 	h := make(http.Header)
 	for _, r := range rules {

@@ -72,7 +72,7 @@ func (r Redirect) Target(path string) (string, bool) {
 	if !ok {
 		return "", false
 	}
-	// :idx must not be taken for :id.
+	// :idx must not be mistaken for :id.
 	slices.SortStableFunc(values, func(a, b [2]string) int { return len(b[0]) - len(a[0]) })
 	fill := func(text string, escape func(string) string) string {
 		var pairs []string

@@ -38,7 +38,7 @@ func (u URL) String() string {
 	return shown
 }
 
-// Bare returns the URL without credentials and without a sign of them, for links.
+// Bare returns the URL without credentials and without a placeholder for them, for links.
 func (u URL) Bare() string {
 	parsed, err := url.Parse(string(u))
 	if err != nil || parsed.Host == "" {

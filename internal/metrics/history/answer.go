@@ -34,7 +34,7 @@ func (h *History) Hour() Hour {
 	return a
 }
 
-// ServeHTTP answers with the whole history in JSON.
+// ServeHTTP responds with the whole history in JSON.
 func (h *History) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
