@@ -96,24 +96,12 @@ func (p *Pinset) ScanPins(ctx context.Context, q consensus.Query,
 	return pins.Scan(ctx, q, f)
 }
 
-// PinGet returns the pin of a CID in either version. The error is state.ErrNotFound when there is
-// none.
+// PinGet returns the pin of a CID in either version, because people copy bafy... from a browser for
+// content that add has pinned as Qm... The error is state.ErrNotFound when there is none.
 func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
-	return inEitherVersion(ctx, c, p.PinRevision)
-}
-
-// inEitherVersion calls f for a CID, and for its other version if the first has no pin. People copy
-// bafy... from a browser for content that add has pinned as Qm...
-func inEitherVersion(ctx context.Context, c api.Cid,
-	f func(context.Context, api.Cid) (api.Pin, uint64, error)) (api.Pin, error) {
-	pin, _, err := f(ctx, c)
-	if !errors.Is(err, state.ErrNotFound) {
-		return pin, err
-	}
-	if other, ok := pasted.OtherVersion(c.Cid); ok {
-		if found, _, err := f(ctx, api.NewCid(other)); !errors.Is(err, state.ErrNotFound) {
-			return found, err
-		}
+	pin, _, err := p.PinRevision(ctx, c)
+	if other, ok := pasted.OtherVersion(c.Cid); ok && errors.Is(err, state.ErrNotFound) {
+		pin, _, err = p.PinRevision(ctx, api.NewCid(other))
 	}
 	return pin, err
 }
@@ -173,7 +161,9 @@ func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.P
 }
 
 // Unpin ends the claim of the owner of ctx, and returns the pin as it was. The cluster holds the
-// content while there are other claims. It finds the pin as PinGet does.
+// content while there are other claims. The pin of the CID's other version stays, so that a
+// repeated request does no harm.
 func (p *Pinset) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
-	return inEitherVersion(ctx, c, p.letGo)
+	pin, _, err := p.letGo(ctx, c)
+	return pin, err
 }

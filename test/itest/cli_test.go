@@ -232,6 +232,7 @@ func (u *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
 		t.Errorf("pin rm of a name with two pins: %+v", got)
 	}
 	u.must("pin", "rm", "--wait", "--timeout=30s", v0)
+	u.run(v0+"\n", "pin", "rm", "-") // repeats the request
 	if got := u.must("pin", "ls", "-q", "twice"); got != v1.String()+"\n" {
 		t.Errorf("after pin rm of version 0: got %q, want the pin of version 1", got)
 	}

@@ -79,10 +79,16 @@ func (s *session) changeEach(ctx context.Context, did string, args []string,
 	return cids, nil
 }
 
-// unpin removes the pin of each argument, and returns the CIDs.
+// unpin removes the pin of each argument, in either version, and returns the CIDs.
 func (s *session) unpin(ctx context.Context, args []string) ([]string, error) {
 	return s.changeEach(ctx, "unpinned", args, func(target string) (api.Pin, error) {
-		return s.api.Unpin(ctx, target)
+		pin, err := s.api.Unpin(ctx, target)
+		if isStatus(err, http.StatusNotFound) {
+			if other, absent := s.api.Allocation(ctx, target); absent == nil {
+				return s.api.Unpin(ctx, other.Cid.String())
+			}
+		}
+		return pin, err
 	})
 }
 
