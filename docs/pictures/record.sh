@@ -53,7 +53,8 @@ scenes() {
 	say "Replace it with an empty machine. It fetches everything by itself:"
 	run "rm -r peer3/data" 0.5
 	run "underlay daemon --config peer3/underlay.yaml &>log &" 0
-	trap "kill -9 $!" EXIT
+	new=$!
+	trap 'kill -9 $new' EXIT
 	SECONDS=0
 	await peer3 '[a-z]+'
 	echo "# It holds all content after $SECONDS s."
