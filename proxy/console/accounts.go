@@ -35,15 +35,11 @@ func (c *Console) showAccounts(w http.ResponseWriter, r *http.Request, status in
 			return err
 		}
 	}
-	c.show(w, r, status, "accounts", "Accounts", d)
-	return nil
+	return c.show(w, r, status, "accounts", "Accounts", d)
 }
 
 // changeAccounts renames an account, hands over its content, or switches tenants on or off.
 func (c *Console) changeAccounts(w http.ResponseWriter, r *http.Request) (err error) {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	ctx, form, done := r.Context(), r.PostForm, "Saved."
 	route := accountsRoute + "/" + url.PathEscape(form.Get("id"))
 	switch {
@@ -63,6 +59,5 @@ func (c *Console) changeAccounts(w http.ResponseWriter, r *http.Request) (err er
 	if err != nil {
 		return c.showAccounts(w, r, c.logFailure(r, err), accountsData{Fault: err.Error()})
 	}
-	http.Redirect(w, r, accountsRoot+"?"+url.Values{"done": {done}}.Encode(), http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, accountsRoot+"?"+url.Values{"done": {done}}.Encode())
 }

@@ -84,8 +84,7 @@ func (c *Console) showAdd(w http.ResponseWriter, r *http.Request, status int, d 
 		d.Copies = choose(d.Copies, low, high)
 	}
 	d.CanAdd, d.CanPin = can(r, Root+"add", access.Add), can(r, pinsRoot, access.Pin)
-	c.show(w, r, status, "add", "Add content", d)
-	return nil
+	return c.show(w, r, status, "add", "Add content", d)
 }
 
 // add stores and pins an upload, and shows the result.
@@ -189,9 +188,6 @@ func (d addData) Hidden() int { return d.Stored - len(d.Files) }
 // pinByCID pins the content of a CID, a path or a link. An existing pin keeps the options that the
 // form does not set.
 func (c *Console) pinByCID(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	wanted, err := pasted.Path(r.PostForm.Get("cid"))
 	if err != nil {
 		return fault.With(http.StatusBadRequest, err)
@@ -210,6 +206,5 @@ func (c *Console) pinByCID(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	done(w, r, pinPath(pin.Cid), "pinned")
-	return nil
+	return done(w, r, pinPath(pin.Cid), "pinned")
 }

@@ -70,21 +70,17 @@ func (c *Console) showAdmin(w http.ResponseWriter, r *http.Request, status int,
 	})
 	user := access.IdentityOf(r.Context()).Kind
 	d.Open = len(d.Credentials) == 0 && (user == access.KindAnybody || user == access.KindCertificate)
-	c.show(w, r, status, "admin", "Admin", d)
-	return nil
+	return c.show(w, r, status, "admin", "Admin", d)
 }
 
-// backToAdmin redirects to a section of the page, with a message, so that a reload does not
-// send the form again.
+// backToAdmin redirects to a section of the page, with a message.
 func backToAdmin(w http.ResponseWriter, r *http.Request, text, section string) error {
-	http.Redirect(w, r, adminRoot+"?"+url.Values{"done": {text}}.Encode()+"#"+section,
-		http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, adminRoot+"?"+url.Values{"done": {text}}.Encode()+"#"+section)
 }
 
 // createToken creates a token, and shows it with commands that use it.
 func (c *Console) createToken(w http.ResponseWriter, r *http.Request) error {
-	form, created, err := c.createCredential(w, r, tokensRoute)
+	form, created, err := c.createCredential(r, tokensRoute)
 	if err != nil {
 		form.Fault = err.Error()
 		return c.showAdmin(w, r, c.logFailure(r, err), adminData{Token: form})
@@ -95,7 +91,7 @@ func (c *Console) createToken(w http.ResponseWriter, r *http.Request) error {
 
 // createUser creates a user.
 func (c *Console) createUser(w http.ResponseWriter, r *http.Request) error {
-	form, created, err := c.createCredential(w, r, usersRoute)
+	form, created, err := c.createCredential(r, usersRoute)
 	if err != nil {
 		form.Fault, form.Password = err.Error(), ""
 		return c.showAdmin(w, r, c.logFailure(r, err), adminData{User: form})
@@ -110,11 +106,8 @@ func (c *Console) createUser(w http.ResponseWriter, r *http.Request) error {
 	return backToAdmin(w, r, created.Name+" can sign in now.", "access")
 }
 
-func (c *Console) createCredential(w http.ResponseWriter, r *http.Request,
+func (c *Console) createCredential(r *http.Request,
 	route string) (form credentialForm, created wire.Grant, err error) {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return form, created, err
-	}
 	form = readCredentialForm(r.PostForm)
 	wanted, err := form.request()
 	if err == nil {
@@ -125,9 +118,6 @@ func (c *Console) createCredential(w http.ResponseWriter, r *http.Request,
 
 // revoke revokes a token or deletes a user.
 func (c *Console) revoke(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	route := tokensRoute
 	if r.PostForm.Get("kind") == "user" {
 		route = usersRoute
@@ -137,9 +127,6 @@ func (c *Console) revoke(w http.ResponseWriter, r *http.Request) error {
 
 // removeMember removes a peer from the cluster.
 func (c *Console) removeMember(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	return c.delete(w, r, "/peers", " is no longer a member.", "members")
 }
 

@@ -45,8 +45,7 @@ func (c *Console) audit(w http.ResponseWriter, r *http.Request) error {
 	for _, e := range slices.Backward(entries) {
 		d.Lines = append(d.Lines, lineOf(e, peers, o.At))
 	}
-	c.show(w, r, http.StatusOK, "audit", "Audit log", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "audit", "Audit log", d)
 }
 
 func lineOf(e wire.AuditEntry, peers map[string]string, now time.Time) auditLine {

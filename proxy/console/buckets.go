@@ -2,8 +2,6 @@ package console
 
 import (
 	"cmp"
-	"errors"
-	"io"
 	"mime"
 	"mime/multipart"
 	"net/http"
@@ -26,9 +24,9 @@ const (
 func (c *Console) bucketRoutes() []route {
 	return []route{
 		{"GET", bucketsRoot, c.withLeader(c.bucketList)},
-		{"POST", bucketsRoot, c.createBucket},
+		{"POST", bucketsRoot, withForm(c.createBucket)},
 		{"GET", bucketsRoot + "/{bucket}", c.withLeader(c.bucketPage)},
-		{"POST", bucketsRoot + "/{bucket}", c.changeBucket},
+		{"POST", bucketsRoot + "/{bucket}", withForm(c.changeBucket)},
 		{"POST", bucketsRoot + "/{bucket}/upload", c.uploadObjects},
 	}
 }
@@ -61,8 +59,7 @@ func (c *Console) bucketList(w http.ResponseWriter, r *http.Request) error {
 		d.Rows = append(d.Rows, objectRow{Name: b.Name, Page: bucketPath(b.Name, ""),
 			Note: "of " + c.o.AccountName(b.Shown().Account) + ", made " + human.Ago(b.Created, time.Now())})
 	}
-	c.show(w, r, http.StatusOK, "buckets", "Buckets", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "buckets", "Buckets", d)
 }
 
 func (c *Console) bucketPage(w http.ResponseWriter, r *http.Request) error {
@@ -102,24 +99,19 @@ func (c *Console) bucketPage(w http.ResponseWriter, r *http.Request) error {
 	if name, err := b.Website(r.Context()); err == nil && b.Site.On {
 		d.Website = name.Address(c.o.Gateway.root(r))
 	}
-	c.show(w, r, http.StatusOK, "buckets", title, d)
-	return nil
+	return c.show(w, r, http.StatusOK, "buckets", title, d)
 }
 
 func (c *Console) createBucket(w http.ResponseWriter, r *http.Request) error {
-	err := parseForm(w, r, maxForm)
-	if err == nil {
-		err = c.o.Buckets.Create(r.Context(), r.FormValue("name"), buckets.Settings{})
+	if err := c.o.Buckets.Create(r.Context(), r.FormValue("name"), buckets.Settings{}); err != nil {
+		return err
 	}
-	if err == nil {
-		http.Redirect(w, r, bucketPath(r.FormValue("name"), ""), http.StatusSeeOther)
-	}
-	return err
+	return seeOther(w, r, bucketPath(r.FormValue("name"), ""))
 }
 
 func (c *Console) changeBucket(w http.ResponseWriter, r *http.Request) error {
 	b, err := c.o.Buckets.Mine(r.Context(), r.PathValue("bucket"))
-	if err = cmp.Or(err, parseForm(w, r, maxForm)); err != nil {
+	if err != nil {
 		return err
 	}
 	next := bucketPath(b.Name, r.FormValue("prefix"))
@@ -137,40 +129,31 @@ func (c *Console) changeBucket(w http.ResponseWriter, r *http.Request) error {
 	default:
 		err = badRequest("the form names no action")
 	}
-	if err == nil {
-		http.Redirect(w, r, next, http.StatusSeeOther)
+	if err != nil {
+		return err
 	}
-	return err
+	return seeOther(w, r, next)
 }
 
 func (c *Console) uploadObjects(w http.ResponseWriter, r *http.Request) error {
 	b, err := c.o.Buckets.Mine(r.Context(), r.PathValue("bucket"))
 	u, unread := readUpload(w, r)
 	prefix := r.URL.Query().Get("prefix")
-	put := func(part *multipart.Part) error {
-		name, _, err := u.nameOf(part)
-		if err != nil || name == "" {
-			return err
-		}
+	put := func(name string, part *multipart.Part) error {
 		o := buckets.Object{Key: prefix + name,
 			Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), part.Header.Get("Content-Type"))}
 		if part.Header.Get("Content-Type") == emptyFolder {
 			o.Key += "/"
 		}
-		_, err = b.Put(r.Context(), o, buckets.FromReader(incoming{part}), nil)
+		_, err := b.Put(r.Context(), o, buckets.FromReader(incoming{part}), nil)
 		return err
 	}
-	for err = cmp.Or(err, unread); err == nil; {
-		if err = put(u.next); err != nil {
-			break
-		}
-		if u.next, err = u.parts.NextPart(); errors.Is(err, io.EOF) {
-			http.Redirect(w, r, bucketPath(b.Name, prefix), http.StatusSeeOther)
-			return nil
-		} else if err != nil {
-			err = unreadable(err)
-		}
+	if err = cmp.Or(err, unread); err == nil {
+		err = u.eachFile(put)
 	}
-	stopUpload(w)
-	return err
+	if err != nil {
+		stopUpload(w)
+		return err
+	}
+	return seeOther(w, r, bucketPath(b.Name, prefix))
 }

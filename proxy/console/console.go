@@ -44,7 +44,7 @@ type Options struct {
 	Audit      rest.Audit
 	Settings   func() ([]Setting, error) // the effective settings of this peer
 	Gateway    Gateway
-	Sessions   Sessions
+	Sessions   *access.Guard
 	// AccountName returns the name of the account with an ID.
 	AccountName func(id string) string
 	Version     string // of this program
@@ -118,10 +118,13 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.handler.ServeHTTP(w, r)
 }
 
+// handler serves a page or an action. If it returns an error, it has not written a response.
+type handler func(http.ResponseWriter, *http.Request) error
+
 // route is a page or an action of a page.
 type route struct {
 	method, pattern string
-	handle          func(http.ResponseWriter, *http.Request) error
+	handle          handler
 }
 
 // routes lists all routes. Package access has the scopes that each one requires.
@@ -130,15 +133,15 @@ func (c *Console) routes() []route {
 		{"GET", Root + "{$}", c.overview},
 		{"POST", Root + "retry", c.retry},
 		{"GET", pinsRoot, c.pinList},
-		{"POST", pinsRoot, c.pinByCID},
-		{"POST", pinsRoot + "/selected", c.changeSelected},
-		{"POST", pinsRoot + "/undo", c.undo},
+		{"POST", pinsRoot, withForm(c.pinByCID)},
+		{"POST", pinsRoot + "/selected", withForm(c.changeSelected)},
+		{"POST", pinsRoot + "/undo", withForm(c.undo)},
 		{"GET", pinsRoot + "/{cid}", c.pinPage},
 		{"GET", pinsRoot + "/{cid}/found", c.found},
 		{"GET", pinsRoot + "/{cid}/picture", c.picture},
 		{"POST", pinsRoot + "/{cid}/replace", c.replacePin},
 		{"POST", pinsRoot + "/{cid}/mend", c.uploadMissing},
-		{"POST", pinsRoot + "/{cid}/address", c.addAddress},
+		{"POST", pinsRoot + "/{cid}/address", withForm(c.addAddress)},
 		{"POST", pinsRoot + "/{cid}/name", c.publishPin},
 		{"POST", pinsRoot + "/{cid}", c.changePin},
 		{"POST", pinsRoot + "/{cid}/recover", c.recoverPin},
@@ -151,21 +154,21 @@ func (c *Console) routes() []route {
 		{"GET", historyRoot, c.history},
 		{"GET", Root + "events", c.events},
 		{"GET", access.SignInPath, c.signInPage},
-		{"POST", access.SignInPath, c.signIn},
+		{"POST", access.SignInPath, withForm(c.signIn)},
 		{"GET", access.SignInPath + "/provider", c.toProvider},
 		{"GET", access.ReturnPath, c.fromProvider},
 		{"GET", access.AccountPath, c.account},
-		{"POST", access.AccountPath, c.changePassword},
+		{"POST", access.AccountPath, withForm(c.changePassword)},
 		{"POST", access.AccountPath + "/sign-out", c.signOut},
 		{"GET", adminRoot, c.withLeader(c.admin)},
 		{"GET", adminRoot + "/settings", c.settings},
 		{"GET", adminRoot + "/audit", c.audit},
 		{"GET", accountsRoot, c.withLeader(c.accounts)},
-		{"POST", accountsRoot, c.changeAccounts},
-		{"POST", adminRoot + "/tokens", c.createToken},
-		{"POST", adminRoot + "/users", c.createUser},
-		{"POST", adminRoot + "/revoke", c.revoke},
-		{"POST", adminRoot + "/members", c.removeMember},
+		{"POST", accountsRoot, withForm(c.changeAccounts)},
+		{"POST", adminRoot + "/tokens", withForm(c.createToken)},
+		{"POST", adminRoot + "/users", withForm(c.createUser)},
+		{"POST", adminRoot + "/revoke", withForm(c.revoke)},
+		{"POST", adminRoot + "/members", withForm(c.removeMember)},
 		{"GET", movesRoot, c.withLeader(c.moves)},
 		{"POST", movesRoot, c.startMove},
 		{"POST", movesRoot + "/{id}/stop", c.stopMove},
@@ -180,7 +183,7 @@ func (c *Console) placeRoutes() []route {
 		{"GET", filesRoot, c.withLeader(c.item)},
 		{"POST", namesRoot, c.publishUpload},
 		{"GET", name, c.item},
-		{"POST", name, c.changeName},
+		{"POST", name, withForm(c.changeName)},
 		{"GET", name + "/domains", c.domains},
 	}
 	for _, base := range []string{filesRoot, name} {
@@ -204,7 +207,7 @@ func Routes() (routes []string) {
 }
 
 // answer returns a handler that shows the error of handle as a page.
-func (c *Console) answer(handle func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+func (c *Console) answer(handle handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
 			c.fail(w, r, err)
@@ -219,7 +222,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 		w.Header().Set("Retry-After", fault.RetryAfter)
 	}
 	title, advice := explain(status)
-	c.show(w, r, status, "error", title, struct{ Fault, Advice string }{err.Error(), advice})
+	_ = c.show(w, r, status, "error", title, struct{ Fault, Advice string }{err.Error(), advice})
 }
 
 // explain returns the heading of the error page for an HTTP status, and the next step.

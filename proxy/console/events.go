@@ -59,6 +59,5 @@ func (c *Console) events(w http.ResponseWriter, r *http.Request) error {
 		}
 		d.Recent = append(d.Recent, recentEvent{e, when, e.At.Format(time.RFC3339)})
 	}
-	c.show(w, r, http.StatusOK, "events", "Live events", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "events", "Live events", d)
 }

@@ -29,6 +29,5 @@ func (c *Console) found(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	d.Announced = human.Announcements(all, time.Now())
-	c.show(w, r, http.StatusOK, "found", "In the public IPFS network", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "found", "In the public IPFS network", d)
 }

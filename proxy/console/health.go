@@ -25,9 +25,8 @@ func (c *Console) health(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	past := newHour(hours)
-	c.show(w, r, http.StatusOK, "health", "Health", healthData{newGraph(links), past.Figures,
+	return c.show(w, r, http.StatusOK, "health", "Health", healthData{newGraph(links), past.Figures,
 		strings.Join(past.Absent, ", ")})
-	return nil
 }
 
 // hour returns the values of the charts as JSON, for the script of the page.

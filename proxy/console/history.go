@@ -90,8 +90,7 @@ func (c *Console) history(w http.ResponseWriter, r *http.Request) error {
 	}
 	s.addOutages(mergeOutages(outages, o), o)
 	d.Days = s.days()
-	c.show(w, r, http.StatusOK, "history", "History", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "history", "History", d)
 }
 
 // periods returns the time spans, with the chosen one marked.

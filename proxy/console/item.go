@@ -89,8 +89,7 @@ func (c *Console) showItem(w http.ResponseWriter, r *http.Request, status int, p
 	if d.CanChange && p != "/" {
 		d.Targets = c.targets(r.Context(), pl, p)
 	}
-	c.show(w, r, status, "item", marks.Show(d.Name), d)
-	return nil
+	return c.show(w, r, status, "item", marks.Show(d.Name), d)
 }
 
 // refuseForm shows a form again with its error. If the page itself fails, the error of the form is

@@ -11,24 +11,20 @@ import (
 )
 
 // changed opens the page of a path after a change. That of a name offers to undo the change.
-func (pl place) changed(w http.ResponseWriter, r *http.Request, p string) {
+func (pl place) changed(w http.ResponseWriter, r *http.Request, p string) error {
 	to := pl.page(p)
 	if pl.name != nil {
 		to = withQuery(to, url.Values{"done": {"1"}})
 	}
-	http.Redirect(w, r, to, http.StatusSeeOther)
+	return seeOther(w, r, to)
 }
 
 // change applies the user's input to the entry at a path. next is the path to show afterwards.
 type change func(ctx context.Context, pl place, p, input string) (next string, err error)
 
 // changeItem returns a handler for a change whose input is in a field of the form.
-func (c *Console) changeItem(field string, do change) func(http.ResponseWriter,
-	*http.Request) error {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if err := parseForm(w, r, maxForm); err != nil {
-			return err
-		}
+func (c *Console) changeItem(field string, do change) handler {
+	return withForm(func(w http.ResponseWriter, r *http.Request) error {
 		p, err := cleanPath(r.PostForm.Get("path"))
 		if err != nil {
 			return err
@@ -42,9 +38,8 @@ func (c *Console) changeItem(field string, do change) func(http.ResponseWriter,
 		if err != nil {
 			return c.refuseForm(w, r, pl, p, formData{What: path.Base(r.URL.Path), Typed: input}, err)
 		}
-		pl.changed(w, r, next)
-		return nil
-	}
+		return pl.changed(w, r, next)
+	})
 }
 
 // makeFolder creates a folder in the folder p.
@@ -147,6 +142,5 @@ func (c *Console) uploadTo(w http.ResponseWriter, r *http.Request, pl place, p s
 		stopUpload(w)
 		return c.refuseForm(w, r, pl, p, failed, err)
 	}
-	pl.changed(w, r, p)
-	return nil
+	return pl.changed(w, r, p)
 }

@@ -16,9 +16,7 @@ const electionTimeout = 2 * time.Second
 
 // withLeader calls handle if the cluster has a leader, and fails soon if it has none. Without this
 // check, handle would wait much longer for one.
-func (c *Console) withLeader(
-	handle func(http.ResponseWriter, *http.Request) error,
-) func(http.ResponseWriter, *http.Request) error {
+func (c *Console) withLeader(handle handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		for begin := time.Now(); ; {
 			o, err := c.o.Overview.Overview(r.Context())

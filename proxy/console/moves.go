@@ -33,8 +33,7 @@ func (c *Console) showMoves(w http.ResponseWriter, r *http.Request, status int, 
 	if err := c.callAPI(r.Context(), http.MethodGet, "/moves", nil, &d.Moves); err != nil {
 		return err
 	}
-	c.show(w, r, status, "moves", "Move in or out", d)
-	return nil
+	return c.show(w, r, status, "moves", "Move in or out", d)
 }
 
 func (c *Console) startMove(w http.ResponseWriter, r *http.Request) error {
@@ -48,8 +47,7 @@ func (c *Console) startMove(w http.ResponseWriter, r *http.Request) error {
 	case wanted.DryRun:
 		return c.showMoves(w, r, http.StatusOK, movesData{Form: r.PostForm})
 	}
-	http.Redirect(w, r, movesRoot+"#live", http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, movesRoot+"#live")
 }
 
 func readMove(w http.ResponseWriter, r *http.Request) (m wire.MoveRequest, err error) {
@@ -84,6 +82,5 @@ func (c *Console) stopMove(w http.ResponseWriter, r *http.Request) error {
 	if err := c.callAPI(r.Context(), http.MethodDelete, route, nil, nil); err != nil {
 		return err
 	}
-	http.Redirect(w, r, movesRoot+"#live", http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, movesRoot+"#live")
 }

@@ -88,18 +88,15 @@ func (c *Console) domains(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	checks, err := c.o.Names.Domains(r.Context(), pl.name.IPNS)
-	if err == nil {
-		c.show(w, r, http.StatusOK, "domains", "Domains of "+pl.Title, map[string]any{
-			"Base": pl.Base, "Checks": checks, "CanManage": mayManage(r, pl.name.Account)})
+	if err != nil {
+		return err
 	}
-	return err
+	return c.show(w, r, http.StatusOK, "domains", "Domains of "+pl.Title, map[string]any{
+		"Base": pl.Base, "Checks": checks, "CanManage": mayManage(r, pl.name.Account)})
 }
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
 func (c *Console) changeName(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	pl, err := c.placeOf(r)
 	if err != nil {
 		return err
@@ -115,8 +112,7 @@ func (c *Console) changeName(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 	case do == "delete":
 		if err = c.o.Names.Remove(r.Context(), pl.name.IPNS); err == nil {
-			done(w, r, pinsRoot, "deleted")
-			return nil
+			return done(w, r, pinsRoot, "deleted")
 		}
 	case do == "rename":
 		err = withFreeLabel(value, change)
@@ -126,8 +122,7 @@ func (c *Console) changeName(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.refuseForm(w, r, pl, "/", formData{What: do, Typed: value}, err)
 	}
-	pl.changed(w, r, "/")
-	return nil
+	return pl.changed(w, r, "/")
 }
 
 // nameRequest returns the request for an action.

@@ -81,8 +81,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	if d.Left.Queued+d.Left.Pinning > 0 {
 		d.Fetching = c.fetching(r.Context(), o)
 	}
-	c.show(w, r, http.StatusOK, "overview", "Overview", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "overview", "Overview", d)
 }
 
 func newOverviewData(o wire.Overview, r *http.Request) overviewData {
@@ -138,8 +137,7 @@ func (c *Console) retry(w http.ResponseWriter, r *http.Request) error {
 	if err := c.callAPI(r.Context(), http.MethodPost, "/pins/recover", nil, nil); err != nil {
 		return err
 	}
-	http.Redirect(w, r, Root, http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, Root)
 }
 
 // unknown is the placeholder for a value that a peer has not reported.

@@ -106,8 +106,7 @@ func (c *Console) showPin(w http.ResponseWriter, r *http.Request, status int, in
 		c.logFailure(r, failed)
 		d.Fault = failureText(failed)
 	}
-	c.show(w, r, status, "pin", marks.Show(d.Title()), d)
-	return nil
+	return c.show(w, r, status, "pin", marks.Show(d.Title()), d)
 }
 
 // describe adds the size, links and preview of the content. Live updates of the page omit the
@@ -157,8 +156,7 @@ func (c *Console) pinOf(ctx context.Context, r *http.Request) (api.Pin, uint64, 
 	if err != nil {
 		return api.Pin{}, 0, badRequest("%q is not a CID", r.PathValue("cid"))
 	}
-	pin, revision, err := c.o.Pins.PinRevision(ctx, named)
-	return pin, revision, notPinned(named, err)
+	return c.findPin(ctx, named)
 }
 
 func newPinData(pin api.Pin, s pinstatus.Status, now time.Time) pinData {

@@ -151,8 +151,7 @@ func (c *Console) changePin(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.showPin(w, r, fault.Status(err), &form, err)
 	}
-	done(w, r, pinPath(pin.Cid), "changed")
-	return nil
+	return done(w, r, pinPath(pin.Cid), "changed")
 }
 
 // recoverPin makes the peers retry a pin at once.
@@ -164,8 +163,7 @@ func (c *Console) recoverPin(w http.ResponseWriter, r *http.Request) error {
 	if _, err := c.o.Pins.Recover(r.Context(), pin.Cid); err != nil {
 		return c.showPin(w, r, fault.Status(err), nil, err)
 	}
-	done(w, r, pinPath(pin.Cid), "recovered")
-	return nil
+	return done(w, r, pinPath(pin.Cid), "recovered")
 }
 
 // askUnpin asks the user to confirm the removal of a pin.
@@ -189,8 +187,7 @@ func (c *Console) showUnpin(w http.ResponseWriter, r *http.Request, status int,
 		c.logFailure(r, failed)
 		d.Fault = failureText(failed)
 	}
-	c.show(w, r, status, "unpin", "Remove from the cluster", d)
-	return nil
+	return c.show(w, r, status, "unpin", "Remove from the cluster", d)
 }
 
 // unpin removes a pin, if it still has the revision that the page showed.
@@ -213,11 +210,10 @@ func (c *Console) unpin(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.showUnpin(w, r, fault.Status(err), err)
 	}
-	http.Redirect(w, r, pinsRoot+"?done=remove&undo="+removed, http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, pinsRoot+"?done=remove&undo="+removed)
 }
 
 // done redirects to a page that shows the notice of an action.
-func done(w http.ResponseWriter, r *http.Request, to, action string) {
-	http.Redirect(w, r, to+"?done="+action, http.StatusSeeOther)
+func done(w http.ResponseWriter, r *http.Request, to, action string) error {
+	return seeOther(w, r, to+"?done="+action)
 }

@@ -31,8 +31,7 @@ func (c *Console) uploadMissing(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.refusePinUpload(w, r, err)
 	}
-	done(w, r, pinPath(pin.Cid), "mended")
-	return nil
+	return done(w, r, pinPath(pin.Cid), "mended")
 }
 
 // storeMissing stores an upload that must have this CID: a file, a folder, or a CAR file with it.
@@ -66,9 +65,6 @@ func (c *Console) storeMissing(ctx context.Context, form *upload, wanted api.Cid
 
 // addAddress adds the address of a node from which the peers can fetch the pin.
 func (c *Console) addAddress(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	pinned, err := api.DecodeCid(r.PathValue("cid"))
 	if err != nil {
 		return badRequest("%q is not a CID", r.PathValue("cid"))
@@ -90,6 +86,5 @@ func (c *Console) addAddress(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.showPin(w, r, fault.Status(err), nil, err)
 	}
-	done(w, r, pinPath(pinned), "address")
-	return nil
+	return done(w, r, pinPath(pinned), "address")
 }

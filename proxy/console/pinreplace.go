@@ -37,8 +37,7 @@ func (c *Console) replacePin(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return c.refusePinUpload(w, r, err)
 	}
-	http.Redirect(w, r, to, http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, to)
 }
 
 // refusePinUpload shows the page of the pin with the error of an upload.

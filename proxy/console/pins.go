@@ -111,14 +111,13 @@ func (c *Console) pinList(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if s.Text != "" && s.After == "" {
-		found, err := c.findPin(ctx, s.Text)
+	if named, err := findCID(s.Text); err == nil && s.After == "" {
+		pin, _, err := c.findPin(ctx, named)
 		if err == nil {
-			http.Redirect(w, r, pinPath(found), http.StatusSeeOther)
-			return nil
+			return seeOther(w, r, pinPath(pin.Cid))
 		}
 		if fault.Status(err) == http.StatusNotFound {
-			return c.showPins(w, r, http.StatusNotFound, pinsData{pinSearch: s, Missing: found.String()}, o)
+			return c.showPins(w, r, http.StatusNotFound, pinsData{pinSearch: s, Missing: named.String()}, o)
 		}
 	}
 	return c.showPins(w, r, http.StatusOK, pinsData{pinSearch: s}, o)
@@ -165,24 +164,16 @@ func (c *Console) showPins(w http.ResponseWriter, r *http.Request, status int, d
 			}
 		}
 	}
-	c.show(w, r, status, "pins", "Content", d)
-	return nil
+	return c.show(w, r, status, "pins", "Content", d)
 }
 
-// findPin finds the pin of a CID in some text. A CID of the other version finds the same pin.
-func (c *Console) findPin(ctx context.Context, text string) (api.Cid, error) {
-	found, err := findCID(text)
-	if err != nil {
-		return found, err
+// findPin returns the pin of a CID in either version, and its revision.
+func (c *Console) findPin(ctx context.Context, named api.Cid) (api.Pin, uint64, error) {
+	pin, revision, err := c.o.Pins.PinRevision(ctx, named)
+	if other, ok := pasted.OtherVersion(named.Cid); ok && errors.Is(err, clusterstate.ErrNotFound) {
+		pin, revision, err = c.o.Pins.PinRevision(ctx, api.NewCid(other))
 	}
-	_, _, err = c.o.Pins.PinRevision(ctx, found)
-	if v, ok := pasted.OtherVersion(found.Cid); ok && errors.Is(err, clusterstate.ErrNotFound) {
-		other := api.NewCid(v)
-		if _, _, err := c.o.Pins.PinRevision(ctx, other); !errors.Is(err, clusterstate.ErrNotFound) {
-			return other, err
-		}
-	}
-	return found, notPinned(found, err)
+	return pin, revision, notPinned(named, err)
 }
 
 // notPinned replaces state.ErrNotFound with an error that names the CID.

@@ -362,7 +362,7 @@ func TestFindByCID(t *testing.T) {
 		}
 	}
 	for path, status := range map[string]int{"/ui/pins/nonsense": 400, "/ui/pins/" + other: 404,
-		"/ui/pins/" + other + "/unpin": 404} {
+		"/ui/pins/" + other + "/unpin": 404, "/ui/pins/" + v1.String(): 200} {
 		if w := get(c, path); w.Code != status {
 			t.Errorf("%s: %d", path, w.Code)
 		}

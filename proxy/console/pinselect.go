@@ -40,9 +40,6 @@ type pinAction func(ctx context.Context, c api.Cid) error
 
 // changeSelected applies the same action to many pins.
 func (c *Console) changeSelected(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	ctx, o, err := c.reading(r.Context())
 	if err != nil {
 		return err
@@ -65,8 +62,7 @@ func (c *Console) changeSelected(w http.ResponseWriter, r *http.Request) error {
 	if r.PostForm.Get("do") == "remove" && r.PostForm.Has("all") {
 		to = pinsRoot // the search has no results any more
 	}
-	http.Redirect(w, r, withQuery(to, result), http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, withQuery(to, result))
 }
 
 // selected returns the pins that a form selects.
@@ -232,9 +228,6 @@ func each(ctx context.Context, cids []api.Cid, act pinAction) error {
 
 // undo restores the pins of a removal.
 func (c *Console) undo(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	n, err := c.o.Pins.UndoRemoval(r.Context(), r.PostForm.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {
 		err = fault.With(http.StatusNotFound, errors.New("cannot undo this removal: it is too old, or "+
@@ -243,9 +236,7 @@ func (c *Console) undo(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	http.Redirect(w, r, pinsRoot+"?"+url.Values{"done": {"undone"}, "n": {fmt.Sprint(n)}}.Encode(),
-		http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, pinsRoot+"?"+url.Values{"done": {"undone"}, "n": {fmt.Sprint(n)}}.Encode())
 }
 
 // removalsShown is how many of the latest removals the list offers to undo.

@@ -93,10 +93,10 @@ func (c *Console) createName(w http.ResponseWriter, r *http.Request, req wire.Na
 	req.Over = wire.OverNothing
 	return withFreeLabel(req.Title, func(label string) error {
 		n, err := c.o.Names.Change(r.Context(), label, req)
-		if err == nil {
-			c.namePlace(n).changed(w, r, "/")
+		if err != nil {
+			return err
 		}
-		return err
+		return c.namePlace(n).changed(w, r, "/")
 	})
 }
 

@@ -95,9 +95,9 @@ type view struct {
 }
 
 // show renders a page. It sends nothing before the page is complete, so an error never follows half
-// a page.
+// a page. It reports its own errors, and returns nil for the convenience of handlers.
 func (c *Console) show(w http.ResponseWriter, r *http.Request, status int, name, title string,
-	data any) {
+	data any) error {
 	var html bytes.Buffer
 	v := view{Title: title, Version: c.o.Version, Data: data}
 	if name != "signin" {
@@ -109,7 +109,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, status int, name,
 	if err != nil {
 		c.o.Logger.Error("cannot render a console page", "page", name, "error", err)
 		http.Error(w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
-		return
+		return nil
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
@@ -117,6 +117,7 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, status int, name,
 	w.Header().Set("Content-Length", strconv.Itoa(html.Len()))
 	w.WriteHeader(status)
 	_, _ = w.Write(html.Bytes()) // fails only if the browser has disconnected
+	return nil
 }
 
 // userText describes the user and their permissions in the footer.

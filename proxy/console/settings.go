@@ -29,6 +29,5 @@ func (c *Console) settings(w http.ResponseWriter, r *http.Request) error {
 			d.Own = append(d.Own, s)
 		}
 	}
-	c.show(w, r, http.StatusOK, "settings", "Settings", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "settings", "Settings", d)
 }

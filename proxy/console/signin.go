@@ -7,35 +7,13 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// Sessions signs people in and out. The guard before the console implements it.
-type Sessions interface {
-	// SignIn begins a session. The cookie is nil if nobody needs to sign in.
-	SignIn(r *http.Request, name, secret string) (*http.Cookie, error)
-	// SignOut ends the session of a request.
-	SignOut(r *http.Request) (*http.Cookie, error)
-	// ChangePassword changes the password of the user, and begins a new session.
-	ChangePassword(r *http.Request, old, password string) (*http.Cookie, error)
-	Provider
-}
-
-// Provider signs people in with OpenID Connect.
-type Provider interface {
-	// Provider returns the name of the provider, or "" if there is none.
-	Provider() string
-	// BeginLogin returns the URL of the provider, and the state that FinishLogin needs.
-	BeginLogin(r *http.Request, next string) (url string, state *http.Cookie, err error)
-	// FinishLogin begins a session, and returns the page to open next.
-	FinishLogin(r *http.Request) (next string, session *http.Cookie, err error)
-}
-
 // signInData is the input of the template for the page to sign in.
 type signInData struct{ Name, Next, Provider, Fault string }
 
 // signInPage shows the form to sign in.
 func (c *Console) signInPage(w http.ResponseWriter, r *http.Request) error {
-	c.show(w, r, http.StatusOK, "signin", "Sign in", signInData{
+	return c.show(w, r, http.StatusOK, "signin", "Sign in", signInData{
 		Next: nextPage(r.URL.Query().Get("next")), Provider: c.o.Sessions.Provider()})
-	return nil
 }
 
 // nextPage returns the page to open after the sign-in. It is always one of the console.
@@ -48,15 +26,11 @@ func nextPage(wanted string) string {
 
 // signIn begins a session with a name and password, or a token.
 func (c *Console) signIn(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	name, next := strings.TrimSpace(r.PostForm.Get("name")), nextPage(r.PostForm.Get("next"))
 	session, err := c.o.Sessions.SignIn(r, name, r.PostForm.Get("password"))
 	if err != nil {
-		c.show(w, r, c.logFailure(r, err), "signin", "Sign in", signInData{
+		return c.show(w, r, c.logFailure(r, err), "signin", "Sign in", signInData{
 			Name: name, Next: next, Provider: c.o.Sessions.Provider(), Fault: err.Error()})
-		return nil
 	}
 	return enter(w, r, session, next)
 }
@@ -67,8 +41,7 @@ func enter(w http.ResponseWriter, r *http.Request, cookie *http.Cookie, next str
 		http.SetCookie(w, cookie)
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	http.Redirect(w, r, next, http.StatusSeeOther)
-	return nil
+	return seeOther(w, r, next)
 }
 
 // toProvider sends the browser to the OpenID Connect provider.
@@ -91,9 +64,8 @@ func (c *Console) fromProvider(w http.ResponseWriter, r *http.Request) error {
 
 // failLogin shows why the provider could not sign in, with the form for local users.
 func (c *Console) failLogin(w http.ResponseWriter, r *http.Request, err error) error {
-	c.show(w, r, c.logFailure(r, err), "signin", "Sign in", signInData{Next: Root,
+	return c.show(w, r, c.logFailure(r, err), "signin", "Sign in", signInData{Next: Root,
 		Provider: c.o.Sessions.Provider(), Fault: err.Error()})
-	return nil
 }
 
 // accountData is the input of the template for the page of one's own account.
@@ -116,21 +88,16 @@ func (c *Console) account(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Get("done") != "" {
 		d.Done = "Password changed. All other browsers are signed out."
 	}
-	c.show(w, r, http.StatusOK, "account", "Your account", d)
-	return nil
+	return c.show(w, r, http.StatusOK, "account", "Your account", d)
 }
 
 // changePassword changes one's own password.
 func (c *Console) changePassword(w http.ResponseWriter, r *http.Request) error {
-	if err := parseForm(w, r, maxForm); err != nil {
-		return err
-	}
 	session, err := c.o.Sessions.ChangePassword(r, r.PostForm.Get("old"), r.PostForm.Get("password"))
 	if err != nil {
 		d := accountOf(r)
 		d.Fault = err.Error()
-		c.show(w, r, c.logFailure(r, err), "account", "Your account", d)
-		return nil
+		return c.show(w, r, c.logFailure(r, err), "account", "Your account", d)
 	}
 	return enter(w, r, session, access.AccountPath+"?done=password")
 }

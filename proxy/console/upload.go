@@ -148,7 +148,14 @@ func (u *upload) feed(ctx context.Context,
 	form := multipart.NewWriter(to)
 	done := make(chan error, 1)
 	go func() {
-		err := request.Run(ctx, func() error { return u.copyTo(form) })
+		err := request.Run(ctx, func() error {
+			return u.eachFile(func(name string, file *multipart.Part) error {
+				return copyFile(form, u.folder+name, file)
+			})
+		})
+		if err == nil {
+			err = form.Close()
+		}
 		done <- err
 		_ = to.CloseWithError(err) // never fails
 	}()
@@ -160,29 +167,23 @@ func (u *upload) feed(ctx context.Context,
 	return err
 }
 
-func (u *upload) copyTo(form *multipart.Writer) error {
+// eachFile calls f for the files of the upload, and stops at the first error.
+func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error {
 	last := ""
 	for part := u.next; ; {
-		name, isFile, err := u.nameOf(part)
+		name, _, err := u.nameOf(part)
+		if top, _, _ := strings.Cut(name, "/"); name != "" && top != last {
+			last, err = top, u.onTop(top)
+		}
+		if err == nil && name != "" {
+			err = f(name, part)
+		}
 		if err != nil {
 			return err
 		}
-		if isFile && name != "" {
-			top, _, _ := strings.Cut(name, "/")
-			if top != last {
-				if err := u.onTop(top); err != nil {
-					return err
-				}
-			}
-			last = top
-			if err := copyFile(form, u.folder+name, part); err != nil {
-				return err
-			}
-		}
 		if part, err = u.parts.NextPart(); errors.Is(err, io.EOF) {
-			return form.Close()
-		}
-		if err != nil {
+			return nil
+		} else if err != nil {
 			return unreadable(err)
 		}
 	}

@@ -31,7 +31,7 @@ type Options struct {
 	Overview *overview.Collector
 	Found    Found
 	Moves    Moves
-	Links    Links
+	Links    *member.Survey[wire.Links]
 	Denylist Denylist
 	Names    Names
 	Audit    Audit
