@@ -1,8 +1,8 @@
 package rest
 
 import (
-	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -37,45 +37,97 @@ func (l statusLine) MarshalJSON() ([]byte, error) { return l.appendLine(nil) }
 
 // appendLine implements lineAppender.
 func (l statusLine) appendLine(b []byte) ([]byte, error) {
-	e := encoder{b: b}
-	e.add(`{"cid":`, l.Cid).add(`,"name":`, l.Name).add(`,"allocations":`, l.Allocations)
-	e.add(`,"origins":`, l.Origins).add(`,"created":`, l.Created).add(`,"metadata":`, l.Metadata)
-	if l.PeerMap == nil {
-		return append(e.b, `,"peer_map":null}`+"\n"...), e.err
+	b = append(b, `{"cid":`...)
+	b, err := appendJSON(b, l.Cid)
+	if err != nil {
+		return nil, err
 	}
-	e.b = append(e.b, `,"peer_map":{`...)
-	for i, id := range slices.Sorted(maps.Keys(l.PeerMap)) {
-		if i > 0 {
-			e.b = append(e.b, ',')
+	for _, part := range []struct {
+		name  string
+		value any
+	}{
+		{`,"name":`, l.Name}, {`,"allocations":`, l.Allocations}, {`,"origins":`, l.Origins},
+		{`,"created":`, l.Created}, {`,"metadata":`, l.Metadata},
+	} {
+		b = append(b, part.name...)
+		if b, err = appendJSON(b, part.value); err != nil {
+			return nil, err
 		}
-		info := l.PeerMap[id]
-		l.addSelf(&e, id, info)
-		e.add(`,"status":`, info.Status).add(`,"timestamp":`, info.TS).add(`,"error":`, info.Error)
-		e.b = strconv.AppendInt(append(e.b, `,"attempt_count":`...), int64(info.AttemptCount), 10)
-		e.b = strconv.AppendBool(append(e.b, `,"priority_pin":`...), info.PriorityPin)
-		if fetched, ok := l.Progress[id]; ok {
-			e.add(`,"progress":`, fetched)
-		}
-		e.b = append(e.b, '}')
 	}
-	return append(e.b, "}}\n"...), e.err
+	b = append(b, `,"peer_map":`...)
+	if b, err = l.appendPeers(b); err != nil {
+		return nil, err
+	}
+	return append(b, '}', '\n'), nil
 }
 
-// addSelf adds the ID and the description of a peer, up to its status.
-func (l *statusLines) addSelf(e *encoder, id string, info api.PinInfoShort) {
-	if known, ok := l.selves[id]; ok && known.fits(info) {
-		e.b = append(e.b, known.text...)
-		return
+func (l statusLine) appendPeers(b []byte) ([]byte, error) {
+	if l.PeerMap == nil {
+		return append(b, "null"...), nil
 	}
-	begin := len(e.b)
-	e.add("", id).add(`:{"peername":`, info.PeerName)
+	b = append(b, '{')
+	for i, id := range slices.Sorted(maps.Keys(l.PeerMap)) {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		var err error
+		if b, err = l.appendPeer(b, id, l.PeerMap[id]); err != nil {
+			return nil, err
+		}
+	}
+	return append(b, '}'), nil
+}
+
+func (l statusLine) appendPeer(b []byte, id string, info api.PinInfoShort) ([]byte, error) {
+	self, err := l.self(id, info)
+	if err != nil {
+		return nil, err
+	}
+	b = append(b, self...)
+	for _, part := range []struct {
+		name  string
+		value any
+	}{{`,"status":`, info.Status}, {`,"timestamp":`, info.TS}, {`,"error":`, info.Error}} {
+		b = append(b, part.name...)
+		if b, err = appendJSON(b, part.value); err != nil {
+			return nil, err
+		}
+	}
+	b = strconv.AppendInt(append(b, `,"attempt_count":`...), int64(info.AttemptCount), 10)
+	b = strconv.AppendBool(append(b, `,"priority_pin":`...), info.PriorityPin)
+	if fetched, ok := l.Progress[id]; ok {
+		if b, err = appendJSON(append(b, `,"progress":`...), fetched); err != nil {
+			return nil, err
+		}
+	}
+	return append(b, '}'), nil
+}
+
+// self returns the encoded ID and description of a peer, up to its status.
+func (l *statusLines) self(id string, info api.PinInfoShort) ([]byte, error) {
+	known, ok := l.selves[id]
+	if ok && known.fits(info) {
+		return known.text, nil
+	}
+	b, err := appendJSON(nil, id)
+	if err != nil {
+		return nil, err
+	}
+	if b, err = appendJSON(append(b, `:{"peername":`...), info.PeerName); err != nil {
+		return nil, err
+	}
 	if info.IPFS != "" {
-		e.add(`,"ipfs_peer_id":`, info.IPFS)
+		if b, err = appendJSON(append(b, `,"ipfs_peer_id":`...), info.IPFS); err != nil {
+			return nil, err
+		}
 	}
 	if len(info.IPFSAddresses) > 0 {
-		e.add(`,"ipfs_peer_addresses":`, info.IPFSAddresses)
+		if b, err = appendJSON(append(b, `,"ipfs_peer_addresses":`...), info.IPFSAddresses); err != nil {
+			return nil, err
+		}
 	}
-	l.selves[id] = statusSelf{info, slices.Clone(e.b[begin:])}
+	l.selves[id] = statusSelf{info, b}
+	return b, nil
 }
 
 // fits reports whether the description is still correct. It compares addresses by their place in
@@ -86,31 +138,25 @@ func (s statusSelf) fits(info api.PinInfoShort) bool {
 	return same && s.of.PeerName == info.PeerName && s.of.IPFS == info.IPFS
 }
 
-// encoder appends JSON to a buffer, and keeps its first error.
-type encoder struct {
-	b   []byte
-	err error
-}
-
-// add appends a prefix and the JSON of v. It has fast paths for the most frequent types.
-func (e *encoder) add(prefix string, v any) *encoder {
-	e.b = append(e.b, prefix...)
-	text, plain := "", false
+// appendJSON appends the JSON of v. It has short cuts for the most frequent types.
+func appendJSON(b []byte, v any) ([]byte, error) {
 	switch v := v.(type) {
 	case string:
-		text, plain = v, plainText(v)
+		if plainText(v) {
+			return append(append(append(b, '"'), v...), '"'), nil
+		}
 	case api.Cid:
-		text, plain = v.String(), v.Defined()
+		if v.Defined() {
+			return append(append(append(b, '"'), v.String()...), '"'), nil
+		}
 	case api.TrackerStatus:
-		text, plain = v.String(), true
+		return append(append(append(b, '"'), v.String()...), '"'), nil
 	}
-	if plain {
-		e.b = append(append(append(e.b, '"'), text...), '"')
-		return e
+	text, err := json.Marshal(v)
+	if err != nil {
+		return nil, fmt.Errorf("encode %T: %w", v, err)
 	}
-	encoded, err := json.Marshal(v)
-	e.b, e.err = append(e.b, encoded...), cmp.Or(e.err, err)
-	return e
+	return append(b, text...), nil
 }
 
 // plainText reports whether a string needs no escapes in JSON.
