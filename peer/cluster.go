@@ -88,10 +88,10 @@ func (a API) Peers(ctx context.Context, out chan<- api.ID) {
 		a.peer.logger.Error("cannot list the members", "error", err)
 	}
 	for _, answer := range answers {
-		if answer.Fault != nil {
-			answer.Said = api.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Fault.Error()}
+		if answer.Err != nil {
+			answer.Value = api.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Err.Error()}
 		}
-		if deliver.To(ctx, out, answer.Said) != nil {
+		if deliver.To(ctx, out, answer.Value) != nil {
 			return
 		}
 	}
@@ -102,11 +102,11 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 	answers, err := askAll(ctx, a.peer, a.peer.ask.collect, struct{}{})
 	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}
 	for _, answer := range answers {
-		if answer.Fault != nil {
-			answer.Said = api.RepoGC{Peer: answer.ID, Peername: answer.Name, Keys: []api.IPFSRepoGC{},
-				Error: answer.Fault.Error()}
+		if answer.Err != nil {
+			answer.Value = api.RepoGC{Peer: answer.ID, Peername: answer.Name, Keys: []api.IPFSRepoGC{},
+				Error: answer.Err.Error()}
 		}
-		all.PeerMap[answer.ID.String()] = answer.Said
+		all.PeerMap[answer.ID.String()] = answer.Value
 	}
 	return all, err
 }
@@ -129,10 +129,10 @@ func (a API) RecoverAll(ctx context.Context, out chan<- api.GlobalPinInfo) error
 	answers, err := askAll(ctx, a.peer, a.peer.ask.recoverAll, struct{}{})
 	all := make(map[api.Cid]api.GlobalPinInfo)
 	for _, answer := range answers {
-		if answer.Fault != nil {
-			a.peer.logger.Warn("a member failed to retry its pins", "peer", answer.ID, "error", answer.Fault)
+		if answer.Err != nil {
+			a.peer.logger.Warn("a member failed to retry its pins", "peer", answer.ID, "error", answer.Err)
 		}
-		for _, info := range answer.Said {
+		for _, info := range answer.Value {
 			pin := all[info.Cid]
 			pin.Add(info)
 			all[info.Cid] = pin

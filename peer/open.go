@@ -288,7 +288,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		return err
 	}
 	p.onClose("files", p.files.Close)
-	p.pins.SpareAlso(p.files.Spare)
+	p.pins.ProtectAlso(p.files.EachProtected)
 	return nil
 }
 

@@ -36,7 +36,7 @@ func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 	if fetch {
 		pause = withoutPause
 	}
-	await, err := r.API().Here().Pin(ctx, c, mode, name, pause)
+	await, err := r.API().Here().PinAndCommit(ctx, c, mode, name, pause)
 	unlock.Unlock(ctx)
 	if err != nil {
 		r.t.Fatalf("pin %s: %v", name, err)
@@ -198,7 +198,7 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 	r.pinned(from.Cid(), api.PinModeRecursive, "", false)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := r.API().Here().Pin(ctx, root.Cid(), api.PinModeRecursive, "", nil); !errors.Is(err,
+	if _, err := r.API().Here().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled pin: %v", err)
 	}
@@ -228,7 +228,7 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		b.stop() // it leaves a, which leads, without a majority
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
-		_, err := a.API().Here().Pin(ctx, root.Cid(), api.PinModeRecursive, "", nil)
+		_, err := a.API().Here().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil)
 		lock.Unlock(ctx)
 		cancel()
 		a.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)

@@ -108,8 +108,8 @@ func (q *Question[Q, A]) Ask(ctx context.Context, id peer.ID, in Q) (out A, err 
 type Answer[A any] struct {
 	ID    peer.ID
 	Name  string
-	Said  A
-	Fault error
+	Value A
+	Err   error
 }
 
 // Label returns the member's name, or its ID without one.

@@ -90,14 +90,14 @@ func TestAll(t *testing.T) {
 	for i, want := range wants {
 		a := answers[i]
 		name, fault, fails := strings.Cut(want, ": .*")
-		if fails && (a.Name != name || !strings.Contains(fmt.Sprint(a.Fault), fault)) ||
-			!fails && (a.Name+": "+a.Said != want || a.Fault != nil) {
+		if fails && (a.Name != name || !strings.Contains(fmt.Sprint(a.Err), fault)) ||
+			!fails && (a.Name+": "+a.Value != want || a.Err != nil) {
 			t.Errorf("got %+v, want %s", a, want)
 		}
 	}
-	if !errors.Is(answers[0].Fault, ask.ErrUnreachable) ||
-		errors.Is(answers[1].Fault, ask.ErrUnreachable) {
-		t.Errorf("unreachable: %v, but not %v", answers[0].Fault, answers[1].Fault)
+	if !errors.Is(answers[0].Err, ask.ErrUnreachable) ||
+		errors.Is(answers[1].Err, ask.ErrUnreachable) {
+		t.Errorf("unreachable: %v, but not %v", answers[0].Err, answers[1].Err)
 	}
 }
 

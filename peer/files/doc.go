@@ -9,5 +9,5 @@
 // Not promised: the content of a link that files cp makes may be on no peer.
 //
 // Start reading at files.go, then change.go (an operation) and publish.go (its commit). read.go is
-// for readers, held.go tracks the tree that a peer has, and spare.go protects it from collections.
+// for readers, held.go tracks the tree that a peer has, and protected.go keeps it from collections.
 package files

@@ -100,7 +100,7 @@ func (r rig) expect(ctx context.Context, want string) {
 
 func (r rig) spares(content string) (spared bool) {
 	r.t.Helper()
-	must(r.t, r.Spare(r.t.Context(), func(c cid.Cid) error {
+	must(r.t, r.EachProtected(r.t.Context(), func(c cid.Cid) error {
 		spared = spared || c == leaf(content).Cid()
 		return nil
 	}))

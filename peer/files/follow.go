@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/wake"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
@@ -116,10 +117,7 @@ func (f *Files) CatchUp(ctx context.Context) error {
 
 func (s *system) catchUp(ctx context.Context, now tree) error {
 	for s.held.now().Revision < now.revision {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		wake.One(s.wake)
 		if err := s.held.await(ctx, now.revision); err != nil {
 			return fmt.Errorf("hold the files: %w", context.Cause(ctx))
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // expectLimit is how long blocks are protected for a change that may still be committed. It is
@@ -32,7 +34,7 @@ type held struct {
 	mu       sync.Mutex
 	tree     heldRecord
 	expected []expectation
-	grew     chan struct{} // closed and replaced when tree changes
+	grew     wake.All // when tree changes
 }
 
 // heldRecord is the stored form of a tree.
@@ -50,7 +52,7 @@ type expectation struct {
 
 func newHeld(store datastore.Datastore, id string) *held {
 	return &held{store: store, key: datastore.NewKey(heldKey + id),
-		tree: heldRecord{Root: unixfs.EmptyDirNode().Cid()}, grew: make(chan struct{})}
+		tree: heldRecord{Root: unixfs.EmptyDirNode().Cid()}}
 }
 
 // loadHeld returns the trees that this peer has, by the IDs of their systems.
@@ -111,8 +113,7 @@ func (h *held) set(ctx context.Context, t heldRecord) error {
 		}
 	}
 	h.expected = left
-	close(h.grew)
-	h.grew = make(chan struct{})
+	h.grew.Wake()
 	return nil
 }
 
@@ -120,7 +121,7 @@ func (h *held) set(ctx context.Context, t heldRecord) error {
 func (h *held) await(ctx context.Context, revision uint64) error {
 	for {
 		h.mu.Lock()
-		now, grew := h.tree.Revision, h.grew
+		now, grew := h.tree.Revision, h.grew.Next()
 		h.mu.Unlock()
 		if now >= revision {
 			return nil

@@ -78,12 +78,12 @@ func (f *Found) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcem
 	answers, err := f.announced.All(ctx, aboutPin{c})
 	all := []*wire.Announcement{}
 	for _, a := range answers {
-		if a.Fault != nil {
-			a.Said = &wire.Announcement{Error: a.Fault.Error()}
+		if a.Err != nil {
+			a.Value = &wire.Announcement{Error: a.Err.Error()}
 		}
-		if a.Said != nil {
-			a.Said.Peer, a.Said.PeerName = a.ID.String(), a.Name
-			all = append(all, a.Said)
+		if a.Value != nil {
+			a.Value.Peer, a.Value.PeerName = a.ID.String(), a.Name
+			all = append(all, a.Value)
 		}
 	}
 	return all, err

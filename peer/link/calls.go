@@ -7,13 +7,13 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/gate"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -37,9 +37,7 @@ type Calls struct {
 
 	ending  context.Context // ends when the listener closes
 	end     context.CancelFunc
-	mu      sync.Mutex
-	closed  bool
-	running sync.WaitGroup // incoming streams before Accept
+	running gate.Gate // incoming streams before Accept
 }
 
 var _ net.Listener = (*Calls)(nil)
@@ -60,11 +58,11 @@ func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Ca
 
 // handle waits until the stream is accepted. It resets streams of peers that are not members.
 func (c *Calls) handle(s network.Stream) {
-	if !c.begin() {
+	if !c.running.Enter() {
 		_ = s.Reset()
 		return
 	}
-	defer c.running.Done()
+	defer c.running.Leave()
 	members, err := c.members(c.ending)
 	if err != nil || !slices.Contains(members, s.Conn().RemotePeer()) {
 		_ = s.Reset()
@@ -73,15 +71,6 @@ func (c *Calls) handle(s network.Stream) {
 	if c.deliver(c.ending, &callConn{Stream: s, close: s.Close}) != nil {
 		_ = s.Reset()
 	}
-}
-
-func (c *Calls) begin() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.closed {
-		c.running.Add(1)
-	}
-	return !c.closed
 }
 
 // deliver hands a connection to Accept.
@@ -139,12 +128,10 @@ func (c *Calls) Accept() (net.Conn, error) {
 // Close implements net.Listener. It refuses new requests and ends those before Accept. It may be
 // called twice.
 func (c *Calls) Close() error {
-	c.mu.Lock()
-	c.closed = true
-	c.mu.Unlock()
+	c.running.Shut()
 	c.host.RemoveStreamHandler(callProtocol)
 	c.end()
-	c.running.Wait()
+	c.running.Close()
 	return nil
 }
 

@@ -2,16 +2,15 @@ package link
 
 import (
 	"context"
-	"sync"
+
+	"github.com/underlay/underlay/internal/gate"
 )
 
 // Gate runs the calls of other peers until it closes.
 type Gate struct {
 	ending  context.Context // ends the calls that run at Close
 	end     context.CancelFunc
-	mu      sync.Mutex
-	closed  bool
-	running sync.WaitGroup
+	running gate.Gate
 }
 
 // NewGate returns an open gate. Close must be called.
@@ -23,14 +22,10 @@ func NewGate() *Gate {
 
 // Run runs a call, whose context also ends at Close. The error is ErrClosed after that.
 func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
-	g.mu.Lock()
-	if g.closed {
-		g.mu.Unlock()
+	if !g.running.Enter() {
 		return ErrClosed
 	}
-	g.running.Add(1)
-	g.mu.Unlock()
-	defer g.running.Done()
+	defer g.running.Leave()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(g.ending, cancel)()
@@ -39,9 +34,7 @@ func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 
 // Close refuses further calls, ends those that run and waits for them. It may be called twice.
 func (g *Gate) Close() {
-	g.mu.Lock()
-	g.closed = true
-	g.mu.Unlock()
+	g.running.Shut()
 	g.end()
-	g.running.Wait()
+	g.running.Close()
 }

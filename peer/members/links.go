@@ -45,7 +45,7 @@ func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks.Spare(h)
+	blocks.UseFallback(h)
 	return &links{node: node, blocks: blocks, processes: make(map[peer.ID]string),
 		barred: make(map[peer.ID]bool), unmet: make(map[peer.ID]time.Time)}, nil
 }

@@ -95,7 +95,7 @@ func (r *run) do(ctx context.Context) (err error) {
 	case wire.MoveFile:
 		source = r.readFile
 	}
-	defer r.o.Local.SpareNew(ctx)() // blocks come before their pins
+	defer r.o.Local.ProtectNew(ctx)() // blocks come before their pins
 	if err := r.pinAll(ctx, source); err != nil {
 		return err
 	}

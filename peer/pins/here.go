@@ -26,15 +26,16 @@ func (p *Pinset) Here() Here { return Here{p} }
 // Now returns the time at which pins end, by the clocks of all members.
 func (p Here) Now() time.Time { return p.o.Now() }
 
-// Pin pins a CID on this peer's node and commits the pin to the cluster. First it fetches missing
-// blocks, unless pause is nil because the caller has just stored them. An existing pin keeps its
-// options except name, mode and expiry. await waits for the holders that an acknowledgement needs,
-// see awaitHolders.
+// PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
+// missing blocks, unless pause is nil because the caller has just stored them. An existing pin
+// keeps its options except name, mode and expiry. await waits for the holders that an
+// acknowledgement needs, see awaitHolders.
 //
-// The caller must hold the node's pin lock during Pin, so that no collection removes the blocks
-// before they are pinned. pause releases the lock until resume is called. The caller must not hold
-// the lock during await. When the commit fails or is cancelled, Pin removes the local pin.
-func (p Here) Pin(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
+// The caller must hold the node's pin lock during PinAndCommit, so that no collection removes the
+// blocks before they are pinned. pause releases the lock until resume is called. The caller must
+// not hold the lock during await. When the commit fails or is cancelled, PinAndCommit removes the
+// local pin.
+func (p Here) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
 	wanted := api.PinWithOpts(api.NewCid(c), api.PinOptions{Mode: mode})
 	if mode != api.PinModeRecursive {
@@ -57,7 +58,7 @@ func (p Here) Pin(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 }
 
 // pinHere pins on this peer's node, which has all blocks, and commits the pin that decide returns
-// for the existing one. The locks and await are as in Pin.
+// for the existing one. The locks and await are as in PinAndCommit.
 func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old api.Pin) (api.Pin,
 	error)) (await func(context.Context) error, err error) {
 	// The lock keeps the local pin until this peer has applied the commit.
@@ -82,7 +83,7 @@ func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old ap
 // blocks every add.
 const lockedPatience = 250 * time.Millisecond
 
-// fetchMissing fetches the missing blocks of a pin. The pin lock and pause are as in Pin.
+// fetchMissing fetches the missing blocks of a pin. The pin lock and pause are as in PinAndCommit.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 	pause func(context.Context) (resume func())) error {
 	defer p.o.Node.HoldPart(pin.Cid.Cid)()
@@ -133,7 +134,7 @@ func (p Here) Unpin(ctx context.Context, c cid.Cid) error {
 
 // Update pins to with all options of from. If unpin is set, it also unpins from, in the same step.
 // The error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict
-// when one of the pins has changed meanwhile. The locks, pause and await are as in Pin.
+// when one of the pins has changed meanwhile. The locks, pause and await are as in PinAndCommit.
 func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
 	old, err := p.entryNow(ctx, api.NewCid(from))

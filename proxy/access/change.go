@@ -70,7 +70,7 @@ func (r *Registry) allKnow(ctx context.Context, index uint64, deadline time.Time
 	defer cancel()
 	answers, err := r.applied.Others(ctx, logIndex{index})
 	return err == nil &&
-		!slices.ContainsFunc(answers, func(a ask.Answer[struct{}]) bool { return a.Fault != nil })
+		!slices.ContainsFunc(answers, func(a ask.Answer[struct{}]) bool { return a.Err != nil })
 }
 
 type logIndex struct {

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/wake"
 )
 
 const (
@@ -135,16 +136,9 @@ func (r *Registry) current(ctx context.Context) (*snapshot, error) {
 		return r.refresh(ctx)
 	}
 	if !within(k.since, now, trust/2) {
-		signal(r.aged)
+		wake.One(r.aged)
 	}
 	return k.snapshot, nil
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // within reports whether less than d has passed, by both clocks. The monotonic clock stops while a
@@ -195,7 +189,7 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 	r.known.Store(&next)
 	if next.snapshot != before {
 		r.running.cut(next.snapshot, r.peers.Now())
-		signal(r.compare)
+		wake.One(r.compare)
 	}
 	return next.snapshot, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // tenancyKey is in the space of the credentials, so peers learn of both alike. It lacks their
@@ -35,7 +36,7 @@ func (r *Registry) tenants() bool { return r.asks.Load() || r.cached().tenancy.o
 // askForTenants notes this peer's setting.
 func (r *Registry) askForTenants(asks bool) {
 	r.asks.Store(asks)
-	signal(r.compare)
+	wake.One(r.compare)
 }
 
 // shareSetting keeps this peer's setting in the cluster's record, until ctx ends. It waits for the
@@ -65,7 +66,7 @@ func (r *Registry) shareSetting(ctx context.Context) error {
 				"cluster", r.tenants())
 		} else if pause.For(ctx, unavailableWait) {
 			r.logger.Debug("could not share access.tenants; retrying", "error", err)
-			signal(r.compare)
+			wake.One(r.compare)
 		}
 	}
 }

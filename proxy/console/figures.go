@@ -59,10 +59,10 @@ func newHour(answers member.Answers[history.Hour]) hour {
 	h := hour{Times: []int64{}, Figures: figures()}
 	first, last := int64(math.MaxInt64), int64(0)
 	for _, a := range answers.All {
-		if a.Fault != nil {
+		if a.Err != nil {
 			h.Absent = append(h.Absent, a.Label())
 		}
-		for _, s := range a.Said.Samples {
+		for _, s := range a.Value.Samples {
 			first, last = min(first, s.At/interval), max(last, s.At/interval)
 		}
 	}
@@ -75,8 +75,8 @@ func newHour(answers member.Answers[history.Hour]) hour {
 		for n, a := range answers.All {
 			l := line{Label: a.Label(), Hue: n % styles, Dash: (n + n/styles) % styles,
 				Values: make([]*float64, len(h.Times))}
-			if column := column(a.Said, f); column >= 0 {
-				for _, s := range a.Said.Samples {
+			if column := column(a.Value, f); column >= 0 {
+				for _, s := range a.Value.Samples {
 					if slot := s.At/interval - first; slot >= 0 && column < len(s.Values) {
 						l.Values[slot] = s.Values[column]
 					}

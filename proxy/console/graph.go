@@ -97,8 +97,8 @@ func newGraph(links member.Answers[wire.Links]) graphData {
 // newGraphPeer describes a peer and its connections.
 func newGraphPeer(links member.Answers[wire.Links], i int) graphPeer {
 	a := links.All[i]
-	p := graphPeer{ID: a.ID.String(), Label: a.Label(), Short: a.Label(), Node: a.Said.Node,
-		Answers: a.Fault == nil, Others: unknown, Nodes: unknown}
+	p := graphPeer{ID: a.ID.String(), Label: a.Label(), Short: a.Label(), Node: a.Value.Node,
+		Answers: a.Err == nil, Others: unknown, Nodes: unknown}
 	if name := []rune(p.Label); len(name) > maxNameLength {
 		p.Short = string(name[:maxNameLength]) + "…"
 	}
@@ -116,7 +116,7 @@ func newGraphPeer(links member.Answers[wire.Links], i int) graphPeer {
 	}
 	others := len(links.All) - 1
 	p.Others, p.Nodes = reached(others, noPeer), reached(others, noNode)
-	if beyond := len(a.Said.Swarm) - (others - len(noNode)); beyond > 0 {
+	if beyond := len(a.Value.Swarm) - (others - len(noNode)); beyond > 0 {
 		p.Nodes += fmt.Sprintf("; %d outside the cluster", beyond)
 	}
 	return p
@@ -133,14 +133,14 @@ func reached(others int, missing []string) string {
 
 // peerHas reports whether a peer says that it is connected to another.
 func peerHas(links member.Answers[wire.Links], i, other int) bool {
-	return links.All[i].Fault == nil && slices.Contains(links.All[i].Said.Peers,
+	return links.All[i].Err == nil && slices.Contains(links.All[i].Value.Peers,
 		links.All[other].ID.String())
 }
 
 // nodeHas reports whether a peer says that its node is connected to that of another.
 func nodeHas(links member.Answers[wire.Links], i, other int) bool {
-	node := links.All[other].Said.Node
-	return links.All[i].Fault == nil && node != "" && slices.Contains(links.All[i].Said.Swarm, node)
+	node := links.All[other].Value.Node
+	return links.All[i].Err == nil && node != "" && slices.Contains(links.All[i].Value.Swarm, node)
 }
 
 func linkState(one, other bool) string {

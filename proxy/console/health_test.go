@@ -20,11 +20,11 @@ import (
 func connected(n int) (all member.Answers[wire.Links]) {
 	for i := range n {
 		a := member.Answer[wire.Links]{ID: peer.ID(fmt.Sprint("id", i)), Name: fmt.Sprint("peer", i+1),
-			Said: wire.Links{Node: fmt.Sprint("node", i)}}
+			Value: wire.Links{Node: fmt.Sprint("node", i)}}
 		for j := range n {
 			if j != i {
-				a.Said.Peers = append(a.Said.Peers, peer.ID(fmt.Sprint("id", j)).String())
-				a.Said.Swarm = append(a.Said.Swarm, fmt.Sprint("node", j))
+				a.Value.Peers = append(a.Value.Peers, peer.ID(fmt.Sprint("id", j)).String())
+				a.Value.Swarm = append(a.Value.Swarm, fmt.Sprint("node", j))
 			}
 		}
 		all.All = append(all.All, a)
@@ -60,10 +60,10 @@ func TestGraph(t *testing.T) {
 func TestGraphWithFaults(t *testing.T) {
 	f := &fake{links: connected(4)}
 	all := f.links.All
-	all[0].Said.Peers = all[0].Said.Peers[1:] // only peer2 reports this connection
-	all[0].Said.Swarm = append(all[0].Said.Swarm, "stranger")
+	all[0].Value.Peers = all[0].Value.Peers[1:] // only peer2 reports this connection
+	all[0].Value.Swarm = append(all[0].Value.Swarm, "stranger")
 	all[3] = member.Answer[wire.Links]{ID: all[3].ID, Name: "<b>peer4",
-		Fault: errors.New("no route")}
+		Err: errors.New("no route")}
 	page := get(newConsole(t, f), "/ui/health").Body.String()
 	// The others report their connections to peer4. Its node is unknown.
 	if good, warn, bad := lines(page, "good"), lines(page, "warn"), lines(page, "bad"); good != 8 ||
@@ -104,9 +104,9 @@ func hourOf(at int64, values ...float64) history.Hour {
 func TestHour(t *testing.T) {
 	f := &fake{links: connected(3)}
 	f.hours.All = []member.Answer[history.Hour]{
-		{ID: "a", Name: "a", Said: hourOf(1003, .002, -1, .0045)},
-		{ID: "b", Name: "b", Said: hourOf(1018, .001)},
-		{ID: "c", Name: "c", Fault: errors.New("no route")},
+		{ID: "a", Name: "a", Value: hourOf(1003, .002, -1, .0045)},
+		{ID: "b", Name: "b", Value: hourOf(1018, .001)},
+		{ID: "c", Name: "c", Err: errors.New("no route")},
 	}
 	c := newConsole(t, f)
 	page := get(c, "/ui/health").Body.String()

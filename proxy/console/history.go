@@ -146,7 +146,7 @@ func (c *Console) who(account string) string {
 // slightly different times.
 func mergeOutages(seen member.Answers[[]wire.Outage], o wire.Overview) (all []wire.Outage) {
 	for _, a := range seen.All {
-		for _, outage := range a.Said {
+		for _, outage := range a.Value {
 			if p, ok := o.Peer(outage.Peer); ok && outage.To.IsZero() && p.Answers() {
 				outage.To = o.At // that member has not noticed its end yet
 			}

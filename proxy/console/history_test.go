@@ -33,8 +33,8 @@ func past() *fake {
 			At: at(time.Hour - time.Duration(i)*time.Second)})
 	}
 	f.outages.All = []member.Answer[[]wire.Outage]{
-		{Said: []wire.Outage{{Peer: "q", From: at(2 * time.Hour), To: at(time.Hour)}}},
-		{Said: []wire.Outage{{Peer: "q", From: at(2*time.Hour - time.Second), To: at(time.Hour)},
+		{Value: []wire.Outage{{Peer: "q", From: at(2 * time.Hour), To: at(time.Hour)}}},
+		{Value: []wire.Outage{{Peer: "q", From: at(2*time.Hour - time.Second), To: at(time.Hour)},
 			{From: at(day), To: at(day - 10*time.Second)}}},
 	}
 	return f

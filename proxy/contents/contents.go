@@ -70,7 +70,7 @@ func (s *Contents) Look(ctx context.Context, cids []api.Cid) map[api.Cid]About {
 	answers, _ := s.question.Others(ctx, missing) // on an error the content stays unknown
 	for _, a := range answers {
 		for _, c := range missing {
-			if about, ok := a.Said[c.String()]; ok {
+			if about, ok := a.Value[c.String()]; ok {
 				found[c] = about
 				s.store(c, about)
 			}

@@ -58,14 +58,14 @@ func TestSurvey(t *testing.T) {
 		fault bool
 	}{{"a", true}, {"b", true}, {"c", false}, {"d", true}} {
 		a := got.All[i]
-		if a.Label() != want.label || (a.Fault != nil) != want.fault || a.Fault == nil &&
-			a.Said != a.Name {
+		if a.Label() != want.label || (a.Err != nil) != want.fault || a.Err == nil &&
+			a.Value != a.Name {
 			t.Errorf("answer %d is %+v", i, a)
 		}
 	}
-	if !errors.Is(got.All[0].Fault, ask.ErrUnreachable) ||
-		!errors.Is(got.All[3].Fault, context.DeadlineExceeded) {
-		t.Errorf("faults: %v, %v", got.All[0].Fault, got.All[3].Fault)
+	if !errors.Is(got.All[0].Err, ask.ErrUnreachable) ||
+		!errors.Is(got.All[3].Err, context.DeadlineExceeded) {
+		t.Errorf("faults: %v, %v", got.All[0].Err, got.All[3].Err)
 	}
 }
 
@@ -76,7 +76,7 @@ func TestSurveyAsksOnce(t *testing.T) {
 	leave()
 	for range 10 {
 		got, err := all[0].survey.Ask(gone)
-		if err != nil || len(got.All) != 2 || got.All[1].Said != "b" {
+		if err != nil || len(got.All) != 2 || got.All[1].Value != "b" {
 			t.Fatalf("%+v, %v", got, err)
 		}
 	}
@@ -93,7 +93,7 @@ func TestSurveyAsksAgain(t *testing.T) {
 			func(context.Context) (int, error) { asked++; return asked, nil })
 		for i, pause := range []time.Duration{0, time.Second - 1, 1} {
 			<-time.After(pause)
-			if got, err := s.Ask(t.Context()); err != nil || got.All[0].Said != []int{1, 1, 2}[i] {
+			if got, err := s.Ask(t.Context()); err != nil || got.All[0].Value != []int{1, 1, 2}[i] {
 				t.Errorf("answer %d is %+v, %v", i, got, err)
 			}
 		}

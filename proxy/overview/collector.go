@@ -81,15 +81,15 @@ func (c *Collector) picture(answers member.Answers[wire.Vitals]) picture {
 
 // remember saves the report of a member, or returns its last one if the member is unreachable.
 func (c *Collector) remember(a member.Answer[wire.Vitals], at time.Time) (p wire.PeerOverview) {
-	if a.Fault == nil {
-		c.seen[a.ID] = lastReport{a.Said, at}
+	if a.Err == nil {
+		c.seen[a.ID] = lastReport{a.Value, at}
 	} else {
-		p.Error = a.Fault.Error()
+		p.Error = a.Err.Error()
 	}
 	last := c.seen[a.ID]
 	p.Vitals, p.Seen = last.vitals, last.at
 	p.ID = a.ID.String()
-	if a.Fault != nil && a.Name != "" {
+	if a.Err != nil && a.Name != "" {
 		p.Name = a.Name
 	}
 	return p

@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/wake"
 )
 
 const (
@@ -82,10 +83,7 @@ func (c *Counter) request(reach string) (*wire.Copies, chan struct{}) {
 		c.reach, signals = reach, append(signals, c.changed)
 	}
 	for _, signal := range signals {
-		select {
-		case signal <- struct{}{}:
-		default:
-		}
+		wake.One(signal)
 	}
 	if c.counted != reach || time.Now().After(c.expires) {
 		return nil, c.done

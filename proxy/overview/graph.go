@@ -19,14 +19,14 @@ func Graph(asked peer.ID, links member.Answers[wire.Links]) api.ConnectGraph {
 	for _, a := range links.All {
 		id := a.ID.String()
 		g.ClusterTrustLinks[id] = true
-		g.ClusterLinks[id] = decode(a.Said.Peers)
-		node, err := peer.Decode(a.Said.Node)
-		if a.Fault != nil || err != nil {
+		g.ClusterLinks[id] = decode(a.Value.Peers)
+		node, err := peer.Decode(a.Value.Node)
+		if a.Err != nil || err != nil {
 			continue
 		}
 		g.IDtoPeername[id] = a.Name
 		g.ClustertoIPFS[id] = node
-		g.IPFSLinks[node.String()] = decode(a.Said.Swarm)
+		g.IPFSLinks[node.String()] = decode(a.Value.Swarm)
 	}
 	return g
 }

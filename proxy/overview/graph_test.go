@@ -18,9 +18,9 @@ func TestGraph(t *testing.T) {
 	n := proxytest.NewNetwork()
 	a, b, node := n.Join(t, "a").ID(), n.Join(t, "b").ID(), n.Join(t, "node").ID()
 	g := overview.Graph(a, member.Answers[wire.Links]{All: []member.Answer[wire.Links]{
-		{ID: a, Name: "a", Said: wire.Links{Peers: []string{b.String(), "nonsense"},
+		{ID: a, Name: "a", Value: wire.Links{Peers: []string{b.String(), "nonsense"},
 			Node: node.String(), Swarm: []string{b.String()}}},
-		{ID: b, Name: "b", Fault: errors.New("no route")},
+		{ID: b, Name: "b", Err: errors.New("no route")},
 	}})
 	here, there := a.String(), b.String()
 	if g.ClusterID != a || g.IDtoPeername[here] != "a" || g.ClustertoIPFS[here] != node ||

@@ -190,10 +190,10 @@ func (b *clusterBlocks) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	answers, err := b.remove.All(ctx, blockArg{api.NewCid(c)})
 	errs := []error{err}
 	for _, a := range answers {
-		if a.Fault != nil {
-			errs = append(errs, fmt.Errorf("a peer may still have the block: %w", a.Fault))
-		} else if a.Said.Error != "" {
-			errs = append(errs, errors.New(a.Said.Error))
+		if a.Err != nil {
+			errs = append(errs, fmt.Errorf("a peer may still have the block: %w", a.Err))
+		} else if a.Value.Error != "" {
+			errs = append(errs, errors.New(a.Value.Error))
 		}
 	}
 	return joinTexts(errs)

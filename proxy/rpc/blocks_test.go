@@ -172,7 +172,7 @@ func TestPinVerifyReadsWhatAnyPeerHas(t *testing.T) {
 	root := branch(t, "root", here, there)
 	rigs[0].store(here, root)
 	rigs[1].store(there)
-	if _, err := rigs[0].pinset.Pin(t.Context(), root.Cid(), api.PinModeRecursive, "",
+	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "",
 		nil); err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +195,7 @@ func TestBlockRmRemovesFromAllPeers(t *testing.T) {
 	for _, r := range rigs[1:] {
 		r.store(both, pinned)
 	}
-	if _, err := rigs[0].pinset.Pin(t.Context(), pinned.Cid(), api.PinModeRecursive, "",
+	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), pinned.Cid(), api.PinModeRecursive, "",
 		nil); err != nil {
 		t.Fatal(err)
 	}
@@ -310,7 +310,7 @@ func TestBlockRmSparesPinsAndFiles(t *testing.T) {
 	leaf := merkledag.NodeWithData([]byte("leaf"))
 	root := branch(t, "root", leaf)
 	r.store(leaf, root)
-	if _, err := r.pinset.Pin(t.Context(), root.Cid(), api.PinModeRecursive, "", nil); err != nil {
+	if _, err := r.pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", nil); err != nil {
 		t.Fatal(err)
 	}
 	if reply := r.uploadTo(r.Command("files/write", []string{"/f"}, "create", "true"),

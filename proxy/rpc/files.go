@@ -26,8 +26,8 @@ type Files interface {
 	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
 	// Root returns the root of this peer's copy of the tree.
 	Root() (cid.Cid, error)
-	// Spare calls f for every block here that collections spare for the files.
-	Spare(ctx context.Context, f func(cid.Cid) error) error
+	// EachProtected calls f for every local block that collections keep for the files.
+	EachProtected(ctx context.Context, f func(cid.Cid) error) error
 	// Begin starts an operation and locks the files until end is called. The returned commit then
 	// waits for the acknowledgement; after consensus.ErrConflict the caller repeats the operation.
 	Begin(ctx context.Context) (root *mfs.Root,

@@ -91,7 +91,7 @@ func (f *fakeFiles) Root() (cid.Cid, error) {
 	return node.Cid(), nil
 }
 
-func (f *fakeFiles) Spare(ctx context.Context, spare func(cid.Cid) error) error {
+func (f *fakeFiles) EachProtected(ctx context.Context, spare func(cid.Cid) error) error {
 	root, err := f.Root()
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ func (s *mapPinset) State(ctx context.Context) (state.ReadOnly, error) {
 	return s, nil
 }
 
-func (s *mapPinset) Pin(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
+func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 	pause func(context.Context) (resume func())) (func(context.Context) error, error) {
 	if err := s.failure(ctx); err != nil {
 		return nil, err

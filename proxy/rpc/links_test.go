@@ -29,7 +29,7 @@ func TestPinLsFetchesNothing(t *testing.T) {
 	rigs[2].store(low)
 	rigs[0].store(stray)
 	for _, root := range []*merkledag.ProtoNode{top, lost} {
-		if _, err := rigs[0].pinset.Pin(t.Context(), root.Cid(), api.PinModeRecursive, "",
+		if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "",
 			nil); err != nil {
 			t.Fatal(err)
 		}

@@ -52,7 +52,7 @@ func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]p
 	if err != nil {
 		return nil, NoteFailure(ctx, err)
 	}
-	err = p.files.Spare(ctx, func(c cid.Cid) error {
+	err = p.files.EachProtected(ctx, func(c cid.Cid) error {
 		for _, i := range loose[string(c.Hash())] {
 			all[i].Mode, all[i].Via = pin.Indirect, root
 		}
@@ -103,7 +103,7 @@ func (p *clusterPinner) pin(ctx context.Context, c cid.Cid, mode pin.Mode, name 
 	default:
 		return errors.New("unrecognized pin mode")
 	}
-	await, err := p.pinset.Pin(ctx, c, clusterMode, name, pause)
+	await, err := p.pinset.PinAndCommit(ctx, c, clusterMode, name, pause)
 	if err != nil {
 		return pinFailure(ctx, err)
 	}

@@ -20,7 +20,7 @@ type latePinset struct {
 	fails error
 }
 
-func (s latePinset) Pin(ctx context.Context, _ cid.Cid, _ api.PinMode, _ string,
+func (s latePinset) PinAndCommit(ctx context.Context, _ cid.Cid, _ api.PinMode, _ string,
 	_ func(context.Context) (resume func())) (func(context.Context) error, error) {
 	<-ctx.Done()
 	return nil, s.fails

@@ -17,17 +17,17 @@ import (
 	"github.com/underlay/underlay/proxy/consistency"
 )
 
-// Pinset is the cluster's pinset. The pinner calls Pin and Update while it holds the node's pin
-// lock. It calls await, which blocks until enough peers hold the pin, without the lock.
+// Pinset is the cluster's pinset. The pinner calls PinAndCommit and Update while it holds the
+// node's pin lock. It calls await, which blocks until enough peers hold the pin, without the lock.
 type Pinset interface {
 	// State returns the pinset with every change acknowledged before the call.
 	State(ctx context.Context) (state.ReadOnly, error)
-	// Pin commits a pin. If this node may lack some of its blocks, pause releases the pin lock until
-	// resume is called; else it is nil.
-	Pin(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
+	// PinAndCommit commits a pin. If this node may lack some of its blocks, pause releases the pin
+	// lock until resume is called; else it is nil.
+	PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
 	// Update pins to with the options of from, and removes from if unpin is set, in one step. pause
-	// is that of Pin.
+	// is that of PinAndCommit.
 	Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
 	// Unpin removes a pin. It returns state.ErrNotFound without one.

@@ -386,7 +386,7 @@ func TestRPCCollectsByTheNodesOwnPins(t *testing.T) {
 	if err := r.node.Pinning.PinWithMode(t.Context(), root.Cid(), pin.Recursive, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.pinset.Pin(t.Context(), elsewhere.Cid(), api.PinModeRecursive, "",
+	if _, err := r.pinset.PinAndCommit(t.Context(), elsewhere.Cid(), api.PinModeRecursive, "",
 		nil); err != nil {
 		t.Fatal(err)
 	}

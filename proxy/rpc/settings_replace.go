@@ -65,7 +65,7 @@ func memberOfNode(ctx context.Context, peers member.Peers, node string) peer.ID 
 	id := ask.New[struct{}, struct{ ID string }](peers, "/node/api/v0/id", ask.Timeout, nil)
 	answers, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
 	for _, a := range answers {
-		if a.Said.ID == node {
+		if a.Value.ID == node {
 			return a.ID
 		}
 	}

@@ -82,12 +82,12 @@ func askSizes(ctx context.Context, size *ask.Question[struct{}, corerepo.SizeSta
 	answers, err := size.All(ctx, struct{}{})
 	var known []corerepo.SizeStat
 	for _, a := range answers {
-		if a.Fault != nil {
+		if a.Err != nil {
 			member.ReportMissing(ctx, a.ID)
-			err = a.Fault
+			err = a.Err
 			continue
 		}
-		known = append(known, a.Said)
+		known = append(known, a.Value)
 	}
 	if len(known) == 0 {
 		return corerepo.SizeStat{}, fmt.Errorf("measure the peers' repositories: %w", err)

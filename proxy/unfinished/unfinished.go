@@ -89,11 +89,11 @@ func (l *Lister) List(ctx context.Context, q Query) (list List, err error) {
 		return List{}, fmt.Errorf("list unfinished pins: %w", err)
 	}
 	for _, a := range answers {
-		if a.Fault != nil {
+		if a.Err != nil {
 			list.Away = append(list.Away, a.Name)
 		}
-		list.Cids = append(list.Cids, a.Said.Cids...)
-		list.Scanning = list.Scanning || a.Said.Scanning
+		list.Cids = append(list.Cids, a.Value.Cids...)
+		list.Scanning = list.Scanning || a.Value.Scanning
 	}
 	slices.SortFunc(list.Cids, func(a, b api.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())

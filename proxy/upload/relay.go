@@ -3,6 +3,8 @@ package upload
 import (
 	"net/http"
 	"sync"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // Relay sends an answer while its request is still being read. A client may send everything before
@@ -33,10 +35,7 @@ func (r *Relay) Write(p []byte) (int, error) {
 		return 0, r.err
 	}
 	n, err := r.next.Write(p)
-	select {
-	case r.wake <- struct{}{}:
-	default: // a token is there already
-	}
+	wake.One(r.wake)
 	return n, err
 }
 

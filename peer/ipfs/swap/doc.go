@@ -5,7 +5,7 @@
 // Promise: a block that a connected member has is found without the wider network. A block that no
 // member has is requested from the wider network after one round trip. Each block is checked
 // against its CID. A member that is down, slow or wrong costs a bounded time, once, and then is
-// skipped for a while. Members whose nodes are not connected use their spare hosts. Only members
+// skipped for a while. Members whose nodes are not connected use their fallback hosts. Only members
 // are served.
 //
 // Not promised: a member that gets a block later is not asked again. The wider network's exchange

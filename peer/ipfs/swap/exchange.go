@@ -35,17 +35,17 @@ func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Ex
 	return x
 }
 
-// Spare gives the exchange another host, for members whose nodes are not connected to this one. It
-// is called once, before Admit. The host may close before the exchange.
-func (x *Exchange) Spare(h host.Host) {
-	x.members.useSpare(h)
+// UseFallback gives the exchange another host, for members whose nodes are not connected to this
+// one. It is called once, before Admit. The host may close before the exchange.
+func (x *Exchange) UseFallback(h host.Host) {
+	x.members.useFallback(h)
 	x.server.listen(h)
 }
 
-// Admit marks a node as a member's, with the ID of its spare host; empty: it has none. The exchange
-// asks it for blocks and serves it. The caller has verified the membership. A repeated call means
-// that the node has restarted, and clears earlier failures.
-func (x *Exchange) Admit(node, spare peer.ID) { x.members.admit(node, spare) }
+// Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The
+// exchange asks it for blocks and serves it. The caller has verified the membership. A repeated
+// call means that the node has restarted, and clears earlier failures.
+func (x *Exchange) Admit(node, fallback peer.ID) { x.members.admit(node, fallback) }
 
 // Expel undoes Admit, and cancels all requests with that node.
 func (x *Exchange) Expel(node peer.ID) {

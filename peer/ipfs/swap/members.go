@@ -13,15 +13,15 @@ import (
 type members struct {
 	host host.Host
 
-	mu     sync.Mutex
-	spare  host.Host // see Exchange.Spare; may be nil
-	known  map[peer.ID]member
-	closed bool
+	mu       sync.Mutex
+	fallback host.Host // see Exchange.UseFallback; may be nil
+	known    map[peer.ID]member
+	closed   bool
 }
 
 // member is a node with its routes, the preferred one first.
 type member struct {
-	id   peer.ID // of its spare host
+	id   peer.ID // of its fallback host
 	ways []way
 }
 
@@ -63,7 +63,7 @@ func newMembers(h host.Host) *members {
 	return &members{host: h, known: make(map[peer.ID]member)}
 }
 
-// has reports whether a host is a member's node or its spare host.
+// has reports whether a host is a member's node or its fallback host.
 func (m *members) has(id peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -86,7 +86,7 @@ func (m *members) admit(node, id peer.ID) {
 	}
 }
 
-// replace creates a member unless it is known with this spare host, and returns the known one.
+// replace creates a member unless it is known with this fallback host, and returns the known one.
 func (m *members) replace(node, id peer.ID) (old member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -95,21 +95,21 @@ func (m *members) replace(node, id peer.ID) (old member) {
 		return old
 	}
 	fresh := member{id, []way{newWay(m.host, node)}}
-	if m.spare != nil && id != "" {
-		fresh.ways = append(fresh.ways, newWay(m.spare, id))
+	if m.fallback != nil && id != "" {
+		fresh.ways = append(fresh.ways, newWay(m.fallback, id))
 	}
 	m.known[node] = fresh
 	return old
 }
 
-// useSpare sets the spare host.
-func (m *members) useSpare(h host.Host) {
+// useFallback sets the fallback host.
+func (m *members) useFallback(h host.Host) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.spare = h
+	m.fallback = h
 }
 
-// expel returns the spare host of the node.
+// expel returns the fallback host of the node.
 func (m *members) expel(node peer.ID) (id peer.ID) {
 	m.mu.Lock()
 	old := m.known[node]

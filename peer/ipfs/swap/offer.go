@@ -18,9 +18,9 @@ const (
 	maxOffers = 64
 )
 
-// Offer sends a small block to the members with these spare hosts, or to all if there are none. It
-// saves them a request, and promises nothing: it never waits, and drops the block for a member that
-// is slow, full or of an earlier release.
+// Offer sends a small block to the members with these fallback hosts, or to all if there are none.
+// It saves them a request, and promises nothing: it never waits, and drops the block for a member
+// that is slow, full or of an earlier release.
 func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
 	if !fits(block.Cid()) || len(block.RawData()) > MaxOffer {
 		return

@@ -13,12 +13,12 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// SpareAlso protects further blocks from collections.
-func (p *Pins) SpareAlso(more Keys) { p.spares = more }
+// ProtectAlso protects further blocks from collections.
+func (p *Pins) ProtectAlso(more Keys) { p.spares = more }
 
-// SpareNew protects the blocks that are stored or used from now on, until release is called. Unlike
-// the pin lock, it lets collections run.
-func (p *Pins) SpareNew(ctx context.Context) (release func()) {
+// ProtectNew protects the blocks that are stored or used from now on, until release is called.
+// Unlike the pin lock, it lets collections run.
+func (p *Pins) ProtectNew(ctx context.Context) (release func()) {
 	lock, resume := p.node.Blockstore.PinLock(ctx), func() {}
 	if own, ok := lock.(*generationLock); ok {
 		resume = own.Pause(ctx)

@@ -9,16 +9,16 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// newSpared makes two members whose nodes have spare hosts, which are connected.
-func newSpared(t testing.TB) (nodes []*node, spares []host.Host) {
+// newWithFallbacks makes two members whose nodes have fallback hosts, which are connected.
+func newWithFallbacks(t testing.TB) (nodes []*node, fallbacks []host.Host) {
 	t.Helper()
-	nodes, spares = []*node{newNode(t), newNode(t)}, []host.Host{newHost(t), newHost(t)}
-	connect(t, spares[0], spares[1])
+	nodes, fallbacks = []*node{newNode(t), newNode(t)}, []host.Host{newHost(t), newHost(t)}
+	connect(t, fallbacks[0], fallbacks[1])
 	for i, n := range nodes {
-		n.Spare(spares[i])
-		n.Admit(nodes[1-i].host.ID(), spares[1-i].ID())
+		n.UseFallback(fallbacks[i])
+		n.Admit(nodes[1-i].host.ID(), fallbacks[1-i].ID())
 	}
-	return nodes, spares
+	return nodes, fallbacks
 }
 
 // streams counts the streams of the protocol on a host.
@@ -33,8 +33,8 @@ func streams(h host.Host) (n int) {
 	return n
 }
 
-func TestNodesWithoutAConnectionUseTheSpareHosts(t *testing.T) {
-	nodes, spares := newSpared(t)
+func TestNodesWithoutAConnectionUseTheFallbackHosts(t *testing.T) {
+	nodes, fallbacks := newWithFallbacks(t)
 	list := makeBlocks(2, 1000)
 	nodes[1].put(t, list...)
 	if _, _, err := nodes[0].get(t, list[0].Cid()); err != nil {
@@ -49,8 +49,8 @@ func TestNodesWithoutAConnectionUseTheSpareHosts(t *testing.T) {
 	}
 	nodes[1].Expel(nodes[0].host.ID())
 	testkit.Eventually(t, 20*time.Second, "a removed member has no streams",
-		func() bool { return streams(spares[1]) == 0 })
-	if nodes[1].Admitted(spares[0].ID()) {
-		t.Error("the spare host of a removed member is still served")
+		func() bool { return streams(fallbacks[1]) == 0 })
+	if nodes[1].Admitted(fallbacks[0].ID()) {
+		t.Error("the fallback host of a removed member is still served")
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// Spare calls spare for every block that collections must not remove: the local blocks of the
-// committed trees, and of the next ones. The caller holds the node's collection lock.
-func (f *Files) Spare(ctx context.Context, spare func(cid.Cid) error) error {
+// EachProtected calls keep for every block that collections must not remove: the local blocks of
+// the committed trees, and of the next ones. The caller holds the node's collection lock.
+func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) error {
 	var roots, single []cid.Cid
 	if f.kuboRoot.Defined() {
 		roots = append(roots, f.kuboRoot)
@@ -25,11 +25,11 @@ func (f *Files) Spare(ctx context.Context, spare func(cid.Cid) error) error {
 		return err
 	}
 	for _, c := range single {
-		if err := spare(c); err != nil {
+		if err := keep(c); err != nil {
 			return err
 		}
 	}
-	return f.walk(ctx, roots, spare)
+	return f.walk(ctx, roots, keep)
 }
 
 // Each calls visit for every local block of the trees that this peer has applied.
