@@ -30,6 +30,9 @@ func (h *Holdings) Follow(ctx context.Context, id peer.ID, f func(reconcile.Chan
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := h.open(ctx, id, changesProtocol, []byte(request.Pack(ctx)+"\n"))
+	if err != nil {
+		return fmt.Errorf("follow peer %s: %w", id, err)
+	}
 	for lines := json.NewDecoder(stream); err == nil; {
 		var change reconcile.Change
 		if err = lines.Decode(&change); err == nil {
