@@ -210,7 +210,7 @@ fi
 `+fakeProgram)
 	commands := m.mustBoot()
 	for _, request := range []string{"get /secret", "tag underlay:slot", "attach vol-1",
-		"signal prod SlotB", "signal prod Formed"} {
+		"zone", "signal prod SlotB", "signal prod Formed"} {
 		if n := strings.Count(commands, "underlay aws "+request+"\n"); n != 3 {
 			t.Errorf("underlay aws %s: got %d attempts, want 3", request, n)
 		}
