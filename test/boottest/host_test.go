@@ -47,7 +47,7 @@ func bootHost(t *testing.T, number int, name string) host {
 	_, err = command("chroot", i.root, "sh", "-ec", preparation)
 	i.check(err)
 	i.check(i.plugIn())
-	i.boot()
+	i.spawn("--boot", "--capability=CAP_NET_ADMIN") // for services with a private network
 	return host{i}
 }
 
