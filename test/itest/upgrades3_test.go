@@ -41,8 +41,8 @@ func TestObjectsDuringUpgrade(t *testing.T) {
 	}
 
 	writer, want := upgrade(c.Peers[0]), make(map[string]string)
-	if c.leader() == c.Peers[0] {
-		t.Fatal("the restarted peer leads")
+	if s, err := c.Peers[0].consensus(); err != nil || s.Leader == s.ID {
+		t.Fatalf("got %+v, %v; want an old member as the leader", s, err)
 	}
 	c.must(writer.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}))
 	for i, size := range []int{1, 450, 511, 512, 513, 1023, 1024, 1024} { // the last replaces
@@ -64,7 +64,7 @@ func TestObjectsDuringUpgrade(t *testing.T) {
 
 	readers := []*s3.Client{upgrade(c.Peers[1]), upgrade(last)}
 	c.Stop(c.Peers[0])
-	c.leader()
+	c.AwaitReady(c.running()...)
 	for _, reader := range readers {
 		expectObjects(t, reader, bucket, want)
 	}
