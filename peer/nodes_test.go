@@ -6,8 +6,11 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/pinstatus"
 )
 
@@ -82,4 +85,23 @@ func TestSummaries(t *testing.T) {
 	if p := summaryOf(t, a, single); p.Safe() || p.Away != 1 || len(p.Holders) != 0 {
 		t.Errorf("while its holder is away, a pin has %+v", p)
 	}
+}
+
+// The leader records the IDs of the nodes once self is published, so they outlive their machines.
+func TestLeaderRecordsNodeIDs(t *testing.T) {
+	ctx, p := t.Context(), startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
+	p.awaitReady()
+	root, _ := p.addTree("published")
+	_, self, err := p.Keys(ctx, false)
+	if err == nil {
+		err = p.Node().Namesys.Publish(ctx, self, path.FromCid(root.Cid()))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	key := space.Node + "/" + ipns.NameFromPeer(p.Node().Identity).String()
+	eventually(t, "the ID of the node is recorded", func() bool {
+		_, err := p.Replicated().Value(ctx, key)
+		return err == nil
+	})
 }
