@@ -22,10 +22,11 @@ func (a *handlers) announcements(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if _, err := a.Cluster.PinGet(r.Context(), c); err != nil {
+	pin, err := a.Cluster.PinGet(r.Context(), c)
+	if err != nil {
 		return err
 	}
-	all, err := a.Found.Announcements(r.Context(), c)
+	all, err := a.Found.Announcements(r.Context(), pin.Cid)
 	return reply(w, all, err)
 }
 
