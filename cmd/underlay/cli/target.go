@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -20,7 +21,7 @@ func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
 		p, fault = pasted.Path("/ipfs/" + arg)
 	}
 	if fault == nil {
-		return p.String(), nil
+		return p.String(), s.checkNotName(ctx, arg, p.String())
 	}
 	root, err := s.pinNamed(ctx, arg)
 	if name, below, ok := strings.Cut(arg, "/"); ok && root == "" && err == nil {
@@ -32,6 +33,23 @@ func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
 		err = fmt.Errorf("%w: %q is neither the name of a pin nor a CID, path or URL", ErrNotFound, arg)
 	}
 	return "/ipfs/" + root, err
+}
+
+// checkNotName refuses a change if an argument such as "before CID" is both a pasted line with a
+// path and the name of another pin.
+func (s *session) checkNotName(ctx context.Context, arg, path string) error {
+	if !s.changes || len(strings.Fields(arg)) < 2 {
+		return nil
+	}
+	named, err := s.pinNamed(ctx, arg)
+	switch {
+	case isStatus(err, http.StatusForbidden): // this caller cannot use names
+		return nil
+	case named != "" && "/ipfs/"+named != path:
+		return usagef("%q is the name of the pin of %s, and also refers to %s; use one of these",
+			arg, named, path)
+	}
+	return err
 }
 
 // pinNamed returns the CID of the pin with a name, or "" if there is none. Of several pins, a
