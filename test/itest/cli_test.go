@@ -220,6 +220,7 @@ func (u *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
 	v1, _ := pasted.OtherVersion(cid.MustParse(v0))
 	for _, form := range []string{"my site", v1.String(), "https://" + v1.String() + ".ipfs.a.org/"} {
 		u.must("pin", "add", "--name=my site", v0)
+		u.must("pin", "add", "my site") // keeps the name
 		u.must("ls", form)
 		for _, command := range [][]string{{"status"}, {"pin", "ls"}, {"pin", "recover"}, {"pin", "rm"}} {
 			if got := u.must(append(command, "-q", form)...); !strings.HasPrefix(got, v0) {

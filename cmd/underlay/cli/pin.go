@@ -3,8 +3,10 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
@@ -49,8 +51,16 @@ func pinAddCommand(g *globals) *cobra.Command {
 		if fromInput(args) {
 			return changeMany(ctx, s, "pin", query, wait)
 		}
+		given := slices.Clone(args)
 		cids, err := s.changeEach(ctx, "pinned", args, func(target string) (api.Pin, error) {
-			return s.api.Pin(ctx, target, query)
+			options := maps.Clone(query)
+			if o.name == "" && !slices.Contains(given, target) { // a pin that was given by name keeps it
+				old, err := s.api.Allocation(ctx, target)
+				if err == nil && slices.Contains(given, old.Name) {
+					options.Set("name", old.Name)
+				}
+			}
+			return s.api.Pin(ctx, target, options)
 		})
 		if err != nil || !wait {
 			return err
