@@ -20,10 +20,11 @@ func soleWriter(dir string) (uid int, ok bool) {
 	return int(info.Sys().(*syscall.Stat_t).Uid), true
 }
 
-// grantedTo reports whether a file belongs to a user, or its mode lets the user read it.
+// grantedTo reports whether a user may read a file as its owner or through its group. The mode for
+// all other users proves nothing, because a closed directory may protect the file.
 func grantedTo(uid int, file os.FileInfo) bool {
 	stat := file.Sys().(*syscall.Stat_t)
-	if int(stat.Uid) == uid || file.Mode().Perm()&0o004 != 0 {
+	if int(stat.Uid) == uid {
 		return true
 	}
 	u, err := user.LookupId(strconv.Itoa(uid))

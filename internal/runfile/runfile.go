@@ -45,7 +45,8 @@ type Peer struct {
 }
 
 // Token returns the token in TokenFile, or "" if there is none or it cannot be read. Root reads it
-// only if its mode admits the peer's user, who could otherwise have any file sent to an API.
+// only if the peer's user is its owner or in its group. That user could otherwise have any file
+// sent to an API.
 func (p Peer) Token() string {
 	file, err := os.Open(p.TokenFile)
 	if err != nil {

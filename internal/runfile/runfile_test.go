@@ -87,7 +87,8 @@ func TestRootFindsService(t *testing.T) {
 	const service = 65534
 	dir, token := t.TempDir(), filepath.Join(t.TempDir(), "token")
 	announce(t, dir, Peer{Name: "service", DataDir: "/s", API: "http://127.0.0.1:1", TokenFile: token})
-	err := errors.Join(os.Chown(dir, service, service), os.WriteFile(token, []byte("t\n"), 0o640))
+	err := errors.Join(os.Chown(dir, service, service), os.WriteFile(token, []byte("t\n"), 0o600),
+		os.Chmod(token, 0o644), os.Chmod(filepath.Dir(token), 0o700))
 	if err != nil {
 		t.Fatal(err)
 	}
