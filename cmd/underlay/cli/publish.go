@@ -29,9 +29,9 @@ func publishCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "publish PATH",
 		Short: "Publish a file or folder under a name",
-		Long: "Publish a file, a folder, a CID or a named pin under a name. The address stays the same " +
-			"for all later versions, and \"underlay names\" goes back to an earlier one. The content is " +
-			"pinned as long as the name keeps the version.",
+		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all later " +
+			"versions, and \"underlay names\" goes back to an earlier one. The content is pinned as long as " +
+			"the name keeps the version.",
 		Example: "  underlay publish --name=price-list prices.pdf\n" +
 			"  underlay publish --name=my-site public/\n" +
 			"  underlay publish --name=my-site --preview public/",
@@ -54,13 +54,8 @@ func publishCommand(g *globals) *cobra.Command {
 func (o publishOptions) publish(ctx context.Context, s *session, what string) error {
 	change := wire.NameRequest{Preview: o.preview, Title: o.title}
 	info, missing := os.Stat(what)
-	name, source := o.name, []string{what}
-	if missing != nil {
-		if err := s.replaceNames(ctx, source); err != nil {
-			return err
-		}
-	}
-	switch c, noCID := pasted.CID(source[0]); {
+	name := o.name
+	switch c, noCID := pasted.CID(what); {
 	case missing != nil && noCID != nil:
 		return UsageError{missing}
 	case missing != nil:
