@@ -48,7 +48,7 @@ func (m *manual) whole() {
 func (m *manual) readme(p *page) {
 	h := m.laptop
 	p.skip("it needs the source or the Internet", "go install", "docker build", "make build",
-		"make test")
+		"make test", "make check")
 	apt, _, _ := strings.Cut(p.take("apt install"), "\nsudo dnf")
 	h.sh(apt)
 	interrupt := h.terminal(p.take("underlay dev"))
@@ -124,8 +124,10 @@ func (m *manual) runBook(p *page) {
 	h.fails(strings.Replace(p.take("check CID"), "CID", m.cid, 1), "public")
 	h.fails(p.take("rpc() {")+"\n"+p.take("provide/stat"), "stats not available")
 
+	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
 	node := m.hosts[1].sh("sudo underlay id --json | jq -j .ipfs.id")
 	fill := strings.NewReplacer("/dns4/node.example.org", "/ip4/10.0.0.2", "12D3KooW...", node,
+		"NAME", "site",
 		"rpc log/tail", "export -f rpc; timeout 3 bash -c 'rpc log/tail' || [ $? = 124 ]")
 	for _, item := range p.rest() {
 		if strings.Contains(item, "rpc ") {
