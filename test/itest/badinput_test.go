@@ -233,7 +233,7 @@ func badRequestsOfAllRoutes(t *testing.T) []badRequest {
 // profiles have tests of their own.
 func isREST(route string) bool {
 	_, path, _ := strings.Cut(route, " ")
-	return !regexp.MustCompile(`^/(healthz|readyz|ui|metrics|debug)(/|$)`).MatchString(path)
+	return !regexp.MustCompile(`^/(healthz|readyz|ui|webui|metrics|debug)(/|$)`).MatchString(path)
 }
 
 // isAnotherRoute reports whether the test's path element makes it another route, such as
