@@ -38,6 +38,12 @@ func StartTarget(t testing.TB, flags ...string) *Target {
 	x := &Target{t: t, Peer: c.prepare("target")}
 	x.flags = append([]string{"--gateway-unlimited-clients", "127.0.0.1"}, flags...)
 	c.RestartReady(x.Peer)
+	if core := os.Getenv("ATTACK_PEER_CORE"); core != "" { // the test then runs on the others
+		out, err := exec.Command("taskset", "-apc", core, strconv.Itoa(x.PID)).CombinedOutput()
+		if err != nil {
+			t.Fatalf("move the peer to core %s: %v: %s", core, err, out)
+		}
+	}
 	file := c.add(x.Peer, bytes.Repeat([]byte("the good client's file. "), 2000), "")
 	x.good = x.Gateway + "/ipfs/" + file
 	return x
