@@ -4,8 +4,9 @@ import "strings"
 
 // Regular expressions for a status that is pinned.
 const (
-	pinned     = `(?s)(?:"status":\s*"pinned".*){3}` // on all peers
-	pinnedHere = `"status":"pinned"`                 // on one peer
+	// The stock tracker reports a pin as pinned a moment before it forgets the attempt.
+	pinnedHere = `"status":\s*"pinned"[^}]*"attempt_count":\s*0`
+	pinned     = `(?s)(?:` + pinnedHere + `.*){3}` // on all peers
 )
 
 // pinCases pin and unpin by CID.
