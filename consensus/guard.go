@@ -152,15 +152,16 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 		return errHangs
 	}
 	asked := g.answers.begin()
-	if !isHeartbeat(req) {
-		g.notices.sending(id)
-	}
-	if err := g.NetworkTransport.AppendEntries(id, target, req, resp); err != nil || !resp.Success {
+	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
+	back := g.notices.reached(id, err == nil)
+	if err != nil || !resp.Success {
 		return err
 	}
 	g.answers.ack(id, req.Term, asked)
 	if !isHeartbeat(req) {
 		g.notices.acknowledged(id, target, *req)
+	}
+	if back || !isHeartbeat(req) {
 		g.announce()
 	}
 	return nil

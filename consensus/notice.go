@@ -21,11 +21,12 @@ type notices struct {
 	followers map[raft.ServerID]*follower
 }
 
-// follower is the last successful append to a member. It is absent while an append is in flight.
+// follower is the last successful append to a member.
 type follower struct {
 	target raft.ServerAddress
 	// notice follows the last entry of that append, and has the commit index that the member knows.
 	notice raft.AppendEntriesRequest
+	lost   bool // the last call failed
 }
 
 // isHeartbeat reports whether an append carries no information about the log.
@@ -33,11 +34,17 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.PrevLogEntry == 0 && len(req.Entries) == 0
 }
 
-// sending records the start of an append.
-func (n *notices) sending(id raft.ServerID) {
+// reached records whether a call has reached a member, and reports whether it is back after a
+// failure. It may have restarted then, and forgotten the commit index.
+func (n *notices) reached(id raft.ServerID, ok bool) (back bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.followers, id)
+	if f := n.followers[id]; f != nil {
+		if back, f.lost = ok && f.lost, !ok; back {
+			f.notice.LeaderCommitIndex = 0
+		}
+	}
+	return back
 }
 
 // acknowledged records a successful append.
@@ -49,7 +56,7 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	req.Entries, req.LeaderCommitIndex = nil, min(req.LeaderCommitIndex, req.PrevLogEntry)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.followers[id] = &follower{target, req}
+	n.followers[id] = &follower{target: target, notice: req}
 }
 
 // announce sends a notice to each follower that has committed entries without knowing it. It does
@@ -66,7 +73,7 @@ func (g *guard) announce() {
 	commit, term := g.raft.CommitIndex(), g.raft.CurrentTerm()
 	for id, f := range n.followers {
 		known := min(commit, f.notice.PrevLogEntry)
-		if f.notice.Term != term || known <= f.notice.LeaderCommitIndex {
+		if f.lost || f.notice.Term != term || known <= f.notice.LeaderCommitIndex {
 			continue
 		}
 		f.notice.LeaderCommitIndex = known
