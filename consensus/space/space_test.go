@@ -6,7 +6,7 @@ import "testing"
 func TestOf(t *testing.T) {
 	for key, want := range map[string]Space{
 		"access/token/1": {Name: "access", Guards: true, Usual: true},
-		"deny/rule/x":    {Name: "deny", Guards: true},
+		"deny/rule/x":    {Name: "deny", Guards: true, Urgent: true},
 		"files":          {Name: "files"},
 		"accesses/x":     {Name: "accesses"},
 		"later/x":        {Name: "later"},
@@ -17,12 +17,12 @@ func TestOf(t *testing.T) {
 	}
 }
 
-// Each name stands once in the list.
+// Each name is in the list once.
 func TestNamesAreUnique(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, s := range All() {
 		if seen[s.Name] || s.Name == "" {
-			t.Errorf("%q stands in the list twice, or is empty", s.Name)
+			t.Errorf("%q is in the list twice, or is empty", s.Name)
 		}
 		seen[s.Name] = true
 	}
