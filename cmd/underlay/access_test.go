@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const testAdminToken = "0123456789abcdef0123456789abcdef"
@@ -91,7 +92,7 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	client := writeCertificate(t, cert, key, 1)
 	conf := serveOne(t, func(c *config.Config) {
-		c.API.TLSCert, c.API.TLSKey, c.S3.Listen = cert, key, freeAddr(t)
+		c.API.TLSCert, c.API.TLSKey, c.S3.Listen = cert, key, testkit.FreeAddr(t)
 		c.API.AdminToken = testAdminToken
 	})
 	eventually(t, time.Minute, func() error {

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // leftovers are goroutines of the embedded libraries that last as long as the process.
@@ -137,9 +138,9 @@ func threeConfigs(t *testing.T) []config.Config {
 		conf.Name = fmt.Sprint("peer", n+1)
 		conf.DataDir = t.TempDir()
 		conf.PublicNetwork = false
-		conf.Gateway.Listen, conf.API.Listen, conf.API.RESTListen, conf.PSA.Listen = freeAddr(t),
-			freeAddr(t), freeAddr(t), freeAddr(t)
-		conf.Cluster.Listen = freeAddr(t)
+		conf.Gateway.Listen, conf.API.Listen, conf.API.RESTListen, conf.PSA.Listen = testkit.FreeAddr(t),
+			testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)
+		conf.Cluster.Listen = testkit.FreeAddr(t)
 		conf.Cluster.Secret = config.Secret(strings.Repeat("5e", 32))
 		conf.IPFS = config.KuboSettings{
 			"Addresses": map[string]any{"Swarm": []any{"/ip4/127.0.0.1/tcp/0"}}}
@@ -150,16 +151,6 @@ func threeConfigs(t *testing.T) []config.Config {
 		confs[n].Cluster.Peers = members
 	}
 	return confs
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func addFile(t *testing.T, api, content string) string {

@@ -1,12 +1,12 @@
 package aws
 
 import (
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -145,12 +145,7 @@ func TestNoticesOfAmazonsMock(t *testing.T) {
 // startMock runs the mock until the test ends, and waits until it answers.
 func startMock(t *testing.T, program, command string) (url string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	l.Close()
+	port := strconv.Itoa(testkit.FreePort(t))
 	cmd := exec.Command(program, command, "--imdsv2", "--hostname", "127.0.0.1", "--port", port)
 	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "HOME="+t.TempDir())
 	if err := cmd.Start(); err != nil {

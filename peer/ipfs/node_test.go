@@ -3,7 +3,6 @@ package ipfs
 import (
 	"context"
 	"fmt"
-	"net"
 	"testing"
 	"time"
 
@@ -59,10 +58,5 @@ func TestFetchAfterBeingDialedDuringStart(t *testing.T) {
 // freeAddr returns an address on loopback that nobody listens on.
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", l.Addr().(*net.TCPAddr).Port)
+	return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", testkit.FreePort(t))
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/host"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // listen calls answer with every connection, and closes the connection afterwards.
@@ -77,11 +79,6 @@ func TestIdentifyWithAnotherSecret(t *testing.T) {
 }
 
 func TestIdentifyFromSomethingElse(t *testing.T) {
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
 	bad := "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: " +
 		"close\r\n\r\n400 Bad Request"
 	for _, r := range []struct {
@@ -100,7 +97,7 @@ func TestIdentifyFromSomethingElse(t *testing.T) {
 		{"hears us out and hangs up", listen(t, func(c net.Conn) {
 			_, _ = c.Read(make([]byte, 4096))
 		}), false},
-		{"nobody", closed.Addr().String(), false},
+		{"nobody", testkit.FreeAddr(t), false},
 		{"no address", "127.0.0.1", false},
 	} {
 		t.Run(r.name, func(t *testing.T) {

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestListenAddr(t *testing.T) {
@@ -74,12 +77,7 @@ func TestDialAddr(t *testing.T) {
 }
 
 func TestHostListensOnBothFamilies(t *testing.T) {
-	free, err := net.Listen("tcp", "[::]:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	free.Close()
-	_, port, _ := net.SplitHostPort(free.Addr().String())
+	port := strconv.Itoa(testkit.FreePort(t))
 	open := func() (host.Host, error) {
 		return OpenHost(HostOptions{Listen: "[::]:" + port, Key: testKey(t), Secrets: NewSecrets(testSecret),
 			Bandwidth: metrics.NewBandwidthCounter()})

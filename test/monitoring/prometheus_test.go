@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/stock"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // prometheus is a running Prometheus.
@@ -47,7 +48,7 @@ func startPrometheus(t *testing.T, peers []*itest.Peer, tokenFile string) *prome
 		strings.Join(targets, ", ")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	addr := fmt.Sprintf("127.0.0.1:%d", stock.FreePorts(t, 1)[0])
+	addr := testkit.FreeAddr(t)
 	stock.Start(t, filepath.Join(dir, "log"), nil, program, "--config.file", file,
 		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", addr).StopAfter(t)
 	p := &prometheus{"http://" + addr}

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Cluster is a cluster of stock hosts.
@@ -24,7 +26,10 @@ func New(t testing.TB, hosts int) *Cluster {
 	t.Helper()
 	secret := make([]byte, 32)
 	_, _ = rand.Read(secret) // never fails
-	dir, free := t.TempDir(), FreePorts(t, ports*hosts)
+	dir, free := t.TempDir(), make([]int, ports*hosts)
+	for i := range free {
+		free[i] = testkit.FreePort(t)
+	}
 	c := &Cluster{}
 	for i := range hosts {
 		h := newHost(t, filepath.Join(dir, "peer"+strconv.Itoa(i+1)), hex.EncodeToString(secret),

@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/stock"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const bareServerPackage = "github.com/underlay/underlay/test/stockbench/bareserver"
@@ -146,7 +147,7 @@ func (s *side) addAll(b *testing.B, files map[string][]byte) map[string]string {
 
 func startBareServer(b *testing.B, dir string, paths map[string]string) webServer {
 	b.Helper()
-	address := "127.0.0.1:" + strconv.Itoa(stock.FreePorts(b, 1)[0])
+	address := testkit.FreeAddr(b)
 	p := stock.Start(b, filepath.Join(b.TempDir(), "log"), nil, itest.Program(b, bareServerPackage),
 		address, dir)
 	p.StopAfter(b)
@@ -182,7 +183,7 @@ func startFileServer(b *testing.B, files string, paths map[string]string) webSer
 	if err != nil {
 		b.Skip("needs nginx (Debian: apt-get install nginx-light)")
 	}
-	dir, address := b.TempDir(), "127.0.0.1:"+strconv.Itoa(stock.FreePorts(b, 1)[0])
+	dir, address := b.TempDir(), testkit.FreeAddr(b)
 	conf := filepath.Join(dir, "nginx.conf")
 	if err := os.WriteFile(conf, fmt.Appendf(nil, fileServerConfig, dir, address, files),
 		0o600); err != nil {

@@ -2,7 +2,6 @@ package testkit
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,13 +16,8 @@ func EmulateAWS(t testing.TB) (url string) {
 	if _, err := exec.LookPath("moto_server"); err != nil {
 		t.Skip("moto_server, the emulator of AWS, is not installed: pip install 'moto[server]'")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().(*net.TCPAddr)
-	l.Close()
-	server := exec.Command("moto_server", "-H", "127.0.0.1", "-p", fmt.Sprint(addr.Port))
+	port := FreePort(t)
+	server := exec.Command("moto_server", "-H", "127.0.0.1", "-p", fmt.Sprint(port))
 	server.Env = append(os.Environ(), "no_proxy=*")
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
@@ -32,7 +26,7 @@ func EmulateAWS(t testing.TB) (url string) {
 		_ = server.Process.Kill() // fails if it has ended
 		_ = server.Wait()
 	})
-	url = "http://" + addr.String()
+	url = "http://" + loopback(port)
 	Eventually(t, time.Minute, "the emulator answers", func() bool {
 		res, err := http.Get(url + "/moto-api/data.json")
 		if err != nil {
