@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"net/http"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -56,8 +53,7 @@ type Pins struct {
 	store  *blocks.Store // nil if the node uses another store
 	spares Keys          // may be nil
 	named  reach.Rule    // the origins to which the node connects
-	seed   maphash.Seed
-	locks  [256]sync.Mutex
+	locks  cidLocks
 }
 
 // NewPins returns the local pins of a node that Open has opened. named selects the origins of pins
@@ -70,7 +66,7 @@ func NewPins(node *core.IpfsNode, named reach.Rule) (*Pins, error) {
 	}
 	r, _ := node.Repo.(nodeRepo)
 	return &Pins{
-		node: node, pinner: local, store: r.blocks, seed: maphash.MakeSeed(), named: named,
+		node: node, pinner: local, store: r.blocks, named: named,
 		local: merkledag.NewDAGService(blockservice.New(node.Blockstore,
 			offline.Exchange(node.Blockstore))),
 	}, nil
@@ -83,35 +79,6 @@ func (p *Pins) CollectOnlyIf(may func() error) { p.pinner.mayCollect.Store(&may)
 // WhenBlocksFail sets the function that is called when a pin finds that the node can no longer
 // store blocks, because a sync has failed.
 func (p *Pins) WhenBlocksFail(f func(error)) { p.pinner.lost.Store(&f) }
-
-// Lock locks this CID's local pin, and returns the unlock.
-func (p *Pins) Lock(c cid.Cid) (unlock func()) {
-	m := &p.locks[p.lockOf(c)]
-	m.Lock()
-	return m.Unlock
-}
-
-func (p *Pins) lockOf(c cid.Cid) uint64 {
-	return maphash.String(p.seed, c.KeyString()) % uint64(len(p.locks))
-}
-
-// LockAll is Lock for several CIDs, which may share a lock. It takes them in one order.
-func (p *Pins) LockAll(cids []api.Cid) (unlock func()) {
-	var locks []uint64
-	for _, c := range cids {
-		locks = append(locks, p.lockOf(c.Cid))
-	}
-	slices.Sort(locks)
-	locks = slices.Compact(locks)
-	for _, i := range locks {
-		p.locks[i].Lock()
-	}
-	return func() {
-		for _, i := range locks {
-			p.locks[i].Unlock()
-		}
-	}
-}
 
 // Status returns how the node pins c itself: recursively, directly or not. Indirect pins do not
 // count.

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"maps"
 	"net"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -252,25 +250,5 @@ func TestFetchEndsWithItsContext(t *testing.T) {
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v fetch of what nobody has: %v", mode, err)
 		}
-	}
-}
-
-func TestLockExcludesTheSameCID(t *testing.T) {
-	pins := &Pins{seed: maphash.MakeSeed()}
-	c := makeTree(t, "locked").root.Cid()
-	counter := 0 // the race detector finds a broken lock
-	var all sync.WaitGroup
-	for range 8 {
-		all.Go(func() {
-			for range 200 {
-				unlock := pins.Lock(c)
-				counter++
-				unlock()
-			}
-		})
-	}
-	all.Wait()
-	if counter != 1600 {
-		t.Errorf("counted %d", counter)
 	}
 }

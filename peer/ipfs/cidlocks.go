@@ -1,0 +1,60 @@
+package ipfs
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+)
+
+// cidLocks has a lock for each CID. CIDs share none, because a lock lasts through a commit.
+type cidLocks struct {
+	mu   sync.Mutex
+	held map[cid.Cid]chan struct{} // closed at the release
+}
+
+// try takes the lock of c and returns nil, or returns the channel of its holder.
+func (l *cidLocks) try(c cid.Cid) (released <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if other, ok := l.held[c]; ok {
+		return other
+	}
+	if l.held == nil {
+		l.held = make(map[cid.Cid]chan struct{})
+	}
+	l.held[c] = make(chan struct{})
+	return nil
+}
+
+func (l *cidLocks) release(c cid.Cid) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	close(l.held[c])
+	delete(l.held, c)
+}
+
+// Lock locks the local pin of c.
+func (p *Pins) Lock(c cid.Cid) (unlock func()) {
+	for released := p.locks.try(c); released != nil; released = p.locks.try(c) {
+		<-released
+	}
+	return func() { p.locks.release(c) }
+}
+
+// LockAll is Lock for several CIDs. It takes the locks in a fixed order.
+func (p *Pins) LockAll(cids []api.Cid) (unlock func()) {
+	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b api.Cid) int {
+		return strings.Compare(a.KeyString(), b.KeyString())
+	}))
+	for _, c := range cids {
+		p.Lock(c.Cid)
+	}
+	return func() {
+		for _, c := range cids {
+			p.locks.release(c.Cid)
+		}
+	}
+}
