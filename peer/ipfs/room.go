@@ -14,7 +14,6 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pause"
 )
 
 // emptySearch records a search that found almost no unneeded blocks. The search is repeated when
@@ -84,26 +83,6 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	}
 	if k.emptySearch = now; freed >= short/2 {
 		k.emptySearch = emptySearch{}
-	}
-	return nil
-}
-
-// leastGain is the growth of the space that counts as more room. The space varies a little by
-// itself, with the other files on the disk.
-const leastGain = 16 << 20
-
-// WatchRoom calls gained when pins were removed or the space has grown, until ctx ends. Removing
-// the blocks of a pin that did not fit is no gain.
-func (k *Keeper) WatchRoom(ctx context.Context, gained func()) error {
-	var removed uint64
-	var least int64 // of the space since the last call
-	for k.store != nil && pause.For(ctx, 2*lookEvery) {
-		room, _ := k.store.Room() // Serve logs the error
-		space, pins := room+k.store.Stats().Kept, k.pins.pinner.table.removed.Load()
-		if least = min(least, space); pins != removed || space > least+leastGain {
-			removed, least = pins, space
-			gained()
-		}
 	}
 	return nil
 }

@@ -1,0 +1,46 @@
+package ipfs
+
+import (
+	"context"
+	"time"
+
+	"github.com/underlay/underlay/internal/pause"
+)
+
+const (
+	// gainEvery is the interval of the check for more room.
+	gainEvery = 10 * time.Second
+	// minGain is the least growth that counts. Room varies a little with the other files on the disk.
+	minGain = 16 << 20
+)
+
+// gainWatch tells when a pin that did not fit may fit now.
+type gainWatch struct {
+	removed uint64 // the number of removed pins at the last gain
+	room    int64  // at the last gain
+	space   int64  // the least sum of room and kept blocks since the last gain
+}
+
+// note reports a gain: pins were removed, the space has grown, or there is more room than at the
+// last gain. The last covers blocks that are freed some time after the removal of their pins.
+// Freeing the blocks of a pin that did not fit only restores the room, which is no gain.
+func (w *gainWatch) note(removed uint64, room, kept int64) bool {
+	w.space = min(w.space, room+kept)
+	if removed == w.removed && room+kept <= w.space+minGain && room <= w.room+minGain {
+		return false
+	}
+	*w = gainWatch{removed, room, room + kept}
+	return true
+}
+
+// WatchRoom calls gained whenever a pin that did not fit may fit now, until ctx ends.
+func (k *Keeper) WatchRoom(ctx context.Context, gained func()) error {
+	var w gainWatch
+	for k.store != nil && pause.For(ctx, gainEvery) {
+		room, _ := k.store.Room() // Serve logs the error
+		if w.note(k.pins.pinner.table.removed.Load(), room, k.store.Stats().Kept) {
+			gained()
+		}
+	}
+	return nil
+}
