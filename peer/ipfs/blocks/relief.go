@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// reliefPatience bounds how long a writer waits for room.
-const reliefPatience = 30 * time.Second
+// reliefTimeout bounds how long a writer waits for room.
+const reliefTimeout = 30 * time.Second
 
 // Relief lets writers on a full store wait for the goroutine that frees space. Its zero value is
 // ready, but no writer waits.
@@ -62,7 +62,7 @@ func (r *Relief) await(ctx context.Context) bool {
 	r.waiting.Add(1)
 	defer r.waiting.Add(-1)
 	wake.One(wanted)
-	ctx, cancel := context.WithTimeout(ctx, reliefPatience)
+	ctx, cancel := context.WithTimeout(ctx, reliefTimeout)
 	defer cancel()
 	select {
 	case <-done:

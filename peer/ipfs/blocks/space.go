@@ -86,7 +86,7 @@ func (s *Store) Room() (int64, error) {
 	return max(room, 0), err
 }
 
-// room returns the space for kept blocks, which may be negative, and the total space.
+// room returns the free space for kept blocks, which may be negative, and the total space.
 func (s *space) room() (room, total int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,7 +24,7 @@ type Options struct {
 	Repo   string // the node's repository
 	Limits Limits
 	Logger *slog.Logger
-	// NoteFailure gets the error of a failed put, with its context. May be nil.
+	// NoteFailure receives the error and the context of a failed put. May be nil.
 	NoteFailure func(context.Context, error) error
 }
 
@@ -131,7 +131,7 @@ func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Put stores a block, unless a whole copy is here. A visitor's block is silently dropped when the
+// Put stores a block, unless an intact copy is here. A visitor's block is silently dropped when the
 // store is full.
 func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	hash, err := hashOf(key)
@@ -151,10 +151,7 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 			err = s.Store.Put(class, all...)
 		}
 	}
-	if err == nil {
-		return nil
-	}
-	if s.note != nil {
+	if err != nil && s.note != nil {
 		err = s.note(ctx, err)
 	}
 	return err

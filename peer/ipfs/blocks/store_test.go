@@ -69,13 +69,13 @@ func TestPacksOnAnotherVolume(t *testing.T) {
 
 // A full store removes cached blocks. It refuses new kept ones, and keeps those that it has.
 func TestFullStore(t *testing.T) {
-	const size, most = 1 << 20, 200 << 20
+	const size, most = 1 << 20, 100 << 20
 	s := open(t, t.TempDir(), Limits{Max: most})
 	put := func(ctx context.Context, mark int) error {
 		key, data := content(t, byte(mark), size+mark)
 		return s.Put(ctx, key, data)
 	}
-	for i := range 300 {
+	for i := range 132 { // one pack is evicted, and the next one is left for the kept blocks to evict
 		if err := put(ForVisitor(t.Context()), i); err != nil {
 			t.Fatalf("cached block %d: %v", i, err)
 		}
@@ -91,7 +91,7 @@ func TestFullStore(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("block %d: %v", kept, err)
 	}
-	if used := s.Stats(); used.Used() > most || used.Cached > 64<<20 || kept < 100 {
+	if used := s.Stats(); used.Used() > most || used.Cached > 64<<20 || kept < 80 {
 		t.Errorf("%d kept blocks, %+v", kept, used)
 	}
 	if err := put(t.Context(), 1000); err != nil {

@@ -38,7 +38,7 @@ func (s *Store) NextGeneration() (uint32, error) {
 	defer s.mu.Unlock()
 	next := s.generation.Load() + 1
 	err := s.change(func(db *pebble.DB) error {
-		return db.Set([]byte{keyAge}, binary.BigEndian.AppendUint32(nil, next), pebble.Sync)
+		return db.Set([]byte{keyGeneration}, binary.BigEndian.AppendUint32(nil, next), pebble.Sync)
 	})
 	if err == nil {
 		s.generation.Store(next)
@@ -86,29 +86,19 @@ func (s *Store) ForgetMissing(generation uint32) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
-		b := s.newBatch(db)
-		defer b.Close()
+	expired := func(at place) bool { return at.damaged && at.used < generation }
+	return s.edit(func(b batch) error {
 		for _, m := range all {
-			at, err := lookUp(db, m.Hash)
-			if errors.Is(err, ErrNotFound) || err == nil && !(at.damaged && at.used < generation) {
-				continue
-			}
-			if err != nil {
-				return err
-			}
-			if err := b.forget(m.Hash, at); err != nil {
+			if err := b.forgetIf(m.Hash, expired); err != nil {
 				return err
 			}
 		}
-		return b.commit()
+		return nil
 	})
 }
 
-// drop removes the blocks whose current copies are in a pack, if fits accepts their places.
-func (s *Store) drop(ctx context.Context, p *pack, fits func(place) bool) error {
+// drop removes the blocks whose current copies are in a pack, if their places match.
+func (s *Store) drop(ctx context.Context, p *pack, matches func(place) bool) error {
 	blocks, err := s.contents(p)
 	if gone(err) {
 		return s.losePack(p.number, err)
@@ -117,31 +107,21 @@ func (s *Store) drop(ctx context.Context, p *pack, fits func(place) bool) error 
 		return err
 	}
 	for chunk := range slices.Chunk(blocks, 1024) { // small steps, because writes wait meanwhile
-		if err := errors.Join(ctx.Err(), s.dropSome(chunk, fits)); err != nil {
+		if err := errors.Join(ctx.Err(), s.dropSome(chunk, matches)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Store) dropSome(blocks []found, fits func(place) bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
-		b := s.newBatch(db)
-		defer b.Close()
+func (s *Store) dropSome(blocks []found, matches func(place) bool) error {
+	return s.edit(func(b batch) error {
 		for _, f := range blocks {
-			at, err := lookUp(db, f.hash)
-			if errors.Is(err, ErrNotFound) || err == nil && !(at.sameCopy(f.at) && fits(at)) {
-				continue
-			}
+			err := b.forgetIf(f.hash, func(at place) bool { return at.sameCopy(f.at) && matches(at) })
 			if err != nil {
 				return err
 			}
-			if err := b.forget(f.hash, at); err != nil {
-				return err
-			}
 		}
-		return b.commit()
+		return nil
 	})
 }

@@ -103,7 +103,7 @@ func (s *Store) readPlace(at place) ([]byte, error) {
 			return data, nil
 		case err == nil:
 			return nil, errDamaged
-		case errors.Is(err, os.ErrClosed): // to open another one
+		case errors.Is(err, os.ErrClosed): // evicted from the open files; reopen it
 			s.files.Remove(at.pack)
 		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), gone(err):
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
@@ -160,10 +160,9 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 			return false, err
 		}
 	}
-	s.mu.Lock()
 	known := true
-	err = s.change(func(db *pebble.DB) error {
-		now, err := lookUp(db, hash)
+	err = s.edit(func(b batch) error {
+		now, err := lookUp(b.db, hash)
 		if err != nil {
 			return err
 		}
@@ -172,14 +171,8 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 		}
 		p := s.packs[at.pack]
 		known = p != nil && int64(at.offset)+int64(at.length) > p.end // lost before a sync
-		b := s.newBatch(db)
-		defer b.Close()
-		if err := b.markDamaged(hash, now); err != nil {
-			return err
-		}
-		return b.commit()
+		return b.markDamaged(hash, now)
 	})
-	s.mu.Unlock()
 	if !known && !moved && err == nil {
 		s.report(s.path(at.pack, at.class), cause, "cid", cid.NewCidV1(at.codec, hash))
 	}
@@ -191,18 +184,10 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 
 // Doubtful reports whether the index was rebuilt since the last call of Trust. A rebuilt index
 // lacks the blocks of lost packs.
-func (s *Store) Doubtful() (bool, error) {
-	doubtful := false
-	err := s.read(func(db *pebble.DB) error {
-		_, closer, err := db.Get([]byte{keyDoubt})
-		if errors.Is(err, pebble.ErrNotFound) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		doubtful = true
-		return closer.Close()
+func (s *Store) Doubtful() (doubtful bool, err error) {
+	err = s.read(func(db *pebble.DB) error {
+		doubtful, err = hasFlag(db, keyDoubt)
+		return err
 	})
 	return doubtful, err
 }
@@ -214,21 +199,11 @@ func (s *Store) Trust() error {
 
 // Miss records a missing block, as if its copy were damaged.
 func (s *Store) Miss(codec uint64, hash multihash.Multihash) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
-		if _, err := lookUp(db, hash); !errors.Is(err, ErrNotFound) {
+	return s.edit(func(b batch) error {
+		if _, err := lookUp(b.db, hash); !errors.Is(err, ErrNotFound) {
 			return err
 		}
-		s.counts.missing.Add(1)
-		b := db.NewBatch()
-		defer b.Close()
-		at := place{damaged: true, codec: codec, used: s.generation.Load()}
-		if err := errors.Join(b.Set(blockKey(hash), at.encode(), nil),
-			b.Set(badKey(hash), nil, nil)); err != nil {
-			return err
-		}
-		return b.Commit(pebble.NoSync)
+		return b.markDamaged(hash, place{class: Kept, codec: codec, used: s.generation.Load()})
 	})
 }
 
@@ -238,19 +213,18 @@ type Absentee struct {
 	Codec uint64
 }
 
-// Missing lists up to most blocks whose copy is damaged or lost.
-func (s *Store) Missing(most int) (all []Absentee, err error) {
+// Missing lists up to limit blocks whose copy is damaged or lost.
+func (s *Store) Missing(limit int) (all []Absentee, err error) {
 	x, release, err := s.acquire()
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	it, err := x.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyBad},
-		UpperBound: []byte{keyBad + 1}})
+	it, err := x.db.NewIter(keySpace(keyBad))
 	if err != nil {
 		return nil, err
 	}
-	for ok := it.First(); ok && len(all) < most; ok = it.Next() {
+	for ok := it.First(); ok && len(all) < limit; ok = it.Next() {
 		hash := multihash.Multihash(bytes.Clone(it.Key()[1:]))
 		at, err := lookUp(x.db, hash)
 		if err == nil && at.damaged {
@@ -259,7 +233,7 @@ func (s *Store) Missing(most int) (all []Absentee, err error) {
 			return nil, errors.Join(err, it.Close())
 		}
 	}
-	if len(all) < most {
+	if len(all) < limit {
 		s.counts.missing.Store(int64(len(all)))
 	}
 	return all, it.Close()

@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
@@ -24,15 +24,15 @@ import (
 // use; a rebuild makes the next.
 const indexPrefix = "index-"
 
-func (s *Store) openPebble(dir string) (*index, error) {
-	x := &index{dir: dir, damaged: new(atomic.Bool)}
+func (s *Store) openPebble(number int) (*index, error) {
+	x := &index{number: number}
 	o := s.indexOptions()
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {
 		x.damaged.Store(true)
 	}}
 	database.Guard(o, "index of blocks", s.opts.Logger, nil)
 	var err error
-	x.db, err = pebble.Open(dir, o)
+	x.db, err = pebble.Open(s.indexDir(number), o)
 	return x, err
 }
 
@@ -109,18 +109,18 @@ func (s *Store) indexNumbers() ([]int, error) {
 // openWholeIndex returns nil for an index that is damaged or was never finished. Pebble begins a
 // new database over the remains of one whose marker is lost, which keyWhole reveals.
 func (s *Store) openWholeIndex(number int) (*index, error) {
-	x, err := s.openPebble(s.indexDir(number))
+	x, err := s.openPebble(number)
 	if err != nil {
 		if pebble.IsCorruptionError(err) || errors.Is(err, os.ErrNotExist) {
 			return nil, nil
 		}
 		return nil, fmt.Errorf("open index: %w", err)
 	}
-	_, closer, err := x.db.Get([]byte{keyWhole})
-	if err == nil {
-		return x, closer.Close()
+	whole, err := hasFlag(x.db, keyWhole)
+	if whole {
+		return x, nil
 	}
-	if errors.Is(err, pebble.ErrNotFound) || pebble.IsCorruptionError(err) {
+	if err == nil || pebble.IsCorruptionError(err) {
 		return nil, x.db.Close()
 	}
 	return nil, errors.Join(fmt.Errorf("open index: %w", err), x.db.Close())
@@ -139,11 +139,10 @@ func (s *Store) removeIndexes(keep int) error {
 
 // rebuild makes an index from the packs.
 func (s *Store) rebuild(number int) (*index, error) {
-	dir := s.indexDir(number)
-	if err := os.RemoveAll(dir); err != nil {
+	if err := os.RemoveAll(s.indexDir(number)); err != nil {
 		return nil, err
 	}
-	x, err := s.openPebble(dir)
+	x, err := s.openPebble(number)
 	if err != nil {
 		return nil, fmt.Errorf("make index: %w", err)
 	}
@@ -153,17 +152,13 @@ func (s *Store) rebuild(number int) (*index, error) {
 	return x, nil
 }
 
-// fillIndex adds the packs in an order in which the copy to use comes last.
+// fillIndex adds the packs in an order that lets the preferred copy of a block win.
 func (s *Store) fillIndex(db *pebble.DB) error {
-	order := make([]*pack, 0, len(s.packs))
-	for _, p := range s.packs {
-		order = append(order, p)
-	}
-	slices.SortFunc(order, func(a, b *pack) int {
+	order := slices.SortedFunc(maps.Values(s.packs), func(a, b *pack) int {
 		return cmp.Or(cmp.Compare(b.class, a.class), cmp.Compare(a.number, b.number))
 	})
 	for _, p := range order {
-		err := s.enter(db, p)
+		err := s.indexPack(db, p)
 		if gone(err) {
 			delete(s.packs, p.number)
 			s.reportLost(p.number, err)
@@ -180,7 +175,7 @@ func (s *Store) fillIndex(db *pebble.DB) error {
 	defer b.Close()
 	err := errors.Join(
 		b.Set([]byte{keyNext}, binary.BigEndian.AppendUint32(nil, s.next), nil),
-		b.Set([]byte{keyAge}, binary.BigEndian.AppendUint32(nil, s.generation.Load()), nil),
+		b.Set([]byte{keyGeneration}, binary.BigEndian.AppendUint32(nil, s.generation.Load()), nil),
 		b.Set([]byte{keyDoubt}, nil, nil),
 		b.Set([]byte{keyWhole}, nil, nil),
 	)
@@ -190,7 +185,8 @@ func (s *Store) fillIndex(db *pebble.DB) error {
 	return b.Commit(pebble.Sync)
 }
 
-func (s *Store) enter(db *pebble.DB, p *pack) error {
+// indexPack adds the blocks of a pack to a new index.
+func (s *Store) indexPack(db *pebble.DB, p *pack) error {
 	blocks, err := s.contents(p)
 	if err != nil {
 		return err
@@ -243,17 +239,13 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 	if done {
 		return nil
 	}
-	s.opts.Logger.Error("the index of blocks is damaged; rebuilding it", "dir", old.dir,
+	s.opts.Logger.Error("the index of blocks is damaged; rebuilding it", "dir", s.indexDir(old.number),
 		"error", cause)
 	s.counts.rebuilds.Add(1)
 	if err := s.rotate(); err != nil {
 		return err
 	}
-	number, err := strconv.Atoi(strings.TrimPrefix(filepath.Base(old.dir), indexPrefix))
-	if err != nil {
-		return err
-	}
-	x, err := s.rebuild(number + 1)
+	x, err := s.rebuild(old.number + 1)
 	if err != nil {
 		return err
 	}
@@ -263,7 +255,7 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 	s.background.Go(func() {
 		old.users.Wait()
 		_ = old.db.Close() // it is damaged and no longer in use
-		_ = os.RemoveAll(old.dir)
+		_ = os.RemoveAll(s.indexDir(old.number))
 	})
 	return nil
 }
@@ -280,10 +272,37 @@ func lookUp(db *pebble.DB, hash multihash.Multihash) (place, error) {
 	return decodePlace(value)
 }
 
+// getValue returns the value of a one-byte key, which must have the given size. If the key is
+// absent, it returns zeros.
+func getValue(db *pebble.DB, key byte, size int) (value []byte, exists bool, err error) {
+	stored, closer, err := db.Get([]byte{key})
+	if errors.Is(err, pebble.ErrNotFound) {
+		return make([]byte, size), false, nil
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	defer closer.Close()
+	if len(stored) != size {
+		return nil, false, errMalformed
+	}
+	return slices.Clone(stored), true, nil
+}
+
+// hasFlag reports whether a key without a value exists.
+func hasFlag(db *pebble.DB, key byte) (bool, error) {
+	_, exists, err := getValue(db, key, 0)
+	return exists, err
+}
+
+// keySpace limits an iterator to the keys that begin with a byte.
+func keySpace(first byte) *pebble.IterOptions {
+	return &pebble.IterOptions{LowerBound: []byte{first}, UpperBound: []byte{first + 1}}
+}
+
 // eachPlace calls f for every entry of a snapshot. The hash is valid during the call.
 func eachPlace(db *pebble.DB, f func(multihash.Multihash, place) error) error {
-	it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyBlock},
-		UpperBound: []byte{keyBlock + 1}})
+	it, err := db.NewIter(keySpace(keyBlock))
 	if err != nil {
 		return err
 	}

@@ -90,7 +90,7 @@ func (s *Store) contents(p *pack) ([]found, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = scanSections(patchy{file}, covers, info.Size(), func(f found) error {
+	_, err = scanSections(zeroFilling{file}, covers, info.Size(), func(f found) error {
 		blocks = append(blocks, f)
 		return nil
 	})

@@ -96,12 +96,12 @@ func parsePackName(name string) (number uint32, class Class, ok bool) {
 // compare makes the index and the packs agree.
 func (s *Store) compare(sizes map[uint32]int64) error {
 	db := s.index.db
-	accounts, err := readAccounts(db)
+	records, err := readPackRecords(db)
 	if err != nil {
 		return err
 	}
 	left := make(map[uint32]int64)
-	for number, a := range accounts {
+	for number, a := range records {
 		s.next = max(s.next, number+1)
 		p := s.packs[number]
 		switch {
@@ -115,28 +115,19 @@ func (s *Store) compare(sizes map[uint32]int64) error {
 			left[number] = sizes[number]
 			s.reportLost(number, fmt.Errorf("%d bytes are missing at its end", a.synced-sizes[number]))
 		}
-		p.account = a
+		p.packRecord = a
 	}
 	if err := s.markLost(left); err != nil {
 		return err
 	}
-	next, err := getNumber(db, keyNext)
-	if err != nil {
+	next, _, errNext := getValue(db, keyNext, 4)
+	generation, _, errGeneration := getValue(db, keyGeneration, 4)
+	clean, errClean := hasFlag(db, keyClean)
+	if err := errors.Join(errNext, errGeneration, errClean); err != nil {
 		return err
 	}
-	s.next = max(s.next, next)
-	generation, err := getNumber(db, keyAge)
-	if err != nil {
-		return err
-	}
-	s.generation.Store(generation)
-	_, closer, err := db.Get([]byte{keyClean})
-	clean := err == nil
-	if clean {
-		_ = closer.Close()
-	} else if !errors.Is(err, pebble.ErrNotFound) {
-		return err
-	}
+	s.next = max(s.next, binary.BigEndian.Uint32(next))
+	s.generation.Store(binary.BigEndian.Uint32(generation))
 	for number, size := range sizes {
 		p := s.packs[number]
 		if p == nil { // the rebuild of the index could not open it
@@ -187,7 +178,7 @@ func (s *Store) markLost(left map[uint32]int64) error {
 	return b.commit()
 }
 
-// recoverPack reads the part of a pack that a crash may have kept from the index or from the disk.
+// recoverPack reads the part of a pack that may be unindexed or unsynced after a crash.
 func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
 	path := s.path(p.number, p.class)
 	if size == p.end && (clean || p.synced >= p.end) {
@@ -203,7 +194,7 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
 	defer file.Close()
 	from := max(min(p.synced, p.end), int64(len(header)))
 	var blocks []found
-	last, err := scanSections(patchy{file}, from, size, func(f found) error {
+	last, err := scanSections(zeroFilling{file}, from, size, func(f found) error {
 		f.at.pack, f.at.class = p.number, p.class
 		blocks = append(blocks, f)
 		return nil
@@ -268,35 +259,18 @@ func (s *Store) resume(sizes map[uint32]int64) {
 	}
 }
 
-func readAccounts(db *pebble.DB) (map[uint32]account, error) {
-	it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyPack},
-		UpperBound: []byte{keyPack + 1}})
+func readPackRecords(db *pebble.DB) (map[uint32]packRecord, error) {
+	it, err := db.NewIter(keySpace(keyPack))
 	if err != nil {
 		return nil, err
 	}
-	accounts := make(map[uint32]account)
+	records := make(map[uint32]packRecord)
 	for ok := it.First(); ok; ok = it.Next() {
-		a, err := decodeAccount(it.Value())
+		a, err := decodePackRecord(it.Value())
 		if err != nil || len(it.Key()) != 5 {
 			return nil, errors.Join(errMalformed, it.Close())
 		}
-		accounts[binary.BigEndian.Uint32(it.Key()[1:])] = a
+		records[binary.BigEndian.Uint32(it.Key()[1:])] = a
 	}
-	return accounts, it.Close()
-}
-
-// getNumber returns the number under a key, or 0.
-func getNumber(db *pebble.DB, key byte) (uint32, error) {
-	value, closer, err := db.Get([]byte{key})
-	if errors.Is(err, pebble.ErrNotFound) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	defer closer.Close()
-	if len(value) != 4 {
-		return 0, errMalformed
-	}
-	return binary.BigEndian.Uint32(value), nil
+	return records, it.Close()
 }

@@ -9,14 +9,14 @@ import (
 
 // Keys of the index. The first byte selects the key space.
 const (
-	keyBlock = 'b' // then the multihash: a place
-	keyBad   = 'd' // then the multihash, for each entry that is marked as damaged
-	keyPack  = 'p' // then the pack's number, 4 bytes: an account
-	keyNext  = 'n' // the number of the next pack, 4 bytes
-	keyAge   = 'g' // the current generation, 4 bytes
-	keyWhole = 'w' // present once the index covers all packs
-	keyClean = 'c' // present after an orderly Close
-	keyDoubt = 'u' // present until Trust is called for a new index
+	keyBlock      = 'b' // then the multihash: a place
+	keyBad        = 'd' // then the multihash, for each entry that is marked as damaged
+	keyPack       = 'p' // then the pack's number, 4 bytes: a packRecord
+	keyNext       = 'n' // the number of the next pack, 4 bytes
+	keyGeneration = 'g' // the current generation, 4 bytes
+	keyWhole      = 'w' // present once the index covers all packs
+	keyClean      = 'c' // present after an orderly Close
+	keyDoubt      = 'u' // present until Trust is called for a new index
 	// keyVerified has the number of the pack that VerifyNext has checked last, and when: 4 and 8
 	// bytes.
 	keyVerified = 'v'
@@ -90,14 +90,14 @@ func weight(hash multihash.Multihash, length uint32) int64 {
 	return int64(length) + int64(len(hash)) + 6
 }
 
-// account is the index's record of a pack.
-type account struct {
+// packRecord is the index's record of a pack.
+type packRecord struct {
 	end    int64 // the blocks before this offset are in the index
 	live   int64 // weight of the blocks whose current copy is in the pack
 	synced int64 // the length that a sync has covered at some time
 }
 
-func (a account) encode() []byte {
+func (a packRecord) encode() []byte {
 	b := make([]byte, 0, 24)
 	for _, v := range []int64{a.end, a.live, a.synced} {
 		b = binary.BigEndian.AppendUint64(b, uint64(v))
@@ -105,7 +105,7 @@ func (a account) encode() []byte {
 	return b
 }
 
-func decodeAccount(b []byte) (a account, err error) {
+func decodePackRecord(b []byte) (a packRecord, err error) {
 	if len(b) != 24 {
 		return a, errMalformed
 	}

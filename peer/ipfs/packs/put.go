@@ -28,7 +28,7 @@ type writer struct {
 	file   *os.File
 	buffer *bufio.Writer
 	blocks []found // all blocks of the pack
-	head   int64   // offset of the next section; data behind pack.end is not in the index yet
+	head   int64   // offset of the next section; data after pack.end is not in the index yet
 }
 
 // Put stores blocks that are not here, or that are damaged. They are on the disk after the next
@@ -80,15 +80,11 @@ func (s *Store) hasAll(class Class, blocks []Block) bool {
 // putAbsent stores the blocks that the index does not have, and returns the places of the others.
 func (s *Store) putAbsent(class Class, blocks []Block,
 	sums []uint32) (here map[int]place, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err = s.change(func(db *pebble.DB) error {
+	err = s.edit(func(b batch) error {
 		here = nil
-		b := s.newBatch(db)
-		defer b.Close()
 		seen := make(map[string]bool, len(blocks))
 		for i, block := range blocks {
-			at, err := lookUp(db, block.Hash)
+			at, err := lookUp(b.db, block.Hash)
 			switch {
 			case err == nil:
 				if here == nil {
@@ -106,12 +102,12 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 				return fmt.Errorf("store block of %d bytes: %w", len(block.Data), err)
 			}
 		}
-		return b.commit()
+		return nil
 	})
 	return here, err
 }
 
-// putAgain checks that the stored copy of a block is whole and has the wanted class, and replaces
+// putAgain checks that the stored copy of a block is intact and has the wanted class, and replaces
 // it if not.
 func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 	if at.class <= class && !at.damaged {
@@ -122,12 +118,8 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 			}
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
-		b := s.newBatch(db)
-		defer b.Close()
-		now, err := lookUp(db, block.Hash)
+	return s.edit(func(b batch) error {
+		now, err := lookUp(b.db, block.Hash)
 		switch {
 		case errors.Is(err, ErrNotFound):
 		case err != nil:
@@ -143,24 +135,39 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 		if err := b.append(class, block, sum); err != nil {
 			return fmt.Errorf("store block of %d bytes: %w", len(block.Data), err)
 		}
-		return b.commit()
+		return nil
 	})
 }
 
 // batch collects changes of the index. Its creator holds mu.
 type batch struct {
 	*pebble.Batch
+	db    *pebble.DB // for lookups, which do not see the batch
 	store *Store
-	live  map[*pack]int64 // changes of accounts
+	live  map[*pack]int64 // changes of the packs' live bytes
 }
 
-func (s *Store) newBatch(db *pebble.DB) *batch {
-	return &batch{Batch: db.NewBatch(), store: s, live: make(map[*pack]int64)}
+func (s *Store) newBatch(db *pebble.DB) batch {
+	return batch{Batch: db.NewBatch(), db: db, store: s, live: make(map[*pack]int64)}
+}
+
+// edit locks mu, lets f fill a batch, and commits it. f runs again if the index was damaged.
+func (s *Store) edit(f func(batch) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.change(func(db *pebble.DB) error {
+		b := s.newBatch(db)
+		defer b.Close()
+		if err := f(b); err != nil {
+			return err
+		}
+		return b.commit()
+	})
 }
 
 // append writes a block to the pack of its class, and its place into the batch. The index has no
 // entry for it: the caller has called forget for an old one.
-func (b *batch) append(class Class, block Block, sum uint32) error {
+func (b batch) append(class Class, block Block, sum uint32) error {
 	w, err := b.writer(class)
 	if err != nil {
 		return err
@@ -184,7 +191,7 @@ func (b *batch) append(class Class, block Block, sum uint32) error {
 }
 
 // forget deletes the entry of a block.
-func (b *batch) forget(hash multihash.Multihash, old place) error {
+func (b batch) forget(hash multihash.Multihash, old place) error {
 	if p := b.store.packs[old.pack]; p != nil {
 		b.live[p] -= weight(hash, old.length)
 	}
@@ -197,8 +204,20 @@ func (b *batch) forget(hash multihash.Multihash, old place) error {
 	return b.Delete(blockKey(hash), nil)
 }
 
+// forgetIf deletes the entry of a block if it exists and matches.
+func (b batch) forgetIf(hash multihash.Multihash, matches func(place) bool) error {
+	at, err := lookUp(b.db, hash)
+	if errors.Is(err, ErrNotFound) || err == nil && !matches(at) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return b.forget(hash, at)
+}
+
 // markDamaged makes a kept block count as absent until it is put again. A cached one is forgotten.
-func (b *batch) markDamaged(hash multihash.Multihash, at place) error {
+func (b batch) markDamaged(hash multihash.Multihash, at place) error {
 	if at.class == Cached {
 		return b.forget(hash, at)
 	}
@@ -208,7 +227,7 @@ func (b *batch) markDamaged(hash multihash.Multihash, at place) error {
 }
 
 // commit makes the appended blocks readable. It does not sync.
-func (b *batch) commit() error {
+func (b batch) commit() error {
 	s := b.store
 	if b.Empty() {
 		return nil
@@ -236,7 +255,7 @@ func (b *batch) commit() error {
 }
 
 // writer returns the pack that takes the next block of a class.
-func (b *batch) writer(class Class) (*writer, error) {
+func (b batch) writer(class Class) (*writer, error) {
 	s := b.store
 	if w := s.writers[class]; w != nil {
 		if w.head < packSize {
@@ -256,7 +275,7 @@ func (b *batch) writer(class Class) (*writer, error) {
 
 // begin creates a new pack. Its number is never used again.
 func (s *Store) begin(class Class) (*writer, error) {
-	p := &pack{number: s.next, class: class, account: account{end: int64(len(header))}}
+	p := &pack{number: s.next, class: class, packRecord: packRecord{end: int64(len(header))}}
 	file, err := os.OpenFile(s.path(p.number, class), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err

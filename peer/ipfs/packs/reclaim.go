@@ -85,12 +85,12 @@ func (s *Store) Merge(ctx context.Context) error {
 	return nil
 }
 
-// sealed returns the packs that take no new blocks and fit, the oldest first.
-func (s *Store) sealed(fits func(*pack) bool) (all []*pack) {
+// sealed returns the matching packs that are closed for writes, oldest first.
+func (s *Store) sealed(matches func(*pack) bool) (all []*pack) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.packs {
-		if w := s.writers[p.class]; (w == nil || w.pack != p) && fits(p) {
+		if w := s.writers[p.class]; (w == nil || w.pack != p) && matches(p) {
 			all = append(all, p)
 		}
 	}
@@ -132,25 +132,18 @@ func (s *Store) move(f found) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
-		now, err := lookUp(db, f.hash)
+	return s.edit(func(b batch) error {
+		now, err := lookUp(b.db, f.hash)
 		if errors.Is(err, ErrNotFound) || err == nil && !now.sameCopy(at) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		b := s.newBatch(db)
-		defer b.Close()
 		if err := b.forget(f.hash, now); err != nil {
 			return err
 		}
-		if err := b.append(now.class, Block{f.hash, now.codec, data}, now.sum); err != nil {
-			return err
-		}
-		return b.commit()
+		return b.append(now.class, Block{f.hash, now.codec, data}, now.sum)
 	})
 }
 
@@ -180,7 +173,7 @@ func (s *Store) removePack(p *pack) error {
 	return nil
 }
 
-// Each calls f for every whole block of a snapshot, with its size.
+// Each calls f for every intact block of a snapshot, with its size.
 func (s *Store) Each(ctx context.Context, f func(hash multihash.Multihash, size int) error) error {
 	x, release, err := s.acquire()
 	if err != nil {

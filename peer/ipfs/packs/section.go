@@ -28,11 +28,11 @@ func sectionHead(codec uint64, hash multihash.Multihash, length int) []byte {
 	return append(append(b, id...), hash...)
 }
 
-// patchy reads a file and returns zeros for the pages that the disk cannot read.
-type patchy struct{ io.ReaderAt }
+// zeroFilling reads a file and returns zeros for the pages that the disk cannot read.
+type zeroFilling struct{ io.ReaderAt }
 
 // ReadAt implements io.ReaderAt.
-func (p patchy) ReadAt(b []byte, at int64) (n int, err error) {
+func (p zeroFilling) ReadAt(b []byte, at int64) (n int, err error) {
 	n, err = p.ReaderAt.ReadAt(b, at)
 	if !errors.Is(err, syscall.EIO) {
 		return n, err

@@ -56,12 +56,12 @@ func unread(t testing.TB, s *Store) (numbers []uint32, dir string) {
 		t.Fatal(err)
 	}
 	after := &Store{opts: Options{Dir: dir, Logger: s.opts.Logger}}
-	x, err := after.openPebble(after.indexDir(1))
+	x, err := after.openPebble(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	accounts, err := readAccounts(x.db)
-	for number, a := range accounts {
+	records, err := readPackRecords(x.db)
+	for number, a := range records {
 		if a.synced < a.end {
 			numbers = append(numbers, number)
 		}
@@ -278,7 +278,7 @@ func TestScanGoesOnBehindABadSector(t *testing.T) {
 		text.Write(b.Data)
 	}
 	end, n := int64(text.Len()), 0
-	file := patchy{failing{strings.NewReader(text.String()), end / 2}}
+	file := zeroFilling{failing{strings.NewReader(text.String()), end / 2}}
 	_, err := scanSections(file, 0, end, func(found) error { n++; return nil })
 	if err != nil || n != 23 {
 		t.Errorf("%d blocks, %v", n, err)

@@ -23,7 +23,7 @@ type Stats struct {
 // Used returns how many bytes the store takes on the disk.
 func (s Stats) Used() int64 { return s.Kept + s.Cached + s.Index }
 
-// Stats returns the store's figures.
+// Stats returns the store's statistics.
 func (s *Store) Stats() Stats {
 	all := Stats{Damaged: s.counts.damaged.Load(), Rebuilds: s.counts.rebuilds.Load(),
 		Missing: s.counts.missing.Load()}

@@ -29,7 +29,7 @@ var (
 	// refuses all writes. The process must end and start again.
 	ErrFailed = errors.New("blocks can no longer be stored")
 	// ErrClosed reports the use of a closed store.
-	ErrClosed = errors.New("the store of blocks is closed")
+	ErrClosed = errors.New("the block store is closed")
 )
 
 // Options configure a Store.
@@ -73,15 +73,15 @@ type Store struct {
 type pack struct {
 	number uint32
 	class  Class
-	account
+	packRecord
 }
 
 // index is an open index with the number of its users.
 type index struct {
 	db      *pebble.DB
-	dir     string
+	number  int // see indexPrefix
 	users   sync.WaitGroup
-	damaged *atomic.Bool // Pebble has found damage in the background
+	damaged atomic.Bool // Pebble has found damage in the background
 }
 
 // Open opens the store in a directory, which it creates if necessary. It rebuilds a lost or damaged
@@ -160,7 +160,7 @@ func (s *Store) read(f func(*pebble.DB) error) error {
 	})
 }
 
-// change is read for a caller that holds mu.
+// change is like read, but the caller holds mu.
 func (s *Store) change(f func(*pebble.DB) error) error { return s.with(f, s.replaceIndex) }
 
 func (s *Store) with(f func(*pebble.DB) error, replace func(*index, error) error) error {
@@ -171,7 +171,7 @@ func (s *Store) with(f func(*pebble.DB) error, replace func(*index, error) error
 		}
 		err = f(x.db)
 		release()
-		damaged := err != ErrNotFound && pebble.IsCorruptionError(err) // which is slow
+		damaged := err != ErrNotFound && pebble.IsCorruptionError(err) // that check is slow
 		if damaged || x.damaged.Load() {
 			if err := replace(x, err); err != nil {
 				return err

@@ -196,19 +196,21 @@ func TestLostIndexIsRebuilt(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, lists %t", name, lists), func(t *testing.T) {
 				dir := t.TempDir()
 				s := openStore(t, dir)
-				all := blocks(t, 1, mixed(300)...)
-				put(t, s, Kept, all...)
+				all := blocks(t, 1, mixed(24)...)
+				put(t, s, Kept, all[:12]...)
+				endPack(t, s)
+				put(t, s, Kept, all[12:]...)
 				if err := s.index.db.Flush(); err != nil {
 					t.Fatal(err)
 				}
-				index := s.index.dir
+				index := s.indexDir(s.index.number)
 				closeStore(t, s)
 				harm(t, index)
 				if !lists {
 					removeMatching(t, dir, listSuffix)
 				}
 				s = openStore(t, dir)
-				want(t, s, all, 300, "after the rebuild")
+				want(t, s, all, len(all), "after the rebuild")
 				put(t, s, Kept, blocks(t, 3, 100)...)
 			})
 		}
@@ -247,7 +249,7 @@ func TestDamagedIndexIsRebuilt(t *testing.T) {
 	if err := s.index.db.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	index := s.index.dir
+	index := s.indexDir(s.index.number)
 	closeStore(t, s)
 	for _, table := range files(t, index, ".sst") {
 		info, err := os.Stat(table)
@@ -326,10 +328,7 @@ func TestVisitorMendsKeptBlock(t *testing.T) {
 func TestLostPack(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir)
-	all := blocks(t, 1, mixed(400)...)
-	for i := 0; i < len(all); i += 50 {
-		put(t, s, Kept, all[i:i+50]...)
-	}
+	all := threePacks(t, s)
 	closeStore(t, s)
 	names := files(t, dir, packSuffix)
 	last := names[len(names)-1]
@@ -354,8 +353,7 @@ func TestLostPack(t *testing.T) {
 func TestReclaimGivesSpaceBack(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir)
-	all := blocks(t, 1, mixed(600)...)
-	put(t, s, Kept, all...)
+	all := threePacks(t, s)
 	before := s.Stats().Kept
 	var kept, gone []Block
 	for i, b := range all {
@@ -394,11 +392,15 @@ func TestReclaimGivesSpaceBack(t *testing.T) {
 // Eviction removes the oldest cached blocks, and no block that a pin or an upload has used.
 func TestEvictSparesWhatIsKept(t *testing.T) {
 	s := openStore(t, t.TempDir())
-	all := blocks(t, 1, mixed(1800)...)
-	for i := 0; i < len(all); i += 60 {
-		put(t, s, Cached, all[i:i+60]...)
+	all := blocks(t, 1, mixed(60)...)
+	for some := range slices.Chunk(all[:54], 6) {
+		put(t, s, Cached, some...)
+		endPack(t, s)
 	}
-	read, stored, sized := all[:60], all[60:120], all[120:180]
+	sealed := s.Stats().Cached
+	put(t, s, Cached, all[54:]...)
+	current := s.Stats().Cached - sealed
+	read, stored, sized := all[:6], all[6:12], all[12:18]
 	for i := range read {
 		_, errRead := s.Get(Kept, read[i].Hash)
 		_, errSize := s.Size(Kept, sized[i].Hash)
@@ -409,11 +411,11 @@ func TestEvictSparesWhatIsKept(t *testing.T) {
 	if _, err := s.Evict(t.Context(), 1<<40); err != nil {
 		t.Fatal(err)
 	}
-	want(t, s, all[:180], 180, "after an eviction")
-	if left := count(t, s, all[180:1200]); left != 0 {
+	want(t, s, all[:18], 18, "after an eviction")
+	if left := count(t, s, all[18:54]); left != 0 {
 		t.Errorf("%d old cached blocks are left", left)
 	}
-	if stats := s.Stats(); stats.Cached > packSize+1<<20 {
+	if stats := s.Stats(); stats.Cached > current {
 		t.Errorf("%d cached bytes are left", stats.Cached)
 	}
 }

@@ -24,8 +24,8 @@ type Progress struct {
 	Total   int64
 }
 
-// Verify reads all blocks from the disk and marks damaged ones. It calls tell after each pack.
-func (s *Store) Verify(ctx context.Context, pace Pace, tell func(Progress)) error {
+// Verify reads all blocks from the disk and marks damaged ones. It calls report after each pack.
+func (s *Store) Verify(ctx context.Context, pace Pace, report func(Progress)) error {
 	if err := s.verifyIndex(ctx); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (s *Store) Verify(ctx context.Context, pace Pace, tell func(Progress)) erro
 			return err
 		}
 		at.Checked += p.size
-		tell(at)
+		report(at)
 	}
 	return nil
 }
@@ -75,20 +75,12 @@ func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
 
 func (s *Store) lastVerified() (number uint32, at time.Time, err error) {
 	err = s.read(func(db *pebble.DB) error {
-		value, closer, err := db.Get([]byte{keyVerified})
-		if errors.Is(err, pebble.ErrNotFound) {
-			return nil
+		value, exists, err := getValue(db, keyVerified, 12)
+		if exists {
+			number = binary.BigEndian.Uint32(value)
+			at = time.Unix(int64(binary.BigEndian.Uint64(value[4:])), 0)
 		}
-		if err != nil {
-			return err
-		}
-		defer closer.Close()
-		if len(value) != 12 {
-			return errMalformed
-		}
-		number, at = binary.BigEndian.Uint32(value),
-			time.Unix(int64(binary.BigEndian.Uint64(value[4:])), 0)
-		return nil
+		return err
 	})
 	return number, at, err
 }

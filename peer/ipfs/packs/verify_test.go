@@ -10,6 +10,17 @@ import (
 
 func noPace(ctx context.Context, _ int) error { return ctx.Err() }
 
+// threePacks stores 20 blocks in each of three packs. The last pack stays open.
+func threePacks(t testing.TB, s *Store) []Block {
+	t.Helper()
+	all := blocks(t, 1, mixed(60)...)
+	for i := 0; i < len(all); i += 20 {
+		endPack(t, s)
+		put(t, s, Kept, all[i:i+20]...)
+	}
+	return all
+}
+
 func verify(t testing.TB, s *Store) {
 	t.Helper()
 	var last Progress
@@ -25,13 +36,12 @@ func verify(t testing.TB, s *Store) {
 // scan skips damaged blocks, and in a lost pack.
 func TestVerifyFindsDamage(t *testing.T) {
 	s := openStore(t, t.TempDir())
-	all := blocks(t, 1, mixed(900)...)
-	put(t, s, Kept, all...)
+	all := threePacks(t, s)
 	verify(t, s)
 	if n := s.Stats().Missing; n != 0 {
 		t.Fatalf("%d whole blocks are missing", n)
 	}
-	for _, i := range []int{5, 890, 893} {
+	for _, i := range []int{5, 50, 53} {
 		at, err := s.find(all[i].Hash)
 		if err != nil {
 			t.Fatal(err)
@@ -51,7 +61,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	verify(t, s)
-	if n := s.Stats().Missing; n < 100 || n > 800 {
+	if n := s.Stats().Missing; n != 19 { // the first pack, without the repaired block
 		t.Errorf("%d blocks are missing with a pack", n)
 	}
 	put(t, s, Kept, all...)
@@ -65,7 +75,7 @@ func TestVerifyFindsDamage(t *testing.T) {
 func TestVerifyNextGoesOn(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir)
-	put(t, s, Kept, blocks(t, 1, mixed(900)...)...)
+	all := threePacks(t, s)
 	packs := len(s.packs)
 	if packs < 3 {
 		t.Fatalf("%d packs", packs)
@@ -81,7 +91,7 @@ func TestVerifyNextGoesOn(t *testing.T) {
 			t.Fatalf("again after %s, %v", again, err)
 		}
 	}
-	if read != 2*900 {
+	if read != 2*len(all) {
 		t.Errorf("%d blocks were read in two rounds", read)
 	}
 	again, err := s.VerifyNext(t.Context(), time.Hour, func(context.Context, int) error {
