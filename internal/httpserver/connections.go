@@ -11,8 +11,8 @@ import (
 // longer than the transmission of a request that the client has just sent.
 const linger = 250 * time.Millisecond
 
-// connections has the open connections, and since when each has been idle. Zero means that a
-// request is running.
+// connections maps each open connection to the time when it became idle. Zero means that a request
+// is running.
 type connections struct {
 	mu   sync.Mutex
 	open map[net.Conn]time.Time
@@ -34,9 +34,9 @@ func (c *connections) changed(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// closeQuiet closes the connections without a request for the time of linger, counted from began at
-// the earliest. It returns the number of open connections, including the closed ones.
-func (c *connections) closeQuiet(began time.Time) int {
+// closeIdle closes the connections that have been idle for linger, counted from began at the
+// earliest. It returns the number of open connections, including those that it closed.
+func (c *connections) closeIdle(began time.Time) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()

@@ -22,6 +22,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 const (
@@ -59,7 +61,8 @@ type Server struct {
 	http     *http.Server
 	conns    *connections
 	taken    *taken
-	running  handlers
+	running  atomic.Int64  // handlers; http.Server.Close does not wait for them
+	idle     chan struct{} // gets a token when the last handler ends after cut
 	draining atomic.Bool
 	grace    time.Duration
 	log      *slog.Logger
@@ -78,28 +81,28 @@ type Server struct {
 // accepts must be comparable, as pointers are.
 func New(l net.Listener, o Options) *Server {
 	s := &Server{name: o.Name, listener: listener{l}, conns: newConnections(), grace: o.Grace,
-		log: o.Logger}
-	crowd := newCrowd(o.Connections)
-	if s.accepts = newGathered(bounded{s.listener, crowd}); o.TLS != nil {
-		s.accepts = tls.NewListener(bounded{s.listener, crowd}, o.TLS)
+		log: o.Logger, idle: make(chan struct{}, 1)}
+	limiter := newLimiter(o.Connections)
+	if s.accepts = newGathered(bounded{s.listener, limiter}); o.TLS != nil {
+		s.accepts = tls.NewListener(bounded{s.listener, limiter}, o.TLS)
 	}
 	s.base, s.cut = context.WithCancel(context.Background())
 	s.closing, s.close = context.WithCancel(context.Background())
-	handler := crowd.wrap(s.lastWhenDraining(readBeforeClose(o.Handler)))
-	configure := func() *http.Server { return s.configure(o, crowd, handler) }
+	handler := limiter.wrap(s.lastWhenDraining(readBeforeClose(o.Handler)))
+	configure := func() *http.Server { return s.configure(o, limiter, handler) }
 	s.taken = &taken{configure: configure, conns: s.conns, http2: o.ClearHTTP2, tunnels: o.Tunnels,
 		servers: make(map[*http.Server]bool)}
-	s.http = s.configure(o, crowd, s.taken.wrap(handler))
+	s.http = s.configure(o, limiter, s.taken.wrap(handler))
 	s.http.ConnState = s.changed
 	return s
 }
 
 // configure returns an http.Server with the limits of the options.
-func (s *Server) configure(o Options, crowd *crowd, handler http.Handler) *http.Server {
+func (s *Server) configure(o Options, limiter *limiter, handler http.Handler) *http.Server {
 	return &http.Server{
-		Handler: s.running.wrap(handler),
+		Handler: s.count(handler),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return crowd.connContext(withConn(ctx, c), c)
+			return limiter.connContext(withConn(ctx, c), c)
 		},
 		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: streams,
 			WriteByteTimeout: o.WriteTimeout},
@@ -111,6 +114,19 @@ func (s *Server) configure(o Options, crowd *crowd, handler http.Handler) *http.
 		BaseContext: func(net.Listener) context.Context { return s.base },
 		ErrorLog:    slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
 	}
+}
+
+// count counts next while it runs, so that halt can wait for it.
+func (s *Server) count(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.running.Add(1)
+		defer func() {
+			if s.running.Add(-1) == 0 && s.base.Err() != nil {
+				wake.One(s.idle)
+			}
+		}()
+		next.ServeHTTP(w, r)
+	})
 }
 
 // changed records a connection's state, as http.Server.ConnState. At the end of an answer it sends
@@ -192,10 +208,10 @@ func (s *Server) drain(accepting <-chan struct{}) {
 	case <-accepting:
 	case <-ctx.Done():
 	}
-	s.taken.sayGoodbye()
+	s.taken.sendGoAway()
 	tick := time.NewTicker(drainStep)
 	defer tick.Stop()
-	for open := s.conns.closeQuiet(began); open > 0; open = s.conns.closeQuiet(began) {
+	for open := s.conns.closeIdle(began); open > 0; open = s.conns.closeIdle(began) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -212,9 +228,13 @@ func (s *Server) halt() error {
 	err := s.http.Close()
 	s.taken.close()
 	s.cut()
-	if !s.running.wait(handlerGrace) {
-		return fmt.Errorf("stop %s on %s: %d requests still run %s after they were cut", s.name, s.Addr(),
-			s.running.count(), handlerGrace)
+	for timeout := time.After(handlerGrace); s.running.Load() > 0; {
+		select {
+		case <-s.idle:
+		case <-timeout:
+			return fmt.Errorf("stop %s on %s: %d requests are still running %s after they were cancelled",
+				s.name, s.Addr(), s.running.Load(), handlerGrace)
+		}
 	}
 	if err != nil && !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("stop %s on %s: %w", s.name, s.Addr(), err)

@@ -106,9 +106,9 @@ func (t *taken) leave(server *http.Server) {
 	delete(t.servers, server)
 }
 
-// sayGoodbye sends GOAWAY to HTTP/2 clients, so that they send no more requests on their
+// sendGoAway sends GOAWAY to HTTP/2 clients, so that they send no more requests on their
 // connections. Requests already sent are answered.
-func (t *taken) sayGoodbye() {
+func (t *taken) sendGoAway() {
 	over, cancel := context.WithCancel(context.Background())
 	cancel() // do not wait for the connections
 	t.mu.Lock()

@@ -22,36 +22,36 @@ type Bounds struct {
 	Key func(netip.Addr) (key netip.Addr, each, total bool)
 }
 
-// crowd has the counted connections.
-type crowd struct {
+// limiter enforces Bounds.
+type limiter struct {
 	Bounds
 
 	mu      sync.Mutex
 	open    int
 	by      map[netip.Addr]int
-	waiting list.List // guests without a running handler, the longest waiting first
+	waiting list.List // connections without a running handler, the longest waiting first
 }
 
-// guest is a connection that is counted until it is closed.
-type guest struct {
+// countedConn is a connection that counts towards the limits until it is closed.
+type countedConn struct {
 	*net.TCPConn
-	crowd   *crowd
+	limiter *limiter
 	key     netip.Addr // invalid: not counted by address
 	running int        // number of its handlers
 	closed  bool
 	place   *list.Element // in waiting; nil while handlers run, and when it is being replaced
 }
 
-func newCrowd(b Bounds) *crowd {
+func newLimiter(b Bounds) *limiter {
 	if b.Key == nil {
 		b.Key = func(a netip.Addr) (netip.Addr, bool, bool) { return a, true, true }
 	}
-	return &crowd{Bounds: b, by: make(map[netip.Addr]int)}
+	return &limiter{Bounds: b, by: make(map[netip.Addr]int)}
 }
 
 // admit returns the connection to use, or nil if it was closed because there are too many. It
 // counts only TCP connections.
-func (c *crowd) admit(conn net.Conn) net.Conn {
+func (c *limiter) admit(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return conn
@@ -61,13 +61,13 @@ func (c *crowd) admit(conn net.Conn) net.Conn {
 	if !total {
 		return conn
 	}
-	g := &guest{TCPConn: tcp, crowd: c}
+	g := &countedConn{TCPConn: tcp, limiter: c}
 	if each {
 		g.key = key
 	}
-	makesRoom, ok := c.enter(g)
-	if makesRoom != nil {
-		_ = makesRoom.Close() // its client is gone if this fails
+	evicted, ok := c.enter(g)
+	if evicted != nil {
+		_ = evicted.Close() // its client is gone if this fails
 	}
 	if !ok {
 		_ = conn.Close() // likewise
@@ -76,8 +76,8 @@ func (c *crowd) admit(conn net.Conn) net.Conn {
 	return g
 }
 
-// enter counts a connection, and returns another one to close for it.
-func (c *crowd) enter(g *guest) (makesRoom *guest, ok bool) {
+// enter counts a connection, and returns another one that must be closed to make room.
+func (c *limiter) enter(g *countedConn) (evicted *countedConn, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.Each > 0 && g.key.IsValid() && c.by[g.key] >= c.Each {
@@ -88,25 +88,25 @@ func (c *crowd) enter(g *guest) (makesRoom *guest, ok bool) {
 		if longest == nil {
 			return nil, false
 		}
-		makesRoom = longest.Value.(*guest)
+		evicted = longest.Value.(*countedConn)
 		c.waiting.Remove(longest)
-		makesRoom.place = nil
+		evicted.place = nil
 	}
 	c.open++
 	if g.key.IsValid() {
 		c.by[g.key]++
 	}
 	g.place = c.waiting.PushBack(g)
-	return makesRoom, true
+	return evicted, true
 }
 
 // Close implements net.Conn.
-func (g *guest) Close() error {
-	g.crowd.leave(g)
+func (g *countedConn) Close() error {
+	g.limiter.leave(g)
 	return g.TCPConn.Close()
 }
 
-func (c *crowd) leave(g *guest) {
+func (c *limiter) leave(g *countedConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g.closed {
@@ -126,8 +126,8 @@ func (c *crowd) leave(g *guest) {
 }
 
 // run counts the start (1) or the end (-1) of a handler.
-func (g *guest) run(d int) {
-	c := g.crowd
+func (g *countedConn) run(d int) {
+	c := g.limiter
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch g.running += d; {
@@ -140,10 +140,10 @@ func (g *guest) run(d int) {
 	}
 }
 
-type guestKey struct{}
+type countedKey struct{}
 
 // connContext gives handlers access to their connection, as http.Server.ConnContext.
-func (c *crowd) connContext(ctx context.Context, at net.Conn) context.Context {
+func (c *limiter) connContext(ctx context.Context, at net.Conn) context.Context {
 	for {
 		switch outer := at.(type) {
 		case *tls.Conn:
@@ -152,18 +152,18 @@ func (c *crowd) connContext(ctx context.Context, at net.Conn) context.Context {
 			at = outer.Conn
 		case *conn:
 			at = outer.tcpConn
-		case *guest:
-			return context.WithValue(ctx, guestKey{}, outer)
+		case *countedConn:
+			return context.WithValue(ctx, countedKey{}, outer)
 		default:
 			return ctx
 		}
 	}
 }
 
-// wrap protects connections from being closed for others while next works for them.
-func (c *crowd) wrap(next http.Handler) http.Handler {
+// wrap protects a connection from eviction while one of its handlers runs.
+func (c *limiter) wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if g, ok := r.Context().Value(guestKey{}).(*guest); ok {
+		if g, ok := r.Context().Value(countedKey{}).(*countedConn); ok {
 			g.run(1)
 			defer g.run(-1)
 		}
@@ -174,7 +174,7 @@ func (c *crowd) wrap(next http.Handler) http.Handler {
 // bounded is a listener with a limited number of connections.
 type bounded struct {
 	net.Listener
-	crowd *crowd
+	limiter *limiter
 }
 
 // Accept implements net.Listener.
@@ -184,7 +184,7 @@ func (b bounded) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if conn = b.crowd.admit(conn); conn != nil {
+		if conn = b.limiter.admit(conn); conn != nil {
 			return conn, nil
 		}
 	}

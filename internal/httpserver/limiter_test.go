@@ -140,7 +140,7 @@ func TestConnectionsThatAreNotCounted(t *testing.T) {
 }
 
 func TestCountsReturnToZero(t *testing.T) {
-	c := newCrowd(Bounds{Total: 2, Each: 1})
+	c := newLimiter(Bounds{Total: 2, Each: 1})
 	l := listenLoopback(t)
 	defer l.Close()
 	for n := range 5 {
@@ -153,7 +153,7 @@ func TestCountsReturnToZero(t *testing.T) {
 		if here == nil {
 			t.Fatalf("connection %d is refused", n)
 		}
-		g := here.(*guest)
+		g := here.(*countedConn)
 		g.run(1)
 		_ = here.Close()
 		_ = here.Close()
