@@ -24,8 +24,8 @@ const (
 	readHeaderTimeout      = 10 * time.Second
 	idleTimeout            = 75 * time.Second
 	defaultShutdownTimeout = 5 * time.Second
-	// lastWord is how long before the shutdown deadline waiting requests get a response.
-	lastWord = time.Second
+	// shutdownMargin is how long before the shutdown deadline waiting requests get a response.
+	shutdownMargin = time.Second
 )
 
 // Options configure a gateway. Node is required.
@@ -72,8 +72,8 @@ type Options struct {
 	// CacheBytes is the memory for popular files. 0 is a sixteenth of the available memory, a negative
 	// value turns the cache off.
 	CacheBytes int64
-	// ShutdownTimeout is how long running responses may continue after Serve's context has ended; 0: 5
-	// s.
+	// ShutdownTimeout is how long running responses may continue after Serve's context has ended.
+	// 0 means 5 s.
 	ShutdownTimeout time.Duration
 
 	// Policy denies content. The caller runs its Serve. nil: nothing is denied.
@@ -107,7 +107,7 @@ type Gateway struct {
 // and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	o = o.withDefaults()
-	g := &Gateway{ready: newReadiness(starting), grace: o.ShutdownTimeout, log: o.Logger}
+	g := &Gateway{ready: newReadiness(), grace: o.ShutdownTimeout, log: o.Logger}
 	g.use(through(http.HandlerFunc(notYet), headers(nil), g.ready.answer), o)
 	g.serving = httpserver.Options{
 		Name: "gateway",
@@ -136,7 +136,7 @@ func (g *Gateway) Open(o Options) error {
 		return err
 	}
 	use()
-	g.ready.clear(starting)
+	g.ready.opened.Store(true)
 	return nil
 }
 
@@ -195,7 +195,7 @@ func (o Options) withDefaults() Options {
 		// boxo would use the global registry, which other nodes in this process share.
 		o.BoxoMetrics = prometheus.NewRegistry()
 	}
-	o.Limits = o.Limits.filled()
+	o.Limits = o.Limits.withDefaults()
 	return o
 }
 
@@ -207,7 +207,7 @@ func (g *Gateway) Ready() bool { return g.ready.why() == nil }
 
 // Drain makes /readyz return 503, so that load balancers use other peers. Everything else is still
 // served. Drain does not block.
-func (g *Gateway) Drain() { g.ready.set(draining) }
+func (g *Gateway) Drain() { g.ready.draining.Store(true) }
 
 // Serve handles requests until ctx ends or Close is called. When ctx ends, it drains and refuses
 // new connections. Requests that run, or still arrive on open connections, get
@@ -219,7 +219,7 @@ func (g *Gateway) Serve(ctx context.Context) error {
 	defer g.ready.stop()
 	defer context.AfterFunc(ctx, func() {
 		g.Drain()
-		time.AfterFunc(g.grace-min(lastWord, g.grace/4), g.ready.stop)
+		time.AfterFunc(g.grace-min(shutdownMargin, g.grace/4), g.ready.stop)
 	})()
 	err := g.server.Serve(ctx)
 	g.log.Info("gateway stopped")

@@ -50,8 +50,8 @@ type Limits struct {
 	DirectoryEntries int // entries in the listing of a directory
 }
 
-// filled replaces 0 by the default for limits that have one.
-func (l Limits) filled() Limits {
+// withDefaults replaces 0 by the default for limits that have one.
+func (l Limits) withDefaults() Limits {
 	if l.ReadPause <= 0 {
 		l.ReadPause = time.Minute
 	}
@@ -67,8 +67,8 @@ func (l Limits) filled() Limits {
 	return l
 }
 
-// over replaces 0 by the node's settings for limits that follow them.
-func (l Limits) over(gw kubo.Gateway) Limits {
+// withNodeSettings replaces 0 by the node's settings for limits that follow them.
+func (l Limits) withNodeSettings(gw kubo.Gateway) Limits {
 	if l.Retrieval <= 0 {
 		l.Retrieval = gw.RetrievalTimeout.WithDefault(kubo.DefaultRetrievalTimeout)
 	}

@@ -9,12 +9,6 @@ import (
 	"github.com/underlay/underlay/internal/health"
 )
 
-// Reasons why a gateway is not ready.
-const (
-	starting uint32 = 1 << iota
-	draining
-)
-
 var (
 	errStarting = errors.New("starting: the node is not open yet")
 	errDraining = errors.New("draining: this peer is about to stop")
@@ -23,29 +17,24 @@ var (
 // readiness reports to load balancers whether this gateway accepts requests. It depends only on
 // this process, because immutable content stays available without the other peers.
 type readiness struct {
-	reasons  atomic.Uint32
-	stopping context.Context // ends shortly before the end, when waiting requests are answered
-	stop     context.CancelFunc
+	opened, draining atomic.Bool
+	stopping         context.Context // ends shortly before the shutdown deadline
+	stop             context.CancelFunc
 }
 
-func newReadiness(reason uint32) *readiness {
+func newReadiness() *readiness {
 	r := new(readiness)
 	r.stopping, r.stop = context.WithCancel(context.Background())
-	r.set(reason)
 	return r
 }
-
-func (r *readiness) set(reason uint32)   { r.reasons.Or(reason) }
-func (r *readiness) clear(reason uint32) { r.reasons.And(^reason) }
 
 // why returns the reasons why the gateway is not ready, or nil.
 func (r *readiness) why() error {
 	var reasons []error
-	now := r.reasons.Load()
-	if now&starting != 0 {
+	if !r.opened.Load() {
 		reasons = append(reasons, errStarting)
 	}
-	if now&draining != 0 {
+	if r.draining.Load() {
 		reasons = append(reasons, errDraining)
 	}
 	return errors.Join(reasons...)

@@ -61,8 +61,8 @@ func TestReadiness(t *testing.T) {
 func TestEndOfServeIsNotReady(t *testing.T) {
 	var ready readiness
 	h := ready.answer(http.NotFoundHandler())
-	ready.set(starting | draining)
-	ready.clear(starting)
+	ready.draining.Store(true)
+	ready.opened.Store(true)
 	answer := httptest.NewRecorder()
 	h.ServeHTTP(answer, httptest.NewRequest("GET", "/readyz", nil))
 	body, _ := io.ReadAll(answer.Result().Body)

@@ -37,7 +37,7 @@ func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the node's settings: %w", err)
 	}
-	o.Limits = o.Limits.over(cfg.Gateway)
+	o.Limits = o.Limits.withNodeSettings(cfg.Gateway)
 	refused, err := countRefusals(o.Metrics, o.Policy)
 	if err != nil {
 		return nil, nil, err

@@ -21,9 +21,9 @@ const (
 	// aheadShare is the divisor for the additional memory that all requests together may use for
 	// reading ahead.
 	aheadShare = 8
-	// leastMemory is the minimum size of a cache. With less, files of an ordinary size could not be
+	// minMemory is the minimum size of a cache. With less, files of an ordinary size could not be
 	// read ahead.
-	leastMemory = 8 << 20
+	minMemory = 8 << 20
 )
 
 // Blocks reads blocks from any source.
@@ -71,7 +71,7 @@ func New(o Options) (*Cache, error) {
 	if o.Memory <= 0 {
 		o.Memory = DefaultMemory()
 	}
-	o.Memory = max(o.Memory, leastMemory)
+	o.Memory = max(o.Memory, minMemory)
 	if o.Generation == nil {
 		o.Generation = func() uint64 { return 0 }
 	}
@@ -177,8 +177,8 @@ type load struct {
 	err  error
 }
 
-// inTime is Node with the timeout, for answers that no other layer times out.
-func (c *Cache) inTime(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
+// nodeWithTimeout is Node with Options.Timeout, for responses that have no other timeout.
+func (c *Cache) nodeWithTimeout(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
 	if c.o.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.o.Timeout)

@@ -8,8 +8,8 @@ import (
 const (
 	// memoryShare is the divisor for the default size of a cache: 256 MiB of 4 GiB.
 	memoryShare = 16
-	// mostMemory is the maximum default size of a cache.
-	mostMemory = 1 << 30
+	// maxDefaultMemory is the maximum default size of a cache.
+	maxDefaultMemory = 1 << 30
 )
 
 // DefaultMemory returns a sixteenth of the process's memory limit, or of the machine's memory if
@@ -19,5 +19,5 @@ func DefaultMemory() int64 {
 	if limit == math.MaxInt64 {
 		limit = physicalMemory()
 	}
-	return min(limit/memoryShare, mostMemory)
+	return min(limit/memoryShare, maxDefaultMemory)
 }

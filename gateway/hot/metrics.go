@@ -28,9 +28,8 @@ func (c *Cache) Show(to prometheus.Registerer) error {
 			ConstLabels: prometheus.Labels{"kind": kind},
 		}, of)
 	}
-	const hits, misses, evictions = "Lookups that found something.", "Lookups that found nothing.",
-		"Entries that had to make room."
-	const bytes, entries = "Memory that is in use.", "Entries that are kept, about."
+	const hits, misses, evictions = "Cache hits.", "Cache misses.", "Entries evicted to make room."
+	const bytes, entries = "Memory in use.", "Approximate number of entries."
 	f := &c.figures
 	for _, m := range []prometheus.Collector{
 		counter("hits_total", "answers", hits, &f.answerHits),
@@ -48,7 +47,7 @@ func (c *Cache) Show(to prometheus.Registerer) error {
 	} {
 		to.Unregister(m) // one of the same name
 		if err := to.Register(m); err != nil {
-			return fmt.Errorf("register figures of the cache: %w", err)
+			return fmt.Errorf("register the metrics of the cache: %w", err)
 		}
 	}
 	return nil

@@ -37,7 +37,7 @@ func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 	s := c.open(ctx, p.Root, p.Size, p.From, p.From+p.Length, c.Node)
 	defer s.Close()
 	if p.Local {
-		s.get, s.now = c.inTime, c.local
+		s.get, s.now = c.nodeWithTimeout, c.local
 	}
 	for left := p.Length; left > 0; s.now = s.get {
 		piece, err := s.next()

@@ -185,7 +185,7 @@ func TestStreamReadsWhatWasStored(t *testing.T) {
 
 // Concurrent reads of many files larger than the memory do not exceed the memory.
 func TestMemoryIsBounded(t *testing.T) {
-	const memory, files = leastMemory, 6
+	const memory, files = minMemory, 6
 	store := mdtest.Bserv()
 	source := &elsewhere{inner: store, delay: time.Microsecond}
 	c := newCache(t, source, memory)
