@@ -141,7 +141,7 @@ func (d *disk) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) 
 	}
 	if use == compactions {
 		f, err := d.FS.Create(name, use)
-		return patient{f}, pause(err)
+		return compactionFile{f}, pause(err)
 	}
 	f := &file{disk: d, name: name, table: use == flushes}
 	err := d.do(func() (err error) {

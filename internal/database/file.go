@@ -113,11 +113,11 @@ func (f *file) Stat() (vfs.FileInfo, error) {
 	return f.File.Stat()
 }
 
-// patient is a file of a compaction, which fails for lack of space.
-type patient struct{ vfs.File }
+// compactionFile is written by a compaction. Its writes fail when the disk is full.
+type compactionFile struct{ vfs.File }
 
 // Write implements vfs.File.
-func (f patient) Write(b []byte) (int, error) {
+func (f compactionFile) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
 	return n, pause(err)
 }

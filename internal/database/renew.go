@@ -24,7 +24,7 @@ func Renew(dir string, log *slog.Logger) error {
 	if !errors.Is(err, corrupt.Err) {
 		return err
 	}
-	log.Error("a database is damaged; making a new one", "dir", dir, "error", err)
+	log.Error("a database is damaged; creating a new one", "dir", dir, "error", err)
 	away := dir + ".damaged"
 	if err := os.RemoveAll(away); err != nil {
 		return fmt.Errorf("make room for a damaged database: %w", err)

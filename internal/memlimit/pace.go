@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// mostGarbage bounds the garbage that Pace allows beside a small heap.
-	mostGarbage = 96 << 20
+	// maxGarbage bounds the garbage that Pace allows beside a small heap.
+	maxGarbage = 96 << 20
 	// gatherSeconds is the time between two collections that Pace aims at.
 	gatherSeconds = 4
 	// limitShare bounds it on small hosts: it is at most this fraction of the memory limit.
@@ -49,10 +49,10 @@ func Pace(ctx context.Context, limit int64) {
 // percent returns the value of GOGC for the bytes allocated in a second and the live ones. It
 // changes in steps, because each change stops the world.
 func percent(allocated, live uint64, limit int64) int {
-	garbage := min(allocated*gatherSeconds, mostGarbage)
+	garbage := min(allocated*gatherSeconds, maxGarbage)
 	if limit > 0 {
 		garbage = min(garbage, uint64(limit)/limitShare)
 	}
-	const leastHeap = 4 << 20 // as in the runtime
-	return defaultPercent * max(1, int(garbage/max(live, leastHeap)))
+	const minHeap = 4 << 20 // as in the runtime
+	return defaultPercent * max(1, int(garbage/max(live, minHeap)))
 }

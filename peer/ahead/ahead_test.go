@@ -76,7 +76,7 @@ func TestLargeUploadIsAnnounced(t *testing.T) {
 			store(ctx, b)
 			synctest.Wait()
 		}
-		time.Sleep(2 * restTime) // of the synctest clock
+		time.Sleep(2 * retryPause) // of the synctest clock
 		if ids := Holders(ctx); !slices.Contains(ids, "a") || !slices.Contains(ids, "b") {
 			t.Errorf("the holders are %v", ids)
 		}

@@ -2,6 +2,7 @@ package ahead
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -21,8 +22,8 @@ const (
 	large = 8 << 20
 	// backlog bounds the lists of blocks that wait for one peer. Further ones are dropped.
 	backlog = 1024
-	// restTime is the pause after a peer has failed or refused a list.
-	restTime = time.Second
+	// retryPause is the pause after a peer has failed or refused a list.
+	retryPause = time.Second
 	// lastBlocks is the number of small blocks that an upload remembers. Its root is one of the last.
 	lastBlocks = 4
 )
@@ -57,17 +58,14 @@ func (a *Ahead) Begin(ctx context.Context) (_ context.Context, end func()) {
 
 // Holders returns the peers to which the upload of ctx is announced, so that its pin can prefer
 // them.
-func Holders(ctx context.Context) (ids []peer.ID) {
+func Holders(ctx context.Context) []peer.ID {
 	u, ok := ctx.Value(uploadKey{}).(*upload)
 	if !ok {
 		return nil
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for id := range u.holders {
-		ids = append(ids, id)
-	}
-	return ids
+	return slices.Collect(maps.Keys(u.holders))
 }
 
 // Offer sends the root of the upload of ctx to its holders, or to all members if there are none.
@@ -140,7 +138,7 @@ func (u *upload) announce(id peer.ID, lists <-chan []byte) error {
 		select {
 		case list := <-lists:
 			if _, err := ask.Post(u.ctx, u.Transport, id, Path, list); err != nil { // nothing depends on it
-				pause.For(u.ctx, restTime)
+				pause.For(u.ctx, retryPause)
 			}
 		case <-u.ctx.Done():
 			return u.ctx.Err()

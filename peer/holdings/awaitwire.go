@@ -14,13 +14,13 @@ import (
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// awaitProtocol carries many questions at once, each whether the other peer holds a pin. Answers
-// come in any order. So a wait costs two short messages, many of which share one write.
+// awaitProtocol carries many questions at once, each asking whether the other peer holds a pin.
+// Answers come in any order. A wait costs two short messages, and many messages share one write.
 //
 //	question: number, log index, time-out in ms (uvarints); CID, origin (each with a length)
 //	answer:   number, flags, blocks (uvarints); error (with a length)
 //
-// A length is an uvarint.
+// A length is a uvarint.
 const awaitProtocol protocol.ID = "/underlay/await/2"
 
 const (
@@ -86,8 +86,7 @@ func (a awaitAnswer) append(to []byte) []byte {
 	to = binary.AppendUvarint(to, a.number)
 	to = binary.AppendUvarint(to, flags)
 	to = binary.AppendUvarint(to, uint64(a.Blocks))
-	to = binary.AppendUvarint(to, uint64(len(text)))
-	return append(to, text...)
+	return appendText(to, text)
 }
 
 func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
@@ -113,14 +112,14 @@ func appendText(to []byte, text string) []byte {
 	return append(binary.AppendUvarint(to, uint64(len(text))), text...)
 }
 
-// readBytes reads a length, at most most, and as many bytes.
-func readBytes(r *bufio.Reader, most uint64) ([]byte, error) {
+// readBytes reads a length of at most limit, and then that many bytes.
+func readBytes(r *bufio.Reader, limit uint64) ([]byte, error) {
 	length, err := binary.ReadUvarint(r)
 	if err != nil {
 		return nil, err
 	}
-	if length > most {
-		return nil, fmt.Errorf("field has %d bytes, more than %d", length, most)
+	if length > limit {
+		return nil, fmt.Errorf("field has %d bytes, more than %d", length, limit)
 	}
 	raw := make([]byte, length)
 	_, err = io.ReadFull(r, raw)

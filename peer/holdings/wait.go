@@ -31,7 +31,7 @@ func (tooFewHolders) Error() string {
 	return "the pin is committed, but too few peers hold its blocks yet"
 }
 
-// HTTPStatus is the status of the APIs' answer.
+// HTTPStatus is the status that the APIs return.
 func (tooFewHolders) HTTPStatus() int { return http.StatusGatewayTimeout }
 
 // Receipt identifies a committed pin.

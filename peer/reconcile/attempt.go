@@ -21,10 +21,10 @@ const (
 	// parkAfter is how long an attempt may wait for a block before it gives up its slot, so that pins
 	// with unavailable blocks do not block the others.
 	parkAfter = time.Second
-	// seekLeast is the timeout for fetching the root of a pin at the first attempt, while other pins
-	// wait. It doubles with each attempt, up to seekMost.
-	seekLeast = 5 * time.Second
-	seekMost  = time.Minute
+	// seekMin is the timeout for fetching the root of a pin at the first attempt, while other pins
+	// wait. It doubles with each attempt, up to seekMax.
+	seekMin = 5 * time.Second
+	seekMax = time.Minute
 	// maxParked bounds the attempts without a slot.
 	maxParked = 1024
 )
@@ -134,15 +134,15 @@ func (a *attempt) seek(ctx context.Context, pin api.Pin) (found bool, err error)
 	a.lock.drop(ctx)
 	a.release()
 	op, _ := a.operation(a.cid)
-	patience := pause.Doubled(seekLeast, seekMost, op.attempts)
+	timeout := pause.Doubled(seekMin, seekMax, op.attempts)
 	root := pin
 	root.MaxDepth = 0
 	err = a.pins.Fetch(ctx, root, progress, func(idle time.Duration) error {
 		if err := a.stillWanted(ctx); err != nil {
 			return err
 		}
-		if idle > patience && len(a.parked) == cap(a.parked) {
-			return fmt.Errorf("%w for %s, and other pins are waiting", ipfs.ErrNoProgress, patience)
+		if idle > timeout && len(a.parked) == cap(a.parked) {
+			return fmt.Errorf("%w for %s, and other pins are waiting", ipfs.ErrNoProgress, timeout)
 		}
 		return ipfs.GiveUpWhenStalled(idle)
 	})

@@ -43,9 +43,7 @@ func (c *changes) add(change Change) {
 func (c *changes) from(n uint64) (found []Change, next uint64, more <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n > c.next {
-		n = c.next
-	}
+	n = min(n, c.next)
 	if c.next-n > changesLen {
 		n = c.next - changesLen
 	}
@@ -60,15 +58,12 @@ func (c *changes) from(n uint64) (found []Change, next uint64, more <-chan struc
 func (r *Reconciler) Follow(ctx context.Context, f func(Change) error) error {
 	_, next, _ := r.changes.from(math.MaxUint64)
 	for {
-		found, behind, more := r.changes.from(next)
-		next = behind
+		found, after, more := r.changes.from(next)
+		next = after
 		for _, change := range found {
 			if err := f(change); err != nil {
 				return err
 			}
-		}
-		if len(found) > 0 {
-			continue
 		}
 		select {
 		case <-more:

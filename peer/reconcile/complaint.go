@@ -21,13 +21,13 @@ type complaints struct {
 }
 
 func (t *complaints) add(now time.Time, c cid.Cid, attempt int, wait time.Duration, err error) {
-	t.log.Debug("pin is not as the pinset wants it; will retry", "cid", c, "attempt", attempt,
+	t.log.Debug("pin or unpin failed; retrying", "cid", c, "attempt", attempt,
 		"retry_in", wait, "error", err)
 	if now.Sub(t.last) < complaintPause {
 		t.others++
 		return
 	}
-	t.log.Warn("pins are not as the pinset wants them, and are tried again; their status says why",
+	t.log.Warn("pin or unpin failed; retrying; see the status of the pins for details",
 		"cid", c, "attempt", attempt, "error", err, "other_failures", t.others)
 	t.last, t.others = now, 0
 }

@@ -254,14 +254,15 @@ func (r *Reconciler) RetryFull() {
 	}
 }
 
-// forget clears the failure of c before a user-requested retry.
-func (r *Reconciler) forget(c cid.Cid) {
+// retry clears the failure of c and queues it, at a user's request.
+func (r *Reconciler) retry(c cid.Cid) {
 	r.mu.Lock()
-	defer r.mu.Unlock()
 	if op := r.unsettled.at(c); op.failed != 0 {
 		op.failed, op.err = 0, nil
 		r.unsettled.set(c, op)
 	}
+	r.mu.Unlock()
+	r.Hint(c)
 }
 
 func (r *Reconciler) operation(c cid.Cid) (operation, bool) {

@@ -42,7 +42,7 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	}
 	looked := 0
 	return r.eachOf(ctx, s.Cids, func(pin api.Pin) error {
-		if op, _ := r.standing(ctx, pin); op.shown() != Calm(pin, r.id) {
+		if op, _ := r.stateOf(ctx, pin); op.shown() != Calm(pin, r.id) {
 			if err := differs(Tracker{r}.pinStatus(ctx, pin), op.fetched()); err != nil {
 				return err
 			}

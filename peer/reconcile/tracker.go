@@ -12,7 +12,6 @@ import (
 
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // Tracker returns the status of pins on this peer in the types of IPFS Cluster.
@@ -38,7 +37,7 @@ func (t Tracker) Status(ctx context.Context, c api.Cid) api.PinInfo {
 
 // pinStatus returns the status of a pin of the pinset.
 func (t Tracker) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
-	op, settled := t.standing(ctx, pin)
+	op, settled := t.stateOf(ctx, pin)
 	info := t.info(pin, op.shown(), op.err)
 	if !settled {
 		t.describe(&info, op)
@@ -46,9 +45,9 @@ func (t Tracker) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
 	return info
 }
 
-// standing returns the operation on a pin of the pinset. settled means that there is none, and the
-// operation only has a status.
-func (r *Reconciler) standing(ctx context.Context, pin api.Pin) (op operation, settled bool) {
+// stateOf returns the operation on a pin of the pinset. If there is none, settled is true and op
+// has only a status.
+func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, settled bool) {
 	if calm := Calm(pin, r.id); calm != api.TrackerStatusPinned {
 		return operation{status: calm}, true
 	}
@@ -83,7 +82,7 @@ func Calm(pin api.Pin, id peer.ID) api.TrackerStatus {
 func (t Tracker) describe(info *api.PinInfo, op operation) {
 	info.Status, info.TS, info.AttemptCount = op.shown(), op.since, op.attempts
 	if op.failed != 0 {
-		info.Error = op.complaint()
+		info.Error = op.failure()
 		return
 	}
 	if op.status == api.TrackerStatusPinning || op.status == api.TrackerStatusUnpinning {
@@ -91,8 +90,8 @@ func (t Tracker) describe(info *api.PinInfo, op operation) {
 	}
 }
 
-// complaint returns the error of the latest attempt and the time of the next.
-func (o operation) complaint() string {
+// failure returns the error of the latest attempt and the time of the next.
+func (o operation) failure() string {
 	next := "trying again now"
 	if wait := time.Until(o.next); wait > 0 {
 		next = "next in " + human.Span(wait)
@@ -104,11 +103,9 @@ func (t Tracker) info(pin api.Pin, status api.TrackerStatus, err error) api.PinI
 	info := api.PinInfo{
 		Cid: pin.Cid, Name: pin.Name, Peer: t.id, Allocations: pin.Allocations,
 		Origins: pin.Origins, Created: pin.Timestamp, Metadata: pin.Metadata,
-		PinInfoShort: api.PinInfoShort{
-			PeerName: t.name, IPFS: t.node.Identity, IPFSAddresses: ipfs.Addrs(t.node),
-			Status: status, TS: pin.Timestamp,
-		},
+		PinInfoShort: t.Self(),
 	}
+	info.Status, info.TS = status, pin.Timestamp
 	if err != nil {
 		info.Error = err.Error()
 	}
@@ -139,8 +136,7 @@ func (t Tracker) RecoverAll(ctx context.Context, out chan<- api.PinInfo) error {
 		if !recoverable(info.Status) {
 			return nil
 		}
-		t.forget(pin.Cid.Cid)
-		t.Hint(pin.Cid.Cid)
+		t.retry(pin.Cid.Cid)
 		return deliver.To(ctx, out, t.pinStatus(ctx, pin))
 	})
 }
@@ -149,8 +145,7 @@ func (t Tracker) RecoverAll(ctx context.Context, out chan<- api.PinInfo) error {
 func (t Tracker) Recover(ctx context.Context, c api.Cid) (api.PinInfo, error) {
 	info := t.Status(ctx, c)
 	if recoverable(info.Status) {
-		t.forget(c.Cid)
-		t.Hint(c.Cid)
+		t.retry(c.Cid)
 		info = t.Status(ctx, c)
 	}
 	return info, nil

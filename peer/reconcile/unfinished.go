@@ -6,7 +6,22 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+
+	wire "github.com/underlay/underlay/api"
 )
+
+// Unfinished counts the open work on this peer. During a scan the count may be too low.
+func (r *Reconciler) Unfinished() wire.PinVitals {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	by := r.unsettled.by
+	return wire.PinVitals{
+		Queued:   by[api.TrackerStatusPinQueued],
+		Pinning:  by[api.TrackerStatusPinning],
+		Failed:   by[api.TrackerStatusPinError] + by[api.TrackerStatusUnpinError],
+		Scanning: r.scanning.Load(),
+	}
+}
 
 // UnfinishedPins lists CIDs with open work whose status matches the filter. It returns up to limit
 // of them, sorted by their bytes: the ones after from, or with backward the ones before it, in

@@ -166,11 +166,11 @@ func TestMemberThatHangs(t *testing.T) {
 		t.Errorf("it was waited for again: %s, %v", took, err)
 	}
 	for _, m := range n.members.known {
-		if m.ways[0].prompt.usable() {
+		if m.routes[0].prompt.usable() {
 			t.Error("it counts as usable")
 		}
 		m.each((*link).revive)
-		if !m.ways[0].prompt.usable() {
+		if !m.routes[0].prompt.usable() {
 			t.Error("a new process of it does not count as usable")
 		}
 	}
@@ -204,7 +204,7 @@ func TestBounds(t *testing.T) {
 	replies := make(chan reply, 10_000)
 	var l *link
 	for _, m := range n.members.known {
-		l = m.ways[0].prompt
+		l = m.routes[0].prompt
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()

@@ -12,8 +12,9 @@ import (
 // Inside returns an exchange that asks only the members. If none has a block, it is not found after
 // one round trip. It lives as long as this exchange, and closing it does nothing.
 func (x *Exchange) Inside() exchange.SessionExchange {
-	return inside{&Exchange{wider: nobody{x.wider}, blocks: x.blocks, host: x.host, members: x.members,
-		server: x.server}}
+	members := *x
+	members.wider = emptyNetwork{x.wider}
+	return inside{&members}
 }
 
 type inside struct{ *Exchange }
@@ -21,16 +22,16 @@ type inside struct{ *Exchange }
 // Close does nothing, because the outer exchange owns everything.
 func (inside) Close() error { return nil }
 
-// nobody is a wider network without blocks. It only passes on notifications.
-type nobody struct{ exchange.Interface }
+// emptyNetwork is a wider network without blocks. It only passes on notifications.
+type emptyNetwork struct{ exchange.Interface }
 
 // GetBlock implements exchange.Fetcher.
-func (nobody) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
+func (emptyNetwork) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
 	return nil, ipld.ErrNotFound{Cid: c}
 }
 
 // GetBlocks implements exchange.Fetcher.
-func (nobody) GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error) {
+func (emptyNetwork) GetBlocks(context.Context, []cid.Cid) (<-chan blocks.Block, error) {
 	none := make(chan blocks.Block)
 	close(none)
 	return none, nil

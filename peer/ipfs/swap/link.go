@@ -28,8 +28,8 @@ const (
 )
 
 var (
-	errResting = errors.New("the member is left out after a failure")
-	errLate    = errors.New("the member does not answer in time")
+	errResting = errors.New("the member is skipped after a failure")
+	errLate    = errors.New("the member did not respond in time")
 )
 
 // reply is the answer to one question, or its error.

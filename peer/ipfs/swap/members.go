@@ -21,15 +21,15 @@ type members struct {
 
 // member is a node with its routes, the preferred one first.
 type member struct {
-	id   peer.ID // of its fallback host
-	ways []way
+	id     peer.ID // of its fallback host
+	routes []route
 }
 
-// way has several links, so that urgent requests do not queue behind the blocks of a large pin.
-type way struct{ prompt, bulk, offers *link }
+// route has several links, so that urgent requests do not queue behind the blocks of a large pin.
+type route struct{ prompt, bulk, offers *link }
 
-func newWay(h host.Host, id peer.ID) way {
-	return way{newLink(h, id, Protocol, patience), newLink(h, id, Protocol, bulkPatience),
+func newRoute(h host.Host, id peer.ID) route {
+	return route{newLink(h, id, Protocol, patience), newLink(h, id, Protocol, bulkPatience),
 		newLink(h, id, offerProtocol, patience)}
 }
 
@@ -38,24 +38,25 @@ type bulkKey struct{}
 // Bulk marks a context for large fetches that are not urgent.
 func Bulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
 
-// way returns the first way with a connection, or the preferred one.
-func (m member) way() way {
-	return m.ways[max(0, slices.IndexFunc(m.ways, func(w way) bool { return w.prompt.connected() }))]
+// route returns the first route with a connection, or the preferred one.
+func (m member) route() route {
+	i := slices.IndexFunc(m.routes, func(r route) bool { return r.prompt.connected() })
+	return m.routes[max(0, i)]
 }
 
 // link returns the link for requests with this context.
 func (m member) link(ctx context.Context) *link {
 	if ctx.Value(bulkKey{}) != nil {
-		return m.way().bulk
+		return m.route().bulk
 	}
-	return m.way().prompt
+	return m.route().prompt
 }
 
 func (m member) each(f func(*link)) {
-	for _, w := range m.ways {
-		f(w.prompt)
-		f(w.bulk)
-		f(w.offers)
+	for _, r := range m.routes {
+		f(r.prompt)
+		f(r.bulk)
+		f(r.offers)
 	}
 }
 
@@ -94,9 +95,9 @@ func (m *members) replace(node, id peer.ID) (old member) {
 	if m.closed || node == m.host.ID() || ok && old.id == id {
 		return old
 	}
-	fresh := member{id, []way{newWay(m.host, node)}}
+	fresh := member{id, []route{newRoute(m.host, node)}}
 	if m.fallback != nil && id != "" {
-		fresh.ways = append(fresh.ways, newWay(m.fallback, id))
+		fresh.routes = append(fresh.routes, newRoute(m.fallback, id))
 	}
 	m.known[node] = fresh
 	return old

@@ -30,7 +30,7 @@ func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
 	defer m.mu.Unlock()
 	for _, other := range m.known {
 		if len(to) == 0 || slices.Contains(to, other.id) {
-			other.way().offers.offer(block)
+			other.route().offers.offer(block)
 		}
 	}
 }

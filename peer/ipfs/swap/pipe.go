@@ -108,7 +108,7 @@ func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
 
 // read delivers answers. Each must arrive in time after the previous one.
 func (p *pipe) read() {
-	in := bufio.NewReaderSize(heeded{p.stream, &p.link.heard}, bufferSize)
+	in := bufio.NewReaderSize(countingReader{p.stream, &p.link.heard}, bufferSize)
 	for {
 		if err := p.readOne(in); err != nil {
 			p.link.fail(p, fmt.Errorf("receive: %w", err))
@@ -117,14 +117,15 @@ func (p *pipe) read() {
 	}
 }
 
-// heeded counts the reads that return data, so the sender of a large block does not seem silent.
-type heeded struct {
+// countingReader counts the reads that return data, so that the sender of a large block does not
+// seem silent.
+type countingReader struct {
 	io.Reader
 	heard *atomic.Int64
 }
 
 // Read implements io.Reader.
-func (h heeded) Read(b []byte) (int, error) {
+func (h countingReader) Read(b []byte) (int, error) {
 	n, err := h.Reader.Read(b)
 	if n > 0 {
 		h.heard.Add(1)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 	block "github.com/ipfs/go-block-format"
-	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -153,10 +152,10 @@ func (s *server) answer(r request) (answer, error) {
 		return answer{kind: answerAbsent}, s.ending.Err()
 	}
 	block, err := s.blocks.Get(s.ending, r.cid)
+	if errors.Is(err, context.Canceled) {
+		return answer{}, err
+	}
 	if err != nil || len(block.RawData()) > MaxBlock {
-		if err != nil && !ipld.IsNotFound(err) && errors.Is(err, context.Canceled) {
-			return answer{}, err
-		}
 		return answer{kind: answerAbsent}, nil
 	}
 	return answer{kind: answerBlock, data: block.RawData()}, nil

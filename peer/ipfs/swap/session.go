@@ -2,6 +2,7 @@ package swap
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,8 @@ import (
 	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/deliver"
 )
 
 const (
@@ -56,9 +59,10 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 		defer close(out)
 		var widely sync.WaitGroup
 		defer widely.Wait()
-		for len(cids) > 0 && ctx.Err() == nil {
-			part := cids[:min(portion, len(cids))]
-			cids = cids[len(part):]
+		for part := range slices.Chunk(cids, portion) {
+			if ctx.Err() != nil {
+				return
+			}
 			if absent := s.fetch(ctx, part, out); len(absent) > 0 {
 				widely.Go(func() { s.fetchWidely(ctx, absent, out) })
 			}
@@ -89,11 +93,8 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 					mu.Unlock()
 					continue
 				}
-				_ = s.blocks.Put(ctx, block) // the caller gets the same error when it stores the block
-				select {
-				case out <- block:
-				case <-ctx.Done():
-				}
+				_ = s.blocks.Put(ctx, block)    // the caller gets the same error when it stores the block
+				_ = deliver.To(ctx, out, block) // the loop checks ctx
 			}
 		})
 	}
@@ -107,9 +108,7 @@ func (s *session) fetchWidely(ctx context.Context, cids []cid.Cid, out chan<- bl
 		return // the caller counts the received blocks
 	}
 	for block := range found {
-		select {
-		case out <- block:
-		case <-ctx.Done():
+		if deliver.To(ctx, out, block) != nil {
 			return
 		}
 	}
