@@ -3,6 +3,7 @@ package fault
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"syscall"
 
@@ -25,6 +26,11 @@ const StreamError = "X-Stream-Error"
 
 // With attaches an HTTP status to err without changing its text.
 func With(status int, err error) error { return httperr.With(status, err) }
+
+// Errorf returns a new error with an HTTP status.
+func Errorf(status int, format string, args ...any) error {
+	return With(status, fmt.Errorf(format, args...))
+}
 
 // Status maps an error to an HTTP status; nothing else does. An error in the chain with a method
 // HTTPStatus() int decides first, then the sentinels of consensus and of the libraries. Any other

@@ -16,8 +16,8 @@ import (
 )
 
 // ReadJSON decodes a request body of at most limit bytes with [DecodeJSON].
-func ReadJSON(w http.ResponseWriter, r *http.Request, limit int64, into any) error {
-	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+func ReadJSON(r *http.Request, limit int64, into any) error {
+	raw, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limit))
 	if err != nil {
 		return fmt.Errorf("read the body: %w", err)
 	}
@@ -63,8 +63,7 @@ func CheckFields(text []byte, into any,
 	for name := range given {
 		isName := func(k string) bool { return strings.EqualFold(k, name) }
 		if near := meant(name, known); near != "" && !slices.ContainsFunc(known, isName) {
-			return With(http.StatusBadRequest,
-				fmt.Errorf("unknown field %q: did you mean %s?", name, near))
+			return Errorf(http.StatusBadRequest, "unknown field %q: did you mean %s?", name, near)
 		}
 	}
 	return nil

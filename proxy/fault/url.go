@@ -1,7 +1,6 @@
 package fault
 
 import (
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,21 +14,20 @@ import (
 // several times.
 func CheckURL(r *http.Request, repeatable ...string) error {
 	if !utf8.ValidString(r.URL.Path) {
-		return With(http.StatusBadRequest, fmt.Errorf("path %q is not UTF-8", r.URL.Path))
+		return Errorf(http.StatusBadRequest, "path %q is not UTF-8", r.URL.Path)
 	}
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return With(http.StatusBadRequest, fmt.Errorf("query invalid: %w", err))
+		return Errorf(http.StatusBadRequest, "query invalid: %w", err)
 	}
 	for name, values := range query {
 		if len(values) > 1 && !slices.Contains(repeatable, name) {
-			return With(http.StatusBadRequest, fmt.Errorf("parameter %s invalid: it is given %d times", name,
-				len(values)))
+			return Errorf(http.StatusBadRequest, "parameter %s invalid: it is given %d times", name,
+				len(values))
 		}
 		for _, value := range append(values, name) {
 			if !utf8.ValidString(value) {
-				return With(http.StatusBadRequest, fmt.Errorf("parameter %q invalid: %q is not UTF-8",
-					name, value))
+				return Errorf(http.StatusBadRequest, "parameter %q invalid: %q is not UTF-8", name, value)
 			}
 		}
 	}
@@ -42,8 +40,7 @@ func CheckNames(r *http.Request, known []string) error {
 	query := r.URL.Query()
 	for name := range query {
 		if meant := suggest.Misspelled(name, known); meant != "" && !query.Has(meant) {
-			return With(http.StatusBadRequest,
-				fmt.Errorf("unknown parameter %q: did you mean %s?", name, meant))
+			return Errorf(http.StatusBadRequest, "unknown parameter %q: did you mean %s?", name, meant)
 		}
 	}
 	return nil

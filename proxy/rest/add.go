@@ -1,7 +1,9 @@
 package rest
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,16 +16,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/adder"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	chunk "github.com/ipfs/boxo/chunker"
-	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/ipld/merkledag"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/pinopts"
 	"github.com/underlay/underlay/proxy/upload"
@@ -40,45 +38,52 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return fault.With(http.StatusBadRequest, err)
 	}
-	params, holders, err := a.prepareAdd(r.Context(), r.URL.Query())
+	u, err := newUpload(r.Context(), a.Cluster, r.URL.Query())
 	if err != nil {
 		return err
 	}
 	store := func(ctx context.Context, out chan<- wire.Added) error {
-		return body.classify(a.store(ctx, holders, params, reader, out))
+		return body.classify(u.store(ctx, reader, out))
 	}
 	// After an error the rest of the upload is not read.
 	w.Header().Set("Connection", "close")
-	if params.StreamChannels && upload.Streams(r) {
-		setAddHeaders(w, params)
+	if u.params.StreamChannels && upload.Streams(r) {
+		setAddHeaders(w, u.params)
 		relay := upload.NewRelay(w)
 		defer relay.Close()
 		return writeStream(a, relay, r, store, keep)
 	}
 	// The response is held back until the upload completes, so an error can still set the status.
 	// Some proxies stop forwarding a request when its response begins.
-	held := heldResponse{list: !params.StreamChannels}
-	defer held.body.Close()
-	if err := errors.Join(pump(r.Context(), store, held.add), held.end()); err != nil {
+	var held upload.Backlog
+	defer held.Close()
+	if err := writeAdded(r.Context(), &held, store, !u.params.StreamChannels); err != nil {
 		return err
 	}
 	upload.Drain(r.Body)
-	setAddHeaders(w, params)
+	setAddHeaders(w, u.params)
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusOK)
-	_, _ = held.body.WriteTo(w) // fails if the client has disconnected
+	_, _ = held.WriteTo(w) // fails if the client has disconnected
 	return nil
 }
 
-// prepareAdd parses the options of an upload and chooses its holders.
-func (a *handlers) prepareAdd(ctx context.Context,
-	options url.Values) (api.AddParams, []peer.ID, error) {
-	params, err := addParams(options, a.Cluster.Now())
-	if err != nil {
-		return params, nil, err
+// writeAdded runs store and writes its output, as JSON lines or as one list.
+func writeAdded(ctx context.Context, to io.Writer,
+	store func(context.Context, chan<- wire.Added) error, list bool) error {
+	prefix, separator, end := "", "\n", "\n"
+	if list {
+		prefix, separator, end = "[", ",", "]\n"
 	}
-	holders, err := a.Cluster.Place(ctx, params.PinOptions)
-	return params, holders, err
+	out := bufio.NewWriter(to) // Flush returns the first error
+	var encodeErr error
+	err := pump(ctx, store, func(o wire.Added, _ bool) {
+		text, err := json.Marshal(o)
+		fmt.Fprintf(out, "%s%s", prefix, text)
+		prefix, encodeErr = separator, cmp.Or(encodeErr, err)
+	})
+	fmt.Fprint(out, end)
+	return errors.Join(err, encodeErr, out.Flush())
 }
 
 // setAddHeaders sets the headers of a response to POST /add.
@@ -88,58 +93,6 @@ func setAddHeaders(w http.ResponseWriter, p api.AddParams) {
 		w.Header().Set("X-Chunked-Output", "1")
 		w.Header().Set("Trailer", fault.StreamError)
 	}
-}
-
-// store stores an upload, pins its roots, and waits until enough peers hold them. It sends a
-// description of each file and folder.
-func (a *handlers) store(ctx context.Context, holders []peer.ID, p api.AddParams,
-	reader *multipart.Reader, out chan<- wire.Added) error {
-	files, err := files.NewFileFromPartReader(reader, "multipart/form-data")
-	if err != nil {
-		return badRequest("read the upload: %w", err)
-	}
-	defer files.Close()
-	p.Mode = api.PinModeRecursive
-	target := a.newUpload(ctx, p, holders)
-	defer target.Close()
-	var roots []api.AddedOutput
-	if p.Format == "car" {
-		roots, err = storeCARs(ctx, target, files)
-	} else {
-		err = storeFiles(ctx, target, p, files, out)
-	}
-	if err == nil {
-		err = target.finish(ctx)
-	}
-	for _, o := range roots {
-		if err == nil {
-			err = deliver.To(ctx, out, wire.Added{AddedOutput: o, Incomplete: target.incomplete[o.Cid]})
-		}
-	}
-	return err
-}
-
-// storeFiles stores files and folders as UnixFS.
-func storeFiles(ctx context.Context, target *uploaded, p api.AddParams, files files.Directory,
-	out chan<- wire.Added) error {
-	made := make(chan api.AddedOutput, buffer)
-	roots := roots{wanted: !p.Wrap, names: make(map[api.Cid]string)}
-	sent := make(chan struct{})
-	go func() {
-		defer close(sent)
-		for o := range made {
-			roots.note(o)
-			_ = deliver.To(ctx, out, wire.Added{AddedOutput: o}) // the adder waits for this loop
-		}
-	}()
-	root, err := adder.New(target, p, made).FromFiles(ctx, files)
-	<-sent
-	// The adder returns only the last of several roots.
-	target.roots, target.names = append(roots.without(root), root), roots.names
-	if p.Wrap {
-		roots.names[root] = roots.title()
-	}
-	return err
 }
 
 // trackedBody is a request body that records whether it has ended.
@@ -165,7 +118,7 @@ func (b *trackedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// addParams parses and checks the options of an upload. now is the time at which pins end.
+// addParams parses and checks the options of an upload. Expiry times are relative to now.
 func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 	if err := pinopts.PlainTimes(q, now); err != nil {
 		return api.AddParams{}, err
@@ -209,84 +162,23 @@ func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 	return p, nil
 }
 
-// roots collects the roots of an upload from the output of the adder.
-type roots struct {
-	wanted bool // false: only their names are
-	cids   []api.Cid
-	names  map[api.Cid]string
-	first  string // the first name
-	count  int    // the number of names
-}
+// Adder adds files like POST /add, for code in the same process. Any goroutine may use it.
+type Adder struct{ cluster Cluster }
 
-// note adds an object if it is a root. Names of others have a slash.
-func (l *roots) note(o api.AddedOutput) {
-	if !o.Cid.Defined() || strings.Contains(o.Name, "/") {
-		return
-	}
-	if l.wanted {
-		l.cids = append(l.cids, o.Cid)
-	}
-	if o.Name == "" { // the wrapping folder
-		return
-	}
-	l.names[o.Cid] = o.Name
-	if l.count++; l.count == 1 {
-		l.first = o.Name
-	}
-}
+// NewAdder returns an adder. It only uses the option Cluster.
+func NewAdder(o Options) *Adder { return &Adder{o.Cluster} }
 
-// title returns a name for the wrapping folder.
-func (l *roots) title() string {
-	if l.count > 1 {
-		return fmt.Sprintf("%s and %d more", l.first, l.count-1)
+// Add adds the files of a form. The options are the parameters of POST /add, but an unnamed pin is
+// named after its file or folder. Add calls stored for each stored file and folder. They are pinned
+// only if Add returns nil. [fault.Status] knows the status of its errors.
+func (a *Adder) Add(ctx context.Context, options url.Values, form *multipart.Reader,
+	stored func(api.AddedOutput)) error {
+	u, err := newUpload(ctx, a.cluster, options)
+	if err != nil {
+		return err
 	}
-	return l.first
-}
-
-// without returns the other roots, without duplicates.
-func (l *roots) without(root api.Cid) []api.Cid {
-	seen := map[api.Cid]bool{root: true}
-	var others []api.Cid
-	for _, c := range l.cids {
-		if !seen[c] {
-			seen[c] = true
-			others = append(others, c)
-		}
-	}
-	return others
-}
-
-// heldResponse holds back a response to POST /add, as lines or as one list.
-type heldResponse struct {
-	list bool
-	body upload.Backlog
-	n    int
-	err  error
-}
-
-func (h *heldResponse) add(o wire.Added, _ bool) {
-	if h.err != nil {
-		return
-	}
-	line, err := json.Marshal(o)
-	switch {
-	case !h.list:
-		line = append(line, '\n')
-	case h.n == 0:
-		line = append([]byte{'['}, line...)
-	default:
-		line = append([]byte{','}, line...)
-	}
-	if err == nil {
-		_, err = h.body.Write(line)
-	}
-	h.n, h.err = h.n+1, err
-}
-
-// end completes the response. It returns the first error of all writes.
-func (h *heldResponse) end() error {
-	if h.list && h.err == nil {
-		_, h.err = h.body.Write([]byte("]\n"))
-	}
-	return h.err
+	u.nameRoots = true
+	return pump(ctx, func(ctx context.Context, out chan<- wire.Added) error {
+		return u.store(ctx, form, out)
+	}, func(o wire.Added, _ bool) { stored(o.AddedOutput) })
 }

@@ -1,10 +1,13 @@
 package rest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"mime/multipart"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -112,5 +115,22 @@ func TestRESTAddRefusesBadUploads(t *testing.T) {
 				t.Errorf("changes %q", got)
 			}
 		})
+	}
+}
+
+// An upload whose client is gone before it starts must end, because it holds the pin lock.
+func TestCancelledUploadEnds(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	form := multipart.NewReader(strings.NewReader("--x--\r\n"), "x")
+	ended := make(chan error, 1)
+	go func() { ended <- NewAdder(Options{Cluster: newFake()}).Add(ctx, url.Values{}, form, nil) }()
+	select {
+	case err := <-ended:
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want a cancelled upload", err)
+		}
+	case <-time.After(proxytest.Patience):
+		t.Error("the upload still runs")
 	}
 }

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,13 +18,11 @@ type Audit interface {
 // audit writes the selected entries as lines of JSON, oldest first.
 func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 	noPins, err := boolParam(r, "no-pins")
-	if err != nil {
+	limit, limitErr := limitParam(r, 1000, wire.MaxAuditEntries)
+	if err = cmp.Or(err, limitErr); err != nil {
 		return err
 	}
-	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins}
-	if q.Limit, err = limitParam(r, 1000, wire.MaxAuditEntries); err != nil {
-		return err
-	}
+	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins, Limit: limit}
 	entries, err := a.Audit.Entries(r.Context(), q)
 	if err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -17,6 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 // restoreBatch is the number of pins in one commit.
@@ -53,88 +53,81 @@ func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
 
 // restore replaces the pinset and the shared values by a backup, or adds the pins of an export from
 // IPFS Cluster. It checks the whole file before the first change. With pins-only the values stay.
-func (a *handlers) restore(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) restore(r *http.Request) (any, error) {
 	force, err := boolParam(r, "force")
 	pinsOnly, onlyErr := boolParam(r, "pins-only")
 	if err = errors.Join(err, onlyErr); err != nil {
-		return err
+		return nil, err
 	}
-	file, summary, err := spool(r.Body)
-	if err != nil {
-		return err
+	job := restoreJob{pinset: a.Cluster, force: force, pinsOnly: pinsOnly}
+	defer job.file.Close()
+	if err := job.receive(r.Body); err != nil {
+		return nil, err
 	}
-	defer file.Close()
-	job := restoreJob{pinset: a.Cluster, pinsOnly: pinsOnly || summary.Values == 0}
-	err = job.run(r.Context(), file, summary, force)
+	err = job.run(r.Context())
 	if err == nil && a.Buckets != nil {
 		err = a.Buckets.Recount(r.Context())
 	}
 	if err != nil && job.done != (wire.Restored{}) {
 		err = fmt.Errorf("restored %d of %d pins; repeating is safe: %w", job.done.Pins,
-			summary.Pins, err)
+			job.summary.Pins, err)
 	}
-	return reply(w, job.done, err)
-}
-
-// spool copies the body to an unnamed file and checks it.
-func spool(body io.Reader) (*os.File, backup.Summary, error) {
-	file, err := os.CreateTemp("", "underlay-restore-")
-	if err != nil {
-		return nil, backup.Summary{}, fmt.Errorf("keep backup: %w", err)
-	}
-	if err := os.Remove(file.Name()); err != nil { // the content stays until it is closed
-		return nil, backup.Summary{}, errors.Join(fmt.Errorf("keep backup: %w", err), file.Close())
-	}
-	summary, err := backup.Read(io.TeeReader(body, file), backup.Visitor{})
-	switch {
-	case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrVersion),
-		errors.Is(err, backup.ErrIncomplete):
-		err = fault.With(http.StatusBadRequest, err)
-	case err == nil && summary.Pins == 0 && summary.Stock:
-		err = fault.With(http.StatusBadRequest, errors.New("the file is empty"))
-	}
-	if err == nil {
-		_, err = file.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		return nil, summary, errors.Join(err, file.Close())
-	}
-	return file, summary, nil
+	return job.done, err
 }
 
 // restoreJob is a running restore.
 type restoreJob struct {
-	pinset   Cluster
-	pinsOnly bool
+	pinset          Cluster
+	force, pinsOnly bool
 
-	batch  []backup.Pin
-	remove []api.Cid
-	done   wire.Restored
+	file    upload.Backlog
+	summary backup.Summary
+	batch   []backup.Pin
+	remove  []api.Cid
+	done    wire.Restored
 }
 
-func (j *restoreJob) run(ctx context.Context, file io.ReadSeeker, summary backup.Summary,
-	force bool) error {
-	switch replace := !summary.Stock; {
-	case replace && !force:
+// receive buffers the file and checks it.
+func (j *restoreJob) receive(body io.Reader) (err error) {
+	j.summary, err = backup.Read(io.TeeReader(body, &j.file), backup.Visitor{})
+	switch {
+	case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrVersion),
+		errors.Is(err, backup.ErrIncomplete):
+		return fault.With(http.StatusBadRequest, err)
+	case err == nil && j.summary.Pins == 0 && j.summary.Stock:
+		return badRequest("the file is empty")
+	}
+	return err
+}
+
+// read reads the file from its start.
+func (j *restoreJob) read(v backup.Visitor) error {
+	_, err := backup.Read(j.file.Reader(), v)
+	return err
+}
+
+func (j *restoreJob) run(ctx context.Context) error {
+	replace := !j.summary.Stock
+	switch {
+	case replace && !j.force:
 		if any, err := pinned(ctx, j.pinset); err != nil {
 			return err
 		} else if any {
 			return fault.With(http.StatusConflict, errNotEmpty)
 		}
-	case replace && !summary.Sorted:
-		return fault.With(http.StatusBadRequest, fmt.Errorf("%w: its pins are not in order",
-			backup.ErrDamaged))
+	case replace && !j.summary.Sorted:
+		return badRequest("%w: its pins are not in order", backup.ErrDamaged)
 	}
-	if !j.pinsOnly {
-		if err := j.values(ctx, file, summary.Seal, force); err != nil {
+	if !j.pinsOnly && j.summary.Values > 0 {
+		if err := j.values(ctx); err != nil {
 			return err
 		}
 	}
-	if !summary.Stock && force {
-		return j.replace(ctx, file)
+	if replace && j.force {
+		return j.replace(ctx)
 	}
 	add := func(p backup.Pin) error { return j.add(ctx, p) }
-	if _, err := backup.Read(file, backup.Visitor{Pin: add}); err != nil {
+	if err := j.read(backup.Visitor{Pin: add}); err != nil {
 		return err
 	}
 	return j.flush(ctx)
@@ -152,7 +145,7 @@ func pinned(ctx context.Context, pinset Cluster) (bool, error) {
 
 // replace commits the pins of the backup and removes all others. It merges the two sorted lists, so
 // neither has to fit into memory.
-func (j *restoreJob) replace(ctx context.Context, file io.Reader) error {
+func (j *restoreJob) replace(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	have := make(chan api.Cid, buffer)
@@ -165,7 +158,7 @@ func (j *restoreJob) replace(ctx context.Context, file io.Reader) error {
 	}()
 
 	next, more := <-have
-	_, err := backup.Read(file, backup.Visitor{Pin: func(p backup.Pin) error {
+	err := j.read(backup.Visitor{Pin: func(p backup.Pin) error {
 		for ; more && bytes.Compare(next.Bytes(), p.Cid.Bytes()) < 0; next, more = <-have {
 			if err := j.drop(ctx, next); err != nil {
 				return err

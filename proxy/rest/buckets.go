@@ -10,46 +10,45 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-func (a *handlers) buckets(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) buckets(r *http.Request) (any, error) {
 	all, err := a.Buckets.List(r.Context())
 	list := make([]wire.Bucket, len(all))
 	for i, b := range all {
 		list[i] = b.Shown()
 	}
-	return reply(w, list, err)
+	return list, err
 }
 
 // onBucket returns the handler of a route for one of the caller's buckets.
-func (a *handlers) onBucket(f func(http.ResponseWriter, *http.Request,
-	*buckets.Bucket) error) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) onBucket(f func(*http.Request, *buckets.Bucket) (any, error)) fault.Handler {
+	return returns(func(r *http.Request) (any, error) {
 		b, err := a.Buckets.Mine(r.Context(), mux.Vars(r)["name"])
 		if err != nil {
-			return err
+			return nil, err
 		}
-		return f(w, r, b)
-	}
+		return f(r, b)
+	})
 }
 
-func countBucket(w http.ResponseWriter, r *http.Request, b *buckets.Bucket) error {
+func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	objects, bytes, err := b.Count(r.Context())
 	shown := b.Shown()
 	shown.Objects, shown.Bytes = &objects, &bytes
-	return reply(w, shown, err)
+	return shown, err
 }
 
-func snapshotBucket(w http.ResponseWriter, r *http.Request, b *buckets.Bucket) error {
+func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	root, err := b.Snapshot(r.Context())
 	shown := b.Shown()
 	shown.Cid = root.String()
-	return reply(w, shown, err)
+	return shown, err
 }
 
-func giveBucket(w http.ResponseWriter, r *http.Request, b *buckets.Bucket) error {
+func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	var body wire.BucketRequest
-	err := fault.ReadJSON(w, r, nameBytes, &body)
+	err := fault.ReadJSON(r, nameBytes, &body)
 	if err == nil {
 		err = b.Give(r.Context(), body.Account)
 	}
-	return reply(w, b.Shown(), err)
+	return b.Shown(), err
 }

@@ -16,6 +16,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
@@ -81,81 +82,54 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	batches := make(chan *bulkBatch)
+	batches := make(chan *bulkBatch, bulkInFlight-1) // the loop below holds one more
 	// broken is written before batches is closed, and read afterwards.
 	var broken error
 	go func() { // ends with the body or the connection
 		defer close(batches)
 		broken = request.Run(ctx, func() error {
-			readBulk(r.Body, func(b *bulkBatch) bool {
-				select {
-				case batches <- b:
-					return true
-				case <-ctx.Done():
-					return false
-				}
-			})
+			a.startBatches(ctx, r.Body, batches)
 			return nil
 		})
 	}()
-	p := bulkPipeline{ctx: ctx, pinset: a.Cluster, lines: lineWriter{w: w, enc: json.NewEncoder(w)}}
-	p.run(batches, cancel)
+	lines := lineWriter{w: w, enc: json.NewEncoder(w)}
+	for b := range batches {
+		<-b.done
+		for i := 0; i < len(b.results) && lines.err == nil; i++ {
+			lines.write(b.results[i], i == len(b.results)-1)
+		}
+		if lines.err != nil {
+			cancel() // the client has disconnected
+		}
+	}
 	switch {
-	case broken != nil && p.lines.sent == 0:
+	case broken != nil && lines.sent == 0:
 		return broken
 	case broken != nil:
 		panic(http.ErrAbortHandler) // lines are missing
-	case p.lines.sent == 0:
+	case lines.sent == 0:
 		return writeEmpty(w)
 	}
 	return nil
 }
 
-// bulkPipeline runs several batches at a time and sends their results in order. Batches with a
-// common CID run one after the other.
-type bulkPipeline struct {
-	ctx     context.Context
-	pinset  Cluster
-	lines   lineWriter
-	running []*bulkBatch
-}
-
-// run returns when batches is closed and all results are sent. It calls cancel if the client
-// disconnects.
-func (p *bulkPipeline) run(batches <-chan *bulkBatch, cancel func()) {
-	var next *bulkBatch // the next to run
-	for open := true; open || len(p.running) > 0; {
-		var in <-chan *bulkBatch
-		if open && next == nil {
-			in = batches
-		}
-		var done <-chan struct{}
-		if len(p.running) > 0 {
-			done = p.running[0].done
-		}
-		select {
-		case next, open = <-in:
-		case <-done:
-			if p.answer(p.running[0]); p.lines.err != nil {
-				cancel()
+// startBatches starts each batch of a body as soon as out has room for it. Batches with a common
+// CID run one after the other.
+func (a *handlers) startBatches(ctx context.Context, body io.Reader, out chan<- *bulkBatch) {
+	var recent []*bulkBatch // all earlier ones are done
+	readBulk(body, func(b *bulkBatch) bool {
+		for _, earlier := range recent {
+			if b.overlaps(earlier) {
+				<-earlier.done
 			}
-			p.running = p.running[1:]
 		}
-		if next != nil && len(p.running) < bulkInFlight &&
-			!slices.ContainsFunc(p.running, next.overlaps) {
-			p.running = append(p.running, next)
-			go next.run(p.ctx, p.pinset)
-			next = nil
+		if deliver.To(ctx, out, b) != nil {
+			return false
 		}
-	}
-}
-
-func (p *bulkPipeline) answer(b *bulkBatch) {
-	for i, result := range b.results {
-		if p.lines.err == nil {
-			p.lines.write(result, i == len(b.results)-1)
-		}
-	}
+		go b.run(ctx, a.Cluster)
+		recent = append(recent[max(0, len(recent)-bulkInFlight):], b)
+		return true
+	})
 }
 
 // bulkBatch has the changes of some lines.

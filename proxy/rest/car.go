@@ -13,38 +13,51 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/ipld/go-car/v2"
+
+	wire "github.com/underlay/underlay/api"
 )
 
-// storeCARs stores the blocks of CAR files and returns the roots.
-func storeCARs(ctx context.Context, target *uploaded,
-	dir files.Directory) (added []api.AddedOutput, err error) {
+// storeCARs stores the blocks of CAR files, pins their roots, and then sends those to out.
+func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
+	out chan<- wire.Added) error {
+	var added []wire.Added
 	it := dir.Entries()
 	for it.Next() {
 		file := files.ToFile(it.Node())
 		if file == nil {
-			return nil, badRequest("%s is not a file", it.Name())
+			return badRequest("%s is not a file", it.Name())
 		}
-		roots, err := storeCAR(ctx, target, it.Name(), file)
+		roots, err := u.storeCAR(ctx, it.Name(), file)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		added = append(added, roots...)
 	}
 	if err := it.Err(); err != nil {
-		return nil, err
+		return err
 	}
 	if len(added) == 0 {
-		return nil, errNoFile
+		return errNoFile
 	}
-	for _, o := range added {
-		target.roots = append(target.roots, o.Cid)
+	if err := u.flush(); err != nil {
+		return err
 	}
-	return added, nil
+	for i, o := range added {
+		whole, err := u.cluster.Whole(ctx, o.Cid)
+		if err != nil {
+			return fmt.Errorf("look for the blocks below %s: %w", o.Cid, err)
+		}
+		u.roots, added[i].Incomplete = append(u.roots, o.Cid), !whole
+	}
+	if err := u.pin(ctx); err != nil {
+		return err
+	}
+	return deliverAll(ctx, out, added)
 }
 
 // storeCAR stores the blocks of one CAR file, of version 1 or 2, and returns its roots.
-func storeCAR(ctx context.Context, target *uploaded, name string,
-	file io.Reader) ([]api.AddedOutput, error) {
+func (u *uploaded) storeCAR(ctx context.Context, name string,
+	file io.Reader) (roots []wire.Added, err error) {
 	// The Seek method of an uploaded file always fails. Without it the reader skips the header of
 	// version 2 by reading.
 	in, err := car.NewBlockReader(struct{ io.Reader }{file})
@@ -74,16 +87,15 @@ func storeCAR(ctx context.Context, target *uploaded, name string,
 		if _, root := sizes[block.Cid()]; root {
 			sizes[block.Cid()] = fileSize(block)
 		}
-		if err := target.Add(ctx, &merkledag.RawNode{Block: block}); err != nil {
+		if err := u.Add(ctx, &merkledag.RawNode{Block: block}); err != nil {
 			return nil, fmt.Errorf("store block %s: %w", block.Cid(), err)
 		}
 	}
-	var roots []api.AddedOutput
 	for _, root := range in.Roots {
-		roots = append(roots, api.AddedOutput{
+		roots = append(roots, wire.Added{AddedOutput: api.AddedOutput{
 			Name: name, Cid: api.NewCid(root), Bytes: bytes, Size: sizes[root],
-			Allocations: target.Allocations(),
-		})
+			Allocations: u.holders,
+		}})
 	}
 	return roots, nil
 }

@@ -21,30 +21,22 @@ type Denylist interface {
 // denyBytes is the limit of the body of POST /deny.
 const denyBytes = 64 << 10
 
-func (a *handlers) denied(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) denied(r *http.Request) (any, error) {
 	rules, err := a.Denylist.List(r.Context())
-	return reply(w, append([]wire.DenyRule{}, rules...), err)
+	return append([]wire.DenyRule{}, rules...), err
 }
 
-func (a *handlers) deny(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) deny(r *http.Request) (any, error) {
 	var body wire.DenyRequest
-	if err := fault.ReadJSON(w, r, denyBytes, &body); err != nil {
-		return fmt.Errorf("read the rule: %w", err)
+	if err := fault.ReadJSON(r, denyBytes, &body); err != nil {
+		return nil, fmt.Errorf("read the rule: %w", err)
 	}
-	made, err := a.Denylist.Add(r.Context(), wire.DenyRule{
+	return a.Denylist.Add(r.Context(), wire.DenyRule{
 		Rule: body.Rule, Status: body.Status, Reason: body.Reason,
 		By: access.IdentityOf(r.Context()).String(), At: time.Now().UTC().Truncate(time.Millisecond),
 	})
-	if err != nil {
-		return err
-	}
-	fault.WriteJSON(w, http.StatusCreated, made)
-	return nil
 }
 
-func (a *handlers) allow(w http.ResponseWriter, r *http.Request) error {
-	if err := a.Denylist.Remove(r.Context(), r.URL.Query().Get("rule")); err != nil {
-		return err
-	}
-	return writeEmpty(w)
+func (a *handlers) allow(r *http.Request) error {
+	return a.Denylist.Remove(r.Context(), r.URL.Query().Get("rule"))
 }

@@ -1,19 +1,22 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -36,10 +39,8 @@ type Events interface {
 // of an event or the index of a log entry. The status is 410 if later events are no longer kept.
 func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	after, err := position(r)
-	if err == nil {
-		err = checkTypes(r)
-	}
-	if err != nil {
+	types, typesErr := eventTypes(r)
+	if err = cmp.Or(err, typesErr); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(r.Context())
@@ -47,17 +48,19 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	if a.Ending != nil {
 		defer context.AfterFunc(a.Ending, cancel)()
 	}
-	stream := &eventStream{w: w, types: r.URL.Query().Get("type")}
+	texts := make(chan string)
+	go func() {
+		defer close(texts)
+		err = request.Run(ctx, func() error { return a.follow(ctx, after, types, texts) })
+	}()
 	defer http.NewResponseController(w).SetWriteDeadline(time.Time{}) // for the next request
-	defer stream.beat(ctx, cancel)()
-	err = a.Events.FollowEvents(ctx, after, stream.emit)
-	switch {
-	case stream.begun() && ctx.Err() == nil:
-		stream.fail(err) // the client reconnects, and may then get an error status
-	case stream.begun():
+	switch begun := sendEvents(w, texts, cancel); {
+	case begun && ctx.Err() == nil: // the client reconnects, and may then get an error status
+		data, _ := json.Marshal(map[string]string{"message": err.Error()}) // never fails for a string
+		_ = sendText(w, fmt.Sprintf("event: error\ndata: %s\n\n", data))
+	case begun:
 	case errors.Is(err, consensus.ErrForgotten):
-		return fault.With(http.StatusGone,
-			fmt.Errorf("%w; list the pins again, and follow from now on", err))
+		return fault.Errorf(http.StatusGone, "%w; list the pins again, and follow from now on", err)
 	default:
 		return err
 	}
@@ -86,104 +89,73 @@ func position(r *http.Request) (*consensus.Position, error) {
 	return &p, nil
 }
 
-func checkTypes(r *http.Request) error {
-	types := r.URL.Query().Get("type")
-	if types == "" {
-		return nil
+// eventTypes returns the selected types of events; nil means all.
+func eventTypes(r *http.Request) (types []string, err error) {
+	if list := r.URL.Query().Get("type"); list != "" {
+		types = strings.Split(list, ",")
 	}
-	for t := range strings.SplitSeq(types, ",") {
+	for _, t := range types {
 		switch t {
 		case wire.EventPinned, wire.EventUnpinned, wire.EventStatus, wire.EventMembership:
 		default:
-			return badRequest("parameter type invalid: %q is not a type of event", t)
+			return nil, badRequest("parameter type invalid: %q is not a type of event", t)
 		}
 	}
-	return nil
+	return types, nil
 }
 
-// eventStream writes events to one client.
-type eventStream struct {
-	w     http.ResponseWriter
-	types string // selected, separated by commas; empty: all
-
-	mu      sync.Mutex
-	started bool
+// follow encodes the events of the selected types, and sends them to out.
+func (a *handlers) follow(ctx context.Context, after *consensus.Position, types []string,
+	out chan<- string) error {
+	return a.Events.FollowEvents(ctx, after, func(e wire.Event) error {
+		if e.Type != wire.EventStart && types != nil && !slices.Contains(types, e.Type) {
+			return nil
+		}
+		data, err := json.Marshal(e)
+		if err != nil {
+			return fmt.Errorf("encode event: %w", err)
+		}
+		text := fmt.Sprintf("event: %s\ndata: %s\n\n", e.Type, data)
+		if e.ID != "" {
+			text = "id: " + e.ID + "\n" + text
+		}
+		return deliver.To(ctx, out, text)
+	})
 }
 
-func (s *eventStream) begun() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.started
+// sendEvents sends events and heartbeats until texts is closed, and calls cancel if a write fails.
+// The response begins with the first event, so an earlier error can still set the status.
+func sendEvents(w http.ResponseWriter, texts <-chan string, cancel func()) (begun bool) {
+	text, open := <-texts
+	if !open {
+		return false
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer events
+	w.WriteHeader(http.StatusOK)
+	for heartbeat := time.Tick(heartbeatInterval); open; {
+		if sendText(w, text) != nil {
+			cancel()
+		}
+		select {
+		case text, open = <-texts:
+		case <-heartbeat:
+			text = ": still here\n\n"
+		}
+	}
+	return true
 }
 
-// emit writes an event if its type is selected.
-func (s *eventStream) emit(e wire.Event) error {
-	if e.Type != wire.EventStart && s.types != "" && !strings.Contains(","+s.types+",",
-		","+e.Type+",") {
-		return nil
-	}
-	data, err := json.Marshal(e)
-	if err != nil {
-		return fmt.Errorf("encode event: %w", err)
-	}
-	text := fmt.Sprintf("event: %s\ndata: %s\n\n", e.Type, data)
-	if e.ID != "" {
-		text = "id: " + e.ID + "\n" + text
-	}
-	return s.write(text, true)
-}
-
-func (s *eventStream) fail(err error) {
-	data, _ := json.Marshal(map[string]string{"message": err.Error()}) // never fails for a string
-	_ = s.write(fmt.Sprintf("event: error\ndata: %s\n\n", data), true)
-}
-
-// write sends a text at once. Only an event starts the stream; earlier heartbeats are dropped.
-func (s *eventStream) write(text string, begins bool) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.started && !begins {
-		return nil
-	}
-	if !s.started {
-		s.started = true
-		s.w.Header().Set("Content-Type", "text/event-stream")
-		s.w.Header().Set("Cache-Control", "no-store")
-		s.w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer events
-		s.w.WriteHeader(http.StatusOK)
-	}
-	control := http.NewResponseController(s.w)
+// sendText writes a text and flushes it.
+func sendText(w http.ResponseWriter, text string) error {
+	control := http.NewResponseController(w)
 	if err := control.SetWriteDeadline(time.Now().Add(eventStall)); err != nil &&
 		!errors.Is(err, http.ErrNotSupported) {
 		return err
 	}
-	if _, err := io.WriteString(s.w, text); err != nil {
+	if _, err := io.WriteString(w, text); err != nil {
 		return err
 	}
 	return control.Flush()
-}
-
-// beat sends heartbeats until ctx ends, and calls gone when one fails. The returned function stops
-// it and waits for its end.
-func (s *eventStream) beat(ctx context.Context, gone func()) (wait func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		tick := time.NewTicker(heartbeatInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				if s.write(": still here\n\n", false) != nil {
-					gone()
-				}
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return func() {
-		cancel()
-		running.Wait()
-	}
 }

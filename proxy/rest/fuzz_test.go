@@ -66,7 +66,8 @@ func checkParams(t *testing.T, raw string) {
 			t.Errorf("position %+v of %q became %+v, %v", p, raw, again, err)
 		}
 	}
-	refused("types", checkTypes(r))
+	_, err = eventTypes(r)
+	refused("types", err)
 	_, err = boolParam(r, "local")
 	refused("local", err)
 	_, err = statuses(q.Get("filter"))

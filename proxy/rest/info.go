@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"net/http"
 
@@ -10,19 +11,21 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/proxy/overview"
 )
 
 // maxBody is the limit of a JSON body, in bytes.
 const maxBody = 1 << 20
 
-func (a *handlers) id(w http.ResponseWriter, r *http.Request) error {
-	return reply(w, a.Cluster.ID(r.Context()), nil)
+func (a *handlers) id(r *http.Request) (any, error) {
+	return a.Cluster.ID(r.Context()), nil
 }
 
-func (a *handlers) version(w http.ResponseWriter, _ *http.Request) error {
-	return reply(w, api.Version{Version: a.Cluster.Version()}, nil)
+func (a *handlers) version(*http.Request) (any, error) {
+	return api.Version{Version: a.Cluster.Version()}, nil
 }
 
 // health reports to load balancers whether this peer is ready. It does not log, because they poll
@@ -35,14 +38,15 @@ func (a *handlers) health(w http.ResponseWriter, r *http.Request) error {
 	}
 	if r.Header.Get("Accept") != "" {
 		if caution := a.Caution(r.Context()); caution != "" {
-			return reply(w, wire.Health{Caution: caution}, nil)
+			fault.WriteJSON(w, http.StatusOK, wire.Health{Caution: caution})
+			return nil
 		}
 	}
 	return writeEmpty(w)
 }
 
-// addressed forwards requests that name another peer to that one.
-func (a *handlers) addressed(here handler) handler {
+// addressed forwards a request that names another peer to that peer.
+func (a *handlers) addressed(here fault.Handler) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		answer := a.answer(here)
 		member.Address(a.Peers, member.Named, answer, answer, a.Logger).ServeHTTP(w, r)
@@ -50,40 +54,33 @@ func (a *handlers) addressed(here handler) handler {
 	}
 }
 
-func (a *handlers) consensus(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) consensus(r *http.Request) (any, error) {
 	s := a.Consensus()
-	answer := wire.Consensus{
+	status := wire.Consensus{
 		ID: s.ID.String(), State: s.State, Voter: s.Voter, Term: s.Term, Applied: s.Applied,
-		LastIndex:     s.LastIndex,
-		LastContactMs: s.LastContact.Milliseconds(),
-		Caution:       a.Caution(r.Context()),
-	}
-	if s.Leader != "" {
-		answer.Leader = s.Leader.String()
+		LastIndex: s.LastIndex, LastContactMs: s.LastContact.Milliseconds(), Leader: s.Leader.String(),
+		Caution: a.Caution(r.Context()), Waiting: make(map[string]string),
 	}
 	for id, why := range s.Waiting {
-		if answer.Waiting == nil {
-			answer.Waiting = make(map[string]string)
-		}
-		answer.Waiting[id.String()] = why
+		status.Waiting[id.String()] = why
 	}
-	return reply(w, answer, nil)
+	return status, nil
 }
 
-func (a *handlers) alerts(w http.ResponseWriter, _ *http.Request) error {
-	return reply(w, a.Cluster.Alerts(), nil)
+func (a *handlers) alerts(*http.Request) (any, error) {
+	return a.Cluster.Alerts(), nil
 }
 
-func (a *handlers) bandwidth(w http.ResponseWriter, _ *http.Request) error {
-	return reply(w, a.Cluster.BandwidthByProtocol(), nil)
+func (a *handlers) bandwidth(*http.Request) (any, error) {
+	return a.Cluster.BandwidthByProtocol(), nil
 }
 
-func (a *handlers) metrics(w http.ResponseWriter, r *http.Request) error {
-	return reply(w, a.Cluster.LatestMetrics(r.Context(), mux.Vars(r)["name"]), nil)
+func (a *handlers) metrics(r *http.Request) (any, error) {
+	return a.Cluster.LatestMetrics(r.Context(), mux.Vars(r)["name"]), nil
 }
 
-func (a *handlers) metricNames(w http.ResponseWriter, r *http.Request) error {
-	return reply(w, a.Cluster.MetricNames(r.Context()), nil)
+func (a *handlers) metricNames(r *http.Request) (any, error) {
+	return a.Cluster.MetricNames(r.Context()), nil
 }
 
 func (a *handlers) peers(w http.ResponseWriter, r *http.Request) error {
@@ -103,39 +100,77 @@ func (a *handlers) isMember(ctx context.Context) error {
 	return err
 }
 
-func (a *handlers) peerAdd(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) peerAdd(r *http.Request) (any, error) {
 	var body wire.PeerRequest
-	if err := fault.ReadJSON(w, r, maxBody, &body); err != nil {
-		return fmt.Errorf("error decoding request body: %w", err)
+	if err := fault.ReadJSON(r, maxBody, &body); err != nil {
+		return nil, fmt.Errorf("error decoding request body: %w", err)
 	}
 	pid, err := peer.Decode(body.PeerID)
 	if err != nil {
-		return badRequest("error decoding peer_id: %w", err)
+		return nil, badRequest("error decoding peer_id: %w", err)
 	}
-	id, err := a.Cluster.PeerAdd(r.Context(), pid)
-	return reply(w, id, err)
+	return a.Cluster.PeerAdd(r.Context(), pid)
 }
 
-func (a *handlers) peerRemove(w http.ResponseWriter, r *http.Request) error {
-	pid, err := peerParam(r)
-	if err == nil {
-		err = a.Cluster.PeerRemove(r.Context(), pid)
-	}
+func (a *handlers) peerRemove(r *http.Request) error {
+	pid, err := peer.Decode(mux.Vars(r)["peer"])
 	if err != nil {
-		return err
+		return badRequest("error decoding Peer ID: %w", err)
 	}
-	return writeEmpty(w)
+	return a.Cluster.PeerRemove(r.Context(), pid)
 }
 
-func (a *handlers) repoGC(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) repoGC(r *http.Request) (any, error) {
 	local, err := local(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !local {
-		all, err := a.Cluster.RepoGC(r.Context())
-		return reply(w, all, err)
+		return a.Cluster.RepoGC(r.Context())
 	}
 	one, err := a.Cluster.RepoGCLocal(r.Context())
-	return reply(w, api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{one.Peer.String(): one}}, err)
+	return api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{one.Peer.String(): one}}, err
+}
+
+func (a *handlers) overview(r *http.Request) (any, error) {
+	return a.Overview.Overview(r.Context())
+}
+
+func (a *handlers) graph(r *http.Request) (any, error) {
+	links, err := a.Links.Ask(r.Context())
+	return overview.Graph(a.Peers.ID(), links), err
+}
+
+const (
+	secretBytes = 32       // length of a secret
+	secretBody  = 64 << 10 // limit of the body
+)
+
+func (a *handlers) rotateSecret(r *http.Request) (any, error) {
+	var body wire.NewSecret
+	if err := fault.ReadJSON(r, secretBody, &body); err != nil {
+		return nil, fmt.Errorf("read the new secret: %w", err)
+	}
+	var wanted []byte
+	if body.Secret != "" {
+		var err error
+		if wanted, err = hex.DecodeString(body.Secret); err != nil || len(wanted) != secretBytes {
+			return nil, badRequest("secret: must be %d hexadecimal digits", 2*secretBytes)
+		}
+	}
+	if len(body.Late) > 0 {
+		return nil, badRequest("late: only the answer has this field")
+	}
+	made, late, err := a.Cluster.RotateSecret(r.Context(), wanted)
+	return wire.NewSecret{Secret: hex.EncodeToString(made), Late: late}, err
+}
+
+func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {
+	repair, err := boolParam(r, "repair")
+	if err != nil {
+		return err
+	}
+	return writeStream(a, w, r, func(ctx context.Context, out chan<- wire.BlockCheck) error {
+		return a.Verify(ctx, repair, func(c wire.BlockCheck) { _ = deliver.To(ctx, out, c) })
+	}, keep)
 }

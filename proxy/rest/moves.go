@@ -24,28 +24,24 @@ type Moves interface {
 	Problems(of wire.MoveStatus) (io.ReadCloser, error)
 }
 
-func (a *handlers) startMove(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) startMove(r *http.Request) (any, error) {
 	var body wire.MoveRequest
-	if err := fault.ReadJSON(w, r, 2*wire.MoveListBytes, &body); err != nil {
-		return err
+	if err := fault.ReadJSON(r, 2*wire.MoveListBytes, &body); err != nil {
+		return nil, err
 	}
-	m, err := a.Moves.Start(r.Context(), body, access.DialsAnywhere(r.Context()))
-	return reply(w, m, err)
+	return a.Moves.Start(r.Context(), body, access.DialsAnywhere(r.Context()))
 }
 
-func (a *handlers) moves(w http.ResponseWriter, r *http.Request) error {
-	all, err := a.Moves.List(r.Context())
-	return reply(w, all, err)
+func (a *handlers) moves(r *http.Request) (any, error) {
+	return a.Moves.List(r.Context())
 }
 
-func (a *handlers) move(w http.ResponseWriter, r *http.Request) error {
-	m, err := a.Moves.Get(r.Context(), mux.Vars(r)["id"])
-	return reply(w, m, err)
+func (a *handlers) move(r *http.Request) (any, error) {
+	return a.Moves.Get(r.Context(), mux.Vars(r)["id"])
 }
 
-func (a *handlers) stopMove(w http.ResponseWriter, r *http.Request) error {
-	m, err := a.Moves.Stop(r.Context(), mux.Vars(r)["id"])
-	return reply(w, m, err)
+func (a *handlers) stopMove(r *http.Request) (any, error) {
+	return a.Moves.Stop(r.Context(), mux.Vars(r)["id"])
 }
 
 // moveProblems is served by the peer that runs the move.

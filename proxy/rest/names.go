@@ -24,42 +24,35 @@ type Names interface {
 // nameBytes is the limit of the body of POST /names/NAME.
 const nameBytes = 64 << 10
 
-func (a *handlers) names(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) names(r *http.Request) (any, error) {
 	all, err := a.Names.List(r.Context())
-	return reply(w, append([]wire.Name{}, all...), err)
+	return append([]wire.Name{}, all...), err
 }
 
-func (a *handlers) name(w http.ResponseWriter, r *http.Request) error {
-	n, err := a.Names.Get(r.Context(), mux.Vars(r)["name"])
-	return reply(w, n, err)
+func (a *handlers) name(r *http.Request) (any, error) {
+	return a.Names.Get(r.Context(), mux.Vars(r)["name"])
 }
 
-func (a *handlers) changeName(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) changeName(r *http.Request) (any, error) {
 	var body wire.NameRequest
-	if err := fault.ReadJSON(w, r, nameBytes, &body); err != nil {
-		return err
+	if err := fault.ReadJSON(r, nameBytes, &body); err != nil {
+		return nil, err
 	}
-	n, err := a.Names.Change(r.Context(), mux.Vars(r)["name"], body)
-	return reply(w, n, err)
+	return a.Names.Change(r.Context(), mux.Vars(r)["name"], body)
 }
 
-func (a *handlers) removeName(w http.ResponseWriter, r *http.Request) error {
-	if err := a.Names.Remove(r.Context(), mux.Vars(r)["name"]); err != nil {
-		return err
-	}
-	return writeEmpty(w)
+func (a *handlers) removeName(r *http.Request) error {
+	return a.Names.Remove(r.Context(), mux.Vars(r)["name"])
 }
 
-func (a *handlers) nameHistory(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) nameHistory(r *http.Request) (any, error) {
 	limit, err := limitParam(r, 100, maxLimit)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	changes, err := a.Names.History(r.Context(), mux.Vars(r)["name"], limit)
-	return reply(w, changes, err)
+	return a.Names.History(r.Context(), mux.Vars(r)["name"], limit)
 }
 
-func (a *handlers) nameDomains(w http.ResponseWriter, r *http.Request) error {
-	checked, err := a.Names.Domains(r.Context(), mux.Vars(r)["name"])
-	return reply(w, checked, err)
+func (a *handlers) nameDomains(r *http.Request) (any, error) {
+	return a.Names.Domains(r.Context(), mux.Vars(r)["name"])
 }

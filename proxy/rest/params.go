@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/path"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/proxy/fault"
@@ -17,7 +15,7 @@ import (
 
 // badRequest returns an error with status 400.
 func badRequest(format string, args ...any) error {
-	return fault.With(http.StatusBadRequest, fmt.Errorf(format, args...))
+	return fault.Errorf(http.StatusBadRequest, format, args...)
 }
 
 // parameters lists the parameters of all routes, except metadata.
@@ -43,14 +41,6 @@ func cidParam(r *http.Request) (api.Cid, error) {
 		return api.NewCid(found), nil
 	}
 	return api.CidUndef, badRequest("error decoding Cid: %w", err)
-}
-
-func peerParam(r *http.Request) (peer.ID, error) {
-	pid, err := peer.Decode(mux.Vars(r)["peer"])
-	if err != nil {
-		return "", badRequest("error decoding Peer ID: %w", err)
-	}
-	return pid, nil
 }
 
 // pathParam returns the IPFS path of a request, such as /ipfs/CID/a/b.
@@ -80,10 +70,10 @@ func boolParam(r *http.Request, name string) (bool, error) {
 }
 
 // limitParam reads the parameter limit, which has a default and a maximum.
-func limitParam(r *http.Request, standard, most int) (int, error) {
+func limitParam(r *http.Request, fallback, most int) (int, error) {
 	text := r.URL.Query().Get("limit")
 	if text == "" {
-		return standard, nil
+		return fallback, nil
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > most {

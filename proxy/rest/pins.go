@@ -1,24 +1,25 @@
 package rest
 
 import (
+	"cmp"
+	"context"
 	"net/http"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/proxy/fault"
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/pinopts"
 	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 // pin returns when the pin is committed. Its holders fetch the content afterwards.
-func (a *handlers) pin(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) pin(r *http.Request) (any, error) {
 	c, o, err := toPin(r, a.Cluster.Now(), cidParam)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	pin, err := a.Cluster.Pin(r.Context(), c, o)
-	return reply(w, pin, a.classify(r, c, o, err))
+	return a.Cluster.Pin(r.Context(), c, o)
 }
 
 // toPin parses the target and the options of a pin.
@@ -30,64 +31,28 @@ func toPin[T any](r *http.Request, now time.Time,
 	return t, o, err
 }
 
-// classify gives an error of Pin the status 400 if the pinset shows that the request was wrong.
-// IPFS Cluster reports these refusals as plain text.
-func (a *handlers) classify(r *http.Request, c api.Cid, o api.PinOptions, err error) error {
-	if err == nil || fault.Status(err) != http.StatusInternalServerError {
-		return err
-	}
-	subject, update := c, o.PinUpdate.Defined() && !o.PinUpdate.Equals(c)
-	if update {
-		subject = o.PinUpdate
-	}
-	existing, getErr := a.Cluster.PinGet(r.Context(), subject)
-	if getErr != nil {
-		return err
-	}
-	downgrade := !update && existing.Mode == api.PinModeRecursive && o.Mode == api.PinModeDirect
-	if existing.Type != api.DataType || downgrade {
-		return fault.With(http.StatusBadRequest, err)
-	}
-	return err
-}
-
-func (a *handlers) pinPath(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) pinPath(r *http.Request) (any, error) {
 	p, o, err := toPin(r, a.Cluster.Now(), pathParam)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	pin, err := a.Cluster.PinPath(r.Context(), p, o)
-	if err != nil && pin.Cid.Defined() { // the path was resolved, and its CID refused
-		err = a.classify(r, pin.Cid, o, err)
-	}
-	return reply(w, pin, err)
+	return a.Cluster.PinPath(r.Context(), p, o)
 }
 
-func (a *handlers) unpin(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) unpin(r *http.Request) (any, error) {
 	c, err := cidParam(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	pin, err := a.Cluster.Unpin(r.Context(), c)
-	return reply(w, pin, a.classifyUnpin(pin, err))
+	return a.Cluster.Unpin(r.Context(), c)
 }
 
-func (a *handlers) unpinPath(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) unpinPath(r *http.Request) (any, error) {
 	p, err := pathParam(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	pin, err := a.Cluster.UnpinPath(r.Context(), p)
-	return reply(w, pin, a.classifyUnpin(pin, err))
-}
-
-// classifyUnpin gives the refusal to unpin a part of a sharded pin the status 400.
-func (a *handlers) classifyUnpin(pin api.Pin, err error) error {
-	part := pin.Type == api.ShardType || pin.Type == api.ClusterDAGType
-	if err != nil && part && fault.Status(err) == http.StatusInternalServerError {
-		return fault.With(http.StatusBadRequest, err)
-	}
-	return err
+	return a.Cluster.UnpinPath(r.Context(), p)
 }
 
 func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
@@ -106,11 +71,49 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	return writeSelected(a, w, r, q, pinquery.Pins, keep)
 }
 
-func (a *handlers) allocation(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) allocation(r *http.Request) (any, error) {
 	c, err := cidParam(r)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	return a.Cluster.PinGet(r.Context(), c)
+}
+
+// claims lists the claims on a CID. Administrators see all, and others their own.
+func (a *handlers) claims(r *http.Request) (any, error) {
+	c, err := cidParam(r)
+	if err != nil {
+		return nil, err
+	}
+	found, err := a.Cluster.Claims(r.Context(), c)
+	shown := make([]wire.Claim, len(found))
+	for i, c := range found {
+		shown[i] = wire.Claim{Owner: cmp.Or(c.Owner, "cluster"), PinOptions: c.Pin.PinOptions,
+			Created: c.Pin.Timestamp.UTC().Format("2006-01-02T15:04:05Z")}
+	}
+	return shown, err
+}
+
+// Found shows whether the public network finds content.
+type Found interface {
+	// Announcements returns the last announcement of a pin by each announcing member.
+	Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error)
+	// Check looks up a CID or name as an outside node would.
+	Check(ctx context.Context, target string) (wire.Check, error)
+}
+
+func (a *handlers) announcements(r *http.Request) (any, error) {
+	c, err := cidParam(r)
+	if err != nil {
+		return nil, err
 	}
 	pin, err := a.Cluster.PinGet(r.Context(), c)
-	return reply(w, pin, err)
+	if err != nil {
+		return nil, err
+	}
+	return a.Found.Announcements(r.Context(), pin.Cid)
+}
+
+func (a *handlers) checkFound(r *http.Request) (any, error) {
+	return a.Found.Check(r.Context(), r.URL.Query().Get("name"))
 }

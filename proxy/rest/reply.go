@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -12,12 +13,17 @@ import (
 // buffer is the number of items that may wait for a slow client.
 const buffer = 1024
 
-// reply sends v, unless there is an error.
-func reply(w http.ResponseWriter, v any, err error) error {
-	if err == nil {
-		fault.WriteJSON(w, http.StatusOK, v)
+// returns makes the handler of a route that returns one JSON value.
+func returns(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
+
+// noContent makes the handler of a route that returns nothing.
+func noContent(do func(*http.Request) error) fault.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if err := do(r); err != nil {
+			return err
+		}
+		return writeEmpty(w)
 	}
-	return err
 }
 
 func writeEmpty(w http.ResponseWriter) error {
@@ -62,7 +68,7 @@ func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
 
 // pump runs produce, calls take with each of its items, and returns its error. last reports that no
 // other item is waiting. produce may close the channel.
-func pump[T any](ctx context.Context, produce func(context.Context, chan<- T) error,
+func pump[T any, C chan T | chan<- T](ctx context.Context, produce func(context.Context, C) error,
 	take func(item T, last bool)) error {
 	out, done := make(chan T, buffer), make(chan error, 1)
 	go func() { done <- request.Run(ctx, func() error { return produce(ctx, out) }) }()
@@ -80,6 +86,14 @@ func pump[T any](ctx context.Context, produce func(context.Context, chan<- T) er
 			return err
 		}
 	}
+}
+
+// deliverAll sends items to out, until ctx ends.
+func deliverAll[T any](ctx context.Context, out chan<- T, items []T) (err error) {
+	for i := 0; i < len(items) && err == nil; i++ {
+		err = deliver.To(ctx, out, items[i])
+	}
+	return err
 }
 
 // split returns the parts of a joined error.

@@ -1,8 +1,8 @@
 package rest
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -23,7 +23,7 @@ import (
 	"github.com/underlay/underlay/proxy/upload"
 )
 
-// Options configure the REST API. All fields are required, except those that say otherwise.
+// Options configure the REST API. All fields are required unless noted.
 type Options struct {
 	Cluster  Cluster
 	Events   Events
@@ -37,15 +37,15 @@ type Options struct {
 	Audit    Audit
 	Buckets  *buckets.Store // nil only where its routes are not used
 	Peers    member.Peers
-	// Consensus returns this peer's part in the consensus.
+	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers.
 	Verify func(ctx context.Context, repair bool, report func(wire.BlockCheck)) error
 	// Ready returns the reason why this peer is not ready. Nil: it always is.
 	Ready func() error
-	// Caution returns the reason why no disk may be replaced now, or an empty string. It is asked all
-	// the time. Nil: there never is one.
+	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks
+	// call it often. Nil: there never is one.
 	Caution func(context.Context) string
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site is selected.
@@ -89,14 +89,11 @@ type handlers struct{ Options }
 
 type route struct {
 	method, pattern string
-	handle          handler
+	handle          fault.Handler
 }
 
-// handler handles a request. If it returns an error, it has not written a response.
-type handler func(w http.ResponseWriter, r *http.Request) error
-
 // answer converts a handler. It logs each error and sends it with its status.
-func (a *handlers) answer(handle handler) http.Handler {
+func (a *handlers) answer(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
 			fault.WriteREST(w, fault.Log(a.Logger, "REST request failed", r, err), err)
@@ -117,89 +114,82 @@ func Routes() (routes []string) {
 func (a *handlers) routes() []route {
 	const byPath = "/pins/{keyType:ipfs|ipns|ipld}/{path:.*}"
 	return []route{
-		{"GET", "/id", a.id},
-		{"GET", "/version", a.version},
+		{"GET", "/id", returns(a.id)},
+		{"GET", "/version", returns(a.version)},
 		{"GET", "/peers", a.peers},
-		{"POST", "/peers", a.peerAdd},
-		{"DELETE", "/peers/{peer}", a.peerRemove},
+		{"POST", "/peers", returns(a.peerAdd)},
+		{"DELETE", "/peers/{peer}", noContent(a.peerRemove)},
 		{"POST", "/add", a.add},
 		{"GET", "/allocations", a.allocations},
-		{"GET", "/allocations/{hash}", a.allocation},
+		{"GET", "/allocations/{hash}", returns(a.allocation)},
 		{"GET", "/pins", a.statusAll},
 		{"POST", "/pins", a.bulk},
-		{"POST", "/pins/{hash}/recover", a.recoverOne},
+		{"POST", "/pins/{hash}/recover", returns(a.recoverOne)},
 		{"POST", "/pins/recover", a.recoverAll},
 		{"POST", "/pins/rebalance", a.rebalance},
-		{"GET", "/pins/{hash}", a.status},
-		{"GET", "/pins/{hash}/claims", a.claims},
-		{"GET", "/pins/{hash}/announcements", a.announcements},
-		{"GET", "/check", a.checkFound},
-		{"POST", "/pins/{hash}", a.pin},
-		{"POST", byPath, a.pinPath},
-		{"DELETE", "/pins/{hash}", a.unpin},
-		{"DELETE", byPath, a.unpinPath},
-		{"GET", "/moves", a.moves},
-		{"POST", "/moves", a.startMove},
-		{"GET", "/moves/{id}", a.move},
-		{"DELETE", "/moves/{id}", a.stopMove},
+		{"GET", "/pins/{hash}", returns(a.status)},
+		{"GET", "/pins/{hash}/claims", returns(a.claims)},
+		{"GET", "/pins/{hash}/announcements", returns(a.announcements)},
+		{"GET", "/check", returns(a.checkFound)},
+		{"POST", "/pins/{hash}", returns(a.pin)},
+		{"POST", byPath, returns(a.pinPath)},
+		{"DELETE", "/pins/{hash}", returns(a.unpin)},
+		{"DELETE", byPath, returns(a.unpinPath)},
+		{"GET", "/moves", returns(a.moves)},
+		{"POST", "/moves", returns(a.startMove)},
+		{"GET", "/moves/{id}", returns(a.move)},
+		{"DELETE", "/moves/{id}", returns(a.stopMove)},
 		{"GET", "/moves/{id}/problems", a.moveProblems},
 		{"GET", "/backup", a.backup},
-		{"POST", "/restore", a.restore},
-		{"POST", "/ipfs/gc", a.repoGC},
+		{"POST", "/restore", returns(a.restore)},
+		{"POST", "/ipfs/gc", returns(a.repoGC)},
 		{"POST", member.VerifyPath, a.addressed(a.verify)},
 		{"GET", "/events", a.events},
-		{"GET", "/overview", a.overview},
+		{"GET", "/overview", returns(a.overview)},
 		{"GET", "/health", a.health},
-		{"GET", "/health/alerts", a.alerts},
-		{"GET", "/health/bandwidth", a.bandwidth},
-		{"GET", "/health/graph", a.graph},
-		{"GET", member.ConsensusPath, a.addressed(a.consensus)},
-		{"GET", "/monitor/metrics", a.metricNames},
-		{"GET", "/monitor/metrics/{name}", a.metrics},
-		{"GET", "/buckets", a.buckets},
+		{"GET", "/health/alerts", returns(a.alerts)},
+		{"GET", "/health/bandwidth", returns(a.bandwidth)},
+		{"GET", "/health/graph", returns(a.graph)},
+		{"GET", member.ConsensusPath, a.addressed(returns(a.consensus))},
+		{"GET", "/monitor/metrics", returns(a.metricNames)},
+		{"GET", "/monitor/metrics/{name}", returns(a.metrics)},
+		{"GET", "/buckets", returns(a.buckets)},
 		{"GET", "/buckets/{name}", a.onBucket(countBucket)},
 		{"POST", "/buckets/{name}/snapshot", a.onBucket(snapshotBucket)},
 		{"POST", "/buckets/{name}/give", a.onBucket(giveBucket)},
-		{"GET", "/deny", a.denied},
-		{"POST", "/deny", a.deny},
-		{"DELETE", "/deny", a.allow},
+		{"GET", "/deny", returns(a.denied)},
+		{"POST", "/deny", fault.JSON(http.StatusCreated, a.deny)},
+		{"DELETE", "/deny", noContent(a.allow)},
 		{"GET", "/audit", a.audit},
-		{"GET", "/names", a.names},
-		{"GET", "/names/{name}", a.name},
-		{"GET", "/names/{name}/history", a.nameHistory},
-		{"GET", "/names/{name}/domains", a.nameDomains},
-		{"GET", "/history/names", a.nameHistory},
-		{"POST", "/names/{name}", a.changeName},
-		{"DELETE", "/names/{name}", a.removeName},
-		{"POST", "/secret", a.rotateSecret},
+		{"GET", "/names", returns(a.names)},
+		{"GET", "/names/{name}", returns(a.name)},
+		{"GET", "/names/{name}/history", returns(a.nameHistory)},
+		{"GET", "/names/{name}/domains", returns(a.nameDomains)},
+		{"GET", "/history/names", returns(a.nameHistory)},
+		{"POST", "/names/{name}", returns(a.changeName)},
+		{"DELETE", "/names/{name}", noContent(a.removeName)},
+		{"POST", "/secret", returns(a.rotateSecret)},
 	}
 }
 
 // unrouted handles requests without a route: 405 if the path has other methods, else 404. The
 // router itself recognises a wrong method only on some paths.
-func unrouted(router *mux.Router) handler {
+func unrouted(router *mux.Router) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		allowed := methods(router, r)
+		var allowed []string
+		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
+			probe := *r
+			probe.Method = method
+			var match mux.RouteMatch
+			if router.Match(&probe, &match) && match.Route != nil && match.MatchErr == nil {
+				allowed = append(allowed, method)
+			}
+		}
 		if len(allowed) == 0 {
-			return fault.With(http.StatusNotFound, errors.New("not found"))
+			return fault.Errorf(http.StatusNotFound, "not found")
 		}
-		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		return fault.With(http.StatusMethodNotAllowed, errors.New("method "+r.Method+" not allowed"))
+		return fault.NotAllowed(w, r, allowed)
 	}
-}
-
-// methods returns the methods of the request's path.
-func methods(router *mux.Router, r *http.Request) []string {
-	var allowed []string
-	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodDelete} {
-		probe := *r
-		probe.Method = method
-		var match mux.RouteMatch
-		if router.Match(&probe, &match) && match.Route != nil && match.MatchErr == nil {
-			allowed = append(allowed, method)
-		}
-	}
-	return allowed
 }
 
 // check refuses pages of other sites, ambiguous URLs and unknown parameters. CORS would only hide
@@ -209,10 +199,7 @@ func (a *handlers) check(next http.Handler) http.Handler {
 		if err := origin.Check(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}
-		if err := fault.CheckURL(r); err != nil {
-			return err
-		}
-		if err := fault.CheckNames(r, parameters()); err != nil {
+		if err := cmp.Or(fault.CheckURL(r), fault.CheckNames(r, parameters())); err != nil {
 			return err
 		}
 		next.ServeHTTP(w, r)

@@ -152,32 +152,6 @@ func TestRESTAbsentPins(t *testing.T) {
 	}
 }
 
-func TestRESTRefusedPinsAreTheClientsFault(t *testing.T) {
-	data, shard := api.PinCid(mustCid(cid1)), api.PinCid(mustCid(cid2))
-	shard.Type = api.ShardType
-	cases := []struct {
-		name, method, path string
-		want               int
-	}{
-		{"recursive to direct", "POST", "/pins/" + cid1 + "?mode=direct", 400},
-		{"recursive to direct by path", "POST", "/pins/ipfs/" + cid1 + "?mode=direct", 400},
-		{"pin a shard", "POST", "/pins/" + cid2, 400},
-		{"update from a shard", "POST", "/pins/" + cid1 + "?pin-update=" + cid2, 400},
-		{"unpin a shard", "DELETE", "/pins/" + cid2, 400},
-		{"unexplained refusal", "POST", "/pins/" + cid1, 500},
-	}
-	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) {
-			f := newFake()
-			f.pins[cid1], f.pins[cid2] = data, shard
-			f.fail = errors.New("refused")
-			if got := ask(t, c.method, serve(t, f, nil).URL+c.path, ""); got.StatusCode != c.want {
-				t.Errorf("status %d, want %d: %s", got.StatusCode, c.want, got.body)
-			}
-		})
-	}
-}
-
 func TestRESTHealthFollowsReady(t *testing.T) {
 	var why error
 	s := serve(t, newFake(), func(o *Options) { o.Ready = func() error { return why } })

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/underlay/underlay/consensus/space"
@@ -15,33 +14,31 @@ import (
 
 var (
 	errValuesExist = errors.New("the cluster already has keys, settings, files, requests or a " +
-		"denylist; " +
-		"use force=true to replace them all, or pins-only=true to keep them")
+		"denylist; use force=true to replace them all, or pins-only=true to keep them")
 	errOtherSecret = errors.New("the backup was made with another cluster secret, so its keys and " +
 		"settings cannot be read; start the cluster with that secret, or use pins-only=true")
 )
 
-// values replaces the shared values by those of the backup, and rewinds the file. Accounts and
-// credentials are added, see access.Restores.
-func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte,
-	force bool) error {
-	if ours, err := j.pinset.Accept(ctx, seal); err != nil {
+// values replaces the shared values by those of the backup. Accounts and credentials are only
+// added; see access.Restores.
+func (j *restoreJob) values(ctx context.Context) error {
+	if ours, err := j.pinset.Accept(ctx, j.summary.Seal); err != nil {
 		return err
 	} else if !ours {
 		return fault.With(http.StatusConflict, errOtherSecret)
 	}
 	kept := make(map[string]bool)
-	if err := j.readAgain(file, func(v backup.Value) error {
+	if err := j.read(backup.Visitor{Value: func(v backup.Value) error {
 		kept[v.Key] = true
 		return nil
-	}); err != nil {
+	}}); err != nil {
 		return err
 	}
 	var gone, credentials []string
 	err := j.pinset.EachValue(ctx, func(key string, _ []byte) error {
 		of := space.Of(key)
 		switch {
-		case !force && !of.Usual:
+		case !j.force && !of.Usual:
 			return fault.With(http.StatusConflict, errValuesExist)
 		case of.Name == space.Access:
 			credentials = append(credentials, key)
@@ -53,7 +50,7 @@ func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte
 	if err != nil {
 		return err
 	}
-	restores := access.Restores(credentials, force)
+	restores := access.Restores(credentials, j.force)
 	batch, size := make(map[string][]byte), 0
 	commit := func() error {
 		n := min(len(gone), restoreBatch)
@@ -64,7 +61,7 @@ func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte
 		gone, batch, size = gone[n:], make(map[string][]byte), 0
 		return nil
 	}
-	err = j.readAgain(file, func(v backup.Value) error {
+	err = j.read(backup.Visitor{Value: func(v backup.Value) error {
 		if !restores(v.Key) {
 			return nil
 		}
@@ -73,7 +70,7 @@ func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte
 			return nil
 		}
 		return commit()
-	})
+	}})
 	for err == nil && len(batch)+len(gone) > 0 {
 		err = commit()
 	}
@@ -81,13 +78,4 @@ func (j *restoreJob) values(ctx context.Context, file io.ReadSeeker, seal []byte
 		return fmt.Errorf("restore the shared values: %w", err)
 	}
 	return nil
-}
-
-// readAgain calls f for the values of the file, and rewinds it.
-func (j *restoreJob) readAgain(file io.ReadSeeker, f func(backup.Value) error) error {
-	_, err := backup.Read(file, backup.Visitor{Value: f})
-	if _, seekErr := file.Seek(0, io.SeekStart); err == nil {
-		err = seekErr
-	}
-	return err
 }

@@ -59,10 +59,7 @@ func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q
 	if span.Next != "" {
 		w.Header().Set(nextHeader, span.Next)
 	}
-	return writeStream(a, w, r, func(ctx context.Context, out chan<- T) (err error) {
-		for i := 0; i < len(page) && err == nil; i++ {
-			err = deliver.To(ctx, out, page[i])
-		}
-		return err
+	return writeStream(a, w, r, func(ctx context.Context, out chan<- T) error {
+		return deliverAll(ctx, out, page)
 	}, show)
 }

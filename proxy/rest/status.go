@@ -95,26 +95,25 @@ func (a *handlers) statusOne(ctx context.Context, c api.Cid, local bool) (pinsta
 	return a.Cluster.Status(ctx, c)
 }
 
-func (a *handlers) status(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) status(r *http.Request) (any, error) {
 	c, local, err := cidAndLocal(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	info, err := a.statusOne(r.Context(), c, local)
-	return reply(w, statusLine{newStatusLines(), info}, err)
+	return statusLine{newStatusLines(), info}, err
 }
 
-func (a *handlers) recoverOne(w http.ResponseWriter, r *http.Request) error {
+func (a *handlers) recoverOne(r *http.Request) (any, error) {
 	c, local, err := cidAndLocal(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if local {
 		info, err := a.Cluster.RecoverLocal(r.Context(), c)
-		return reply(w, info.ToGlobal(), err)
+		return info.ToGlobal(), err
 	}
-	info, err := a.Cluster.Recover(r.Context(), c)
-	return reply(w, info, err)
+	return a.Cluster.Recover(r.Context(), c)
 }
 
 func cidAndLocal(r *http.Request) (api.Cid, bool, error) {

@@ -1,17 +1,24 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"mime/multipart"
+	"net/url"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/adder"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/adding"
+	"github.com/underlay/underlay/internal/deliver"
 )
 
 var errNoFile = badRequest("the upload has no file")
@@ -19,27 +26,94 @@ var errNoFile = badRequest("the upload has no file")
 // uploaded stores the blocks of an upload and pins its roots. The adder of IPFS Cluster uses it.
 type uploaded struct {
 	adder.BaseDAGService
-	cluster Cluster
-	params  api.AddParams
-	holders []peer.ID
+	cluster   Cluster
+	params    api.AddParams
+	holders   []peer.ID
+	nameRoots bool // unnamed pins get the names of their files and folders
+
 	blocks  *ipld.Batch
 	release func()
 	roots   []api.Cid
 	names   map[api.Cid]string // of the roots
-
-	incomplete map[api.Cid]bool // roots of CAR files that lack blocks
 }
 
 var _ adder.ClusterDAGService = (*uploaded)(nil)
 
-func (a *handlers) newUpload(ctx context.Context, p api.AddParams, holders []peer.ID) *uploaded {
-	fetching := holders
-	if p.NoPin {
+// newUpload parses the options of an upload and chooses its holders.
+func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploaded, error) {
+	params, err := addParams(options, cluster.Now())
+	if err != nil {
+		return nil, err
+	}
+	holders, err := cluster.Place(ctx, params.PinOptions)
+	params.Mode = api.PinModeRecursive
+	return &uploaded{cluster: cluster, params: params, holders: holders,
+		names: make(map[api.Cid]string)}, err
+}
+
+// store stores the upload, pins its roots, and waits until enough peers hold them. It sends a
+// description of each file and folder.
+func (u *uploaded) store(ctx context.Context, form *multipart.Reader, out chan<- wire.Added) error {
+	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
+	if err != nil {
+		return badRequest("read the upload: %w", err)
+	}
+	defer dir.Close()
+	fetching := u.holders
+	if u.params.NoPin {
 		fetching = nil
 	}
-	ctx, to, release := a.Cluster.Uploads(ctx, fetching)
-	return &uploaded{cluster: a.Cluster, params: p, holders: holders, blocks: ipld.NewBatch(ctx, to),
-		release: release}
+	storing, to, release := u.cluster.Uploads(ctx, fetching)
+	defer release()
+	u.blocks, u.release = ipld.NewBatch(storing, to), release
+	if u.params.Format == "car" {
+		return u.storeCARs(ctx, dir, out)
+	}
+	return u.storeFiles(ctx, dir, out)
+}
+
+// storeFiles stores files and folders as UnixFS, and pins them.
+func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
+	out chan<- wire.Added) error {
+	var last api.Cid // the adder returns only the last of several roots
+	var top []api.AddedOutput
+	err := pump(ctx, func(ctx context.Context, made chan api.AddedOutput) (err error) {
+		last, err = adder.New(u, u.params, made).FromFiles(ctx, dir)
+		return err
+	}, func(o api.AddedOutput, _ bool) {
+		if o.Cid.Defined() && !strings.Contains(o.Name, "/") {
+			top = append(top, o)
+		}
+		_ = deliver.To(ctx, out, wire.Added{AddedOutput: o}) // the adder reports a cancelled context
+	})
+	if err == nil {
+		err = u.flush()
+	}
+	if err != nil {
+		return err
+	}
+	u.setRoots(top, last)
+	return u.pin(ctx)
+}
+
+// setRoots sets the distinct roots and their names, from the top-level entries of the upload. A
+// wrapping folder is the only root, and is named after its content.
+func (u *uploaded) setRoots(top []api.AddedOutput, last api.Cid) {
+	var names []string
+	for _, o := range top {
+		if _, seen := u.names[o.Cid]; !seen && !u.params.Wrap && o.Cid != last {
+			u.roots = append(u.roots, o.Cid)
+		}
+		if u.names[o.Cid] = cmp.Or(o.Name, u.names[o.Cid]); o.Name != "" {
+			names = append(names, o.Name)
+		}
+	}
+	u.roots = append(u.roots, last)
+	if u.params.Wrap && len(names) > 0 {
+		if u.names[last] = names[0]; len(names) > 1 {
+			u.names[last] += fmt.Sprintf(" and %d more", len(names)-1)
+		}
+	}
 }
 
 // Add implements ipld.DAGService. The adder may change a directory while the batch stores it.
@@ -73,8 +147,8 @@ func (n fixedNode) Cid() cid.Cid { return n.cid }
 // Allocations implements adder.ClusterDAGService.
 func (u *uploaded) Allocations() []peer.ID { return u.holders }
 
-// Finalize implements adder.ClusterDAGService. The adder calls it with the last root only, so
-// finish pins the roots instead.
+// Finalize implements adder.ClusterDAGService. The adder calls it with the last root only, so it
+// pins nothing.
 func (u *uploaded) Finalize(_ context.Context, root api.Cid) (api.Cid, error) {
 	if !root.Defined() {
 		return root, errNoFile
@@ -85,27 +159,26 @@ func (u *uploaded) Finalize(_ context.Context, root api.Cid) (api.Cid, error) {
 // Close lets garbage collections remove unpinned blocks. It may be called twice.
 func (u *uploaded) Close() error { u.release(); return nil }
 
-// finish pins the roots and waits until enough peers hold them.
-func (u *uploaded) finish(ctx context.Context) error {
+// flush waits until all blocks are stored.
+func (u *uploaded) flush() error {
 	if err := u.blocks.Commit(); err != nil {
 		return fmt.Errorf("store the upload: %w", err)
 	}
-	u.incomplete = make(map[api.Cid]bool)
-	if u.params.Format == "car" {
-		for _, c := range u.roots {
-			whole, err := u.cluster.Whole(ctx, c)
-			if err != nil {
-				return fmt.Errorf("look for the blocks below %s: %w", c, err)
-			}
-			u.incomplete[c] = !whole
-		}
-	}
+	return nil
+}
+
+// pin pins the roots and waits until enough peers hold them.
+func (u *uploaded) pin(ctx context.Context) error {
 	if u.params.NoPin {
 		return nil
 	}
 	var awaits []func(context.Context) error
 	for _, c := range u.roots {
-		await, err := u.cluster.PinUploaded(u.called(ctx, c), c, u.params.PinOptions, u.holders)
+		ctx := ctx
+		if u.nameRoots {
+			ctx = adding.Call(ctx, u.names[c])
+		}
+		await, err := u.cluster.PinUploaded(ctx, c, u.params.PinOptions, u.holders)
 		if err != nil {
 			return fmt.Errorf("pin added root %s: %w", c, err)
 		}
@@ -118,12 +191,4 @@ func (u *uploaded) finish(ctx context.Context) error {
 		errs = append(errs, await(ctx))
 	}
 	return errors.Join(errs...)
-}
-
-// called adds the name of a root to the context of its pin, if withNames asks for that.
-func (u *uploaded) called(ctx context.Context, root api.Cid) context.Context {
-	if ctx.Value(namesKey{}) == nil {
-		return ctx
-	}
-	return adding.Call(ctx, u.names[root])
 }

@@ -1,0 +1,38 @@
+package pins
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// The APIs take the status of a refusal from its error.
+func TestRefusedPinsAreTheClientsFault(t *testing.T) {
+	r, ctx := start(t), t.Context()
+	some := pinsOn(t, 2, stranger(t))
+	data, shard := some[0], some[1]
+	shard.Type, shard.MaxDepth = api.ShardType, 1
+	if _, err := r.o.Consensus.Commit(ctx, consensus.PinOp(data), consensus.PinOp(shard)); err != nil {
+		t.Fatal(err)
+	}
+	pin := func(c api.Cid, o api.PinOptions) error {
+		o.ReplicationFactorMin, o.ReplicationFactorMax = -1, -1
+		_, err := r.Pin(ctx, c, o)
+		return err
+	}
+	_, unpin := r.Unpin(ctx, shard.Cid)
+	for name, err := range map[string]error{
+		"recursive to direct": pin(data.Cid, api.PinOptions{Mode: api.PinModeDirect}),
+		"pin a shard":         pin(shard.Cid, api.PinOptions{}),
+		"update from a shard": pin(data.Cid, api.PinOptions{PinUpdate: shard.Cid}),
+		"unpin a shard":       unpin,
+	} {
+		if status := fault.Status(err); status != http.StatusBadRequest {
+			t.Errorf("%s: status %d of %v, want 400", name, status, err)
+		}
+	}
+}
