@@ -1,6 +1,8 @@
+// Package consistency lets a request choose between linearizable and stale reads of the pinset.
 package consistency
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -20,8 +22,7 @@ const (
 func With(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
-		level := Of(r)
-		switch level {
+		switch level := cmp.Or(query.Get(parameter), r.Header.Get(header)); level {
 		case "", "linearizable":
 		case "stale":
 			r = r.WithContext(consensus.WithStale(r.Context()))
@@ -32,19 +33,9 @@ func With(next http.Handler) http.Handler {
 		}
 		if query.Has(parameter) {
 			query.Del(parameter)
-			url := *r.URL
-			url.RawQuery = query.Encode()
 			r = r.Clone(r.Context())
-			r.URL = &url
+			r.URL.RawQuery = query.Encode()
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-// Of returns the consistency that a request asks for, which may be invalid.
-func Of(r *http.Request) string {
-	if level := r.URL.Query().Get(parameter); level != "" {
-		return level
-	}
-	return r.Header.Get(header)
 }

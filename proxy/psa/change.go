@@ -63,10 +63,10 @@ func (s *Service) remove(ctx context.Context, id requestID) error {
 	return nil
 }
 
-var errNoRequest = fault.With(http.StatusNotFound, errors.New("there is no such request"))
+var errNoRequest = fault.Errorf(http.StatusNotFound, "there is no such request")
 
-// findOwn is find for a request that the owner of ctx may see and change. Others do not exist for
-// it.
+// findOwn is find for a request that the owner of ctx may see and change. Other requests count
+// as missing.
 func (s *Service) findOwn(ctx context.Context, id requestID) (record, error) {
 	r, err := s.find(ctx, id)
 	if err == nil && !r.isOf(consensus.OwnerOf(ctx)) {
@@ -119,7 +119,7 @@ func (s *Service) owned(ctx context.Context, r record) (record, error) {
 // the account's other pins.
 func (s *Service) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
 	err error) {
-	const atOnce = 32 // so many of the largest requests fit into a log entry
+	const atOnce = 32 // a log entry fits this many requests of the largest size
 	err = s.eachRecord(ctx, query{}, func(page []record) error {
 		return each(func(some []record) error {
 			n, err := s.handOver(ctx, some, from, to.Name)
@@ -180,8 +180,8 @@ func (d *draft) store(r request, revision uint64) error {
 		return err
 	}
 	if len(data) > consensus.MaxValueBytes {
-		return fault.With(http.StatusRequestEntityTooLarge, fmt.Errorf("the request has %d bytes; the "+
-			"limit is %d", len(data), consensus.MaxValueBytes))
+		return fault.Errorf(http.StatusRequestEntityTooLarge,
+			"the request has %d bytes; the limit is %d", len(data), consensus.MaxValueBytes)
 	}
 	d.ops = append(d.ops, consensus.SetValueOp(r.key(), data).IfRevision(revision))
 	return nil

@@ -13,7 +13,7 @@ import (
 )
 
 // earlierCounts is a value of earlier builds, whose requests had no claims. It has the revision of
-// the pin, if the service made that. The next change of these requests deletes it.
+// the pin, if the service created the pin. The next change of these requests deletes it.
 type earlierCounts struct{ made, revision uint64 }
 
 func earlierKey(c api.Cid) string { return space.PSA + "/c/" + c.String() }

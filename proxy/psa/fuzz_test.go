@@ -75,7 +75,7 @@ func checkQuery(t *testing.T, s string) {
 }
 
 func checkBody(t *testing.T, body string) {
-	pin, err := readPin(httptest.NewRecorder(), httptest.NewRequest("POST", "/pins",
+	pin, err := readPin(httptest.NewRequest("POST", "/pins",
 		strings.NewReader(body)))
 	if err != nil {
 		return

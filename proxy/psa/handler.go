@@ -1,6 +1,7 @@
 package psa
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,16 +17,16 @@ import (
 
 type route struct {
 	pattern string
-	serve   func(w http.ResponseWriter, r *http.Request) error
+	serve   fault.Handler
 }
 
 func (s *Service) routes() []route {
 	return []route{
-		{"GET /pins", s.getPins},
-		{"POST /pins", s.postPin},
-		{"GET /pins/{requestid}", s.getPin},
-		{"POST /pins/{requestid}", s.postReplacement},
-		{"DELETE /pins/{requestid}", s.deletePin},
+		{"GET /pins", fault.JSON(http.StatusOK, s.getPins)},
+		{"POST /pins", fault.JSON(http.StatusAccepted, s.postPin)},
+		{"GET /pins/{requestid}", fault.JSON(http.StatusOK, s.getPin)},
+		{"POST /pins/{requestid}", fault.JSON(http.StatusAccepted, s.postReplacement)},
+		{"DELETE /pins/{requestid}", fault.JSON(http.StatusAccepted, s.deletePin)},
 	}
 }
 
@@ -38,157 +39,134 @@ func Routes() (routes []string) {
 	return routes
 }
 
-// Handler serves the API, without the prefix /psa. Credentials and timeouts are the task of the
-// server.
+// Handler serves the API, without the prefix /psa. It refuses writes by pages of other sites. The
+// server checks credentials and sets timeouts.
 func (s *Service) Handler() http.Handler {
 	mux := http.NewServeMux()
-	for _, r := range append(s.routes(),
-		route{"/pins", s.refuseMethod("GET, POST")},
-		route{"/pins/{requestid}", s.refuseMethod("GET, POST, DELETE")},
-		route{"/", s.refuseRoute},
+	for _, route := range append(s.routes(),
+		route{"/pins", refuseMethod("GET", "POST")},
+		route{"/pins/{requestid}", refuseMethod("GET", "POST", "DELETE")},
+		route{"/", refuseRoute},
 	) {
-		mux.HandleFunc(r.pattern, func(w http.ResponseWriter, req *http.Request) {
-			err := fault.CheckURL(req, "cid", "status")
-			if err == nil {
-				err = fault.CheckNames(req, parameters())
-			}
-			if err == nil {
-				err = r.serve(w, req)
-			}
+		mux.Handle(route.pattern, s.answer(func(w http.ResponseWriter, r *http.Request) error {
+			err := cmp.Or(fault.CheckURL(r, "cid", "status"), fault.CheckNames(r, parameters()))
 			if err != nil {
-				s.fail(w, req, err)
+				return err
 			}
-		})
+			return route.serve(w, r)
+		}))
 	}
 	return origin.WithCORS(s.headers, cors.Options{AllowedHeaders: []string{"Authorization"}},
-		s.refuseOtherSites(mux))
+		s.answer(func(w http.ResponseWriter, r *http.Request) error {
+			if err := origin.Check(r); err != nil {
+				return fault.With(http.StatusForbidden, err)
+			}
+			mux.ServeHTTP(w, r)
+			return nil
+		}))
 }
 
-// fail logs an error and sends its status and text.
-func (s *Service) fail(w http.ResponseWriter, r *http.Request, err error) {
-	status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
-	if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
-		status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // by the specification
-	}
-	fault.WritePinning(w, status, reason, err.Error())
-}
-
-func (s *Service) refuseRoute(http.ResponseWriter, *http.Request) error {
-	return fault.With(http.StatusNotFound, errors.New("not found; requests are at /pins"))
-}
-
-func (s *Service) refuseMethod(allowed string) func(http.ResponseWriter, *http.Request) error {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		w.Header().Set("Allow", allowed)
-		return fault.With(http.StatusMethodNotAllowed, errors.New("method "+r.Method+" not allowed"))
-	}
-}
-
-// refuseOtherSites refuses writes of pages from other sites.
-func (s *Service) refuseOtherSites(next http.Handler) http.Handler {
+// answer converts a handler. It logs each error and sends it with its status.
+func (s *Service) answer(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := origin.Check(r); err != nil {
-			s.fail(w, r, fault.With(http.StatusForbidden, err))
-			return
+		if err := handle(w, r); err != nil {
+			status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
+			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
+				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // by the specification
+			}
+			fault.WritePinning(w, status, reason, err.Error())
 		}
-		next.ServeHTTP(w, r)
 	})
 }
 
-func (s *Service) getPins(w http.ResponseWriter, r *http.Request) error {
+func refuseRoute(http.ResponseWriter, *http.Request) error {
+	return fault.Errorf(http.StatusNotFound, "not found; requests are at /pins")
+}
+
+func refuseMethod(allowed ...string) fault.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		return fault.NotAllowed(w, r, allowed)
+	}
+}
+
+func (s *Service) getPins(r *http.Request) (any, error) {
 	q, err := parseQuery(r.URL.Query())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	results, err := s.list(r.Context(), q)
-	if err != nil {
-		return err
-	}
-	fault.WriteJSON(w, http.StatusOK, results)
-	return nil
+	return s.list(r.Context(), q)
 }
 
-func (s *Service) postPin(w http.ResponseWriter, r *http.Request) error {
-	pin, err := readPin(w, r)
-	if err != nil {
-		return err
-	}
-	made, err := s.create(r.Context(), pin)
-	if err != nil {
-		return err
-	}
-	return s.accept(r.Context(), w, made)
-}
+func (s *Service) postPin(r *http.Request) (any, error) { return s.accept(r, s.create) }
 
-func (s *Service) postReplacement(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) postReplacement(r *http.Request) (any, error) {
 	id, err := pathID(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	pin, err := readPin(w, r)
-	if err != nil {
-		return err
-	}
-	made, err := s.replace(r.Context(), id, pin)
-	if err != nil {
-		return err
-	}
-	return s.accept(r.Context(), w, made)
+	return s.accept(r, func(ctx context.Context, pin Pin) (request, error) {
+		return s.replace(ctx, id, pin)
+	})
 }
 
-// accept responds with a new request. Its status is queued, without a query to other peers.
-func (s *Service) accept(ctx context.Context, w http.ResponseWriter, made request) error {
-	_, pins, err := s.pinsetNow(consensus.WithStale(ctx))
+// accept commits a request for the pin in the body. It reports the status queued, without a query
+// to other peers.
+func (s *Service) accept(r *http.Request,
+	commit func(context.Context, Pin) (request, error)) (any, error) {
+	pin, err := readPin(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	shown, err := s.show(ctx, pins, []request{made}, []outcome{{status: statusQueued}})
+	made, err := commit(r.Context(), pin)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	fault.WriteJSON(w, http.StatusAccepted, shown[0])
-	return nil
+	_, pins, err := s.pinsetNow(consensus.WithStale(r.Context()))
+	if err != nil {
+		return nil, err
+	}
+	return s.showOne(r.Context(), pins, record{request: made}, outcome{status: statusQueued})
 }
 
-func (s *Service) getPin(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) getPin(r *http.Request) (any, error) {
 	id, err := pathID(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ctx, pins, err := s.pinsetNow(r.Context())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	found, err := s.findOwn(ctx, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	tracker := s.newTracker(pins)
 	if err := tracker.load(ctx, found.pin.Cid); err != nil {
-		return err
+		return nil, err
 	}
 	outcomes, err := tracker.outcomes(ctx, []record{found})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	shown, err := s.show(ctx, pins, []request{found.request}, outcomes)
-	if err != nil {
-		return err
-	}
-	fault.WriteJSON(w, http.StatusOK, shown[0])
-	return nil
+	return s.showOne(ctx, pins, found, outcomes[0])
 }
 
-func (s *Service) deletePin(w http.ResponseWriter, r *http.Request) error {
+func (s *Service) showOne(ctx context.Context, pins consensus.Pins, r record,
+	o outcome) (any, error) {
+	shown, err := s.show(ctx, pins, []record{r}, []outcome{o})
+	if err != nil {
+		return nil, err
+	}
+	return shown[0], nil
+}
+
+func (s *Service) deletePin(r *http.Request) (any, error) {
 	id, err := pathID(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := s.remove(r.Context(), id); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusAccepted)
-	return nil
+	return nil, s.remove(r.Context(), id)
 }
 
 // pathID returns the identifier in the path.
@@ -200,8 +178,7 @@ func pathID(r *http.Request) (requestID, error) {
 	return id, nil
 }
 
-// badField returns an error of the client in a field or parameter.
+// badField returns the error for an invalid field or parameter.
 func badField(name, format string, args ...any) error {
-	return fault.With(http.StatusBadRequest,
-		fmt.Errorf("%s: %w", name, fmt.Errorf(format, args...)))
+	return fault.Errorf(http.StatusBadRequest, "%s: %w", name, fmt.Errorf(format, args...))
 }

@@ -44,14 +44,12 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 	if err != nil {
 		return PinResults{}, err
 	}
-	requests := make([]request, len(newest))
 	for i, r := range newest {
-		if r, err = r.whole(); err != nil {
+		if newest[i], err = r.whole(); err != nil {
 			return PinResults{}, err
 		}
-		requests[i] = r.request
 	}
-	shown, err := s.show(ctx, pins, requests, outcomes)
+	shown, err := s.show(ctx, pins, newest, outcomes)
 	return PinResults{Count: count, Results: shown}, err
 }
 
@@ -60,7 +58,7 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	var found []record
 	who := consensus.OwnerOf(ctx)
 	for _, r := range page {
-		if who.Confined { // the account is in the rest
+		if who.Confined { // the account is in the undecoded part
 			whole, err := t.owned(ctx, r)
 			if err != nil {
 				return nil, err
@@ -94,7 +92,7 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 }
 
 // cut limits a list. Clients find the next page by the time of the last request, and times in
-// JavaScript have milliseconds. So, if possible, a page does not end within a millisecond.
+// JavaScript have milliseconds. A page therefore ends between two milliseconds if it can.
 func cut(newest []record, limit int) []record {
 	if len(newest) <= limit {
 		return newest
@@ -104,10 +102,7 @@ func cut(newest []record, limit int) []record {
 	for end > 0 && milli(newest[end-1]) == milli(newest[limit]) {
 		end--
 	}
-	if end == 0 {
-		end = limit
-	}
-	return newest[:end]
+	return newest[:cmp.Or(end, limit)]
 }
 
 // eachRecord calls f with pages of the records that may match, newest first.

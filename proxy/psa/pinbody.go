@@ -24,8 +24,8 @@ import (
 const maxBody = 48 << 10
 
 // readPin parses the body of a request. Errors name the field.
-func readPin(w http.ResponseWriter, r *http.Request) (Pin, error) {
-	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+func readPin(r *http.Request) (Pin, error) {
+	raw, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
 	if err != nil {
 		return Pin{}, fmt.Errorf("read body: %w", err) // too large, or the client has disconnected
 	}
@@ -77,7 +77,7 @@ func bodyFault(err error) error {
 }
 
 // parseOrigins parses the addresses of the content. Clients may send more than the specification
-// allows, and duplicates. It returns the first valid number of distinct addresses.
+// allows, and duplicates. It returns the first maxOrigins distinct addresses.
 func parseOrigins(texts []string) ([]api.Multiaddr, error) {
 	var origins []api.Multiaddr
 	for i, s := range texts {
@@ -89,23 +89,12 @@ func parseOrigins(texts []string) ([]api.Multiaddr, error) {
 		if _, err := peer.AddrInfoFromP2pAddr(addr); err != nil {
 			return nil, badField(at, "%q does not end with /p2p/ and a peer ID: %w", s, err)
 		}
-		origins = mergeOrigins(origins, []api.Multiaddr{api.NewMultiaddrWithValue(addr)})
-	}
-	return origins, nil
-}
-
-// mergeOrigins appends new addresses, up to the limit.
-func mergeOrigins(have, more []api.Multiaddr) []api.Multiaddr {
-	merged := slices.Clone(have)
-	for _, m := range more {
-		known := slices.ContainsFunc(merged, func(o api.Multiaddr) bool {
-			return o.Value().Equal(m.Value())
-		})
-		if !known && len(merged) < maxOrigins {
-			merged = append(merged, m)
+		same := func(o api.Multiaddr) bool { return o.Value().Equal(addr) }
+		if len(origins) < maxOrigins && !slices.ContainsFunc(origins, same) {
+			origins = append(origins, api.NewMultiaddrWithValue(addr))
 		}
 	}
-	return merged
+	return origins, nil
 }
 
 func parseBodyMeta(meta map[string]*string) (map[string]string, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -129,11 +130,10 @@ func (o *query) parseMeta(q url.Values) error {
 
 func (o *query) parseStatuses(q url.Values) error {
 	for _, s := range listed(q, "status") {
-		known, ok := parseStatus(s)
-		if !ok {
+		if !slices.Contains(statuses(), status(s)) {
 			return badField("status", "%q is not queued, pinning, pinned or failed", s)
 		}
-		o.statuses = o.statuses.with(known)
+		o.statuses = o.statuses.with(status(s))
 	}
 	return nil
 }

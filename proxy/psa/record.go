@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -50,20 +51,12 @@ func (id requestID) String() string { return fmt.Sprintf("%016x%x", uint64(id.ti
 
 // parseRequestID parses an identifier.
 func parseRequestID(s string) (id requestID, ok bool) {
-	if len(s) != requestIDLen {
+	raw, err := hex.DecodeString(s)
+	if err != nil || len(s) != requestIDLen {
 		return id, false
 	}
-	since, err := strconv.ParseUint(s[:16], 16, 63)
-	if err != nil {
-		return id, false
-	}
-	secret, err := strconv.ParseUint(s[16:], 16, 64)
-	if err != nil {
-		return id, false
-	}
-	id.time = int64(since)
-	binary.BigEndian.PutUint64(id.secret[:], secret)
-	return id, id.String() == s // refuses upper case and signs
+	id = requestID{int64(binary.BigEndian.Uint64(raw)), [8]byte(raw[8:])}
+	return id, id.time >= 0 && id.String() == s // refuses upper case
 }
 
 // timeKey returns the form of a time in keys.
@@ -80,7 +73,7 @@ func parseTimeKey(s string) (micros int64, err error) {
 // request is one request to pin.
 type request struct {
 	id      requestID
-	account string // which it belongs to; see consensus.Owner.May
+	account string // its owner; see consensus.Owner.May
 	pin     Pin
 }
 
@@ -99,7 +92,7 @@ const recordVersion = 1
 type recordRest struct {
 	Origins []api.Multiaddr   `json:"origins,omitempty"`
 	Meta    map[string]string `json:"meta,omitempty"`
-	Account *string           `json:"account,omitempty"` // earlier builds have stored none
+	Account *string           `json:"account,omitempty"` // absent in records of earlier releases
 }
 
 func (r request) encode() ([]byte, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,10 +31,6 @@ const (
 
 func statuses() []status {
 	return []status{statusQueued, statusPinning, statusPinned, statusFailed}
-}
-
-func parseStatus(s string) (status, bool) {
-	return status(s), slices.Contains(statuses(), status(s))
 }
 
 // statusSet is a set of statuses.
@@ -133,8 +130,14 @@ func (t *tracker) outcomes(ctx context.Context, requests []record) ([]outcome, e
 			ask = append(ask, c)
 		}
 	}
-	if err := t.ask(ctx, ask); err != nil {
-		return nil, err
+	if len(ask) > 0 {
+		found, err := t.cluster.Summaries(ctx, ask)
+		if err != nil {
+			return nil, err
+		}
+		for i, pin := range found {
+			t.known[ask[i]] = outcomeOf(pin)
+		}
 	}
 	outcomes := make([]outcome, len(requests))
 	for i, r := range requests {
@@ -148,17 +151,6 @@ func (t *tracker) outcomes(ctx context.Context, requests []record) ([]outcome, e
 		}
 	}
 	return outcomes, nil
-}
-
-func (t *tracker) ask(ctx context.Context, cids []api.Cid) error {
-	if len(cids) == 0 {
-		return nil
-	}
-	found, err := t.cluster.Summaries(ctx, cids)
-	for i, pin := range found {
-		t.known[cids[i]] = outcomeOf(pin)
-	}
-	return err
 }
 
 // PinStatus is a request in the form of the API.
@@ -178,7 +170,7 @@ const maxDelegates = 20
 const createdFormat = "2006-01-02T15:04:05.000000Z"
 
 // show converts requests to the form of the API.
-func (s *Service) show(ctx context.Context, pins consensus.Pins, requests []request,
+func (s *Service) show(ctx context.Context, pins consensus.Pins, requests []record,
 	outcomes []outcome) ([]PinStatus, error) {
 	nodes, err := s.cluster.Nodes(ctx)
 	if err != nil {
@@ -210,10 +202,7 @@ func delegates(nodes map[peer.ID][]api.Multiaddr, holders []peer.ID) []api.Multi
 	holders = slices.DeleteFunc(slices.Clone(holders),
 		func(id peer.ID) bool { return len(nodes[id]) == 0 })
 	if len(holders) == 0 {
-		for id := range nodes {
-			holders = append(holders, id)
-		}
-		slices.Sort(holders)
+		holders = slices.Sorted(maps.Keys(nodes))
 	}
 	addrs := []api.Multiaddr{}
 	for round := 0; ; round++ {

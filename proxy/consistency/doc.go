@@ -1,2 +1,0 @@
-// Package consistency lets a request choose between linearizable and stale reads of the pinset.
-package consistency
