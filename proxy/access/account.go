@@ -2,10 +2,6 @@ package access
 
 import (
 	"cmp"
-	"crypto/rand"
-	"encoding/hex"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +9,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // accountKeys is followed by the ID of an account. Members of an earlier release read the values as
@@ -23,29 +20,20 @@ const accountKeys = prefix + "account/"
 // have the ID of their first credential: "token ID" or "user NAME".
 const newAccount = "account "
 
-// accountRecord is the stored form of an account.
-type accountRecord struct {
-	Version int    `json:"version"`
-	Name    string `json:"name"` // display name
-	limits
-}
-
-// account owns things. Credentials act for it, and may come and go.
+// account owns pins, names and keys. Credentials act for it, and may come and go. Its exported
+// fields are stored.
 type account struct {
-	accountRecord
+	Name string `json:"name"` // display name
+	limits
 	id       string // as in claims; [consensus.ByCluster] is the operator's
 	revision uint64 // of the limits
-	stored   bool   // it has a record; without one it follows from a credential
+	stored   bool   // it has a record; without one it is implied by a credential
 }
 
 // value returns the operation that stores the account.
 func (a *account) value() (consensus.Op, error) {
-	a.Version = version
-	data, err := json.Marshal(a.accountRecord)
-	if err != nil {
-		return consensus.Op{}, fmt.Errorf("encode account %s: %w", a.id, err)
-	}
-	return consensus.SetValueOp(accountKeys+a.id, data), nil
+	table := records.Table[*account]{Prefix: accountKeys, Codec: records.JSON[*account](version)}
+	return table.Put(a.id, a)
 }
 
 // resolve completes the accounts with the implied ones of credentials without a record, and gives
@@ -59,7 +47,7 @@ func (b *snapshot) resolve() {
 		c.Account = cmp.Or(c.Account, c.String())
 		a := b.accounts[c.Account]
 		if a == nil {
-			a = &account{accountRecord: accountRecord{Name: c.Name}, id: c.Account}
+			a = &account{Name: c.Name, id: c.Account}
 			b.accounts[a.id] = a
 		}
 		if c.revision > a.revision {
@@ -92,7 +80,7 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 			return left[0], nil
 		}
 	}
-	return &account{accountRecord: accountRecord{Name: c.Name}, id: c.String()}, nil
+	return &account{Name: c.Name, id: c.String()}, nil
 }
 
 // inUse returns the IDs of all accounts with a valid credential.
@@ -114,10 +102,7 @@ func (b *snapshot) accountNamed(name string) (*account, error) {
 	if err := checkName(name, tokenNames); err != nil {
 		return nil, err
 	}
-	random := make([]byte, idBytes)
-	_, _ = rand.Read(random) // never returns an error
-	return &account{accountRecord: accountRecord{Name: name},
-		id: newAccount + hex.EncodeToString(random)}, nil
+	return &account{Name: name, id: newAccount + randomHex(idBytes)}, nil
 }
 
 // knownAccount returns the account with a name or ID, or nil. Credentials that an earlier release
@@ -128,7 +113,7 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 	}
 	kind, rest, _ := strings.Cut(name, " ")
 	if rest != "" && (kind == KindToken || kind == KindUser) {
-		return &account{accountRecord: accountRecord{Name: rest}, id: name}, nil
+		return &account{Name: rest, id: name}, nil
 	}
 	found := b.accountsWhere(func(a *account) bool { return a.Name == name })
 	switch len(found) {
@@ -158,7 +143,7 @@ func (b *snapshot) joined(c *credential, w wire.GrantRequest, now time.Time) ([]
 		return nil, err
 	}
 	if a.id == consensus.ByCluster && a.limits != (limits{}) {
-		return nil, refuse(http.StatusBadRequest, "max_pins, max_bytes: the cluster has no quota")
+		return nil, invalid("max_pins, max_bytes: the cluster has no quota")
 	}
 	ops, err := b.limit(found, a.limits)
 	if err != nil {

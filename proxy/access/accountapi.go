@@ -41,7 +41,7 @@ func noAccount(name string) error {
 func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]string) {
 	actors, names := make(map[string]*credential), make(map[string][]string)
 	for id, a := range b.accounts {
-		actors[id] = &credential{record: record{Account: id, limits: a.limits}}
+		actors[id] = &credential{Account: id, limits: a.limits}
 	}
 	for _, key := range slices.Sorted(maps.Keys(b.byKey)) {
 		if c := b.byKey[key]; c.Parent == "" && !c.expired(now) {
@@ -72,17 +72,13 @@ func (a accessAPI) showAccounts(ctx context.Context,
 	return list, nil
 }
 
-func (a accessAPI) accounts(r *http.Request) (int, any, error) {
+func (a accessAPI) accounts(r *http.Request) (any, error) {
 	list, err := a.showAccounts(r.Context(), func(*account) bool { return true })
-	return http.StatusOK, list, err
+	return list, err
 }
 
 // changeAccount changes the name or the quota of an account.
-func (a accessAPI) changeAccount(r *http.Request) (int, any, error) {
-	var w wire.AccountRequest
-	if err := decode(r, &w); err != nil {
-		return 0, nil, err
-	}
+func (a accessAPI) changeAccount(r *http.Request, w wire.AccountRequest) (any, error) {
 	var next account
 	err := a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
 		old, err := b.existing(r.PathValue("id"))
@@ -99,13 +95,13 @@ func (a accessAPI) changeAccount(r *http.Request) (int, any, error) {
 		return append(ops, op), errors.Join(err, failed)
 	})
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	list, err := a.showAccounts(r.Context(), func(one *account) bool { return one.id == next.id })
 	if len(list) == 0 {
-		return 0, nil, cmp.Or(err, noAccount(next.id))
+		return nil, cmp.Or(err, noAccount(next.id))
 	}
-	return http.StatusOK, list[0], nil
+	return list[0], nil
 }
 
 // changed returns an account with the fields that a request sets.
@@ -115,7 +111,7 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 	case b.accounts[old.id] == nil:
 		return next, noAccount(old.id)
 	case old.id == consensus.ByCluster:
-		return next, refuse(http.StatusBadRequest, "the cluster's account has no other name or quota")
+		return next, invalid("the cluster's account has no other name or quota")
 	case w.Name != "" && w.Name != old.Name:
 		if err := checkName(w.Name, tokenNames); err != nil {
 			return next, err
@@ -130,14 +126,10 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 }
 
 // give hands all things of an account to another one. Credentials stay where they are.
-func (a accessAPI) give(r *http.Request) (int, any, error) {
-	var w wire.GiveRequest
-	if err := decode(r, &w); err != nil {
-		return 0, nil, err
-	}
+func (a accessAPI) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	from, to, err := a.parties(r.Context(), r.PathValue("id"), w.To)
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
 		To: cmp.Or(to.Name, consensus.ByCluster), Moved: make(map[string]int)}
@@ -145,22 +137,22 @@ func (a accessAPI) give(r *http.Request) (int, any, error) {
 	// Nothing counts for the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := a.guard.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	for _, kind := range a.guard.belongings {
 		if given.Moved[kind.Name], err = kind.HandOver(ctx, from, to); err != nil {
-			return 0, nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
+			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
 				kind.Name, given.From, err)
 		}
 	}
-	return http.StatusOK, given, nil
+	return given, nil
 }
 
 // parties looks up the two accounts of a hand-over.
 func (a accessAPI) parties(ctx context.Context, giver, receiver string) (from string,
 	to consensus.Owner, err error) {
 	if receiver == "" {
-		return "", to, refuse(http.StatusBadRequest, "to: must name an account")
+		return "", to, invalid("to: must name an account")
 	}
 	b, err := a.guard.registry.refresh(ctx)
 	if err != nil {
@@ -174,7 +166,7 @@ func (a accessAPI) parties(ctx context.Context, giver, receiver string) (from st
 	case b.accounts[next.id] == nil:
 		return "", to, noAccount(receiver)
 	case old.id == next.id:
-		return "", to, refuse(http.StatusBadRequest, "to: must be another account")
+		return "", to, invalid("to: must be another account")
 	case old.id != consensus.ByCluster:
 		from = old.id
 	}

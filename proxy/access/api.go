@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,76 +24,79 @@ const maxBody = 64 << 10
 // accessAPI manages credentials. The table of routes has the scopes that it needs.
 type accessAPI struct{ guard *Guard }
 
+// routes returns the handlers by pattern.
+func (a accessAPI) routes() map[string]fault.Handler {
+	ok := func(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
+	routes := map[string]fault.Handler{
+		"GET /access/self":                ok(a.self),
+		"POST /token":                     ok(a.issue),
+		"GET /access/accounts":            ok(a.accounts),
+		"PUT /access/accounts/{id}":       ok(withBody(a.changeAccount)),
+		"POST /access/accounts/{id}/give": ok(withBody(a.give)),
+		"GET /access/tenants":             ok(a.tenants),
+		"PUT /access/tenants":             ok(withBody(a.setTenants)),
+	}
+	for path, c := range map[string]collection{
+		"/access/tokens": {a, tokenKeys, withBody(a.makeToken)},
+		"/access/users":  {a, userKeys, withBody(a.makeUser)},
+		"/access/s3keys": {a, s3Keys, withBody(a.makeS3Key)},
+	} {
+		routes["GET "+path] = ok(c.list)
+		routes["POST "+path] = fault.JSON(http.StatusCreated, c.create)
+		routes["GET "+path+"/{id}"] = ok(c.get)
+		routes["PUT "+path+"/{id}"] = ok(withBody(c.change))
+		routes["DELETE "+path+"/{id}"] = fault.JSON(http.StatusNoContent, c.remove)
+	}
+	return routes
+}
+
+// collection serves the credentials of one kind.
+type collection struct {
+	accessAPI
+	prefix string // of their keys
+	create fault.Call
+}
+
 func newAPI(g *Guard) http.Handler {
-	a := accessAPI{g}
 	mux := http.NewServeMux()
 	allowed := make(map[string][]string) // methods by route
-	for pattern, handle := range map[string]func(*http.Request) (int, any, error){
-		"GET /access/self":           a.self,
-		"POST /token":                a.issue,
-		"GET /access/tokens":         a.list(tokenKeys),
-		"POST /access/tokens":        a.makeToken,
-		"GET /access/tokens/{id}":    a.get(tokenKeys),
-		"PUT /access/tokens/{id}":    a.change(tokenKeys),
-		"DELETE /access/tokens/{id}": a.remove(tokenKeys),
-		"GET /access/s3keys":         a.list(s3Keys),
-		"POST /access/s3keys":        a.makeS3Key,
-		"GET /access/s3keys/{id}":    a.get(s3Keys),
-		"PUT /access/s3keys/{id}":    a.change(s3Keys),
-		"DELETE /access/s3keys/{id}": a.remove(s3Keys),
-		"GET /access/users":          a.list(userKeys),
-		"POST /access/users":         a.makeUser,
-		"GET /access/users/{id}":     a.get(userKeys),
-		"PUT /access/users/{id}":     a.change(userKeys),
-		"DELETE /access/users/{id}":  a.remove(userKeys),
-
-		"GET /access/accounts":            a.accounts,
-		"PUT /access/accounts/{id}":       a.changeAccount,
-		"POST /access/accounts/{id}/give": a.give,
-		"GET /access/tenants":             a.tenants,
-		"PUT /access/tenants":             a.setTenants,
-	} {
-		mux.HandleFunc(pattern, answer(handle))
+	for pattern, handle := range (accessAPI{g}).routes() {
+		mux.Handle(pattern, answer(func(w http.ResponseWriter, r *http.Request) error {
+			r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+			w.Header().Set("Cache-Control", "no-store")
+			if err := fault.CheckURL(r); err != nil {
+				return err
+			}
+			return handle(w, r)
+		}))
 		method, route, _ := strings.Cut(pattern, " ")
 		allowed[route] = append(allowed[route], method)
 	}
 	for route, methods := range allowed {
 		slices.Sort(methods)
-		mux.HandleFunc(route, func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Allow", strings.Join(methods, ", "))
-			Private(w, r, http.StatusMethodNotAllowed, "method "+r.Method+" not allowed")
-		})
+		mux.Handle(route, answer(func(w http.ResponseWriter, r *http.Request) error {
+			return fault.NotAllowed(w, r, methods)
+		}))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		Private(w, r, http.StatusNotFound, "not found")
 	})
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return answer(func(w http.ResponseWriter, r *http.Request) error {
 		if err := origin.Check(r); err != nil {
-			Private(w, r, http.StatusForbidden, err.Error())
-			return
+			return fault.With(http.StatusForbidden, err)
 		}
 		mux.ServeHTTP(w, r)
+		return nil
 	})
 }
 
-// answer returns a handler for a function that returns the status and the body of the answer.
-func answer(handle func(*http.Request) (int, any, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
-		w.Header().Set("Cache-Control", "no-store")
-		status, v, err := 0, any(nil), fault.CheckURL(r)
-		if err == nil {
-			status, v, err = handle(r)
-		}
-		switch {
-		case err != nil:
+// answer converts a handler. It sends each error as a refusal.
+func answer(handle fault.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := handle(w, r); err != nil {
 			Dialect(Private).refuse(w, r, refusalOf(err))
-		case v == nil:
-			w.WriteHeader(status)
-		default:
-			fault.WriteJSON(w, status, v)
 		}
-	}
+	})
 }
 
 // refusalOf converts an error.
@@ -103,19 +107,15 @@ func refusalOf(err error) *refusal {
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return refuse(http.StatusRequestEntityTooLarge, "the body has more than %d bytes", maxBody)
 	}
-	f := refuse(fault.Status(err), "%s", err)
-	if f.status == http.StatusServiceUnavailable {
-		f.wait = unavailableWait
-	}
-	return f
+	return refuse(fault.Status(err), "%s", err)
 }
 
 // show describes a credential, with the usage that this peer has applied.
 func (a accessAPI) show(ctx context.Context, c *credential) (wire.Grant, error) {
 	g := wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
-	if c.isToken() || c.isS3() {
-		g.ID, g.Bucket = c.id(), c.Bucket
+	if kind, id := c.kindAndID(); kind == KindToken || kind == KindS3 {
+		g.ID, g.Bucket = id, c.Bucket
 	}
 	if c.Parent != "" {
 		g.Parent = (&credential{key: c.Parent}).String()
@@ -125,130 +125,123 @@ func (a accessAPI) show(ctx context.Context, c *credential) (wire.Grant, error) 
 	return g, err
 }
 
-func (a accessAPI) self(r *http.Request) (int, any, error) {
+func (a accessAPI) self(r *http.Request) (any, error) {
 	who := IdentityOf(r.Context())
 	s := wire.Self{Kind: who.Kind, ID: who.ID, Name: who.Name, Scopes: who.Scopes.names()}
 	if who.credential == nil {
-		return http.StatusOK, s, nil
+		return s, nil
 	}
 	var err error
 	s.Scopes = who.credential.scopeNames()
 	s.Expires, s.Account = who.credential.Expires, who.credential.Account
 	s.Quota, err = a.guard.registry.quota(r.Context(), who.credential)
-	return http.StatusOK, s, err
+	return s, err
 }
 
-func (a accessAPI) list(below string) func(*http.Request) (int, any, error) {
-	return func(r *http.Request) (int, any, error) {
-		b, err := a.guard.registry.refresh(r.Context())
-		if err != nil {
-			return 0, nil, err
-		}
-		list := []wire.Grant{}
-		for key := range b.byKey {
-			c := b.find(key)
-			if c == nil || !strings.HasPrefix(key, below) {
-				continue
-			}
-			s, err := a.show(r.Context(), c)
+func (k collection) list(r *http.Request) (any, error) {
+	b, err := k.guard.registry.refresh(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	list := []wire.Grant{}
+	for key := range b.byKey {
+		if c := b.find(key); c != nil && strings.HasPrefix(key, k.prefix) {
+			s, err := k.show(r.Context(), c)
 			if err != nil {
-				return 0, nil, err
+				return nil, err
 			}
 			list = append(list, s)
 		}
-		slices.SortFunc(list, func(x, y wire.Grant) int {
-			if order := x.Created.Compare(y.Created); order != 0 {
-				return order
-			}
-			return strings.Compare(x.ID+x.Name, y.ID+y.Name)
-		})
-		return http.StatusOK, list, nil
 	}
+	slices.SortFunc(list, func(x, y wire.Grant) int {
+		return cmp.Or(x.Created.Compare(y.Created), strings.Compare(x.ID+x.Name, y.ID+y.Name))
+	})
+	return list, nil
 }
 
-func (a accessAPI) get(below string) func(*http.Request) (int, any, error) {
-	return func(r *http.Request) (int, any, error) {
-		b, err := a.guard.registry.refresh(r.Context())
+func (k collection) get(r *http.Request) (any, error) {
+	b, err := k.guard.registry.refresh(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	key := k.prefix + r.PathValue("id")
+	if c := b.find(key); c != nil {
+		return k.show(r.Context(), c)
+	}
+	return nil, noCredential(key)
+}
+
+func noCredential(key string) *refusal {
+	return refuse(http.StatusNotFound, "there is no %s", &credential{key: key})
+}
+
+// withBody decodes the body of a request for call.
+func withBody[T any](call func(*http.Request, T) (any, error)) fault.Call {
+	return func(r *http.Request) (any, error) {
+		raw, err := io.ReadAll(r.Body)
 		if err != nil {
-			return 0, nil, err
+			return nil, err
 		}
-		c := b.find(below + r.PathValue("id"))
-		if c == nil {
-			return 0, nil, noCredential(below, r.PathValue("id"))
+		var body T
+		err = fault.DecodeJSON(raw, &body)
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
+			return nil, invalid("%s: must not be a %s", wrong.Field, wrong.Value)
 		}
-		s, err := a.show(r.Context(), c)
-		return http.StatusOK, s, err
+		if err != nil {
+			return nil, invalid("the body: %s", strings.TrimPrefix(err.Error(), "json: "))
+		}
+		return call(r, body)
 	}
-}
-
-func noCredential(below, id string) *refusal {
-	return refuse(http.StatusNotFound, "there is no %s", &credential{key: below + id})
-}
-
-// decode decodes the body of a request.
-func decode(r *http.Request, into any) error {
-	raw, err := io.ReadAll(r.Body)
-	if err != nil {
-		return err
-	}
-	err = fault.DecodeJSON(raw, into)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-		return refuse(http.StatusBadRequest, "%s: must not be a %s", wrong.Field, wrong.Value)
-	}
-	if err != nil {
-		return refuse(http.StatusBadRequest, "the body: %s", strings.TrimPrefix(err.Error(), "json: "))
-	}
-	return nil
 }
 
 // apply copies the fields that a request sets.
-func (r *record) apply(w wire.GrantRequest, now time.Time) error {
+func (c *credential) apply(w wire.GrantRequest, now time.Time) error {
 	if w.Scopes != nil {
-		if err := r.setScopes(w.Scopes); err != nil {
-			return refuse(http.StatusBadRequest, "%s", err)
+		if err := c.setScopes(w.Scopes); err != nil {
+			return invalid("%s", err)
 		}
 	}
-	if err := r.applyEnd(w, now); err != nil {
+	if err := c.applyEnd(w, now); err != nil {
 		return err
 	}
 	switch {
-	case r.Scopes == 0 && r.Publishes == "":
-		return refuse(http.StatusBadRequest, "scopes: must name at least one of %s",
+	case c.Scopes == 0 && c.Publishes == "":
+		return invalid("scopes: must name at least one of %s",
 			strings.Join(scopeNames(), ", "))
-	case r.expired(now):
-		return refuse(http.StatusBadRequest, "expires: is in the past")
+	case c.expired(now):
+		return invalid("expires: is in the past")
 	}
 	if w.Password != "" {
 		hash, err := hashPassword(w.Password)
 		if err != nil {
-			return refuse(http.StatusBadRequest, "%s", err)
+			return invalid("%s", err)
 		}
-		r.Hash = hash
+		c.Hash = hash
 	}
 	return nil
 }
 
-func (r *record) applyEnd(w wire.GrantRequest, now time.Time) error {
+func (c *credential) applyEnd(w wire.GrantRequest, now time.Time) error {
 	switch {
 	case w.Expires != nil && w.ExpireIn != nil:
-		return refuse(http.StatusBadRequest, "expires and expire_in exclude each other")
+		return invalid("expires and expire_in exclude each other")
 	case string(w.Expires) == "null":
-		r.Expires = time.Time{}
+		c.Expires = time.Time{}
 	case w.Expires != nil:
 		var text string
 		err := json.Unmarshal(w.Expires, &text)
 		if err == nil {
-			r.Expires, err = human.ParseTime(text)
+			c.Expires, err = human.ParseTime(text)
 		}
 		if err != nil {
-			return refuse(http.StatusBadRequest, "expires: must be a time such as 2030-01-31T12:00:00Z")
+			return invalid("expires: must be a time such as 2030-01-31T12:00:00Z")
 		}
 	case w.ExpireIn != nil:
 		in, err := human.ParseDuration(*w.ExpireIn)
 		if err != nil || in <= 0 {
-			return refuse(http.StatusBadRequest, "expire_in: must be a duration above 0 such as 720h or 30d")
+			return invalid("expire_in: must be a duration above 0 such as 720h or 30d")
 		}
-		r.Expires = now.Add(in).UTC().Truncate(time.Second)
+		c.Expires = now.Add(in).UTC().Truncate(time.Second)
 	}
 	return nil
 }
@@ -258,12 +251,12 @@ const tokenNames = " ._-@:/+"
 
 // checkName allows letters, digits and some other characters.
 func checkName(name, allowed string) error {
-	invalid := strings.ContainsFunc(name, func(c rune) bool {
+	forbidden := strings.ContainsFunc(name, func(c rune) bool {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 		return !letter && !strings.ContainsRune(allowed, c)
 	})
-	if name == "" || len(name) > 64 || invalid {
-		return refuse(http.StatusBadRequest, "name: must be 1 to 64 letters, digits and %s",
+	if name == "" || len(name) > 64 || forbidden {
+		return invalid("name: must be 1 to 64 letters, digits and %s",
 			strings.Join(strings.Split(allowed, ""), " "))
 	}
 	return nil

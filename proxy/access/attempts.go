@@ -1,7 +1,8 @@
 package access
 
 import (
-	"net"
+	"cmp"
+	"maps"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -17,13 +18,14 @@ const (
 	attemptClients = 16384
 )
 
-// attempts limits the wrong credentials of each client.
+// attempts limits the wrong credentials of each client with a leaky bucket. A bucket is the time at
+// which it will be empty, and each failure delays that by attemptPause.
 type attempts struct {
 	now func() time.Time
 
 	mu      sync.Mutex
-	clients map[client]*bucket
-	others  bucket
+	clients map[client]*time.Time
+	others  time.Time
 }
 
 // client is an address and a kind of credential, with the group of the user's name. A program with
@@ -35,14 +37,8 @@ type client struct {
 	name byte
 }
 
-// bucket is a leaky bucket: each failure adds to it, and time drains it.
-type bucket struct {
-	failures float64
-	at       time.Time
-}
-
 func newAttempts(now func() time.Time) *attempts {
-	return &attempts{now: now, clients: make(map[client]*bucket)}
+	return &attempts{now: now, clients: make(map[client]*time.Time)}
 }
 
 // take counts an attempt in advance. If the client has none left, wait is the time until the next.
@@ -50,61 +46,40 @@ func newAttempts(now func() time.Time) *attempts {
 func (a *attempts) take(c client) (wait time.Duration, begins bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	b := a.bucket(c)
-	if b.failures+1 > attemptBurst {
-		return time.Duration((b.failures + 1 - attemptBurst) * float64(attemptPause)), false
+	now := a.now()
+	empty := a.bucket(c, now)
+	level := max(0, empty.Sub(now))
+	if wait := level - (attemptBurst-1)*attemptPause; wait > 0 {
+		return wait, false
 	}
-	b.failures++
-	return 0, b.failures == 1
+	*empty = now.Add(level + attemptPause)
+	return 0, level == 0
 }
 
 // giveBack removes an attempt that was successful.
 func (a *attempts) giveBack(c client) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	b := a.bucket(c)
-	b.failures = max(0, b.failures-1)
+	empty := a.bucket(c, a.now())
+	*empty = empty.Add(-attemptPause)
 }
 
-// bucket returns the drained bucket of a client.
-func (a *attempts) bucket(c client) *bucket {
-	now := a.now()
-	b := a.clients[c]
-	if b == nil && len(a.clients) >= attemptClients {
-		for other, b := range a.clients {
-			if b.drain(now); b.failures == 0 {
-				delete(a.clients, other)
-			}
-		}
+// bucket returns the bucket of a client. It forgets empty ones when it needs room.
+func (a *attempts) bucket(c client, now time.Time) *time.Time {
+	if a.clients[c] == nil && len(a.clients) >= attemptClients {
+		maps.DeleteFunc(a.clients, func(_ client, empty *time.Time) bool { return !empty.After(now) })
 	}
-	switch {
-	case b == nil && len(a.clients) >= attemptClients:
-		b = &a.others
-	case b == nil:
-		b = &bucket{at: now}
-		a.clients[c] = b
+	if a.clients[c] == nil && len(a.clients) < attemptClients {
+		a.clients[c] = new(time.Time)
 	}
-	b.drain(now)
-	return b
-}
-
-func (b *bucket) drain(now time.Time) {
-	b.failures = max(0, b.failures-float64(now.Sub(b.at))/float64(attemptPause))
-	b.at = now
+	return cmp.Or(a.clients[c], &a.others)
 }
 
 // addressOf returns the address of the client. For IPv6 it is the /64 network, because one client
 // may have all its addresses.
 func addressOf(r *http.Request) netip.Addr {
-	host, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		return netip.Addr{}
-	}
-	addr, err := netip.ParseAddr(host)
-	if err != nil {
-		return netip.Addr{}
-	}
-	addr = addr.Unmap().WithZone("")
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // invalid addresses share the zero value
+	addr := remote.Addr().Unmap().WithZone("")
 	if addr.Is6() {
 		network, _ := addr.Prefix(64) // never fails for an IPv6 address
 		return network.Addr()

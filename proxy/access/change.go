@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/pause"
 )
 
 // change commits the operations that decide returns for the current credentials. It calls decide
@@ -50,18 +51,11 @@ func (r *Registry) settle(ctx context.Context, index uint64) error {
 	if _, err := r.read(ctx, time.Time{}); err != nil {
 		return err
 	}
-	if r.allKnow(ctx, index, over) {
+	if r.allKnow(ctx, index, over) || pause.For(ctx, time.Until(over)) {
 		return nil
 	}
-	timer := time.NewTimer(time.Until(over))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("wait until all peers have the change: %w: %w",
-			consensus.ErrUnknownOutcome, ctx.Err())
-	}
+	return fmt.Errorf("wait until all peers have the change: %w: %w", consensus.ErrUnknownOutcome,
+		ctx.Err())
 }
 
 // allKnow reports whether all members have applied an entry before the deadline.

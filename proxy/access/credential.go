@@ -1,12 +1,14 @@
 package access
 
 import (
+	"crypto/subtle"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -24,9 +26,11 @@ const (
 // version is the format of the records.
 const version = 1
 
-// record is the stored form of a token or user.
-type record struct {
-	Version   int       `json:"version"`
+// credential is a token, a user, a person or an S3 key. Its exported fields are stored.
+type credential struct {
+	key      string // the prefix, the kind, a slash and the ID
+	revision uint64
+
 	Name      string    `json:"name"`
 	Scopes    Scopes    `json:"scopes"`
 	Hash      []byte    `json:"hash"` // SHA-256 of a token, bcrypt of a password
@@ -49,45 +53,27 @@ type record struct {
 	limits
 }
 
-// credential is a record with its key.
-type credential struct {
-	record
-	key      string
-	revision uint64
+// kindAndID returns one of the Kind constants, and the ID of a token or the name of a user.
+func (c *credential) kindAndID() (kind, id string) {
+	kind, id, _ = strings.Cut(strings.TrimPrefix(c.key, prefix), "/")
+	return kind, id
 }
 
 func (c *credential) isToken() bool { return strings.HasPrefix(c.key, tokenKeys) }
-
-// id returns the ID of a token or the name of a user.
-func (c *credential) id() string {
-	_, id, _ := strings.Cut(strings.TrimPrefix(c.key, prefix), "/")
-	return id
-}
+func (c *credential) isS3() bool    { return strings.HasPrefix(c.key, s3Keys) }
 
 func (c *credential) String() string {
-	switch {
-	case c.isToken():
-		return KindToken + " " + c.id()
-	case c.isS3():
-		return KindS3 + " " + c.id()
-	case strings.HasPrefix(c.key, personKeys):
-		return KindOIDC + " " + c.id()
-	}
-	return KindUser + " " + c.id()
+	kind, id := c.kindAndID()
+	return kind + " " + id
 }
 
-func (r *record) expired(now time.Time) bool {
-	return !r.Expires.IsZero() && !now.Before(r.Expires)
+func (c *credential) expired(now time.Time) bool {
+	return !c.Expires.IsZero() && !now.Before(c.Expires)
 }
 
 // value returns the operation that stores the credential.
 func (c *credential) value() (consensus.Op, error) {
-	c.Version = version
-	data, err := json.Marshal(c.record)
-	if err != nil {
-		return consensus.Op{}, fmt.Errorf("encode %s: %w", c, err)
-	}
-	return consensus.SetValueOp(c.key, data), nil
+	return records.Table[*credential]{Codec: records.JSON[*credential](version)}.Put(c.key, c)
 }
 
 // snapshot has all credentials of the cluster at one moment. It is immutable.
@@ -100,50 +86,46 @@ type snapshot struct {
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
-// cannot read. Such a credential admits nobody, but it still counts as existing.
+// cannot read. Such a credential is never valid, but it still counts as existing.
 func newSnapshot(values []consensus.Value) (*snapshot, []error) {
 	b := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
-		consensus.ByCluster: {accountRecord: accountRecord{Name: consensus.ByCluster},
-			id: consensus.ByCluster, stored: true},
+		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
 	}}
 	var faults []error
 	for _, v := range values {
-		id, isAccount := strings.CutPrefix(v.Key, accountKeys)
-		var err error
-		switch {
-		case v.Key == changeKey:
-			b.revision = v.Revision
-		case v.Key == tenancyKey:
-			if err = json.Unmarshal(v.Data, &b.tenancy); err != nil {
-				b.tenancy.Chosen = true // the safe side
-			}
-		case isAccount:
-			a := &account{id: id, revision: v.Revision, stored: true}
-			if err = decodeRecord(v, &a.accountRecord, &a.Version); err == nil {
-				b.accounts[id] = a
-			}
-		default:
-			b.exists = b.exists || !strings.HasPrefix(v.Key, s3Keys)
-			c := &credential{key: v.Key, revision: v.Revision}
-			if err = decodeRecord(v, &c.record, &c.Version); err == nil {
-				b.byKey[v.Key] = c
-			}
-		}
-		if err != nil {
-			faults = append(faults, err)
+		if err := b.add(v); err != nil {
+			faults = append(faults, fmt.Errorf("%s cannot be read: %w", v.Key, err))
 		}
 	}
 	b.resolve()
 	return b, faults
 }
 
-// decodeRecord decodes a value into a record, which has the field found for its version.
-func decodeRecord(v consensus.Value, into any, found *int) error {
-	if err := json.Unmarshal(v.Data, into); err != nil {
-		return fmt.Errorf("%s cannot be read: %w", v.Key, err)
-	}
-	if *found != version {
-		return fmt.Errorf("%s has the unknown version %d", v.Key, *found)
+// add decodes one value into the snapshot.
+func (b *snapshot) add(v consensus.Value) error {
+	switch id, isAccount := strings.CutPrefix(v.Key, accountKeys); {
+	case v.Key == changeKey:
+		b.revision = v.Revision
+	case v.Key == tenancyKey:
+		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
+			b.tenancy.Chosen = true // the safe side
+			return err
+		}
+	case isAccount:
+		a, err := records.JSON[account](version).Decode(v.Data)
+		if err != nil {
+			return err
+		}
+		a.id, a.revision, a.stored = id, v.Revision, true
+		b.accounts[id] = &a
+	default:
+		b.exists = b.exists || !strings.HasPrefix(v.Key, s3Keys)
+		c, err := records.JSON[credential](version).Decode(v.Data)
+		if err != nil {
+			return err
+		}
+		c.key, c.revision = v.Key, v.Revision
+		b.byKey[v.Key] = &c
 	}
 	return nil
 }
@@ -168,7 +150,16 @@ func (b *snapshot) find(key string) *credential {
 	return &child
 }
 
-// admins reports whether a credential with the scope admin is left, without a given one.
+// token returns the token with a secret, or nil.
+func (b *snapshot) token(secret string) *credential {
+	hash := hashSecret(secret)
+	if c := b.find(tokenKeys + idOf(hash)); c != nil && subtle.ConstantTimeCompare(c.Hash, hash) == 1 {
+		return c
+	}
+	return nil
+}
+
+// admins reports whether a credential with the scope admin is left, besides a given one.
 func (b *snapshot) admins(now time.Time, without string) bool {
 	for key, c := range b.byKey {
 		if key != without && c.Parent == "" && !c.isS3() && c.Scopes.allows(Admin) && !c.expired(now) {

@@ -111,7 +111,7 @@ func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !
 // Wrap passes authorized requests to next, without their credentials, and refuses others in the
 // dialect. It also serves the API of credentials.
 func (g *Guard) Wrap(next http.Handler, dialect Dialect) http.Handler {
-	return g.wrap(next, dialect, g.needs.of)
+	return g.wrap(next, dialect, g.Row)
 }
 
 // WrapPinning is Wrap for a listener with the pinning service at its root.
@@ -120,7 +120,7 @@ func (g *Guard) WrapPinning(next http.Handler) http.Handler {
 		if r.URL.Path == "/pins" || strings.HasPrefix(r.URL.Path, "/pins/") {
 			r = &http.Request{Method: r.Method, URL: &url.URL{Path: "/psa" + r.URL.Path}}
 		}
-		return g.needs.of(r)
+		return g.Row(r)
 	})
 }
 
@@ -203,17 +203,8 @@ func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request,
 	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
-// Needs returns the scopes that a request needs. Unknown ones need Admin.
-func (g *Guard) Needs(r *http.Request) (need Scopes, known bool) {
-	row, known := g.needs.of(r)
-	return row.Needs, known
-}
-
-// Row returns the row of a request in the table.
-func (g *Guard) Row(r *http.Request) Row {
-	row, _ := g.needs.of(r)
-	return row
-}
+// Row returns the row of a request in the table. Unknown requests need Admin.
+func (g *Guard) Row(r *http.Request) (row Row, known bool) { return g.needs.of(r) }
 
 // preflight reports whether a request is a CORS preflight, which browsers send without credentials.
 // Kubo refuses it too once it has authorizations.
@@ -293,9 +284,8 @@ func (g *Guard) token(r *http.Request, secret string) (Identity, *refusal) {
 	if fault != nil {
 		return Identity{}, fault
 	}
-	hash := hashSecret(secret)
-	c := b.find(tokenKeys + idOf(hash))
-	if c == nil || subtle.ConstantTimeCompare(c.Hash, hash) != 1 {
+	c := b.token(secret)
+	if c == nil {
 		return Identity{}, g.failed(r)
 	}
 	return g.valid(c, stale)
@@ -359,8 +349,8 @@ func (g *Guard) failed(r *http.Request) *refusal {
 // note logs the first wrong credential of a burst.
 func (g *Guard) note(r *http.Request, begins bool, sender client) {
 	if begins {
-		g.logger.Warn(
-			"refused a wrong credential; further ones from this client are not logged until it "+
-				"pauses", "client", sender.addr, "kind", sender.kind, "method", r.Method, "path", r.URL.Path)
+		g.logger.Warn("refused a wrong credential; further ones from this client are not logged "+
+			"until it pauses", "client", sender.addr, "kind", sender.kind, "method", r.Method,
+			"path", r.URL.Path)
 	}
 }

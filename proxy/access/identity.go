@@ -2,7 +2,8 @@ package access
 
 import (
 	"context"
-	"strings"
+	"net"
+	"net/http"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -43,12 +44,9 @@ func IdentityOf(ctx context.Context) Identity {
 }
 
 func identityOf(c *credential) Identity {
-	who := Identity{Kind: KindUser, Name: c.Name, Scopes: c.Scopes, credential: c}
-	switch {
-	case c.isToken():
-		who.Kind, who.ID = KindToken, c.id()
-	case strings.HasPrefix(c.key, personKeys):
-		who.Kind, who.ID = KindOIDC, c.id()
+	who := Identity{Name: c.Name, Scopes: c.Scopes, credential: c}
+	if who.Kind, who.ID = c.kindAndID(); who.Kind == KindUser {
+		who.ID = "" // users have only names
 	}
 	return who
 }
@@ -81,4 +79,11 @@ func (i Identity) May(path string, need Scopes) bool {
 		return path == metricsPath || path == historyPath || path == kuboMetricsPath
 	}
 	return i.Scopes.allows(need)
+}
+
+// DialsAnywhere reports whether the request of ctx may make the peer connect to any address. Local
+// programs without a credential may, because they could connect there themselves.
+func DialsAnywhere(ctx context.Context) bool {
+	at, ok := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return ok && at.IP.IsLoopback() && IdentityOf(ctx).Kind == KindAnybody
 }

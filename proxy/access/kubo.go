@@ -2,6 +2,7 @@ package access
 
 import (
 	"crypto/subtle"
+	"slices"
 	"strings"
 
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -43,13 +44,6 @@ func kuboUserOf(users []kuboUser, header string) *kuboUser {
 }
 
 func (u *kuboUser) may(path string) bool {
-	if path == kuboVersion {
-		return true
-	}
-	for _, prefix := range u.paths {
-		if strings.HasPrefix(path, prefix) {
-			return true
-		}
-	}
-	return false
+	allows := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
+	return path == kuboVersion || slices.ContainsFunc(u.paths, allows)
 }

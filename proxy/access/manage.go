@@ -25,76 +25,59 @@ const (
 	sweptAtOnce = 100
 )
 
-func (a accessAPI) makeToken(r *http.Request) (int, any, error) {
-	var w wire.GrantRequest
-	if err := decode(r, &w); err != nil {
-		return 0, nil, err
-	}
+func (a accessAPI) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
 	if err := checkName(w.Name, tokenNames); err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	if w.Password != "" {
-		return 0, nil, refuse(http.StatusBadRequest, "password: a token has none")
+		return nil, invalid("password: a token has none")
 	}
 	c, secret := a.freshToken(r, w.Name)
-	if err := c.apply(w, a.guard.now()); err != nil {
-		return 0, nil, err
-	}
-	if err := a.add(r.Context(), c, w); err != nil {
-		return 0, nil, err
-	}
-	s, err := a.show(r.Context(), c)
+	s, err := a.add(r.Context(), c, w)
 	s.Token = secret
-	return http.StatusCreated, s, err
+	return s, err
 }
 
-func (a accessAPI) freshToken(r *http.Request, name string) (*credential, string) {
-	secret := newToken()
-	hash := hashSecret(secret)
-	return &credential{key: tokenKeys + idOf(hash), record: record{
-		Name: name, Hash: hash, Created: a.stamp(), CreatedBy: IdentityOf(r.Context()).String(),
-	}}, secret
-}
-
-func (a accessAPI) stamp() time.Time { return a.guard.now().UTC().Truncate(time.Millisecond) }
-
-func (a accessAPI) makeUser(r *http.Request) (int, any, error) {
-	var w wire.GrantRequest
-	if err := decode(r, &w); err != nil {
-		return 0, nil, err
-	}
+func (a accessAPI) makeUser(r *http.Request, w wire.GrantRequest) (any, error) {
 	if err := checkName(w.Name, "._-@"); err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	if w.Password == "" {
-		return 0, nil, refuse(http.StatusBadRequest, "password: must not be empty")
+		return nil, invalid("password: must not be empty")
 	}
-	c := &credential{key: userKeys + w.Name, record: record{
-		Name: w.Name, Created: a.stamp(), CreatedBy: IdentityOf(r.Context()).String(),
-	}}
-	if err := c.apply(w, a.guard.now()); err != nil {
-		return 0, nil, err
-	}
-	if err := a.add(r.Context(), c, w); err != nil {
-		return 0, nil, err
-	}
-	s, err := a.show(r.Context(), c)
-	return http.StatusCreated, s, err
+	return a.add(r.Context(), a.fresh(r, userKeys+w.Name, w.Name), w)
 }
 
-// add commits a new credential, which acts for the account that the request names.
-func (a accessAPI) add(ctx context.Context, c *credential, w wire.GrantRequest) error {
+// fresh returns a new credential, created by the caller of a request.
+func (a accessAPI) fresh(r *http.Request, key, name string) *credential {
+	return &credential{key: key, Name: name, Created: a.guard.now().UTC().Truncate(time.Millisecond),
+		CreatedBy: IdentityOf(r.Context()).String()}
+}
+
+func (a accessAPI) freshToken(r *http.Request, name string) (c *credential, secret string) {
+	secret = newToken()
+	hash := hashSecret(secret)
+	c = a.fresh(r, tokenKeys+idOf(hash), name)
+	c.Hash = hash
+	return c, secret
+}
+
+// add completes a new credential from a request, commits it, and describes it.
+func (a accessAPI) add(ctx context.Context, c *credential,
+	w wire.GrantRequest) (wire.Grant, error) {
+	if err := c.apply(w, a.guard.now()); err != nil {
+		return wire.Grant{}, err
+	}
 	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, strings.Join(c.scopeNames(), " and "))
-	return a.guard.registry.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
+	err := a.guard.registry.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
 		terms := a.guard.terms.Load()
 		first := !b.exists && terms.open && terms.admin == nil && len(a.guard.kubo) == 0
 		switch {
 		case b.byKey[c.key] != nil:
 			return nil, refuse(http.StatusConflict, "%s already exists", c)
 		case first && !c.isS3() && !c.Scopes.allows(Admin):
-			return nil, refuse(http.StatusBadRequest, "scopes: the first credential must have admin, "+
-				"because "+
-				"otherwise nobody could create another")
+			return nil, invalid("scopes: the first credential must have admin, because otherwise " +
+				"nobody could create another")
 		case len(b.byKey) >= mostCredentials:
 			return nil, refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
 				mostCredentials)
@@ -102,6 +85,10 @@ func (a accessAPI) add(ctx context.Context, c *credential, w wire.GrantRequest) 
 		ops, err := b.joined(c, w, a.guard.now())
 		return append(a.sweep(b), ops...), err
 	})
+	if err != nil {
+		return wire.Grant{}, err
+	}
+	return a.show(ctx, c)
 }
 
 // sweep returns operations that remove long expired credentials, and surplus accounts.
@@ -116,17 +103,14 @@ func (a accessAPI) sweep(b *snapshot) []consensus.Op {
 }
 
 // issue creates a token like IPFS Cluster does.
-func (a accessAPI) issue(r *http.Request) (int, any, error) {
+func (a accessAPI) issue(r *http.Request) (any, error) {
 	who := IdentityOf(r.Context())
 	if who.credential == nil {
-		return 0, nil, refuse(http.StatusForbidden, "only users and holders of a token can get "+
+		return nil, refuse(http.StatusForbidden, "only users and holders of a token can get "+
 			"a token; this is %s", who)
 	}
 	secret, err := a.derive(r, who.credential, issuedFor)
-	if err != nil {
-		return 0, nil, err
-	}
-	return http.StatusOK, map[string]string{"token": secret}, nil
+	return map[string]string{"token": secret}, err
 }
 
 // derive creates a token that acts for another credential and ends with it, or after a time.
@@ -141,7 +125,7 @@ func (a accessAPI) derive(r *http.Request, parent *credential, lasts time.Durati
 	}
 	c, secret := a.freshToken(r, "of "+parent.String())
 	c.Scopes, c.Parent, c.ParentHash = parent.Scopes, parent.key, parent.Hash
-	c.Expires = a.stamp().Add(lasts)
+	c.Expires = c.Created.Add(lasts)
 	err = a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
 		living := 0
 		for _, other := range b.byKey {
@@ -155,60 +139,41 @@ func (a accessAPI) derive(r *http.Request, parent *credential, lasts time.Durati
 			return nil, f
 		}
 		op, err := c.value()
-		if err != nil {
-			return nil, err
-		}
-		return append(a.sweep(b), op), nil
+		return append(a.sweep(b), op), err
 	})
 	return secret, err
 }
 
-// change updates a credential with the fields that a request sets.
-func (a accessAPI) change(below string) func(*http.Request) (int, any, error) {
-	return func(r *http.Request) (int, any, error) {
-		var w wire.GrantRequest
-		if err := decode(r, &w); err != nil {
-			return 0, nil, err
-		}
-		if err := checkChange(w, below, r.PathValue("id")); err != nil {
-			return 0, nil, err
-		}
-		changed, err := a.changeTo(r, below, w)
-		if err != nil {
-			return 0, nil, err
-		}
-		s, err := a.show(r.Context(), changed)
-		return http.StatusOK, s, err
-	}
-}
-
-// checkChange refuses changes of immutable fields.
-func checkChange(w wire.GrantRequest, below, id string) error {
-	switch {
-	case below == userKeys && w.Name != "" && w.Name != id:
-		return refuse(http.StatusBadRequest, "name: a user cannot be renamed")
-	case below == tokenKeys && w.Password != "":
-		return refuse(http.StatusBadRequest, "password: a token has none")
-	case below == s3Keys && w.Name+w.Password != "":
-		return refuse(http.StatusBadRequest, "an S3 key has no password, and cannot be renamed")
-	case below == tokenKeys && w.Name != "":
-		return refuse(http.StatusBadRequest, "name: a token cannot be renamed")
-	}
-	return nil
-}
-
-func (a accessAPI) changeTo(r *http.Request, below string,
-	w wire.GrantRequest) (changed *credential, err error) {
+// change updates a credential with the fields that a request sets. Some fields are immutable.
+func (k collection) change(r *http.Request, w wire.GrantRequest) (any, error) {
 	id := r.PathValue("id")
+	switch {
+	case k.prefix == userKeys && w.Name != "" && w.Name != id:
+		return nil, invalid("name: a user cannot be renamed")
+	case k.prefix == tokenKeys && w.Password != "":
+		return nil, invalid("password: a token has none")
+	case k.prefix == s3Keys && w.Name+w.Password != "":
+		return nil, invalid("an S3 key has no password, and cannot be renamed")
+	case k.prefix == tokenKeys && w.Name != "":
+		return nil, invalid("name: a token cannot be renamed")
+	}
+	changed, err := k.update(r, k.prefix+id, w)
+	if err != nil {
+		return nil, err
+	}
+	return k.show(r.Context(), changed)
+}
+
+func (a accessAPI) update(r *http.Request, key string,
+	w wire.GrantRequest) (changed *credential, err error) {
 	err = a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
-		old := b.byKey[below+id]
+		old := b.byKey[key]
 		switch {
 		case old == nil:
-			return nil, noCredential(below, id)
+			return nil, noCredential(key)
 		case old.Parent != "":
-			return nil,
-				refuse(http.StatusConflict, "%s has the scopes and quota of %s, and cannot be changed", old,
-					&credential{key: old.Parent})
+			return nil, refuse(http.StatusConflict,
+				"%s has the scopes and quota of %s, and cannot be changed", old, &credential{key: old.Parent})
 		}
 		next := *old
 		if err := next.apply(w, a.guard.now()); err != nil {
@@ -227,36 +192,31 @@ func (a accessAPI) changeTo(r *http.Request, below string,
 	return changed, err
 }
 
-func (a accessAPI) remove(below string) func(*http.Request) (int, any, error) {
-	return func(r *http.Request) (int, any, error) {
-		key, absent := below+r.PathValue("id"), false
-		consensus.Describe(r.Context(), "revoke %s", &credential{key: key})
-		err := a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
-			c := b.byKey[key]
-			if absent = c == nil; absent {
-				// An earlier attempt may have removed it without an answer. An empty change still waits until
-				// all peers know.
-				return nil, nil
-			}
-			if err := a.mayLose(b, c, r); err != nil {
-				return nil, err
-			}
-			ops := b.removed(c)
-			for child, c := range b.byKey {
-				if c.Parent == key && len(ops) < sweptAtOnce {
-					ops = append(ops, consensus.DelValueOp(child))
-				}
-			}
-			return ops, nil
-		})
-		switch {
-		case err != nil:
-			return 0, nil, err
-		case absent:
-			return 0, nil, noCredential(below, r.PathValue("id"))
+func (k collection) remove(r *http.Request) (any, error) {
+	key, absent := k.prefix+r.PathValue("id"), false
+	consensus.Describe(r.Context(), "revoke %s", &credential{key: key})
+	err := k.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
+		c := b.byKey[key]
+		if absent = c == nil; absent {
+			// An earlier attempt may have removed it without a response. An empty change still waits until
+			// all peers have applied the removal.
+			return nil, nil
 		}
-		return http.StatusNoContent, nil, nil
+		if err := k.mayLose(b, c, r); err != nil {
+			return nil, err
+		}
+		ops := b.removed(c)
+		for child, c := range b.byKey {
+			if c.Parent == key && len(ops) < sweptAtOnce {
+				ops = append(ops, consensus.DelValueOp(child))
+			}
+		}
+		return ops, nil
+	})
+	if err == nil && absent {
+		return nil, noCredential(key)
 	}
+	return nil, err
 }
 
 // mayLose refuses to remove the last credential with the scope admin, unless the request has force.
@@ -270,6 +230,5 @@ func (a accessAPI) mayLose(b *snapshot, c *credential, r *http.Request) error {
 		return nil
 	}
 	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; use "+
-		"force=true "+
-		"to remove it", c)
+		"force=true to remove it", c)
 }

@@ -222,7 +222,7 @@ func TestAccessMatrix(t *testing.T) {
 			row += m.cell(c, tokens[i])
 		}
 		row += apart.cell(c, tenant)
-		says := m.guard.Row(httptest.NewRequest(c.method, c.path, nil))
+		says, _ := m.guard.Row(httptest.NewRequest(c.method, c.path, nil))
 		if says.Shared {
 			says.On += " of all"
 		}
@@ -291,15 +291,15 @@ func TestEveryRouteHasAScope(t *testing.T) {
 	for _, r := range rest.Routes() {
 		method, pattern, _ := strings.Cut(r, " ")
 		router.Methods(method).Path(pattern).Handler(http.NotFoundHandler()).Name(r)
-		need, known := guard.Needs(httptest.NewRequest(method, examplePath(pattern), nil))
+		row, known := guard.Row(httptest.NewRequest(method, examplePath(pattern), nil))
 		if !known {
 			t.Errorf("%s has no scope in proxy/access/routes.go", r)
 		}
-		needs[r] = need
+		needs[r] = row.Needs
 	}
 	for _, r := range slices.Concat(console.Routes(), psa.Routes()) {
 		method, pattern, _ := strings.Cut(r, " ")
-		if _, known := guard.Needs(httptest.NewRequest(method, examplePath(pattern), nil)); !known {
+		if _, known := guard.Row(httptest.NewRequest(method, examplePath(pattern), nil)); !known {
 			t.Errorf("%s has no scope in proxy/access/routes.go", r)
 		}
 	}
@@ -315,9 +315,9 @@ func TestEveryRouteHasAScope(t *testing.T) {
 						continue
 					}
 					want := needs[match.Route.GetName()]
-					if need, _ := guard.Needs(req); need != want && need != access.Admin {
+					if row, _ := guard.Row(req); row.Needs != want && row.Needs != access.Admin {
 						t.Errorf("%s %s is routed to %s and needs %q, not %q", method, req.URL, match.Route.GetName(),
-							need, want)
+							row.Needs, want)
 					}
 				}
 			}

@@ -17,14 +17,14 @@ import (
 const publishScope = "publish:"
 
 // setScopes replaces the scopes of a credential.
-func (r *record) setScopes(names []string) (err error) {
+func (c *credential) setScopes(names []string) (err error) {
 	if !slices.ContainsFunc(names, func(s string) bool { return strings.HasPrefix(s, publishScope) }) {
-		r.Publishes = ""
-		r.Scopes, err = ParseScopes(names)
+		c.Publishes = ""
+		c.Scopes, err = ParseScopes(names)
 		return err
 	}
-	r.Scopes, r.Publishes = 0, strings.TrimPrefix(names[0], publishScope)
-	if len(names) > 1 || r.Publishes == "" || r.Publishes != label.Of(r.Publishes) {
+	c.Scopes, c.Publishes = 0, strings.TrimPrefix(names[0], publishScope)
+	if len(names) > 1 || c.Publishes == "" || c.Publishes != label.Of(c.Publishes) {
 		return fmt.Errorf("scopes: %sNAME must be the only scope, with a label such as price-list",
 			publishScope)
 	}
@@ -32,11 +32,11 @@ func (r *record) setScopes(names []string) (err error) {
 }
 
 // scopeNames is the reverse of setScopes.
-func (r *record) scopeNames() []string {
-	if r.Publishes != "" {
-		return []string{publishScope + r.Publishes}
+func (c *credential) scopeNames() []string {
+	if c.Publishes != "" {
+		return []string{publishScope + c.Publishes}
 	}
-	return r.Scopes.names()
+	return c.Scopes.names()
 }
 
 // admitPublisher authorizes a request with the scope publish:NAME. It limits the pin of an upload
@@ -71,7 +71,7 @@ func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Ow
 		return consensus.Owner{}, err
 	}
 	if a == nil || b.accounts[a.id] == nil {
-		return consensus.Owner{}, refuse(http.StatusBadRequest, "there is no account %q", name)
+		return consensus.Owner{}, invalid("there is no account %q", name)
 	}
-	return (&credential{record: record{Account: a.id, limits: a.limits}}).owner(), nil
+	return (&credential{Account: a.id, limits: a.limits}).owner(), nil
 }

@@ -133,11 +133,11 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 			"administrator can add one in access.oidc.groups", who.name)
 	}
 	now := g.now().UTC().Truncate(time.Millisecond)
-	c := &credential{key: personKeys + who.subject}
+	key, c := personKeys+who.subject, new(credential)
 	err := g.registry.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
-		c.record = record{Name: who.name, Created: now, CreatedBy: c.String()}
-		if old := b.byKey[c.key]; old != nil {
-			c.record = old.record
+		*c = credential{key: key, Created: now, CreatedBy: KindOIDC + " " + who.subject}
+		if old := b.byKey[key]; old != nil {
+			*c = *old
 		} else if len(b.byKey) >= mostCredentials {
 			return nil, refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
 				mostCredentials)
@@ -170,7 +170,7 @@ func (p *provider) config(r *http.Request) (*oauth2.Config, *oidc.Provider, erro
 
 // login returns the state of the sign-in that a request finishes.
 func (p *provider) login(r *http.Request, now time.Time) (l login, err error) {
-	expired := refuse(http.StatusBadRequest, "this sign-in took too long, or began in another "+
+	expired := invalid("this sign-in took too long, or began in another " +
 		"browser; sign in again")
 	c, err := r.Cookie(loginCookie)
 	if err != nil {
@@ -205,7 +205,7 @@ func (p *provider) person(r *http.Request, l login) (who person, err error) {
 	token, err := conf.Exchange(ctx, r.URL.Query().Get("code"), oauth2.VerifierOption(l.Verifier))
 	if denied, ok := errors.AsType[*oauth2.RetrieveError](err); ok &&
 		denied.Response.StatusCode < http.StatusInternalServerError {
-		return who, refuse(http.StatusBadRequest, "the provider refused the sign-in (%s); sign in again",
+		return who, invalid("the provider refused the sign-in (%s); sign in again",
 			denied.ErrorCode)
 	}
 	if err != nil {
@@ -217,7 +217,7 @@ func (p *provider) person(r *http.Request, l login) (who person, err error) {
 		return who, refuse(http.StatusBadGateway, "the provider's answer is not valid: %s", err)
 	}
 	if id.Nonce != l.Nonce {
-		return who, refuse(http.StatusBadRequest, "the provider's answer belongs to another sign-in")
+		return who, invalid("the provider's answer belongs to another sign-in")
 	}
 	claims := make(map[string]any)
 	if err := id.Claims(&claims); err != nil {
@@ -227,9 +227,8 @@ func (p *provider) person(r *http.Request, l login) (who person, err error) {
 }
 
 func (p *provider) personOf(subject string, claims map[string]any) (who person, err error) {
-	printable := func(c rune) bool { return c > ' ' && c <= '~' }
-	if subject == "" || len(subject) > 255 ||
-		strings.ContainsFunc(subject, func(c rune) bool { return !printable(c) }) {
+	invisible := func(c rune) bool { return c <= ' ' || c > '~' }
+	if subject == "" || len(subject) > 255 || strings.ContainsFunc(subject, invisible) {
 		return who, refuse(http.StatusBadGateway, "the provider's subject %q is not 1 to 255 visible "+
 			"ASCII characters", subject)
 	}
@@ -241,24 +240,15 @@ func (p *provider) personOf(subject string, claims map[string]any) (who person, 
 		}
 	}
 	for group, scopes := range p.Groups {
-		if slices.Contains(groupsIn(claims[p.GroupsClaim]), group) {
+		if hasGroup(claims[p.GroupsClaim], group) {
 			who.scopes |= scopes
 		}
 	}
 	return who, nil
 }
 
-// groupsIn returns the groups in a claim, which is a list or a single name.
-func groupsIn(claim any) (groups []string) {
-	switch claim := claim.(type) {
-	case string:
-		return []string{claim}
-	case []any:
-		for _, one := range claim {
-			if group, ok := one.(string); ok {
-				groups = append(groups, group)
-			}
-		}
-	}
-	return groups
+// hasGroup reports whether a claim names a group. The claim is a list or a single name.
+func hasGroup(claim any, group string) bool {
+	list, _ := claim.([]any)
+	return claim == group || slices.Contains(list, any(group))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -55,7 +54,7 @@ func (l *limits) apply(w wire.GrantRequest) error {
 		most := uint64(0)
 		err := json.Unmarshal(field.given, &most) // null leaves 0
 		if err != nil || most == 0 && string(field.given) != "null" {
-			return refuse(http.StatusBadRequest, "%s: must be a whole number above 0, or null for no limit",
+			return invalid("%s: must be a whole number above 0, or null for no limit",
 				field.name)
 		}
 		*field.into = most

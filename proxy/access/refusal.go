@@ -31,6 +31,11 @@ func refuse(status int, format string, args ...any) *refusal {
 	return &refusal{status: status, text: fmt.Sprintf(format, args...)}
 }
 
+// invalid refuses a request with the status 400.
+func invalid(format string, args ...any) *refusal {
+	return refuse(http.StatusBadRequest, format, args...)
+}
+
 // unavailableWait is the Retry-After of a peer without a leader.
 const unavailableWait = time.Second
 

@@ -173,7 +173,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	}
 	r.want(http.StatusUnauthorized, "GET", "/id", "", "")
 	if log := r.log.String(); !strings.Contains(log, tokenKeys+"a") ||
-		!strings.Contains(log, "version 2") {
+		!strings.Contains(log, "version is 2") {
 		t.Errorf("their names are not in the log: %s", log)
 	}
 }

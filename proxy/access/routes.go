@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -128,14 +129,14 @@ func variant(command string, r *http.Request) string {
 
 // Check returns an error if a route or command has no row. The peer then refuses to start.
 func Check(routes []string) error {
-	n := newNeeds()
+	n, parameter := newNeeds(), regexp.MustCompile(`{[^}]*}`)
 	var missing []string
 	for _, route := range routes {
 		method, pattern, isRoute := strings.Cut(route, " ")
 		if !isRoute {
 			method, pattern = http.MethodPost, apiPath+route
 		}
-		example, err := http.NewRequest(method, exampleOf(pattern), http.NoBody)
+		example, err := http.NewRequest(method, parameter.ReplaceAllString(pattern, "x"), http.NoBody)
 		if err != nil {
 			return fmt.Errorf("route %s: %w", route, err)
 		}
@@ -144,31 +145,15 @@ func Check(routes []string) error {
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("proxy/access/table.go has no row for %s",
-			strings.Join(missing, ", "))
+		return fmt.Errorf("proxy/access/table.go has no row for %s", strings.Join(missing, ", "))
 	}
 	return nil
 }
 
-// exampleOf returns a path that matches a pattern with parameters in braces.
-func exampleOf(pattern string) string {
-	var example strings.Builder
-	for {
-		before, rest, found := strings.Cut(pattern, "{")
-		example.WriteString(before)
-		if !found {
-			return example.String()
-		}
-		example.WriteString("x")
-		_, pattern, _ = strings.Cut(rest, "}")
-	}
-}
-
 // Route returns the name of a request in the tables: a command of kubo, or a path with parameters
 // in braces. It is empty for unknown requests.
-func (g *Guard) Route(method, path string) string { return g.needs.route(method, path) }
-
-func (n *needs) route(method, path string) string {
+func (g *Guard) Route(method, path string) string {
+	n := g.needs
 	if command, ok := strings.CutPrefix(path, apiPath); ok {
 		name, _ := n.command(command)
 		return name

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pause"
 )
 
 // errCut is the cause when a request is cancelled with its credential.
@@ -62,16 +63,10 @@ func (r *Registry) begin(ctx context.Context, c *credential, need Scopes,
 
 // expire cancels endless requests with an expired credential, until ctx ends.
 func (r *Registry) expire(ctx context.Context) error {
-	tick := time.NewTicker(cutEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			r.running.cut(r.cached(), r.peers.Now())
-		case <-ctx.Done():
-			return nil
-		}
+	for pause.For(ctx, cutEvery) {
+		r.running.cut(r.cached(), r.peers.Now())
 	}
+	return nil
 }
 
 // cut cancels the requests whose credential is no longer valid.

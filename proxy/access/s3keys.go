@@ -32,8 +32,6 @@ type S3Key struct {
 	Writes, Creates bool   // it may change buckets; it may make new ones
 }
 
-func (c *credential) isS3() bool { return strings.HasPrefix(c.key, s3Keys) }
-
 // S3Key returns the key with an ID. The status of the error is 403 if there is no valid one.
 func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 	b, err := g.registry.current(ctx)
@@ -45,7 +43,7 @@ func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 		return S3Key{}, refuse(http.StatusForbidden, "the key is unknown, expired or revoked")
 	}
 	secret, err := g.s3.Sealer.Open(c.key, c.Sealed)
-	return S3Key{ID: c.id(), Secret: string(secret), Owner: c.owner(), Bucket: c.Bucket,
+	return S3Key{ID: id, Secret: string(secret), Owner: c.owner(), Bucket: c.Bucket,
 		Writes: c.Scopes.allows(Pin), Creates: c.Scopes.allows(Add | Pin)}, err
 }
 
@@ -61,45 +59,32 @@ func (r *Registry) Owner(id string) consensus.Owner {
 	return o
 }
 
-func (a accessAPI) makeS3Key(r *http.Request) (int, any, error) {
-	var w wire.S3KeyRequest
-	if err := decode(r, &w); err != nil {
-		return 0, nil, err
-	}
-	who := IdentityOf(r.Context())
+func (a accessAPI) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
 	if w.ID == "" && w.Secret == "" {
 		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
-		w.For = cmp.Or(w.For, who.Owner().Name, consensus.ByCluster)
+		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
 	}
-	c := &credential{key: s3Keys + w.ID, record: record{Name: cmp.Or(w.Name, w.ID), Scopes: Add | Pin,
-		Bucket: w.Bucket, Created: a.stamp(), CreatedBy: who.String()}}
-	err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames), c.apply(w.GrantRequest, a.guard.now()))
-	if err == nil {
-		c.Sealed = a.guard.s3.Sealer.Seal(c.key, []byte(w.Secret))
-		err = a.add(r.Context(), c, w.GrantRequest)
+	c, s3 := a.fresh(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), a.guard.s3
+	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames)); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return 0, nil, err
-	}
-	shown, err := a.show(r.Context(), c)
-	return http.StatusCreated, wire.S3Key{Grant: shown, Secret: w.Secret,
-		Endpoint: a.guard.s3.Endpoint,
-		Region:   a.guard.s3.Region}, err
+	c.Scopes, c.Bucket, c.Sealed = Add|Pin, w.Bucket, s3.Sealer.Seal(c.key, []byte(w.Secret))
+	shown, err := a.add(r.Context(), c, w.GrantRequest)
+	return wire.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region}, err
 }
 
 func checkS3Key(w wire.S3KeyRequest) error {
 	switch {
 	case checkName(w.ID, "._-") != nil || w.ID == consensus.ByCluster ||
 		strings.HasPrefix(w.ID, "ASIA"):
-		return refuse(http.StatusBadRequest,
-			"id: must be 1 to 64 letters, digits and . _ -, and neither "+
-				"be cluster nor begin with ASIA, as temporary keys do")
+		return invalid("id: must be 1 to 64 letters, digits and . _ -, and neither be cluster nor " +
+			"begin with ASIA, as temporary keys do")
 	case len(w.Secret) < 8 || len(w.Secret) > 128:
-		return refuse(http.StatusBadRequest, "secret: must have 8 to 128 bytes")
+		return invalid("secret: must have 8 to 128 bytes")
 	case w.Password != "":
-		return refuse(http.StatusBadRequest, "password: an S3 key has none")
+		return invalid("password: an S3 key has none")
 	case w.Bucket != "" && checkName(w.Bucket, ".-") != nil:
-		return refuse(http.StatusBadRequest, "bucket: must be the name of a bucket, without s3://")
+		return invalid("bucket: must be the name of a bucket, without s3://")
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package access
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -69,16 +70,11 @@ func (s *Scopes) UnmarshalJSON(raw []byte) error {
 func ParseScopes(names []string) (Scopes, error) {
 	var set Scopes
 	for _, name := range names {
-		bit := Scopes(0)
-		for i, known := range scopeNames() {
-			if name == known {
-				bit = 1 << i
-			}
-		}
-		if bit == 0 {
+		bit := slices.Index(scopeNames(), name)
+		if bit < 0 {
 			return 0, fmt.Errorf("scopes: %q is not one of %s", name, strings.Join(scopeNames(), ", "))
 		}
-		set |= bit
+		set |= 1 << bit
 	}
 	return set, nil
 }

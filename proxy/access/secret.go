@@ -25,10 +25,13 @@ const (
 )
 
 // newToken returns a new token.
-func newToken() string {
-	random := make([]byte, tokenBytes)
+func newToken() string { return tokenPrefix + randomHex(tokenBytes) }
+
+// randomHex returns n random bytes in hexadecimal.
+func randomHex(n int) string {
+	random := make([]byte, n)
 	_, _ = rand.Read(random) // never returns an error
-	return tokenPrefix + hex.EncodeToString(random)
+	return hex.EncodeToString(random)
 }
 
 // looksLikeToken reports whether a secret has the form of a token.

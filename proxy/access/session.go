@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/hex"
 	"net/http"
 	"net/url"
@@ -102,11 +101,9 @@ func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Coo
 		return nil, fault
 	}
 	if password == "" {
-		return nil, refuse(http.StatusBadRequest, "password: must not be empty")
+		return nil, invalid("password: must not be empty")
 	}
-	asked := r.Clone(r.Context())
-	asked.SetPathValue("id", who.Name)
-	changed, err := accessAPI{g}.changeTo(asked, userKeys, wire.GrantRequest{Password: password})
+	changed, err := accessAPI{g}.update(r, userKeys+who.Name, wire.GrantRequest{Password: password})
 	if err != nil {
 		return nil, err
 	}
@@ -126,10 +123,8 @@ func (g *Guard) session(r *http.Request, secret string) (Identity, *refusal) {
 	if fault != nil {
 		return Identity{}, fault
 	}
-	hash := hashSecret(secret)
-	c := b.find(tokenKeys + idOf(hash))
-	if c == nil || subtle.ConstantTimeCompare(c.Hash, hash) != 1 || c.Parent == "" ||
-		c.expired(g.now()) {
+	c := b.token(secret)
+	if c == nil || c.Parent == "" || c.expired(g.now()) {
 		return Identity{}, refuse(http.StatusUnauthorized, "your session has ended; sign in again")
 	}
 	who := identityOf(b.byKey[c.Parent])

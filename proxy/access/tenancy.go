@@ -105,25 +105,23 @@ func (r *Registry) peerNames(ctx context.Context, ids []peer.ID) (names []string
 	return names
 }
 
-func (a accessAPI) tenants(r *http.Request) (int, any, error) {
+func (a accessAPI) tenants(r *http.Request) (any, error) {
 	reg := a.guard.registry
 	b, err := reg.refresh(r.Context())
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
-	return http.StatusOK, wire.Tenants{On: reg.tenants(),
+	return wire.Tenants{On: reg.tenants(),
 		Peers: reg.peerNames(r.Context(), b.tenancy.Peers)}, nil
 }
 
-func (a accessAPI) setTenants(r *http.Request) (int, any, error) {
-	var w struct {
-		On *bool `json:"on"`
-	}
-	if err := decode(r, &w); err != nil {
-		return 0, nil, err
-	}
+type tenantsRequest = struct {
+	On *bool `json:"on"`
+}
+
+func (a accessAPI) setTenants(r *http.Request, w tenantsRequest) (any, error) {
 	if w.On == nil {
-		return 0, nil, refuse(http.StatusBadRequest, "on: must be true or false")
+		return nil, invalid("on: must be true or false")
 	}
 	reg := a.guard.registry
 	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
@@ -135,7 +133,7 @@ func (a accessAPI) setTenants(r *http.Request) (int, any, error) {
 		return nil
 	})
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	return a.tenants(r)
 }
