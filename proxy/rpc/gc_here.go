@@ -84,7 +84,7 @@ func lockForGC(ctx context.Context, locker blockstore.GCLocker,
 }
 
 // gcStore is a blockstore that hands its lock, taken before, to the collection. If the lock were
-// released in between, a paused upload could go on.
+// released in between, a paused upload could resume.
 type gcStore struct {
 	blockstore.GCBlockstore
 	lock  blockstore.Unlocker

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -191,5 +192,38 @@ func TestGCDoesNotWaitForEver(t *testing.T) {
 	if reply := proxytest.Ask(t, http.MethodPost, gc.Command("repo/gc", nil),
 		nil); reply.StatusCode != http.StatusOK || r.has(loose) {
 		t.Errorf("after it: %d, %s", reply.StatusCode, reply.Text)
+	}
+}
+
+// A collection of the cluster responds like kubo's command on one peer.
+func TestGCRespondsLikeKubo(t *testing.T) {
+	rigs := newRPCRigs(t, 2)
+	for _, c := range []struct {
+		method  string
+		options []string
+		header  []string
+	}{
+		{method: http.MethodHead}, {method: http.MethodGet}, {method: http.MethodOptions},
+		{method: http.MethodPost},
+		{http.MethodPost, nil, []string{"Origin", "https://other.example"}},
+		{http.MethodPost, []string{"arg", "a"}, nil},
+		{http.MethodPost, []string{"silent", "true"}, nil},
+		{http.MethodPost, []string{"stream-errors", "true"}, nil},
+		{http.MethodPost, []string{"enc", "text"}, nil},
+		{http.MethodPost, []string{"encoding", "xml"}, nil},
+		{http.MethodPost, []string{"encoding", "nonsense"}, nil},
+	} {
+		describe := func(header ...string) string {
+			rigs[0].store(branch(t, "loose"))
+			reply := proxytest.Ask(t, c.method, rigs[0].Command("repo/gc", nil, c.options...), nil,
+				append(header, c.header...)...)
+			reply.Header.Del("Date")
+			return fmt.Sprint(reply.StatusCode, reply.TransferEncoding, reply.Header, reply.Trailer,
+				reply.Text)
+		}
+		describe() // removes the blocks of a new node
+		if all, one := describe(), describe(member.Header, "peer-1"); all != one {
+			t.Errorf("%v:\nall peers: %s\none peer:  %s", c, all, one)
+		}
 	}
 }

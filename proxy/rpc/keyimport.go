@@ -6,7 +6,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"sync"
 
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	corecommands "github.com/ipfs/kubo/core/commands"
@@ -22,16 +21,8 @@ const (
 	formatPEM      = "pem-pkcs8-cleartext"
 )
 
-// importKeysToNode changes `key import` to store the key in the keystore of the request's node.
-// Kubo's own opens the repository by path, which has the keys of one peer only. The command tree is
-// global, so this runs once per process.
-var importKeysToNode = sync.OnceFunc(func() {
-	changed := *corecommands.KeyCmd.Subcommands["import"]
-	changed.Run = importKey
-	corecommands.KeyCmd.Subcommands["import"] = &changed
-})
-
-// importKey implements the command, with kubo's error texts.
+// importKey implements `key import` on the keystore of the request's node, with kubo's error texts.
+// Kubo's own opens the repository by path, which has the keys of one peer only.
 func importKey(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 	name := req.Arguments[0]
 	if name == "self" {

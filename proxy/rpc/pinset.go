@@ -27,7 +27,7 @@ type Pinset interface {
 	PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
 	// Update pins to with the options of from, and removes from if unpin is set, in one step. pause
-	// is that of PinAndCommit.
+	// is as in PinAndCommit.
 	Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
 	// Unpin removes a pin. It returns state.ErrNotFound without one.
@@ -111,8 +111,7 @@ func pinLister(listing http.Handler) http.Handler {
 			if query := r.URL.Query(); !argument && !query.Has("arg") {
 				query.Del("offline")
 				query.Del("local")
-				r = r.Clone(r.Context())
-				r.URL.RawQuery = query.Encode()
+				r = withQuery(r, query)
 			}
 			listing.ServeHTTP(w, r)
 		}))))

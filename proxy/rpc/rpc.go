@@ -64,7 +64,7 @@ func New(o Options) (*API, error) {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
 		}
 	}
-	importKeysToNode()
+	patchCommands()
 	own = withKeys(kubo, nodes, o.Keys, own)
 	files := &filesAPI{files: o.Files, kubo: kubo, node: nodes.own, all: nodes.cluster}
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
@@ -83,7 +83,7 @@ func New(o Options) (*API, error) {
 	}
 	alone["stats/repo"] = alone["repo/stat"]
 	whole := maps.Clone(alone)
-	whole["repo/gc"] = collectAll(o.Peers)
+	whole["repo/gc"] = collectAll(o.Peers, own)
 	whole["repo/stat"] = statCluster(kubo, o, blocks)
 	whole["stats/repo"] = whole["repo/stat"]
 	whole[""] = common(byBlocks(own, withLinkCache(cluster)))

@@ -17,7 +17,7 @@ type traits struct {
 	upload   string // option that pins the stored blocks, on by default
 }
 
-// blocksUse says which blocks are local to a command.
+// blocksUse selects which blocks are local to a command.
 type blocksUse int
 
 const (
@@ -26,7 +26,7 @@ const (
 	offlineBlocks                  // all peers' if the request is offline, else this peer's
 )
 
-// filesUse says how a command uses the cluster's files.
+// filesUse describes how a command uses the cluster's files.
 type filesUse int
 
 const (
@@ -36,7 +36,7 @@ const (
 	filesJoined           // an upload; runs on the leader if the option to-files is set
 )
 
-// settingsUse says how a command uses the settings that all peers share.
+// settingsUse describes how a command uses the settings that all peers share.
 type settingsUse int
 
 const (

@@ -30,8 +30,6 @@ func differences() []apidiff.Difference {
 			Why: swap, Varies: true},
 		{Test: "global encoding", Step: "id", Field: "body", On: everywhere(), Ours: "/underlay/blocks/1",
 			Why: swap},
-		{Test: "safety repo gc", Step: "HEAD", Field: "framing", On: []string{onePeer, threePeers},
-			Ours: "chunked", Why: "the length of an answer from all peers is not known in advance"},
 		{Test: "repo gc", Step: "repo/gc", Field: "body", On: inCluster(),
 			Why: "it also removes blocks that another member has received and not pinned yet; that " +
 				"member fetches them again", Varies: true},

@@ -1,0 +1,64 @@
+package rpc
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"sync"
+
+	cmds "github.com/ipfs/go-ipfs-cmds"
+	corecommands "github.com/ipfs/kubo/core/commands"
+)
+
+// patchCommands lets this package implement some commands. Kubo still checks and parses their
+// requests, and encodes their output. The command tree is global, so this runs once per process.
+var patchCommands = sync.OnceFunc(func() {
+	patch := func(parent *cmds.Command, name string, usual cmds.Function) {
+		changed := *parent.Subcommands[name]
+		changed.Run = func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
+			if run, ok := req.Context.Value(runKey{}).(cmds.Function); ok {
+				return run(req, res, env)
+			}
+			return usual(req, res, env)
+		}
+		parent.Subcommands[name] = &changed
+	}
+	patch(corecommands.KeyCmd, "import", importKey)
+	patch(corecommands.LogCmd, "tail", corecommands.LogCmd.Subcommands["tail"].Run)
+	patch(corecommands.RepoCmd, "gc", corecommands.RepoCmd.Subcommands["gc"].Run)
+})
+
+type runKey struct{}
+
+// withRun returns a request whose command, one of patchCommands, is implemented by run.
+func withRun(r *http.Request, run cmds.Function) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), runKey{}, run))
+}
+
+// Logs is the source of the command log/tail.
+type Logs interface {
+	// Follow returns new log records of at least the given level, as lines of JSON, until the reader
+	// is closed. The empty level means all; an unknown one is an error.
+	Follow(least string) (io.ReadCloser, error)
+}
+
+// withLogs makes the command log/tail read logs. With kubo's own, a client that stops reading
+// blocks all logging.
+func withLogs(logs Logs, next http.Handler) http.Handler {
+	if logs == nil {
+		return next
+	}
+	tail := func(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Environment) error {
+		least, _ := req.Options["log-level"].(string)
+		lines, err := logs.Follow(least)
+		if err != nil {
+			return err
+		}
+		defer lines.Close()
+		defer context.AfterFunc(req.Context, func() { _ = lines.Close() })()
+		return res.Emit(lines)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, withRun(r, tail))
+	})
+}
