@@ -190,20 +190,20 @@ func (b *snapshot) removed(c *credential) []consensus.Op {
 	return ops
 }
 
-// mostAccounts is the number of accounts above which the records of unused ones are removed. Their
+// maxAccounts is the number of accounts above which the records of unused ones are removed. Their
 // things stay.
-const mostAccounts = 20_000
+const maxAccounts = 20_000
 
 // surplus returns operations that remove the oldest records of accounts without a credential.
 func (b *snapshot) surplus() (ops []consensus.Op) {
-	spare := len(b.accounts) - mostAccounts
-	if spare <= 0 {
+	excess := len(b.accounts) - maxAccounts
+	if excess <= 0 {
 		return nil
 	}
 	inUse := b.inUse(time.Time{})
 	left := b.accountsWhere(func(a *account) bool { return a.revision > 0 && !inUse[a.id] })
 	slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
-	for _, a := range left[:min(len(left), spare, sweptAtOnce)] {
+	for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
 		ops = append(ops, consensus.DelValueOp(accountKeys+a.id))
 	}
 	return ops

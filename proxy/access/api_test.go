@@ -185,7 +185,7 @@ func TestIssuedTokens(t *testing.T) {
 func TestIssuedTokensAreBounded(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	_, parent := r.token(adminToken, `"read"`)
-	for range issuedMost {
+	for range maxIssued {
 		r.want(http.StatusOK, "POST", "/token", parent, "")
 	}
 	if w := r.ask("POST", "/token", parent, ""); w.Code != http.StatusTooManyRequests ||

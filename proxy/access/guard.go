@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/proxy/origin"
 )
 
-// peerHeader has the ID of the answering peer, in every answer to a command of kubo.
+// peerHeader has the ID of the responding peer, in every response to a command of kubo.
 const peerHeader = "X-Underlay-Peer"
 
 // Options configure a Guard. Registry is required.
@@ -160,7 +160,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		case r.URL.Path == "/token" || strings.HasPrefix(r.URL.Path, "/access/"):
 			g.api.ServeHTTP(w, r)
 		case strings.HasPrefix(r.URL.Path, AccountPath):
-			next.ServeHTTP(w, r) // the end of a session must not cut the answer to its own request
+			next.ServeHTTP(w, r) // the end of a session must not cut the response to its own request
 		case who.credential != nil:
 			g.serve(next, w, r, who.credential, need)
 		default:
@@ -191,7 +191,7 @@ func passedOn(r *http.Request) *http.Request {
 }
 
 // serve handles a request while its credential is valid. Then it breaks the connection, so that the
-// answer does not look complete.
+// response does not look complete.
 func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request, c *credential,
 	need Scopes) {
 	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.full(), endless(r))

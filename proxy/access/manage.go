@@ -15,10 +15,10 @@ import (
 const (
 	// issuedFor is the lifetime of a token of POST /token.
 	issuedFor = time.Hour
-	// issuedMost is the largest number of such tokens per credential.
-	issuedMost = 100
-	// mostCredentials is the largest number of credentials.
-	mostCredentials = 10_000
+	// maxIssued is the largest number of such tokens per credential.
+	maxIssued = 100
+	// maxCredentials is the largest number of credentials.
+	maxCredentials = 10_000
 	// keptFor is the time for which expired credentials stay listed. It covers wrong clocks.
 	keptFor = 24 * time.Hour
 	// sweptAtOnce is the largest number of further credentials that one change removes.
@@ -78,9 +78,9 @@ func (a accessAPI) add(ctx context.Context, c *credential,
 		case first && !c.isS3() && !c.Scopes.allows(Admin):
 			return nil, invalid("scopes: the first credential must have admin, because otherwise " +
 				"nobody could create another")
-		case len(b.byKey) >= mostCredentials:
+		case len(b.byKey) >= maxCredentials:
 			return nil, refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
-				mostCredentials)
+				maxCredentials)
 		}
 		ops, err := b.joined(c, w, a.guard.now())
 		return append(a.sweep(b), ops...), err
@@ -133,9 +133,9 @@ func (a accessAPI) derive(r *http.Request, parent *credential, lasts time.Durati
 				living++
 			}
 		}
-		if living >= issuedMost {
+		if living >= maxIssued {
 			f := refuse(http.StatusTooManyRequests, "%s already has %d tokens of this kind", parent, living)
-			f.wait = issuedFor / issuedMost
+			f.wait = issuedFor / maxIssued
 			return nil, f
 		}
 		op, err := c.value()

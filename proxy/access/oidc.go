@@ -138,9 +138,9 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 		*c = credential{key: key, Created: now, CreatedBy: KindOIDC + " " + who.subject}
 		if old := b.byKey[key]; old != nil {
 			*c = *old
-		} else if len(b.byKey) >= mostCredentials {
+		} else if len(b.byKey) >= maxCredentials {
 			return nil, refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
-				mostCredentials)
+				maxCredentials)
 		}
 		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionFor)
 		return b.joined(c, wire.GrantRequest{}, now)

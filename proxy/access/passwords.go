@@ -15,11 +15,11 @@ import (
 const (
 	// rememberFor is the time for which a correct password is not checked again.
 	rememberFor = 5 * time.Minute
-	// unknownHash replaces the hash of an unknown user, so that the answer takes as long. It has no
+	// unknownHash replaces the hash of an unknown user, so that the response takes as long. It has no
 	// known password.
 	unknownHash = "$2a$11$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
-	// rememberMost is the largest number of remembered passwords.
-	rememberMost = 1024
+	// maxRemembered is the largest number of remembered passwords.
+	maxRemembered = 1024
 )
 
 // passwords checks passwords. bcrypt is slow on purpose, so it remembers correct ones, as keyed
@@ -98,7 +98,7 @@ func (p *passwords) verify(mark string, hash []byte, password string, may func()
 func (p *passwords) remember(mark string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.good) >= rememberMost {
+	if len(p.good) >= maxRemembered {
 		clear(p.good)
 	}
 	p.good[mark] = time.Now()

@@ -24,7 +24,7 @@ type refusal struct {
 
 func (f *refusal) Error() string { return f.text }
 
-// HTTPStatus is the status of the answer.
+// HTTPStatus is the status of the response.
 func (f *refusal) HTTPStatus() int { return f.status }
 
 func refuse(status int, format string, args ...any) *refusal {
@@ -72,7 +72,7 @@ func Pinning(w http.ResponseWriter, _ *http.Request, status int, text string) {
 	fault.WritePinning(w, status, "", text)
 }
 
-// refuse answers a refused request.
+// refuse sends a refusal.
 func (d Dialect) refuse(w http.ResponseWriter, r *http.Request, f *refusal) {
 	if f.wait > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(f.wait.Seconds()))))

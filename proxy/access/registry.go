@@ -24,8 +24,8 @@ const (
 	trust = 2 * time.Second
 	// trustOver is the same time for a peer with a slower clock.
 	trustOver = trust + trust/10
-	// askPatience is the timeout for the query to the leader.
-	askPatience = 5 * time.Second
+	// askTimeout is the timeout for the query to the leader.
+	askTimeout = 5 * time.Second
 )
 
 // Values is the replicated state.
@@ -154,7 +154,7 @@ func within(since, now time.Time, d time.Duration) bool {
 // refresh returns credentials with all changes that were acknowledged before the call.
 func (r *Registry) refresh(ctx context.Context) (*snapshot, error) {
 	since := r.now()
-	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	if err := r.values.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("query the credentials of the cluster: %w", err)

@@ -30,8 +30,8 @@ const (
 	sessionFor = 12 * time.Hour
 	// sessionCookie has a token of the same kind as POST /token issues.
 	sessionCookie = "underlay_session"
-	// readPatience is the time that a page of the console waits for a leader to confirm a credential.
-	readPatience = time.Second
+	// readTimeout is the time that a page of the console waits for a leader to confirm a credential.
+	readTimeout = time.Second
 )
 
 // SignIn begins a session of a browser, for a user with a password or for a token in its place.
@@ -47,7 +47,7 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 		return nil, nil
 	case who.Kind == KindSettings:
 		// This token works without a leader, and so without the audit log.
-		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readPatience)
+		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readTimeout)
 		defer cancel()
 		if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 			g.logger.Warn("a sign-in with the admin token may be missing in the audit log", "client",
@@ -138,7 +138,7 @@ func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refus
 	ctx, reads := r.Context(), readsConsole(r)
 	if reads {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, readPatience)
+		ctx, cancel = context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 	}
 	b, err := g.registry.current(ctx)
@@ -160,8 +160,8 @@ func opensPage(r *http.Request) bool {
 	return readsConsole(r) && strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
-// fromScript reports whether the script of a page has sent a request. The browser would answer a
-// challenge with a dialog, in the middle of the page.
+// fromScript reports whether the script of a page has sent a request. A challenge would make the
+// browser open a dialog in the middle of the page.
 func fromScript(r *http.Request) bool {
 	_, err := r.Cookie(sessionCookie)
 	return !opensPage(r) && (err == nil || r.Header.Get("HX-Request") != "")

@@ -21,7 +21,7 @@ import (
 // RetryAfter is the header Retry-After of every 503, in seconds. An election takes about that long.
 const RetryAfter = "1"
 
-// StreamError is the trailer for an error after the first byte of an answer.
+// StreamError is the trailer for an error after the first byte of a response.
 const StreamError = "X-Stream-Error"
 
 // With attaches an HTTP status to err without changing its text.
@@ -60,7 +60,7 @@ func Status(err error) int {
 	case errors.Is(err, context.DeadlineExceeded):
 		return http.StatusGatewayTimeout
 	case errors.Is(err, context.Canceled):
-		// Either the client left and sees no status, or this peer stops and another one can answer.
+		// Either the client is gone, or this peer is stopping and another one can serve the request.
 		return http.StatusServiceUnavailable
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {

@@ -11,8 +11,7 @@ import (
 	cmds "github.com/ipfs/go-ipfs-cmds"
 )
 
-// WriteKubo answers a command with an error in kubo's form. It removes the headers of a streamed
-// answer.
+// WriteKubo sends a command's error in kubo's form. It removes the headers of a stream.
 func WriteKubo(w http.ResponseWriter, status int, err error) {
 	for _, name := range []string{StreamError, "X-Chunked-Output", "X-Stream-Output"} {
 		w.Header().Del(name)
@@ -30,7 +29,7 @@ func WriteKubo(w http.ResponseWriter, status int, err error) {
 	_ = json.NewEncoder(w).Encode(cmds.Errorf(code, "%s", err))
 }
 
-// KuboOf returns the error in a failed answer of the RPC API.
+// KuboOf returns the error in a failed response of the RPC API.
 func KuboOf(resp *http.Response) error {
 	const most = 64 << 10
 	body, err := io.ReadAll(io.LimitReader(resp.Body, most))

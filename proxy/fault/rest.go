@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// WriteJSON answers with a JSON value.
+// WriteJSON sends a JSON value.
 func WriteJSON(w http.ResponseWriter, status int, v any) {
 	if status == http.StatusServiceUnavailable && w.Header().Get("Retry-After") == "" {
 		w.Header().Set("Retry-After", RetryAfter)
@@ -19,7 +19,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // fails if the client has gone
 }
 
-// WriteREST answers with an error in the form of the REST API.
+// WriteREST sends an error in the form of the REST API.
 func WriteREST(w http.ResponseWriter, status int, err error) {
 	WriteJSON(w, status, api.Error{Code: status, Message: err.Error()})
 }
@@ -32,7 +32,7 @@ type PinningError struct {
 	} `json:"error"`
 }
 
-// WritePinning answers with an error in the form of the pinning service API. Without a reason it
+// WritePinning sends an error in the form of the pinning service API. Without a reason it
 // uses the name of the status, such as BAD_REQUEST.
 func WritePinning(w http.ResponseWriter, status int, reason, details string) {
 	var e PinningError

@@ -12,16 +12,16 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Header names a peer, by ID or name. In a request it selects the peer that answers, for its own
-// node alone. In an answer it names the peer that gave it.
+// Header names a peer, by ID or name. In a request it selects the responding peer, for its own
+// node alone. In a response it names the peer that sent it.
 const Header = "X-Underlay-Peer"
 
 // Addressed routes a request to the peer that it names: to Alone for this peer, else to the other
 // one. Cluster serves requests that name none. Use [Address] to make one.
 type Addressed struct {
 	Peers
-	Alone   http.Handler // answers for this peer's own node
-	Cluster http.Handler // answers for the whole cluster
+	Alone   http.Handler // responds for this peer's own node
+	Cluster http.Handler // responds for the whole cluster
 	named   func(*http.Request) string
 	forward http.Handler
 }
@@ -80,9 +80,9 @@ func (a *Addressed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Send forwards the request to a peer and streams its answer back.
+// Send forwards the request to a peer and streams its response back.
 func (a *Addressed) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
-	// A command may answer before it has read all of its input. HTTP/2 always allows that.
+	// A command may respond before it has read all of its input. HTTP/2 always allows that.
 	_ = http.NewResponseController(w).EnableFullDuplex()
 	r = r.Clone(r.Context())
 	r.Header.Set(Header, id.String())

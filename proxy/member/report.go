@@ -13,10 +13,10 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// UnreachableHeader lists the peers that are missing from an answer for the whole cluster.
+// UnreachableHeader lists the peers that are missing from a response for the whole cluster.
 const UnreachableHeader = "X-Underlay-Unreachable"
 
-// report collects the gaps of an answer while a kubo command makes it.
+// report collects the gaps of a response while a kubo command makes it.
 type report struct {
 	mu      sync.Mutex
 	missing []string
@@ -25,7 +25,7 @@ type report struct {
 
 type reportKey struct{}
 
-// ReportMissing records that a peer is missing from the answer to the request of ctx.
+// ReportMissing records that a peer is missing from the response to the request of ctx.
 func ReportMissing(ctx context.Context, id peer.ID) {
 	if r, ok := ctx.Value(reportKey{}).(*report); ok {
 		r.mu.Lock()
@@ -36,7 +36,7 @@ func ReportMissing(ctx context.Context, id peer.ID) {
 	}
 }
 
-// isMissing reports whether a peer is missing from the answer to the request of ctx.
+// isMissing reports whether a peer is missing from the response to the request of ctx.
 func isMissing(ctx context.Context, id peer.ID) bool {
 	r, ok := ctx.Value(reportKey{}).(*report)
 	if !ok {
@@ -47,7 +47,8 @@ func isMissing(ctx context.Context, id peer.ID) bool {
 	return slices.Contains(r.missing, id.String())
 }
 
-// ReportBroken records that the answer to the request of ctx is incomplete. It may be partly sent.
+// ReportBroken records that the response to the request of ctx is incomplete. It may be partly
+// sent.
 func ReportBroken(ctx context.Context, err error) {
 	if r, ok := ctx.Value(reportKey{}).(*report); ok {
 		r.mu.Lock()
@@ -68,7 +69,8 @@ func (r *report) broken() error {
 	return errors.Join(r.errs...)
 }
 
-// answering adds the answering peer and the gaps of the answer to the headers and trailers of next.
+// answering adds the responding peer and the gaps of the response to the headers and trailers of
+// next.
 func answering(id peer.ID, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		gaps := &report{}
@@ -81,8 +83,8 @@ func answering(id peer.ID, next http.Handler) http.Handler {
 	})
 }
 
-// answerWriter completes the headers when the answer begins. If kubo exposes its headers to scripts
-// of other websites, it exposes ours too.
+// answerWriter completes the headers when the response begins. If kubo exposes its headers to
+// scripts of other websites, it exposes ours too.
 type answerWriter struct {
 	http.ResponseWriter
 	gaps *report

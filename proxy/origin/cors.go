@@ -7,7 +7,7 @@ import (
 	"github.com/rs/cors"
 )
 
-// WithCORS lets pages of other websites read the answers of next. headers are kubo's
+// WithCORS lets pages of other websites read the responses of next. headers are kubo's
 // API.HTTPHeaders; they name the allowed websites, and without any nothing is allowed. Only GET is
 // allowed, so pages never change anything. o has the other options.
 func WithCORS(headers map[string][]string, o cors.Options, next http.Handler) http.Handler {

@@ -26,7 +26,7 @@ const (
 
 // AllKeysChan lists the blocks of all peers without duplicates, in constant memory: from each
 // further peer it takes the blocks that the peers before it lack. It reports peers that are
-// unreachable at the start as missing. A list that breaks off later is an error of the answer.
+// unreachable at the start as missing. A list that breaks off later is an error of the response.
 func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error) {
 	own, err := b.GCBlockstore.AllKeysChan(ctx)
 	if err != nil {

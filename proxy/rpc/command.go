@@ -100,7 +100,7 @@ func checkOptions(next http.Handler) http.Handler {
 	})
 }
 
-// writeFailure answers a command with an error in kubo's form.
+// writeFailure sends a command's error in kubo's form.
 func writeFailure(w http.ResponseWriter, err error) {
 	status := fault.Status(err)
 	if status == http.StatusConflict { // with a change by another peer; a retry may succeed

@@ -2,7 +2,7 @@
 //
 // It runs kubo's own commands, so parameters, output, errors and safety checks are kubo's. They run
 // on copies of the embedded node whose pins, keys, files and settings are those of the cluster.
-// Commands that read local blocks also see the blocks of the other peers. The answer to a request
+// Commands that read local blocks also see the blocks of the other peers. The response to a request
 // that pins waits until enough peers hold the pin.
 //
 // Package access authorizes requests before they get here.

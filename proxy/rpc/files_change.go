@@ -23,7 +23,7 @@ import (
 // Conflicts occur only while the leader changes.
 const maxConflicts = 10
 
-// change runs an operation on the files and answers when its change is acknowledged. After a
+// change runs an operation on the files and responds when its change is acknowledged. After a
 // conflict it runs the operation again on the new tree.
 func (a *filesAPI) change(w http.ResponseWriter, r *http.Request) {
 	body := &replayBody{Reader: r.Body}

@@ -10,7 +10,7 @@ import (
 )
 
 // join runs an add with the option to-files. Its changes of the files are committed before the
-// answer ends, even if the add fails halfway.
+// response ends, even if the add fails halfway.
 func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 	a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		root, commit, err := a.files.Join(r.Context())

@@ -54,7 +54,7 @@ func lockOf(ctx context.Context) *pinLock {
 	return nil
 }
 
-// pause releases the lock until resume is called. Collections spare the blocks that the command has
+// pause releases the lock until resume is called. Collections keep the blocks that the command has
 // stored.
 func (l *pinLock) pause(ctx context.Context) (resume func()) {
 	if l == nil {

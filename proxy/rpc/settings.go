@@ -24,8 +24,8 @@ type Settings interface {
 }
 
 const (
-	settingsPatience = 2 * time.Second // longest wait of a change for the other peers
-	maxSettings      = 4 << 20         // bytes in the body of a change
+	settingsTimeout = 2 * time.Second // longest wait of a change for the other peers
+	maxSettings     = 4 << 20         // bytes in the body of a change
 )
 
 // settingsAPI runs kubo's commands that read or change the configuration. Reads use the node's
@@ -64,7 +64,7 @@ func (s settingsAPI) read(w http.ResponseWriter, r *http.Request) {
 	s.own.ServeHTTP(w, r)
 }
 
-// change runs the command on a scratch repository, commits its changes, and answers with its output
+// change runs the command on a scratch repository, commits its changes, and sends its output
 // when the other peers have them.
 func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxSettings))
@@ -113,6 +113,6 @@ func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording
 // newSync returns the question that a peer answers when it has the newest settings. Peers that miss
 // it sync before their next read of settings.
 func newSync(o Options) *ask.Question[struct{}, struct{}] {
-	return ask.New(o.Peers, "/node/settings", settingsPatience,
+	return ask.New(o.Peers, "/node/settings", settingsTimeout,
 		func(ctx context.Context, none struct{}) (struct{}, error) { return none, o.Settings.Sync(ctx) })
 }

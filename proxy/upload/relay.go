@@ -7,7 +7,7 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// Relay sends an answer while its request is still being read. A client may send everything before
+// Relay sends a response while its request is still being read. A client may send everything before
 // it reads, so a write never waits for the client: unread output is kept in a Backlog.
 type Relay struct {
 	http.ResponseWriter

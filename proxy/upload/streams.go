@@ -7,10 +7,10 @@ import (
 	"github.com/underlay/underlay/proxy/origin"
 )
 
-// Streams reports whether the answer may start during the upload. Some proxies, such as nginx, stop
-// forwarding a request when its answer starts. The upload would then stall, and hold the pin lock
-// of the node. An early answer therefore goes only to direct clients with a body of unknown length,
-// like kubo's own. A proxy that adds no header buffers the body first and sends its length.
+// Streams reports whether the response may start during the upload. Some proxies, such as nginx,
+// stop forwarding a request when its response starts. The upload would then stall, and hold the pin
+// lock of the node. An early response therefore goes only to direct clients with a body of unknown
+// length, like kubo's own. A proxy that adds no header buffers the body first and sends its length.
 func Streams(r *http.Request) bool {
 	if r.ContentLength == 0 {
 		return true
