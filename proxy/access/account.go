@@ -20,7 +20,7 @@ const accountKeys = prefix + "account/"
 // have the ID of their first credential: "token ID" or "user NAME".
 const newAccount = "account "
 
-// account owns pins, names and keys. Credentials act for it, and may come and go. Its exported
+// account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
 // fields are stored.
 type account struct {
 	Name string `json:"name"` // display name

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Header names a peer, by ID or name. In a request it selects the responding peer, for its own
-// node alone. In a response it names the peer that sent it.
+// Header names a peer, by ID or name. In a request it selects the peer, which then responds for its
+// own node only. In a response it names the sender.
 const Header = "X-Underlay-Peer"
 
 // Addressed routes a request to the peer that it names: to Alone for this peer, else to the other

@@ -116,7 +116,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 // startBatches starts each batch of a body as soon as out has room for it. Batches with a common
 // CID run one after the other.
 func (a *handlers) startBatches(ctx context.Context, body io.Reader, out chan<- *bulkBatch) {
-	var recent []*bulkBatch // all earlier ones are done
+	var recent []*bulkBatch // older batches are done, because out limits the running ones
 	readBulk(body, func(b *bulkBatch) bool {
 		for _, earlier := range recent {
 			if b.overlaps(earlier) {

@@ -17,7 +17,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// storeCARs stores the blocks of CAR files, pins their roots, and then sends those to out.
+// storeCARs stores the blocks of CAR files, pins their roots, and then sends the roots to out.
 func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 	out chan<- wire.Added) error {
 	var added []wire.Added

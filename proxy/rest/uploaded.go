@@ -147,8 +147,8 @@ func (n fixedNode) Cid() cid.Cid { return n.cid }
 // Allocations implements adder.ClusterDAGService.
 func (u *uploaded) Allocations() []peer.ID { return u.holders }
 
-// Finalize implements adder.ClusterDAGService. The adder calls it with the last root only, so it
-// pins nothing.
+// Finalize implements adder.ClusterDAGService. It pins nothing, because the adder passes only the
+// last root. storeFiles pins all roots afterwards.
 func (u *uploaded) Finalize(_ context.Context, root api.Cid) (api.Cid, error) {
 	if !root.Defined() {
 		return root, errNoFile

@@ -30,7 +30,7 @@ var patchCommands = sync.OnceFunc(func() {
 
 type runKey struct{}
 
-// withRun returns a request whose command, one of patchCommands, is implemented by run.
+// withRun makes run implement the command of a request. It affects only patched commands.
 func withRun(r *http.Request, run cmds.Function) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), runKey{}, run))
 }
