@@ -2,13 +2,12 @@ package client
 
 import (
 	"context"
-	"net/http"
-	"net/url"
+	"strconv"
 
 	wire "github.com/underlay/underlay/api"
 )
 
-// Credentials is a kind of credentials: [Tokens] or [Users].
+// Credentials is a kind of credential: [Tokens], [Users] or [S3Keys].
 type Credentials string
 
 // Kinds of credentials. Tokens are identified by ID, users by name.
@@ -19,34 +18,67 @@ const (
 
 // Grant creates a credential.
 func (c *Client) Grant(ctx context.Context, kind Credentials, r GrantRequest) (Grant, error) {
-	var made Grant
-	return made, c.callWith(ctx, http.MethodPost, string(kind), r, &made)
+	return call[Grant](ctx, c, route("POST "+string(kind)).with(r))
 }
 
 // Grants lists the credentials of a kind.
 func (c *Client) Grants(ctx context.Context, kind Credentials) ([]Grant, error) {
-	var all []Grant
-	return all, c.call(ctx, http.MethodGet, string(kind), nil, &all)
+	return call[[]Grant](ctx, c, route("GET "+string(kind)))
 }
 
 // Change changes the fields of a credential that are set in the request.
 func (c *Client) Change(ctx context.Context, kind Credentials, id string,
 	r GrantRequest) (Grant, error) {
-	var changed Grant
-	return changed, c.callWith(ctx, http.MethodPut, string(kind)+"/"+url.PathEscape(id), r, &changed)
+	return call[Grant](ctx, c, route("PUT "+string(kind)+"/{}", id).with(r))
 }
 
-// Revoke removes a credential. Only with force it removes the last one with the scope admin.
+// Revoke removes a credential. Removing the last one with the scope admin requires force.
 func (c *Client) Revoke(ctx context.Context, kind Credentials, id string, force bool) error {
-	query := url.Values{}
-	if force {
-		query.Set("force", "true")
-	}
-	return c.call(ctx, http.MethodDelete, string(kind)+"/"+url.PathEscape(id), query, nil)
+	return c.do(ctx, route("DELETE "+string(kind)+"/{}", id).flag("force", force))
 }
 
-// Self returns the identity that the peer sees in the client's credentials.
+// Self returns the identity that the peer derives from the client's credentials.
 func (c *Client) Self(ctx context.Context) (wire.Self, error) {
-	var self wire.Self
-	return self, c.call(ctx, http.MethodGet, "/access/self", nil, &self)
+	return call[wire.Self](ctx, c, route("GET /access/self"))
+}
+
+// Accounts lists all accounts.
+func (c *Client) Accounts(ctx context.Context) ([]wire.Account, error) {
+	return call[[]wire.Account](ctx, c, route("GET /access/accounts"))
+}
+
+// ChangeAccount changes the account with a name or ID.
+func (c *Client) ChangeAccount(ctx context.Context, account string,
+	r wire.AccountRequest) (wire.Account, error) {
+	return call[wire.Account](ctx, c, route("PUT /access/accounts/{}", account).with(r))
+}
+
+// Give transfers everything an account owns to another. After an error, a retry moves the rest.
+func (c *Client) Give(ctx context.Context, from, to string) (wire.Given, error) {
+	return call[wire.Given](ctx, c,
+		route("POST /access/accounts/{}/give", from).with(wire.GiveRequest{To: to}))
+}
+
+// Tenants reports whether the cluster isolates its accounts.
+func (c *Client) Tenants(ctx context.Context) (wire.Tenants, error) {
+	return call[wire.Tenants](ctx, c, route("GET /access/tenants"))
+}
+
+// SetTenants changes whether the cluster isolates its accounts.
+func (c *Client) SetTenants(ctx context.Context, on bool) (wire.Tenants, error) {
+	return call[wire.Tenants](ctx, c, route("PUT /access/tenants").with(wire.Tenants{On: on}))
+}
+
+// AuditLog returns the entries of the audit log that a query selects, oldest first.
+func (c *Client) AuditLog(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+	r := route("GET /audit").param("since", q.Since).flag("no-pins", q.NoPins)
+	if q.Limit != 0 {
+		r.param("limit", strconv.Itoa(q.Limit))
+	}
+	var all []wire.AuditEntry
+	err := stream(ctx, c, r, func(e wire.AuditEntry) error {
+		all = append(all, e)
+		return nil
+	})
+	return all, err
 }

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"net/http"
-	"net/url"
 
 	wire "github.com/underlay/underlay/api"
 )
@@ -13,31 +11,26 @@ const S3Keys Credentials = "/access/s3keys"
 
 // CreateS3Key creates a key of the S3 API.
 func (c *Client) CreateS3Key(ctx context.Context, r wire.S3KeyRequest) (wire.S3Key, error) {
-	var made wire.S3Key
-	return made, c.callWith(ctx, http.MethodPost, string(S3Keys), r, &made)
+	return call[wire.S3Key](ctx, c, route("POST "+string(S3Keys)).with(r))
 }
 
 // Buckets returns the buckets of the caller's account, or all for an administrator.
 func (c *Client) Buckets(ctx context.Context) ([]wire.Bucket, error) {
-	var all []wire.Bucket
-	return all, c.call(ctx, http.MethodGet, "/buckets", nil, &all)
+	return call[[]wire.Bucket](ctx, c, route("GET /buckets"))
 }
 
 // Bucket returns a bucket, and counts its objects.
 func (c *Client) Bucket(ctx context.Context, name string) (wire.Bucket, error) {
-	var b wire.Bucket
-	return b, c.call(ctx, http.MethodGet, "/buckets/"+url.PathEscape(name), nil, &b)
+	return call[wire.Bucket](ctx, c, route("GET /buckets/{}", name))
 }
 
 // SnapshotBucket pins the objects of a bucket as a folder. The result has its CID.
 func (c *Client) SnapshotBucket(ctx context.Context, name string) (wire.Bucket, error) {
-	var b wire.Bucket
-	return b, c.call(ctx, http.MethodPost, "/buckets/"+url.PathEscape(name)+"/snapshot", nil, &b)
+	return call[wire.Bucket](ctx, c, route("POST /buckets/{}/snapshot", name))
 }
 
-// GiveBucket hands a bucket over to the account with a name or ID.
+// GiveBucket transfers a bucket to the account with a name or ID.
 func (c *Client) GiveBucket(ctx context.Context, name, account string) (wire.Bucket, error) {
-	var b wire.Bucket
-	return b, c.callWith(ctx, http.MethodPost, "/buckets/"+url.PathEscape(name)+"/give",
-		wire.BucketRequest{Account: account}, &b)
+	return call[wire.Bucket](ctx, c,
+		route("POST /buckets/{}/give", name).with(wire.BucketRequest{Account: account}))
 }

@@ -2,11 +2,13 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -27,22 +29,109 @@ func (e *Error) Error() string {
 }
 
 var (
-	// ErrUnreachable means that there was no complete answer.
+	// ErrUnreachable means that there was no complete response.
 	ErrUnreachable = errors.New("cannot reach the API")
-	// ErrCutOff means that the answer ended early. It wraps ErrUnreachable.
+	// ErrCutOff means that the response ended early. It wraps ErrUnreachable.
 	ErrCutOff = fmt.Errorf("%w: the answer was cut off", ErrUnreachable)
 )
 
 const maxErrorBytes = 64 << 10
 
-// send sends a request and returns the answer, which the caller must close. An error response
+// request describes a call of the API.
+type request struct {
+	method, path string // the path is escaped
+	query        url.Values
+	header       http.Header
+	body         any // nil, an io.Reader to upload, or a value to send as JSON
+}
+
+// route returns the request for a pattern such as "GET /names/{}". Each argument replaces one {}.
+func route(pattern string, args ...string) *request {
+	method, path, _ := strings.Cut(pattern, " ")
+	for _, arg := range args {
+		path = strings.Replace(path, "{}", url.PathEscape(arg), 1)
+	}
+	return &request{method: method, path: path, query: url.Values{}, header: http.Header{}}
+}
+
+// param adds a query parameter, unless it is empty.
+func (r *request) param(name, value string) *request {
+	if value != "" {
+		r.query.Set(name, value)
+	}
+	return r
+}
+
+// flag adds a boolean query parameter, unless it is false.
+func (r *request) flag(name string, on bool) *request {
+	if on {
+		r.query.Set(name, "true")
+	}
+	return r
+}
+
+// params adds query parameters, including empty ones.
+func (r *request) params(query url.Values) *request {
+	maps.Copy(r.query, query)
+	return r
+}
+
+// with sets the body.
+func (r *request) with(body any) *request {
+	r.body = body
+	return r
+}
+
+// build returns the HTTP request, with the client's credentials.
+func (c *Client) build(ctx context.Context, r *request) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(ctx, r.method, c.URL()+r.path, nil)
+	if err != nil {
+		return nil, err
+	}
+	req.URL.RawQuery, req.Header = r.query.Encode(), r.header
+	switch {
+	case c.o.Token != "":
+		req.Header.Set("Authorization", "Bearer "+c.o.Token)
+	case c.o.User != "":
+		req.SetBasicAuth(c.o.User, c.o.Password)
+	}
+	switch body := r.body.(type) {
+	case nil:
+	case io.Reader:
+		upload(req, body)
+	default:
+		raw, err := json.Marshal(body)
+		if err != nil {
+			return nil, err
+		}
+		req.Header.Set("Content-Type", "application/json")
+		req.Body, req.ContentLength = io.NopCloser(bytes.NewReader(raw)), int64(len(raw))
+	}
+	return req, nil
+}
+
+// upload gives a request a body of unknown length. The request fails as soon as its context ends,
+// even while source waits for input. The copying goroutine ends with the next input of source.
+func upload(req *http.Request, source io.Reader) {
+	out, in := io.Pipe()
+	req.Body, req.ContentLength = out, -1
+	context.AfterFunc(req.Context(), func() { in.CloseWithError(req.Context().Err()) })
+	go func() {
+		_, err := io.Copy(in, source)
+		in.CloseWithError(err)
+	}()
+}
+
+// send sends a request and returns the response, which the caller must close. An error response
 // becomes an [*Error].
-func (c *Client) send(req *http.Request) (*http.Response, error) {
+func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
+	req, err := c.build(ctx, r)
+	if err != nil {
+		return nil, fmt.Errorf("%s %s: %w", r.method, r.path, err)
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		if cause := context.Cause(req.Context()); cause != nil {
-			err = cause
-		}
+		err = cmp.Or(context.Cause(ctx), err)
 		if wrapped, ok := errors.AsType[*url.Error](err); ok { // it repeats method and URL
 			err = wrapped.Err
 		}
@@ -63,68 +152,36 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 	return nil, fault
 }
 
-// open sends a request and returns the body of the answer.
-func (c *Client) open(ctx context.Context, method, path string,
-	query url.Values) (io.ReadCloser, error) {
-	req, err := c.request(ctx, method, path, query)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := c.send(req)
+// open sends a request and returns the body of the response.
+func (c *Client) open(ctx context.Context, r *request) (io.ReadCloser, error) {
+	resp, err := c.send(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	return resp.Body, nil
 }
 
-// call sends a request and decodes the answer. A nil answer ignores it.
-func (c *Client) call(ctx context.Context, method, path string, query url.Values,
-	answer any) error {
-	req, err := c.request(ctx, method, path, query)
-	if err != nil {
-		return err
+// do sends a request and ignores the body of the response.
+func (c *Client) do(ctx context.Context, r *request) error {
+	resp, err := c.send(ctx, r)
+	if err == nil {
+		_ = resp.Body.Close() // the status is the whole result
 	}
-	return c.decode(req, answer)
+	return err
 }
 
-// callWith sends a JSON body and decodes the answer.
-func (c *Client) callWith(ctx context.Context, method, path string, body, answer any) error {
-	raw, err := json.Marshal(body)
+// call sends a request and decodes the response.
+func call[T any](ctx context.Context, c *Client, r *request) (result T, err error) {
+	resp, err := c.send(ctx, r)
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", method, path, err)
-	}
-	req, err := c.request(ctx, method, path, nil)
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Body, req.ContentLength = io.NopCloser(bytes.NewReader(raw)), int64(len(raw))
-	return c.decode(req, answer)
-}
-
-func (c *Client) decode(req *http.Request, answer any) error {
-	resp, err := c.send(req)
-	if err != nil {
-		return err
+		return result, err
 	}
 	defer resp.Body.Close()
-	if answer == nil || resp.StatusCode == http.StatusNoContent {
-		return nil
+	if resp.StatusCode == http.StatusNoContent {
+		return result, nil
 	}
-	if err := json.NewDecoder(resp.Body).Decode(answer); err != nil {
-		return fmt.Errorf("read the answer of %s: %w", c.URL(), err)
+	if err := json.NewDecoder(resp.Body).Decode(&result); err != nil {
+		return result, fmt.Errorf("read the answer of %s: %w", c.URL(), err)
 	}
-	return nil
-}
-
-// upload gives a request a body of unknown length. The request fails as soon as its context ends,
-// even while source waits for input. The copying goroutine ends with the next input of source.
-func upload(req *http.Request, source io.Reader) {
-	out, in := io.Pipe()
-	req.Body, req.ContentLength = out, -1
-	context.AfterFunc(req.Context(), func() { in.CloseWithError(req.Context().Err()) })
-	go func() {
-		_, err := io.Copy(in, source)
-		in.CloseWithError(err)
-	}()
+	return result, nil
 }

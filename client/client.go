@@ -3,7 +3,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -27,7 +27,7 @@ type Options struct {
 	ConnectTimeout time.Duration
 }
 
-// Client sends requests to one peer or load balancer. Any goroutine may use it.
+// Client sends requests to one peer or load balancer. It is safe for concurrent use.
 type Client struct {
 	base *url.URL
 	o    Options
@@ -68,22 +68,17 @@ func (c *Client) URL() string { return c.base.String() }
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// request returns a request without a body. The path must be escaped.
-func (c *Client) request(ctx context.Context, method, path string,
-	query url.Values) (*http.Request, error) {
-	target := c.base.String() + path
-	if len(query) > 0 {
-		target += "?" + query.Encode()
-	}
-	req, err := http.NewRequestWithContext(ctx, method, target, nil)
-	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", method, path, err)
-	}
-	switch {
-	case c.o.Token != "":
-		req.Header.Set("Authorization", "Bearer "+c.o.Token)
-	case c.o.User != "":
-		req.SetBasicAuth(c.o.User, c.o.Password)
-	}
-	return req, nil
-}
+// These types of the REST API have a second name here, so that most programs import one package.
+type (
+	Alert        = wire.Alert
+	BulkResult   = wire.BulkResult
+	Consensus    = wire.Consensus
+	Event        = wire.Event
+	Grant        = wire.Grant
+	GrantRequest = wire.GrantRequest
+	PeerOverview = wire.PeerOverview
+	Quota        = wire.Quota
+)
+
+// TypeStart is the type of the first event of a stream, which has its position.
+const TypeStart = wire.EventStart

@@ -2,9 +2,8 @@ package client
 
 import (
 	"context"
-	"net/http"
-	"net/url"
-	"strconv"
+	"io"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -13,53 +12,89 @@ import (
 
 // ID returns the identity of the peer.
 func (c *Client) ID(ctx context.Context) (api.ID, error) {
-	var id api.ID
-	return id, c.call(ctx, http.MethodGet, "/id", nil, &id)
+	return call[api.ID](ctx, c, route("GET /id"))
 }
 
-// Peers calls f for each member. Members that do not answer have their Error set.
+// Peers calls f for each member. Unreachable members have their Error set.
 func (c *Client) Peers(ctx context.Context, f func(api.ID) error) error {
-	return stream(ctx, c, http.MethodGet, "/peers", nil, f)
+	return stream(ctx, c, route("GET /peers"), f)
 }
 
 // AddPeer readmits a removed peer.
 func (c *Client) AddPeer(ctx context.Context, id string) (api.ID, error) {
-	var added api.ID
-	return added, c.callWith(ctx, http.MethodPost, "/peers", wire.PeerRequest{PeerID: id}, &added)
+	return call[api.ID](ctx, c, route("POST /peers").with(wire.PeerRequest{PeerID: id}))
 }
 
 // RemovePeer removes a member from the cluster.
 func (c *Client) RemovePeer(ctx context.Context, id string) error {
-	return c.call(ctx, http.MethodDelete, "/peers/"+url.PathEscape(id), nil, nil)
+	return c.do(ctx, route("DELETE /peers/{}", id))
 }
 
 // Health returns nil if the peer takes part in the cluster. If not, it returns an [*Error] with
 // status 503 and the reason.
 func (c *Client) Health(ctx context.Context) error {
-	return c.call(ctx, http.MethodGet, "/health", nil, nil)
+	return c.do(ctx, route("GET /health"))
 }
 
 // Consensus returns the consensus state of the peer.
 func (c *Client) Consensus(ctx context.Context) (Consensus, error) {
-	var s Consensus
-	return s, c.call(ctx, http.MethodGet, "/health/consensus", nil, &s)
+	return call[Consensus](ctx, c, route("GET /health/consensus"))
 }
 
 // Alerts returns the alerts of the peer's monitor.
 func (c *Client) Alerts(ctx context.Context) ([]api.Alert, error) {
-	var alerts []api.Alert
-	return alerts, c.call(ctx, http.MethodGet, "/health/alerts", nil, &alerts)
+	return call[[]api.Alert](ctx, c, route("GET /health/alerts"))
 }
 
 // Overview returns the state of all peers.
 func (c *Client) Overview(ctx context.Context) (wire.Overview, error) {
-	var o wire.Overview
-	return o, c.call(ctx, http.MethodGet, "/overview", nil, &o)
+	return call[wire.Overview](ctx, c, route("GET /overview"))
 }
 
-// CollectGarbage removes unpinned blocks from all peers, or only from the one that answers.
+// CollectGarbage removes unpinned blocks from all peers, or only from the responding one.
 func (c *Client) CollectGarbage(ctx context.Context, local bool) (api.GlobalRepoGC, error) {
-	var done api.GlobalRepoGC
-	query := url.Values{"local": {strconv.FormatBool(local)}}
-	return done, c.call(ctx, http.MethodPost, "/ipfs/gc", query, &done)
+	return call[api.GlobalRepoGC](ctx, c, route("POST /ipfs/gc").flag("local", local))
+}
+
+// RotateSecret gives the cluster a new secret of 64 hexadecimal digits; empty: a random one.
+func (c *Client) RotateSecret(ctx context.Context, secret string) (wire.NewSecret, error) {
+	return call[wire.NewSecret](ctx, c, route("POST /secret").with(wire.NewSecret{Secret: secret}))
+}
+
+// Verify checks all blocks of the peer with this ID, and calls f with the progress. With repair it
+// also waits until damaged blocks are replaced by copies from other peers.
+func (c *Client) Verify(ctx context.Context, peer string, repair bool,
+	f func(wire.BlockCheck) error) error {
+	r := route("POST /ipfs/verify").flag("repair", repair)
+	r.header.Set("X-Underlay-Peer", peer)
+	return stream(ctx, c, r, f)
+}
+
+// Diagnosis returns a peer's diagnostic report, an archive that the caller must check and close.
+// It includes a CPU profile of this duration, unless cpu is 0.
+func (c *Client) Diagnosis(ctx context.Context, cpu time.Duration) (io.ReadCloser, error) {
+	r := route("GET /debug/diag")
+	if cpu > 0 {
+		r.param("cpu", cpu.String())
+	}
+	return c.open(ctx, r)
+}
+
+// Backup returns a backup of the pinset and the shared values. The caller must check it for
+// completeness and close it.
+func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
+	return c.open(ctx, route("GET /backup"))
+}
+
+// RestoreOptions configure a restore.
+type RestoreOptions struct {
+	Force    bool // replace existing pins
+	PinsOnly bool // keep the cluster's keys, names and settings
+}
+
+// Restore restores a backup, or imports a state export of IPFS Cluster.
+func (c *Client) Restore(ctx context.Context, file io.Reader,
+	o RestoreOptions) (wire.Restored, error) {
+	return call[wire.Restored](ctx, c,
+		route("POST /restore").flag("force", o.Force).flag("pins-only", o.PinsOnly).with(file))
 }

@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"net/url"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/files"
+
+	wire "github.com/underlay/underlay/api"
 )
 
 // Entry is an entry of a directory.
@@ -16,22 +20,26 @@ type Entry struct {
 	Dir  bool   `json:"dir"`
 }
 
-// Types of directories in the answer of ls.
+// Types of directories in the response of ls.
 const (
 	unixfsDirectory = 1
 	unixfsShard     = 5
 )
 
+// rpc returns the request for a command of kubo.
+func rpc(command, arg string) *request {
+	return route("POST /api/v0/{}", command).params(url.Values{"arg": {arg}})
+}
+
 // Resolve returns /ipfs/CID for the content at a path.
 func (c *Client) Resolve(ctx context.Context, path string) (string, error) {
-	var answer struct{ Path string }
-	err := c.call(ctx, http.MethodPost, "/api/v0/resolve", url.Values{"arg": {path}}, &answer)
+	answer, err := call[struct{ Path string }](ctx, c, rpc("resolve", path))
 	return answer.Path, err
 }
 
 // List returns the entries of a directory. The path is a CID, /ipfs/CID/... or /ipns/NAME/...
 func (c *Client) List(ctx context.Context, path string) ([]Entry, error) {
-	var answer struct {
+	type listing struct {
 		Objects []struct {
 			Links []struct {
 				Name, Hash string
@@ -40,8 +48,8 @@ func (c *Client) List(ctx context.Context, path string) ([]Entry, error) {
 			}
 		}
 	}
-	if err := c.call(ctx, http.MethodPost, "/api/v0/ls", url.Values{"arg": {path}},
-		&answer); err != nil {
+	answer, err := call[listing](ctx, c, rpc("ls", path))
+	if err != nil {
 		return nil, err
 	}
 	var entries []Entry
@@ -56,7 +64,7 @@ func (c *Client) List(ctx context.Context, path string) ([]Entry, error) {
 
 // Cat writes the content of a file to w.
 func (c *Client) Cat(ctx context.Context, path string, w io.Writer) error {
-	return c.copy(ctx, "/api/v0/cat", path, func(r io.Reader) error {
+	return c.copy(ctx, "cat", path, func(r io.Reader) error {
 		_, err := io.Copy(w, r)
 		return err
 	})
@@ -64,15 +72,11 @@ func (c *Client) Cat(ctx context.Context, path string, w io.Writer) error {
 
 // Archive calls f with a tar archive of a file or directory.
 func (c *Client) Archive(ctx context.Context, path string, f func(io.Reader) error) error {
-	return c.copy(ctx, "/api/v0/get", path, f)
+	return c.copy(ctx, "get", path, f)
 }
 
 func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reader) error) error {
-	req, err := c.request(ctx, http.MethodPost, command, url.Values{"arg": {path}})
-	if err != nil {
-		return err
-	}
-	resp, err := c.send(req)
+	resp, err := c.send(ctx, rpc(command, path))
 	if err != nil {
 		return err
 	}
@@ -84,4 +88,58 @@ func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reade
 		return err
 	}
 	return trailer(resp)
+}
+
+// Add uploads and pins files and directories. The options are the query parameters of POST /add.
+// It calls sent, which may be nil, with the size of each part that it has sent, and f for each
+// added file and directory. When it returns nil, the roots are pinned.
+func (c *Client) Add(ctx context.Context, content files.Directory, options url.Values,
+	sent func(int), f func(api.AddedOutput) error) error {
+	form := files.NewMultiFileReader(content, true, false)
+	r := route("POST /add").params(options).with(&counter{form, sent})
+	r.header.Set("Content-Type", "multipart/form-data; boundary="+form.Boundary())
+	return stream(ctx, c, r, f)
+}
+
+// counter reports the size of each read.
+type counter struct {
+	io.Reader
+	read func(int) // may be nil
+}
+
+// Read implements io.Reader.
+func (c *counter) Read(p []byte) (int, error) {
+	n, err := c.Reader.Read(p)
+	if c.read != nil && n > 0 {
+		c.read(n)
+	}
+	return n, err
+}
+
+// Announcements returns when members announced a pin to the public network.
+func (c *Client) Announcements(ctx context.Context, cid string) ([]wire.Announcement, error) {
+	return call[[]wire.Announcement](ctx, c, route("GET /pins/{}/announcements", cid))
+}
+
+// Check makes the peer look for a CID or a name from outside the cluster.
+func (c *Client) Check(ctx context.Context, target string) (wire.Check, error) {
+	return call[wire.Check](ctx, c, route("GET /check").param("name", target))
+}
+
+// Deny adds a rule to the cluster's denylist. The status is 410, or 451 for legal reasons; 0 means
+// the status in each peer's settings.
+func (c *Client) Deny(ctx context.Context, rule string, status int,
+	reason string) (wire.DenyRule, error) {
+	return call[wire.DenyRule](ctx, c,
+		route("POST /deny").with(wire.DenyRequest{Rule: rule, Status: status, Reason: reason}))
+}
+
+// Denied returns the cluster's denylist.
+func (c *Client) Denied(ctx context.Context) ([]wire.DenyRule, error) {
+	return call[[]wire.DenyRule](ctx, c, route("GET /deny"))
+}
+
+// Allow removes a rule from the cluster's denylist.
+func (c *Client) Allow(ctx context.Context, rule string) error {
+	return c.do(ctx, route("DELETE /deny").param("rule", rule))
 }

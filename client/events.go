@@ -1,14 +1,11 @@
 package client
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"strings"
 )
 
@@ -22,24 +19,14 @@ type EventOptions struct {
 // is an [ErrCutOff].
 func (c *Client) Events(ctx context.Context, o EventOptions,
 	f func(e Event, raw []byte) error) error {
-	query := url.Values{}
-	if o.Since != "" {
-		query.Set("since", o.Since)
-	}
-	if len(o.Types) > 0 {
-		query.Set("type", strings.Join(o.Types, ","))
-	}
-	req, err := c.request(ctx, http.MethodGet, "/events", query)
+	r := route("GET /events").param("since", o.Since).param("type", strings.Join(o.Types, ","))
+	r.header.Set("Accept", "text/event-stream")
+	body, err := c.open(ctx, r)
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Accept", "text/event-stream")
-	resp, err := c.send(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if err := c.readEvents(resp.Body, f); err != nil {
+	defer body.Close()
+	if err := c.readEvents(body, f); err != nil {
 		return err
 	}
 	if cause := context.Cause(ctx); cause != nil {
@@ -51,8 +38,7 @@ func (c *Client) Events(ctx context.Context, o EventOptions,
 // readEvents parses server-sent events. Each has one field per line and ends with an empty line. It
 // returns nil at the end of the body.
 func (c *Client) readEvents(body io.Reader, f func(Event, []byte) error) error {
-	lines := bufio.NewScanner(body)
-	lines.Buffer(make([]byte, 0, 64<<10), maxLine)
+	lines := wholeLines(body)
 	var data []byte
 	var kind string
 	for lines.Scan() {
@@ -70,7 +56,7 @@ func (c *Client) readEvents(body io.Reader, f func(Event, []byte) error) error {
 			data = append(append(data, value...), '\n')
 		}
 	}
-	return nil // an error of the connection is its end too
+	return nil // a broken connection also ends the stream
 }
 
 // event calls f for one event. The last event may be the reason why the stream ends.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -40,7 +39,7 @@ type PeerStatus struct {
 }
 
 // PinStatus is the status of a pin on all peers. It decodes only some of the fields, because the
-// addresses of the peers take long. Its own JSON has all of them.
+// addresses of the peers are slow to parse. Its JSON keeps all fields.
 type PinStatus struct {
 	Cid   string                `json:"cid"`
 	Name  string                `json:"name"`
@@ -63,8 +62,7 @@ func (s *PinStatus) UnmarshalJSON(raw []byte) error {
 
 // Status returns the status of a CID, which need not be pinned.
 func (c *Client) Status(ctx context.Context, cid string) (PinStatus, error) {
-	var s PinStatus
-	return s, c.call(ctx, http.MethodGet, "/pins/"+url.PathEscape(cid), nil, &s)
+	return call[PinStatus](ctx, c, route("GET /pins/{}", cid))
 }
 
 // statusBatch is the number of CIDs in one request, because the length of a URL is limited.
@@ -73,8 +71,8 @@ const statusBatch = 100
 // Statuses calls f for the status of each CID, in any order.
 func (c *Client) Statuses(ctx context.Context, cids []string, f func(PinStatus) error) error {
 	for batch := range slices.Chunk(cids, statusBatch) {
-		query := url.Values{"cids": {strings.Join(batch, ",")}}
-		if err := stream(ctx, c, http.MethodGet, "/pins", query, f); err != nil {
+		r := route("GET /pins").params(url.Values{"cids": {strings.Join(batch, ",")}})
+		if err := stream(ctx, c, r, f); err != nil {
 			return err
 		}
 	}
@@ -92,26 +90,19 @@ type StatusOptions struct {
 
 // StatusAll calls f for the status of each selected pin.
 func (c *Client) StatusAll(ctx context.Context, o StatusOptions, f func(PinStatus) error) error {
-	query := o.query()
-	if o.Filter != "" {
-		query.Set("filter", o.Filter)
-	}
-	if o.AllPeers {
-		query.Set("all-peers", "true")
-	}
+	r := o.request("GET /pins").param("filter", o.Filter).flag("all-peers", o.AllPeers)
 	if o.Stale {
-		query.Set("consistency", "stale")
+		r.param("consistency", "stale")
 	}
-	return stream(ctx, c, http.MethodGet, "/pins", query, f)
+	return stream(ctx, c, r, f)
 }
 
 // Recover retries a failed pin.
 func (c *Client) Recover(ctx context.Context, cid string) (PinStatus, error) {
-	var s PinStatus
-	return s, c.call(ctx, http.MethodPost, "/pins/"+url.PathEscape(cid)+"/recover", nil, &s)
+	return call[PinStatus](ctx, c, route("POST /pins/{}/recover", cid))
 }
 
 // RecoverAll retries all failed pins, and calls f for the status of each.
 func (c *Client) RecoverAll(ctx context.Context, f func(PinStatus) error) error {
-	return stream(ctx, c, http.MethodPost, "/pins/recover", nil, f)
+	return stream(ctx, c, route("POST /pins/recover"), f)
 }

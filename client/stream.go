@@ -3,13 +3,13 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 )
 
 const (
@@ -17,31 +17,46 @@ const (
 	maxLine     = 16 << 20         // bytes
 )
 
-// stream sends a request and calls f for each item of the answer.
-func stream[T any](ctx context.Context, c *Client, method, path string, query url.Values,
-	f func(T) error) error {
-	req, err := c.request(ctx, method, path, query)
-	if err != nil {
-		return err
-	}
-	return each(c, req, f)
-}
-
-// each sends a request and calls f for each JSON line of the answer, until f fails. Errors in the
-// trailer come last.
-func each[T any](c *Client, req *http.Request, f func(T) error) error {
-	resp, err := c.send(req)
+// stream sends a request and calls f for each JSON line of the response, until f fails. Errors in
+// the trailer come last.
+func stream[T any](ctx context.Context, c *Client, r *request, f func(T) error) error {
+	resp, err := c.send(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	return eachLine(resp, func(line []byte) error {
+	lines := wholeLines(resp.Body)
+	for lines.Scan() {
+		line := bytes.TrimSpace(lines.Bytes())
+		if len(line) == 0 {
+			continue
+		}
 		var item T
 		if err := c.parse(line, &item); err != nil {
 			return err
 		}
-		return f(item)
+		if err := f(item); err != nil {
+			return err
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("%w: %w", ErrCutOff, cmp.Or(context.Cause(ctx), err))
+	}
+	return trailer(resp)
+}
+
+// wholeLines reads a body line by line. An unfinished last line is an error.
+func wholeLines(body io.Reader) *bufio.Scanner {
+	lines := bufio.NewScanner(body)
+	lines.Buffer(make([]byte, 64<<10), maxLine)
+	lines.Split(func(data []byte, atEnd bool) (int, []byte, error) {
+		n, line, _ := bufio.ScanLines(data, false) // it never fails
+		if n == 0 && atEnd && len(data) > 0 {
+			return 0, nil, io.ErrUnexpectedEOF
+		}
+		return n, line, nil
 	})
+	return lines
 }
 
 // parse decodes an item. It calls UnmarshalJSON directly, because json.Unmarshal would scan the
@@ -58,39 +73,7 @@ func (c *Client) parse(line []byte, item any) (err error) {
 	return nil
 }
 
-// eachLine calls f for each line of an answer, and returns the errors in its trailer. f must not
-// keep the line. An unfinished last line is an error.
-func eachLine(resp *http.Response, f func([]byte) error) error {
-	in := bufio.NewReaderSize(resp.Body, 64<<10)
-	var long []byte // the beginning of a line that exceeds the buffer
-	for {
-		line, err := in.ReadSlice('\n')
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull) && len(long) < maxLine:
-			long = append(long, line...)
-			continue
-		case err != nil && (!errors.Is(err, io.EOF) || len(line)+len(long) > 0):
-			if cause := context.Cause(resp.Request.Context()); cause != nil {
-				err = cause
-			}
-			return fmt.Errorf("%w: %w", ErrCutOff, err)
-		case err != nil:
-			return trailer(resp)
-		}
-		if len(long) > 0 {
-			line = append(long, line...)
-			long = long[:0]
-		}
-		if line = bytes.TrimSpace(line); len(line) == 0 {
-			continue
-		}
-		if err := f(line); err != nil {
-			return err
-		}
-	}
-}
-
-// trailer returns the errors that follow the answer.
+// trailer returns the errors that follow the body.
 func trailer(resp *http.Response) error {
 	var faults []error
 	for _, text := range resp.Trailer.Values(streamError) {
