@@ -45,13 +45,13 @@ func listAccounts(ctx context.Context, s *session, _ []string) error {
 	if err != nil {
 		return err
 	}
-	l := s.list("NAME", "ID", "PINS", "BYTES", "CREDENTIALS")
+	s.columns("NAME", "ID", "PINS", "BYTES", "CREDENTIALS")
 	for _, a := range all {
 		pins, size := quotaCells(a.Quota)
 		credentials := cmp.Or(strings.Join(a.Credentials, ", "), "none")
-		l.add(a, a.ID, a.Name, a.ID, pins, size, credentials)
+		s.row(a, a.ID, a.Name, a.ID, pins, size, credentials)
 	}
-	return l.end()
+	return nil
 }
 
 func renameAccount(ctx context.Context, s *session, args []string) error {
@@ -70,7 +70,7 @@ func giveAccount(ctx context.Context, s *session, args []string) error {
 	if err != nil {
 		return err
 	}
-	return s.result(given, "", "handed over to "+args[1]+" ("+given.Summary()+")")
+	return s.result(given, "", "transferred to "+args[1]+" ("+given.Summary()+")")
 }
 
 func switchTenants(ctx context.Context, s *session, args []string) (err error) {
@@ -89,5 +89,5 @@ func switchTenants(ctx context.Context, s *session, args []string) (err error) {
 	if len(now.Peers) > 0 {
 		s.note("access.tenants is in the settings of %s", strings.Join(now.Peers, ", "))
 	}
-	return s.result(now, "on", "on: accounts without the scope admin see only their own things")
+	return s.result(now, "on", "on: accounts without the scope admin see only what they own")
 }

@@ -5,30 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// addOptions are the flags of add.
+// addOptions are the flags that the add command itself needs. The others only go to the peer.
 type addOptions struct {
-	pin                                             *pinOptions
-	recursive, hidden, wrap, local, noPin, rawLeafs bool
-	wait                                            bool
-	chunker, hash, layout, format, stdinName        string
-	cidVersion                                      int
+	flags                                *pflag.FlagSet
+	pin                                  *pinOptions
+	recursive, hidden, wrap, noPin, wait bool
+	hash, stdinName                      string
+	cidVersion                           int
 }
 
 func addCommand(g *globals) *cobra.Command {
@@ -45,30 +44,28 @@ func addCommand(g *globals) *cobra.Command {
 			"  tar c directory | underlay add -q -",
 		Args: cobra.MinimumNArgs(1),
 	}
-	o.pin = pinFlags(g, cmd)
 	flags := cmd.Flags()
+	o.flags, o.pin = flags, pinFlags(g, cmd)
 	flags.BoolVarP(&o.recursive, "recursive", "r", true, "add directories with their contents")
 	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include hidden files in directories")
 	flags.BoolVarP(&o.wrap, "wrap", "w", false, "wrap everything in a directory, which keeps the "+
 		"file names")
 	flags.BoolVar(&o.wait, "wait", false, waitHelp)
-	flags.BoolVar(&o.local, "local", false, "store the blocks on the peer that receives them; the "+
+	flags.Bool("local", false, "store the blocks on the peer that receives them; the "+
 		"others fetch them later")
 	flags.BoolVar(&o.noPin, "no-pin", false, "add without pinning")
-	flags.StringVarP(&o.chunker, "chunker", "s", "", "split files by this `method`: size-262144, "+
+	flags.StringP("chunker", "s", "", "split files by this `method`: size-262144, "+
 		"rabin-min-avg-max or buzhash")
 	flags.IntVar(&o.cidVersion, "cid-version", 0, "CID `version`, 0 or 1; 1 implies --raw-leaves")
-	flags.BoolVar(&o.rawLeafs, "raw-leaves", false, "store file content in raw blocks")
-	flags.StringVar(&o.hash, "hash", "", "hash `function`; any other than sha2-256 implies CID "+
+	flags.Bool("raw-leaves", false, "store file content in raw blocks")
+	flags.StringVar(&o.hash, "hash", "", "hash `function`; any but sha2-256 implies CID "+
 		"version 1")
-	flags.StringVar(&o.layout, "layout", "", "build DAGs of this `shape`: balanced or trickle")
-	flags.StringVar(&o.format, "format", "", "read input in this `format`: unixfs, or car to import "+
+	flags.String("layout", "", "build DAGs of this `shape`: balanced or trickle")
+	flags.String("format", "", "read input in this `format`: unixfs, or car to import "+
 		"the blocks of CAR files")
 	flags.StringVar(&o.stdinName, "stdin-name", "", "file `name` for standard input, with --wrap")
 	ShowFirst(cmd, "", "name", "wait", "replication", "expire-in")
-	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		return o.add(ctx, s, args)
-	})
+	return g.command(cmd, o.add)
 }
 
 func (o *addOptions) add(ctx context.Context, s *session, args []string) error {
@@ -103,13 +100,12 @@ func (o *addOptions) add(ctx context.Context, s *session, args []string) error {
 // error.
 func (o *addOptions) upload(ctx context.Context, s *session, paths []string, query url.Values,
 	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
-	content, total, err := o.open(paths, s.in)
+	content, total, err := o.open(paths, s.Stdin)
 	if err != nil {
 		return nil, err
 	}
 	defer content.Close()
-	m := &meter{bar: s.bar, total: total, began: time.Now()}
-	err = s.api.Add(ctx, content, query, m.sent, func(added api.AddedOutput) error {
+	err = s.api.Add(ctx, content, query, meter(s.bar, total), func(added api.AddedOutput) error {
 		if !added.Cid.Defined() {
 			return nil // a progress report
 		}
@@ -127,7 +123,7 @@ func (o *addOptions) upload(ctx context.Context, s *session, paths []string, que
 }
 
 const (
-	// settleTime is the time that a peer may take to notice a cancelled upload.
+	// settleTime is how long a peer may take to notice a cancelled upload.
 	settleTime = 300 * time.Millisecond
 	// stoppedTimeout bounds the status requests after an interrupt.
 	stoppedTimeout = 5 * time.Second
@@ -182,24 +178,10 @@ func (o *addOptions) query(ctx context.Context, s *session) (url.Values, error) 
 	if err != nil {
 		return nil, err
 	}
-	for _, flag := range []struct {
-		name string
-		on   bool
-	}{
-		{"recursive", o.recursive}, {"hidden", o.hidden}, {"wrap-with-directory", o.wrap},
-		{"local", o.local}, {"no-pin", o.noPin}, {"raw-leaves", o.rawLeafs},
-	} {
-		if flag.on {
-			query.Set(flag.name, "true")
-		}
-	}
-	for _, option := range []struct{ name, value string }{
-		{"chunker", o.chunker}, {"hash", o.hash}, {"layout", o.layout}, {"format", o.format},
-	} {
-		if option.value != "" {
-			query.Set(option.name, option.value)
-		}
-	}
+	forward(query, o.flags, "hidden", "local", "no-pin", "raw-leaves", "chunker", "hash", "layout",
+		"format")
+	query.Set("recursive", strconv.FormatBool(o.recursive))
+	query.Set("wrap-with-directory", strconv.FormatBool(o.wrap))
 	version := o.cidVersion
 	if o.hash != "" && o.hash != "sha2-256" {
 		version = 1
@@ -222,8 +204,8 @@ func (o *addOptions) open(args []string,
 	unknown := false
 	for _, path := range args {
 		if path == "-" {
-			entries, unknown = append(entries, files.FileEntry(o.stdinName, files.NewReaderFile(stdin))),
-				true
+			entries = append(entries, files.FileEntry(o.stdinName, files.NewReaderFile(stdin)))
+			unknown = true
 			continue
 		}
 		entry, bytes, err := o.openPath(path)
@@ -258,54 +240,34 @@ func (o *addOptions) openPath(path string) (files.DirEntry, uint64, error) {
 		}
 		return files.FileEntry(filepath.Base(path), files.NewReaderFile(file)), 0, nil
 	}
-	bytes, err := o.measure(path)
-	if err != nil {
-		return nil, 0, fmt.Errorf("add: %w", err)
+	name := filepath.Base(path)
+	if info.IsDir() && strings.HasPrefix(name, ".") {
+		path += "/." // otherwise Size skips a directory that is itself hidden
 	}
 	node, err := files.NewSerialFile(path, o.hidden, info)
 	if err != nil {
-		return nil, 0, fmt.Errorf("add %s: %w", path, err)
+		return nil, 0, fmt.Errorf("add: %w", err)
 	}
-	return files.FileEntry(filepath.Base(path), node), bytes, nil
+	size, err := node.Size()
+	if err != nil {
+		return nil, 0, errors.Join(fmt.Errorf("add: %w", err), node.Close())
+	}
+	return files.FileEntry(name, node), uint64(size), nil
 }
 
-// measure returns the total size of the files to add at or below a path.
-func (o *addOptions) measure(path string) (total uint64, err error) {
-	err = filepath.WalkDir(path, func(at string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+// meter returns a function that counts uploaded bytes and shows the progress.
+func meter(bar *progress, total uint64) func(n int) {
+	began, sent := time.Now(), uint64(0)
+	return func(n int) {
+		sent += uint64(n)
+		done, text := sent, human.Size(sent)
+		if total > 0 {
+			done = min(sent, total) // sent includes the multipart headers
+			text = human.Size(done) + " of " + human.Size(total)
 		}
-		if at != path && !o.hidden && strings.HasPrefix(d.Name(), ".") {
-			if d.IsDir() {
-				return filepath.SkipDir
-			}
-			return nil
+		if elapsed := time.Since(began); elapsed > time.Second {
+			text += ", " + human.Size(uint64(float64(done)/elapsed.Seconds())) + "/s"
 		}
-		if info, err := d.Info(); err == nil && info.Mode().IsRegular() {
-			total += uint64(info.Size())
-		}
-		return nil
-	})
-	return total, err
-}
-
-// meter shows the progress of an upload.
-type meter struct {
-	bar   *progress
-	total uint64
-	began time.Time
-	done  atomic.Uint64
-}
-
-func (m *meter) sent(n int) {
-	done := m.done.Add(uint64(n))
-	text := human.Size(done)
-	if m.total > 0 {
-		done = min(done, m.total) // done includes the multipart headers
-		text = human.Size(done) + " of " + human.Size(m.total)
+		bar.show("adding", done, total, text)
 	}
-	if elapsed := time.Since(m.began); elapsed > time.Second {
-		text += ", " + human.Size(uint64(float64(done)/elapsed.Seconds())) + "/s"
-	}
-	m.bar.show("adding", done, m.total, text)
 }

@@ -29,11 +29,11 @@ func auditCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l, now := s.list("WHEN", "BY", "FROM", "CHANGE"), time.Now()
+		s.columns("WHEN", "BY", "FROM", "CHANGE")
 		for _, e := range entries {
-			l.add(e, e.ID, human.Ago(e.At, now), cmp.Or(e.Account, e.Credential), e.From,
+			s.row(e, e.ID, human.Ago(e.At, time.Now()), cmp.Or(e.Account, e.Credential), e.From,
 				cmp.Or(e.Detail, e.What))
 		}
-		return l.end()
+		return nil
 	})
 }

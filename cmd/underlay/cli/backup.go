@@ -2,15 +2,21 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/privatefile"
 )
 
 func restoreCommand(g *globals) *cobra.Command {
@@ -71,4 +77,143 @@ func sendBackup(ctx context.Context, s *session, path string, how client.Restore
 	}
 	return s.result(done, "",
 		fmt.Sprintf("restored %s, removed %d", human.Plural(done.Pins, "pin"), done.Removed))
+}
+
+func backupCommand(g *globals) *cobra.Command {
+	var keep int
+	cmd := &cobra.Command{
+		Use:   "backup FILE|DIRECTORY|s3://BUCKET/PREFIX",
+		Short: "Save the cluster's pins, keys and settings",
+		Long: "Save the pins, keys, names and settings of the cluster to a file, or to standard output " +
+			"with -. In a directory or bucket, the file's name has the time and this host's name. The " +
+			"backup has all changes that any peer has acknowledged so far. It has no blocks. Its secrets " +
+			"are sealed with the cluster's secret.",
+		Example: "  underlay backup pins.backup\n" +
+			"  underlay backup --keep=168 /var/backups/underlay",
+		Args: cobra.ExactArgs(1),
+	}
+	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of this host's backups to keep in the directory "+
+		"(default: all); in a bucket, use lifecycle rules")
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		if args[0] == "" {
+			return usagef("the backup has no destination; in the packaged service, set BACKUP_TO")
+		}
+		if keep < 0 {
+			return usagef("--keep must not be negative")
+		}
+		return s.backup(ctx, args[0], keep)
+	})
+}
+
+// saved is the JSON output of backup.
+type saved struct {
+	File string `json:"file"`
+	Pins int    `json:"pins"`
+}
+
+const (
+	backupSuffix = ".backup"
+	backupTime   = "2006-01-02T150405Z" // sorts by time
+	latestBackup = "latest" + backupSuffix
+)
+
+func (s *session) backup(ctx context.Context, to string, keep int) error {
+	host, err := os.Hostname()
+	if err != nil {
+		return fmt.Errorf("name the backup: %w", err)
+	}
+	name := time.Now().UTC().Format(backupTime) + "-" + host + backupSuffix
+	place, dir, save := to, "", s.saveBackup
+	switch info, err := os.Stat(to); {
+	case to == "-":
+		_, err := save(ctx, to)
+		return err
+	case strings.HasPrefix(to, "s3://"):
+		place, save = strings.TrimSuffix(to, "/")+"/"+name, s.backupToBucket
+	case strings.HasSuffix(to, string(filepath.Separator)), err == nil && info.IsDir():
+		place, dir = filepath.Join(to, name), to
+	}
+	pins, err := save(ctx, place)
+	if err == nil {
+		err = s.result(saved{place, pins}, "",
+			fmt.Sprintf("saved %s to %s", human.Plural(pins, "pin"), place))
+	}
+	if err != nil || dir == "" || keep == 0 {
+		return err
+	}
+	return removeOldBackups(dir, host, keep)
+}
+
+// saveBackup downloads a backup, and checks that it is complete.
+func (s *session) saveBackup(ctx context.Context, path string) (pins int, err error) {
+	state, err := s.api.Backup(ctx)
+	if err != nil {
+		return 0, err
+	}
+	err = s.download(state, path, func(r io.Reader) error {
+		summary, err := backup.Read(r, backup.Visitor{})
+		if pins = summary.Pins; err != nil {
+			return fmt.Errorf("receive backup: %w", err)
+		}
+		return nil
+	})
+	return pins, err
+}
+
+// download copies a body to a private file, or to standard output for "-", while check reads it. A
+// failure leaves an older file unchanged.
+func (s *session) download(body io.ReadCloser, path string, check func(io.Reader) error) error {
+	defer body.Close()
+	write := func(w io.Writer) error {
+		if err := check(io.TeeReader(body, w)); err != nil {
+			return err
+		}
+		_, err := io.Copy(w, body)
+		return err
+	}
+	if path == "-" {
+		return write(s.out)
+	}
+	return privatefile.Create(path, write)
+}
+
+// backupToBucket uploads the backup twice, so that the latest one also has a fixed name.
+func (s *session) backupToBucket(ctx context.Context, url string) (pins int, err error) {
+	dir, err := os.MkdirTemp("", "underlay-backup-")
+	if err != nil {
+		return 0, fmt.Errorf("write backup: %w", err)
+	}
+	defer os.RemoveAll(dir)
+	prefix, name := path.Split(url)
+	file := filepath.Join(dir, name)
+	if pins, err = s.saveBackup(ctx, file); err != nil {
+		return 0, err
+	}
+	if err := s.Store(ctx, file, url); err != nil {
+		return 0, err
+	}
+	return pins, s.Store(ctx, file, prefix+latestBackup)
+}
+
+// removeOldBackups keeps only the newest backups of a host in a directory.
+func removeOldBackups(dir, host string, keep int) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("remove old backups: %w", err)
+	}
+	var own []string
+	for _, e := range entries {
+		at, ok := strings.CutSuffix(e.Name(), "-"+host+backupSuffix)
+		if _, err := time.Parse(backupTime, at); ok && err == nil {
+			own = append(own, e.Name())
+		}
+	}
+	var faults []error
+	for _, name := range own[:max(0, len(own)-keep)] { // ReadDir sorts them, oldest first
+		faults = append(faults, os.Remove(filepath.Join(dir, name)))
+	}
+	if err := errors.Join(faults...); err != nil {
+		return fmt.Errorf("remove old backups: %w", err)
+	}
+	return nil
 }

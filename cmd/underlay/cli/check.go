@@ -5,11 +5,8 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/underlay/underlay/internal/human"
 )
 
 func checkCommand(g *globals) *cobra.Command {
@@ -43,12 +40,4 @@ func checkCommand(g *globals) *cobra.Command {
 		}
 		return cmp.Or(s.result(result, "", strings.Join(lines, "\n")), err)
 	})
-}
-
-// showAnnouncements prints nothing for a private cluster, or one of an earlier release.
-func showAnnouncements(ctx context.Context, s *session, cid string) {
-	all, _ := s.api.Announcements(ctx, cid)
-	for _, line := range human.Announcements(all, time.Now()) {
-		s.printf("%s", printable(line))
-	}
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"time"
@@ -89,34 +88,34 @@ func Complete(root *cobra.Command, env Environment) {
 	root.SetFlagErrorFunc(unknownFlag)
 }
 
+// action is the work of a command that uses a peer.
+type action func(ctx context.Context, s *session, args []string) error
+
 // command makes cmd a command that changes the cluster. It refuses to guess between clusters.
-func (g *globals) command(cmd *cobra.Command, run func(context.Context, *session,
-	[]string) error) *cobra.Command {
-	return g.asking(cmd, true, run)
+func (g *globals) command(cmd *cobra.Command, run action) *cobra.Command {
+	return g.withSession(cmd, true, run)
 }
 
 // reading makes cmd a command that only reads from a peer.
-func (g *globals) reading(cmd *cobra.Command, run func(context.Context, *session,
-	[]string) error) *cobra.Command {
-	return g.asking(cmd, false, run)
+func (g *globals) reading(cmd *cobra.Command, run action) *cobra.Command {
+	return g.withSession(cmd, false, run)
 }
 
-func (g *globals) asking(cmd *cobra.Command, changes bool, run func(context.Context, *session,
-	[]string) error) *cobra.Command {
-	annotate(cmd, ofPeers, "yes")
+func (g *globals) withSession(cmd *cobra.Command, changes bool, run action) *cobra.Command {
+	annotate(cmd, usesPeer, "yes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		s, err := g.open(changes)
 		if err != nil {
 			return err
 		}
-		defer s.close()
+		defer s.api.Close()
 		ctx := cmd.Context()
 		if s.timeout > 0 {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, s.timeout)
 			defer cancel()
 		}
-		return s.explain(cmp.Or(run(ctx, s, args), s.out.err))
+		return s.finish(run(ctx, s, args))
 	}
 	return cmd
 }

@@ -13,14 +13,14 @@ import (
 
 const (
 	completeTimeout = 2 * time.Second
-	completeMost    = 100 // CIDs
+	maxOffers       = 100 // CIDs
 )
 
-// completing returns a completion by the offers of a peer. It ignores errors, because a completion
+// completing returns a completion that queries a peer. It ignores errors, because a completion
 // cannot show them.
 func (g *globals) completing(offers func(ctx context.Context, s *session,
-	begun string) []cobra.Completion) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, _ []string, begun string) ([]cobra.Completion,
+	prefix string) []cobra.Completion) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion,
 		cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 		defer cancel()
@@ -30,28 +30,28 @@ func (g *globals) completing(offers func(ctx context.Context, s *session,
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		defer s.close()
-		return offers(ctx, s, begun), cobra.ShellCompDirectiveNoFileComp
+		defer s.api.Close()
+		return offers(ctx, s, prefix), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
 // onlyFirst limits a completion to the first argument.
 func onlyFirst(complete cobra.CompletionFunc) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, given []string, begun string) ([]cobra.Completion,
+	return func(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
 		cobra.ShellCompDirective) {
 		if len(given) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return complete(cmd, given, begun)
+		return complete(cmd, given, prefix)
 	}
 }
 
-// offerPeers offers the names of members, in a list with commas.
-func offerPeers(ctx context.Context, s *session, begun string) (offers []cobra.Completion) {
-	before := begun[:strings.LastIndexByte(begun, ',')+1]
+// offerPeers offers the names of members, within a comma-separated list.
+func offerPeers(ctx context.Context, s *session, prefix string) (offers []cobra.Completion) {
+	before := prefix[:strings.LastIndexByte(prefix, ',')+1]
 	ids, _ := members(ctx, s)
 	for _, id := range ids {
-		if id.Peername != "" && strings.HasPrefix(before+id.Peername, begun) {
+		if id.Peername != "" && strings.HasPrefix(before+id.Peername, prefix) {
 			offers = append(offers, cobra.CompletionWithDesc(before+id.Peername, id.ID.String()))
 		}
 	}
@@ -59,14 +59,14 @@ func offerPeers(ctx context.Context, s *session, begun string) (offers []cobra.C
 }
 
 // offerPins offers the CIDs or names of pins.
-func offerPins(ctx context.Context, s *session, begun string) (offers []cobra.Completion) {
+func offerPins(ctx context.Context, s *session, prefix string) (offers []cobra.Completion) {
 	_ = s.api.Allocations(ctx, client.Selection{}, func(pin api.Pin) error {
 		switch cid := pin.Cid.String(); {
-		case len(offers) == completeMost:
+		case len(offers) == maxOffers:
 			return errEnough
-		case strings.HasPrefix(cid, begun):
+		case strings.HasPrefix(cid, prefix):
 			offers = append(offers, cobra.CompletionWithDesc(cid, printable(pin.Name)))
-		case strings.HasPrefix(pin.Name, begun):
+		case strings.HasPrefix(pin.Name, prefix):
 			offers = append(offers, cobra.CompletionWithDesc(printable(pin.Name), cid))
 		}
 		return nil
@@ -92,12 +92,12 @@ func offerRules(ctx context.Context, s *session, _ string) (offers []cobra.Compl
 	return offers
 }
 
-// completeStatuses completes the values of --status.
-func completeStatuses(_ *cobra.Command, _ []string,
-	_ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	var names []cobra.Completion
-	for _, status := range api.TrackerStatusAll() {
-		names = append(names, status.String())
-	}
-	return names, cobra.ShellCompDirectiveNoFileComp
+// completeFlag sets the completion of a flag's values.
+func completeFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
+	_ = cmd.RegisterFlagCompletionFunc(name, complete) // fails only for an unknown flag
+}
+
+// oneOf returns a completion with fixed choices.
+func oneOf(choices ...string) cobra.CompletionFunc {
+	return cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
 }

@@ -99,8 +99,7 @@ func lsCommand(g *globals) *cobra.Command {
 		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {
-			list := newPinList(s, 0)
-			return list.end(s.api.Allocations(ctx, client.Selection{}, list.add))
+			return s.api.Allocations(ctx, client.Selection{}, pinRows(s, 0))
 		}
 		for i, name := range args {
 			path, err := s.contentPath(ctx, name)
@@ -111,25 +110,22 @@ func lsCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return about(name, err)
 			}
-			if len(args) > 1 && !s.json && !s.quiet {
+			if len(args) > 1 && s.forPeople() {
 				s.printf("%s%s:", strings.Repeat("\n", min(i, 1)), printable(name))
 			}
-			if err := s.entries(entries); err != nil {
-				return err
-			}
+			s.entries(entries)
 		}
 		return nil
 	})
 }
 
-func (s *session) entries(entries []client.Entry) error {
-	l := s.list("NAME", "SIZE", "CID")
+func (s *session) entries(entries []client.Entry) {
+	s.columns("NAME", "SIZE", "CID")
 	for _, e := range entries {
 		name, size := e.Name, human.Size(e.Size)
 		if e.Dir {
 			name, size = name+"/", "-"
 		}
-		l.add(e, e.CID, name, size, e.CID)
+		s.row(e, e.CID, name, size, e.CID)
 	}
-	return l.end()
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -40,9 +39,8 @@ func denyAddCommand(g *globals) *cobra.Command {
 			"  underlay deny add --content 'hxxps://gw[.]example/ipfs/bafybei.../login.html'",
 		Args: cobra.MinimumNArgs(1),
 	}
-	cmd.Flags().StringVar(&reason, "reason", "", "tell operators this `reason`; the public does not "+
-		"see it")
-	cmd.Flags().BoolVar(&legal, "legal", false, "answer 451, Unavailable For Legal Reasons (default: "+
+	cmd.Flags().StringVar(&reason, "reason", "", "`reason` for operators; the public does not see it")
+	cmd.Flags().BoolVar(&legal, "legal", false, "return 451, Unavailable For Legal Reasons (default: "+
 		"gateway.denied_status)")
 	cmd.Flags().BoolVar(&content, "content", false, "also deny the CID that each path leads to now, "+
 		"and that of its index.html")
@@ -85,7 +83,7 @@ func denyAddCommand(g *globals) *cobra.Command {
 	})
 }
 
-// contentOf returns further rules, for the CIDs of the pages at denied paths.
+// contentOf returns additional rules for the CIDs of the pages at denied paths.
 func contentOf(ctx context.Context, s *session, denied []string) (rules []string, failed error) {
 	for _, rule := range denied {
 		if strings.HasPrefix(rule, "//") {
@@ -107,12 +105,6 @@ func contentOf(ctx context.Context, s *session, denied []string) (rules []string
 	return rules, failed
 }
 
-// allowed is the JSON output of deny rm.
-type allowed struct {
-	Rule    string `json:"rule"`
-	Removed bool   `json:"removed"`
-}
-
 func denyRemoveCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
 		Use:               "rm RULE...",
@@ -127,7 +119,7 @@ func denyRemoveCommand(g *globals) *cobra.Command {
 			if err := s.api.Allow(ctx, rule); err != nil {
 				return about(rule, err)
 			}
-			if err := s.result(allowed{Rule: rule, Removed: true}, "",
+			if err := s.result(removal{Rule: rule, Removed: true}, "",
 				"no longer denied: "+printable(rule)); err != nil {
 				return err
 			}
@@ -146,18 +138,14 @@ func denyListCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l, now := s.list("RULE", "STATUS", "CREATED", "BY", "REASON"), time.Now()
+		s.columns("RULE", "STATUS", "CREATED", "BY", "REASON")
 		for _, r := range all {
-			l.add(r, printable(r.Rule), r.Rule, statusOf(r), human.Ago(r.At, now), r.By,
-				r.Reason)
+			status := "default"
+			if r.Status != 0 {
+				status = strconv.Itoa(r.Status)
+			}
+			s.row(r, printable(r.Rule), r.Rule, status, human.Ago(r.At, time.Now()), r.By, r.Reason)
 		}
-		return l.end()
+		return nil
 	})
-}
-
-func statusOf(r wire.DenyRule) string {
-	if r.Status == 0 {
-		return "default"
-	}
-	return strconv.Itoa(r.Status)
 }

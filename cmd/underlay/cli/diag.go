@@ -27,7 +27,19 @@ func diagCommand(g *globals) *cobra.Command {
 		if len(args) > 0 {
 			file = args[0]
 		}
-		return saveDiagnosis(ctx, s, file, cpu)
+		report, err := s.api.Diagnosis(ctx, cpu)
+		if err != nil {
+			return err
+		}
+		done := reported{File: file}
+		err = s.download(report, file, func(r io.Reader) (err error) {
+			done.Files, err = diag.Check(r)
+			return err
+		})
+		if err != nil || file == "-" {
+			return err
+		}
+		return s.result(done, file, file)
 	})
 }
 
@@ -35,20 +47,4 @@ func diagCommand(g *globals) *cobra.Command {
 type reported struct {
 	File  string `json:"file"`
 	Files int    `json:"files"`
-}
-
-func saveDiagnosis(ctx context.Context, s *session, path string, cpu time.Duration) error {
-	report, err := s.api.Diagnosis(ctx, cpu)
-	if err != nil {
-		return err
-	}
-	files := 0
-	err = s.download(report, path, func(r io.Reader) (err error) {
-		files, err = diag.Check(r)
-		return err
-	})
-	if err != nil || path == "-" {
-		return err
-	}
-	return s.result(reported{path, files}, path, path)
 }

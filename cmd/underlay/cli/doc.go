@@ -1,6 +1,7 @@
 // Package cli implements the commands that use a peer's API, and the global flags, exit codes and
 // help of all commands.
 //
-// Each command is in a file of its name. Start reading at commands.go for the list, session.go for
-// the state of a running command, and settings.go for the choice of the peer.
+// Each command family has its own file. Start reading at commands.go for the list, session.go for
+// the state of a running command, output.go for results and tables, and settings.go for the choice
+// of the peer.
 package cli

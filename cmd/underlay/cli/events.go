@@ -1,14 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,7 +24,7 @@ func eventsCommand(g *globals) *cobra.Command {
 		Short: "Follow changes in the cluster",
 		Long: "Print new and removed pins, their progress on each peer, and changes of the membership, " +
 			"until interrupted or until --timeout. After a broken connection the command resumes where it " +
-			"was, with any peer that answers.",
+			"was, with any reachable peer.",
 		Example: "  underlay events --type=pinned --json | jq -r .cid\n" +
 			"  underlay events --since=4711 --count=1",
 		Args: cobra.NoArgs,
@@ -38,12 +35,10 @@ func eventsCommand(g *globals) *cobra.Command {
 	flags.StringSliceVar(&f.Types, "type", nil, "only events of these `types`: pinned, unpinned, "+
 		"status, membership")
 	flags.IntVar(&f.left, "count", 0, "stop after this `number` of events (default: never)")
-	// Fails only for an unknown flag.
-	_ = cmd.RegisterFlagCompletionFunc("type", cobra.FixedCompletions(
-		[]string{"pinned", "unpinned", "status", "membership"}, cobra.ShellCompDirectiveNoFileComp))
+	completeFlag(cmd, "type", oneOf("pinned", "unpinned", "status", "membership"))
 	return g.reading(cmd, func(ctx context.Context, s *session, _ []string) error {
 		f.s, f.names = s, make(map[string]string)
-		if !s.json && !s.quiet {
+		if s.forPeople() {
 			ids, _ := members(ctx, s) // on failure IDs are printed instead of names
 			for _, id := range ids {
 				f.names[id.ID.String()] = id.Peername
@@ -52,9 +47,6 @@ func eventsCommand(g *globals) *cobra.Command {
 		return f.run(ctx)
 	})
 }
-
-// errEnough ends a stream at its limit.
-var errEnough = errors.New("limit reached")
 
 // follower prints events, and reconnects when the connection breaks.
 type follower struct {
@@ -103,43 +95,17 @@ func (f *follower) print(e client.Event, raw []byte) error {
 }
 
 func (f *follower) line(e client.Event, raw []byte) error {
-	if f.s.json {
-		var line bytes.Buffer
-		if err := json.Compact(&line, raw); err != nil {
-			return fmt.Errorf("print event %d: %w", e.Index, err)
-		}
-		line.WriteByte('\n')
-		_, err := f.s.out.Write(line.Bytes())
-		return err
+	if e.Type == client.TypeStart {
+		return f.s.result(json.RawMessage(raw), "", "")
 	}
-	switch {
-	case e.Type == client.TypeStart:
-	case f.s.quiet:
-		f.s.printf("%s", cmp.Or(e.Cid, e.Peer))
-	default:
-		f.s.printf("%s  %-10s  %s", e.At.Local().Format(time.DateTime), e.Type,
-			printable(joined(e.Cid, e.Name, f.peer(e), e.Status, e.Error, by(e))))
+	peer, by := cmp.Or(f.names[e.Peer], e.Peer), ""
+	if peer == e.Name { // membership events have the name already
+		peer = ""
 	}
-	return nil
-}
-
-// peer returns the name of an event's peer, unless that is also the event's own name.
-func (f *follower) peer(e client.Event) string {
-	name := cmp.Or(f.names[e.Peer], e.Peer)
-	if name == e.Name {
-		return ""
+	if e.By != "" {
+		by = "by " + e.By
 	}
-	return name
-}
-
-func by(e client.Event) string {
-	if e.By == "" {
-		return ""
-	}
-	return "by " + e.By
-}
-
-// joined joins the words that are not empty.
-func joined(words ...string) string {
-	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+	return f.s.result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),
+		fmt.Sprintf("%s  %-10s  %s", e.At.Local().Format(time.DateTime), e.Type,
+			printable(joined(e.Cid, e.Name, peer, e.Status, e.Error, by))))
 }

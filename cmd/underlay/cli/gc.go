@@ -35,7 +35,7 @@ func gcCommand(g *globals) *cobra.Command {
 }
 
 func showCollected(s *session, done api.GlobalRepoGC) error {
-	l := s.list("PEER", "REMOVED", "ERROR")
+	s.columns("PEER", "REMOVED", "ERROR")
 	byName := func(a, b string) int {
 		return cmp.Or(cmp.Compare(done.PeerMap[a].Peername, done.PeerMap[b].Peername), cmp.Compare(a, b))
 	}
@@ -46,10 +46,10 @@ func showCollected(s *session, done api.GlobalRepoGC) error {
 		if fault != "" {
 			faults = append(faults, fmt.Errorf("%s: %s", cmp.Or(one.Peername, id), fault))
 		}
-		l.add(one, strings.Join(removed, "\n"), cmp.Or(one.Peername, id),
+		s.row(one, strings.Join(removed, "\n"), cmp.Or(one.Peername, id),
 			strconv.Itoa(len(removed)), fault)
 	}
-	return errors.Join(append(faults, l.end())...)
+	return errors.Join(faults...)
 }
 
 // removedBlocks returns the CIDs of the blocks that a peer has removed, and the first error.

@@ -26,17 +26,14 @@ type grantFlags struct {
 
 func scopes() []string { return []string{"read", "pin", "add", "admin"} }
 
-// noLimit removes a quota.
-const noLimit = "none"
-
 // addGrantFlags adds the flags to cmd, which creates or changes a credential.
 func addGrantFlags(cmd *cobra.Command, change bool) *grantFlags {
 	o, none := &grantFlags{}, ""
 	flags := cmd.Flags()
 	flags.StringSliceVar(&o.scopes, "scope", nil, "allow these `scopes`: read, pin, add, admin; "+
-		"repeatable. publish:NAME allows only to publish that name")
+		"repeatable. publish:NAME allows only publishing that name")
 	flags.StringVar(&o.account, "for", "", "act for the `account` with this name or ID; a new name "+
-		"makes an account")
+		"creates an account")
 	if change {
 		none = "; none removes the limit"
 		durationVar(flags, &o.expireIn, "expire-in", "expire after this `time` from now, such as 30d")
@@ -45,12 +42,10 @@ func addGrantFlags(cmd *cobra.Command, change bool) *grantFlags {
 		durationVar(flags, &o.expireIn, "expire-in", "expire after this `time`, such as 30d "+
 			"(default: never)")
 	}
-	flags.StringVar(&o.maxPins, "max-pins", "", "largest `number` of pins at a time"+none)
-	flags.StringVar(&o.maxBytes, "max-bytes", "", "largest total `size` of the pinned content, such "+
+	flags.StringVar(&o.maxPins, "max-pins", "", "maximum `number` of pins at a time"+none)
+	flags.StringVar(&o.maxBytes, "max-bytes", "", "maximum total `size` of the pinned content, such "+
 		"as 500MiB or 2TB"+none)
-	// Fails only for an unknown flag.
-	_ = cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions(scopes(),
-		cobra.ShellCompDirectiveNoFileComp))
+	completeFlag(cmd, "scope", oneOf(scopes()...))
 	return o
 }
 
@@ -59,9 +54,6 @@ func (o *grantFlags) request(name string) (r client.GrantRequest, err error) {
 	if len(o.scopes) == 0 {
 		return r, usagef("--scope is missing; choose from %s", strings.Join(scopes(), ", "))
 	}
-	if err := o.checkScopes(); err != nil {
-		return r, err
-	}
 	r, err = o.fields()
 	r.Name = name
 	return r, err
@@ -69,6 +61,12 @@ func (o *grantFlags) request(name string) (r client.GrantRequest, err error) {
 
 // fields returns a request with the fields that the flags set.
 func (o *grantFlags) fields() (r client.GrantRequest, err error) {
+	for _, scope := range o.scopes {
+		if !slices.Contains(scopes(), scope) && !strings.HasPrefix(scope, "publish:") {
+			return r, usagef("--scope: unknown scope %q; choose from %s", scope,
+				strings.Join(scopes(), ", "))
+		}
+	}
 	r.Scopes, r.For = o.scopes, o.account
 	if o.expireIn != 0 {
 		r.ExpireIn = new(o.expireIn.String())
@@ -76,39 +74,26 @@ func (o *grantFlags) fields() (r client.GrantRequest, err error) {
 	if o.forever {
 		r.Expires = json.RawMessage("null")
 	}
-	for _, limit := range []struct {
-		given string
-		parse func(string) (uint64, error)
-		into  *json.RawMessage
-	}{{o.maxPins, parsePins, &r.MaxPins}, {o.maxBytes, parseBytes, &r.MaxBytes}} {
-		if limit.given == "" {
-			continue
-		}
-		most := uint64(0)
-		if limit.given != noLimit {
-			if most, err = limit.parse(limit.given); err != nil {
-				return r, err
-			}
-		}
-		*limit.into = wire.Limit(most)
+	if r.MaxPins, err = limit(o.maxPins, parsePins); err == nil {
+		r.MaxBytes, err = limit(o.maxBytes, parseBytes)
 	}
-	return r, nil
+	return r, err
 }
 
-func (o *grantFlags) checkScopes() error {
-	for _, scope := range o.scopes {
-		if !slices.Contains(scopes(), scope) && !strings.HasPrefix(scope, "publish:") {
-			return usagef("--scope: unknown scope %q; choose from %s", scope, strings.Join(scopes(), ", "))
-		}
+// limit converts the value of a quota flag for a request. "none" removes the quota.
+func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, error) {
+	switch value {
+	case "":
+		return nil, nil
+	case "none":
+		return wire.Limit(0), nil
 	}
-	return nil
+	n, err := parse(value)
+	return wire.Limit(n), err
 }
 
 // change returns the fields that the flags change.
 func (o *grantFlags) change() (r client.GrantRequest, err error) {
-	if err := o.checkScopes(); err != nil {
-		return r, err
-	}
 	if o.forever && o.expireIn != 0 {
 		return r, usagef("--expire-in and --no-expiry exclude each other")
 	}

@@ -12,25 +12,15 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// grants has the commands that tokens and users share.
+// grants has the commands that tokens, users and S3 keys share.
 type grants struct {
 	*globals
 	kind client.Credentials
-	noun string // in the singular
+	noun string // singular
 	// heads are the first columns of the list, and cells their contents. The first one identifies the
 	// credential in commands.
 	heads []string
 	cells func(client.Grant) []string
-}
-
-func tokens(g *globals) grants {
-	return grants{g, client.Tokens, "token", []string{"ID", "NAME"},
-		func(c client.Grant) []string { return []string{c.ID, c.Name} }}
-}
-
-func users(g *globals) grants {
-	return grants{g, client.Users, "user", []string{"NAME"},
-		func(c client.Grant) []string { return []string{c.Name} }}
 }
 
 func (k grants) listCommand() *cobra.Command {
@@ -43,30 +33,16 @@ func (k grants) listCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l, now := s.list(append(k.heads, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")...),
-			time.Now()
+		s.columns(append(k.heads, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")...)
 		for _, grant := range all {
 			pins, bytes := quotaCells(grant.Quota)
-			row := append(k.cells(grant), strings.Join(grant.Scopes, ","), human.Ago(grant.Created, now),
-				cmp.Or(grant.Parent, grant.CreatedBy), expiry(grant.Expires, now), pins, bytes)
-			l.add(grant, row[0], row...)
+			row := append(k.cells(grant), strings.Join(grant.Scopes, ","),
+				human.Ago(grant.Created, time.Now()), cmp.Or(grant.Parent, grant.CreatedBy),
+				human.Within(grant.Expires, time.Now()), pins, bytes)
+			s.row(grant, row[0], row...)
 		}
-		return l.end()
+		return nil
 	})
-}
-
-func expiry(at, now time.Time) string {
-	if at.IsZero() {
-		return "never"
-	}
-	return human.Within(at, now)
-}
-
-// revoked is the JSON output of token rm and user rm.
-type revoked struct {
-	ID      string `json:"id,omitempty"`   // of a token
-	Name    string `json:"name,omitempty"` // of a user
-	Revoked bool   `json:"revoked"`
 }
 
 func (k grants) removeCommand() *cobra.Command {
@@ -83,7 +59,7 @@ func (k grants) removeCommand() *cobra.Command {
 			if err := s.api.Revoke(ctx, k.kind, id, force); err != nil {
 				return err // it names the credential
 			}
-			gone := revoked{ID: id, Revoked: true}
+			gone := removal{ID: id, Revoked: true}
 			if k.kind == client.Users {
 				gone.ID, gone.Name = "", id
 			}
@@ -127,4 +103,72 @@ func (k grants) offer(ctx context.Context, s *session, _ string) (offers []cobra
 		offers = append(offers, cobra.CompletionWithDesc(k.cells(grant)[0], printable(grant.Name)))
 	}
 	return offers
+}
+
+func tokenCommand(g *globals) *cobra.Command {
+	k := grants{g, client.Tokens, "token", []string{"ID", "NAME"},
+		func(c client.Grant) []string { return []string{c.ID, c.Name} }}
+	return family(&cobra.Command{
+		Use:   "token",
+		Short: "Create, list, change and revoke access tokens",
+		Long: "Create, list, change and revoke access tokens. As soon as a token or user exists, every " +
+			"request needs a credential. The first one must therefore have the scope admin. The scopes are " +
+			"read, pin, add and admin.",
+	}, tokenCreateCommand(g), k.listCommand(), k.updateCommand(), k.removeCommand(),
+		tokenSelfCommand(g))
+}
+
+func tokenCreateCommand(g *globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a token and print it",
+		Long: "Create a token and print it. It cannot be shown again, because the cluster keeps only its " +
+			"hash. NAME is a label for people. A token with the name of a revoked one replaces it and owns " +
+			"the same pins and names; --for chooses the account. --quiet prints only the token.",
+		Example: "  underlay token create --scope=admin me\n" +
+			"  export UNDERLAY_TOKEN=$(underlay token create -q --scope=add,pin ci)\n" +
+			"  underlay token create --scope=add,pin --for ci-website runner\n" +
+			"  underlay token create --scope=add --max-pins=1000 --max-bytes=50GB uploads",
+		Args: cobra.ExactArgs(1),
+	}
+	flags := addGrantFlags(cmd, false)
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		wanted, err := flags.request(args[0])
+		if err != nil {
+			return err
+		}
+		made, err := s.api.Grant(ctx, client.Tokens, wanted)
+		switch {
+		case err != nil:
+			return err
+		case s.json:
+			return s.object(made)
+		}
+		s.printf("%s", made.Token)
+		s.note("this token has the ID %s and is not shown again", made.ID)
+		return nil
+	})
+}
+
+func tokenSelfCommand(g *globals) *cobra.Command {
+	return g.reading(&cobra.Command{
+		Use:   "self",
+		Short: "Show your own identity, scopes and usage",
+		Args:  cobra.NoArgs,
+	}, func(ctx context.Context, s *session, _ []string) error {
+		self, err := s.api.Self(ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.json:
+			return s.object(self)
+		}
+		s.printf("%s: %s, expires %s", printable(joined(self.Kind, self.ID, self.Name)),
+			strings.Join(self.Scopes, ","), human.Within(self.Expires, time.Now()))
+		if self.Used != nil {
+			pins, bytes := quotaCells(self.Quota)
+			s.printf("pins: %s, size: %s", pins, bytes)
+		}
+		return nil
+	})
 }

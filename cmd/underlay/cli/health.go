@@ -1,8 +1,8 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -32,8 +32,7 @@ type health struct {
 
 func showHealth(ctx context.Context, s *session, _ []string) error {
 	fault := s.api.Health(ctx)
-	if answer, ok := errors.AsType[*client.Error](fault); fault != nil &&
-		(!ok || answer.Status != http.StatusServiceUnavailable) {
+	if fault != nil && !isStatus(fault, http.StatusServiceUnavailable) {
 		return fault
 	}
 	h := health{Healthy: fault == nil, Alerts: []api.Alert{}}
@@ -46,14 +45,10 @@ func showHealth(ctx context.Context, s *session, _ []string) error {
 	if alerts, err := s.api.Alerts(ctx); err == nil && alerts != nil {
 		h.Alerts = alerts
 	}
-	switch {
-	case s.json:
-		if err := s.object(h); err != nil {
-			return err
-		}
-	case !s.quiet:
-		h.print(s)
+	if !s.forPeople() {
+		return cmp.Or(s.result(h, "", ""), fault)
 	}
+	h.print(s)
 	return fault
 }
 
@@ -73,9 +68,9 @@ func (h health) print(s *session) {
 		}
 		s.printf("Leader   %s\nRole     %s, term %d\nApplied  entry %d; the log ends at %d", leader,
 			c.State, c.Term, c.Applied, c.LastIndex)
-	}
-	if c := h.Consensus; c != nil && c.Caution != "" {
-		s.printf("Caution  %s", printable(c.Caution))
+		if c.Caution != "" {
+			s.printf("Caution  %s", printable(c.Caution))
+		}
 	}
 	for _, a := range h.Alerts {
 		s.printf("Alert    %s of %s expired at %s", a.Name, a.Peer, a.TriggeredAt.Format("15:04:05"))

@@ -20,7 +20,7 @@ const helpWidth = 80
 
 // The annotations of commands.
 const (
-	ofPeers    = "asks a peer" // the command uses the global flags
+	usesPeer   = "uses a peer" // the command uses the global flags
 	mainFlags  = "main flags"  // comma-separated; the help shows them first
 	otherFlags = "other flags" // replaces the list of the other flags
 )
@@ -97,7 +97,7 @@ func showFlags(w io.Writer, cmd *cobra.Command) {
 		fmt.Fprintf(w, "\n%s:\n%s", title, describeFlags(set))
 		title = "More flags"
 	}
-	if cmd.HasAvailableInheritedFlags() && cmd.Annotations[ofPeers] != "" {
+	if cmd.HasAvailableInheritedFlags() && cmd.Annotations[usesPeer] != "" {
 		fmt.Fprintf(w, "\nCommon flags:\n%s", describeFlags(cmd.InheritedFlags()))
 	}
 }
@@ -140,10 +140,7 @@ func splitFlags(cmd *cobra.Command) (first, others *pflag.FlagSet) {
 	first, others = pflag.NewFlagSet("", pflag.ContinueOnError),
 		pflag.NewFlagSet("", pflag.ContinueOnError)
 	first.SortFlags = false
-	var names []string
-	if list := cmd.Annotations[mainFlags]; list != "" {
-		names = strings.Split(list, ",")
-	}
+	names := strings.Split(cmd.Annotations[mainFlags], ",")
 	for _, name := range names {
 		if f := cmd.Flags().Lookup(name); f != nil { // cobra adds --help and --version late
 			first.AddFlag(f)
@@ -222,11 +219,9 @@ func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
 			names = append(names, sub.Name())
 		}
 	}
-	near := suggest.Closest(name, names)
-	for _, sub := range cmd.Commands() {
-		if near != "" && sub.Name() == near {
-			return sub
-		}
+	if near := suggest.Closest(name, names); near != "" {
+		sub, _, _ := cmd.Find([]string{near}) // it exists
+		return sub
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
@@ -21,7 +22,7 @@ func showID(ctx context.Context, s *session, _ []string) error {
 		return err
 	}
 	own := versions(ctx, s)[id.ID.String()]
-	if s.json || s.quiet {
+	if !s.forPeople() {
 		return s.result(struct {
 			api.ID
 			Underlay string `json:"underlay_version,omitempty"`
@@ -40,16 +41,14 @@ func showID(ctx context.Context, s *session, _ []string) error {
 			s.printf("%-10s %s", line.name, printable(line.value))
 		}
 	}
-	for _, part := range []struct {
-		name string
-		list []string
-	}{{"Addresses in the cluster", addresses(id.Addresses)},
-		{"Addresses of the IPFS node", addresses(id.IPFS.Addresses)}} {
-		s.printf("\n%s:", part.name)
-		for _, address := range part.list {
+	showAddresses := func(title string, addresses []string) {
+		s.printf("\n%s:", title)
+		for _, address := range addresses {
 			s.printf("  %s", address)
 		}
 	}
+	showAddresses("Addresses in the cluster", texts(id.Addresses))
+	showAddresses("Addresses of the IPFS node", texts(id.IPFS.Addresses))
 	return nil
 }
 
@@ -64,10 +63,10 @@ func versions(ctx context.Context, s *session) map[string]string {
 	return known
 }
 
-func addresses[A interface{ String() string }](list []A) []string {
-	texts := make([]string, len(list))
-	for i, a := range list {
-		texts[i] = a.String()
+// texts returns the String of each item.
+func texts[T fmt.Stringer](items []T) (all []string) {
+	for _, item := range items {
+		all = append(all, item.String())
 	}
-	return texts
+	return all
 }

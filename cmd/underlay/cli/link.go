@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	linkTimeout = 2 * time.Second        // of the search for the gateway's address after an add
+	linkTimeout = 2 * time.Second        // for looking up the gateway's address after an add
 	dialTimeout = 100 * time.Millisecond // within this machine
 )
 
 // showLink prints a link to added content on standard error.
 func (s *session) showLink(ctx context.Context, root api.AddedOutput, dir bool) {
-	if s.json || s.quiet {
+	if !s.forPeople() {
 		return
 	}
 	gateway := s.gatewayURL(ctx)
@@ -37,7 +37,7 @@ func (s *session) showLink(ctx context.Context, root api.AddedOutput, dir bool) 
 		link += "?filename=" + url.QueryEscape(root.Name) // tells browsers the type
 	}
 	s.bar.hide()
-	fmt.Fprintf(s.notes, "\nOpen it: %s\n", link)
+	fmt.Fprintf(s.Stderr, "\nOpen it: %s\n", link)
 }
 
 // gatewayURL returns the URL of the peer's gateway for links, or "" if it is unknown.
@@ -65,7 +65,7 @@ func (s *session) linkTo(gateway string) string {
 	if there == nil {
 		return ""
 	}
-	ssh := strings.Fields(variable(s.lookup, "SSH_CONNECTION")) // client, port, server, port
+	ssh := strings.Fields(variable(s.Lookup, "SSH_CONNECTION")) // client, port, server, port
 	if host, port := there.Hostname(), there.Port(); isLoopback(host) && everywhere {
 		there.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
 	} else if isLoopback(host) && len(ssh) == 4 {

@@ -23,8 +23,9 @@ func TestLinks(t *testing.T) {
 		{"peer.example", "127.0.0.1:80", "", ""},
 	} {
 		var notes strings.Builder
-		s := &session{notes: &notes, bar: newProgress(&notes, false), links: map[string]string{},
-			lookup: func(string) (string, bool) { return "192.0.2.1 4711 127.0.0.1 22", true }}
+		s := &session{bar: &progress{}, links: map[string]string{}, Environment: Environment{
+			Stderr: &notes,
+			Lookup: func(string) (string, bool) { return "192.0.2.1 4711 127.0.0.1 22", true }}}
 		if s.api, err = client.New(client.Options{URL: "http://" + c.api}); err != nil {
 			t.Fatal(err)
 		}

@@ -30,7 +30,7 @@ func adoptCommand(g *globals) *cobra.Command {
 		Long: "Take over a kubo repository, an IPFS Cluster, CAR files, a list of CIDs (- is standard " +
 			"input), a bucket or a pinning service. The peer reads folders and CAR files on its own " +
 			"machine. The token of a service comes from UNDERLAY_SOURCE_TOKEN, and access to a bucket " +
-			"from the usual AWS variables. Repeating the command continues it.",
+			"from the usual AWS variables. Repeating the command resumes it.",
 		Example: "  underlay adopt --dry-run ~/.ipfs\n  underlay adopt http://127.0.0.1:9094\n" +
 			"  underlay adopt pins.csv --gateway https://gateway.example.org",
 		Args: cobra.MinimumNArgs(1),
@@ -43,8 +43,8 @@ func adoptCommand(g *globals) *cobra.Command {
 	f.BoolVar(&r.Release, "release", false, "copy the blocks of an adopted repository, so that you "+
 		"can delete it")
 	return g.moving(cmd, &r, func(s *session, args []string) error {
-		r.Token = variable(g.env.Lookup, "UNDERLAY_SOURCE_TOKEN")
-		return setSource(&r, s.in, args)
+		r.Token = variable(s.Lookup, "UNDERLAY_SOURCE_TOKEN")
+		return setSource(&r, s.Stdin, args)
 	})
 }
 
@@ -67,7 +67,7 @@ func exportCommand(g *globals) *cobra.Command {
 	})
 }
 
-// absolute returns a URL as it is, and a path as an absolute one.
+// absolute makes a path absolute. URLs stay unchanged.
 func absolute(place string) string {
 	if path, err := filepath.Abs(place); err == nil && place != "" && !strings.Contains(place, "://") {
 		return path
@@ -75,7 +75,7 @@ func absolute(place string) string {
 	return place
 }
 
-// setSource sends a list itself, so that it need not be on the peer's machine.
+// setSource fills in the source. It embeds a list, so that the peer need not have the file.
 func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	if len(args) > 1 {
 		if slices.ContainsFunc(args, func(arg string) bool { return !pinlist.IsCAR(arg) }) {
@@ -103,7 +103,7 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	if pinlist.IsCAR(r.From) {
 		return nil
 	}
-	if list, err := readList(file); err == nil && !namesNeighbours(list) {
+	if list, err := readList(file); err == nil && !hasRelativePaths(list) {
 		r.From, r.List = "", list
 	}
 	return nil
@@ -121,12 +121,12 @@ func readList(in io.Reader) (string, error) {
 	return string(raw), err
 }
 
-// namesNeighbours reports whether a list names files by relative paths.
-func namesNeighbours(list string) (found bool) {
+// hasRelativePaths reports whether a list refers to files by relative paths.
+func hasRelativePaths(list string) (found bool) {
 	_ = pinlist.Read(strings.NewReader(list), api.PinOptions{}, func(e pinlist.Entry) error {
 		found = found || absolute(e.CAR) != e.CAR
 		return nil
-	}) // the peer reports faults
+	}) // the peer reports errors
 	return found
 }
 
@@ -142,7 +142,7 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 			return err
 		}
 		if strings.HasPrefix(r.From+r.To, "s3://") {
-			env := func(name string) string { return variable(g.env.Lookup, "AWS_"+name) }
+			env := func(name string) string { return variable(s.Lookup, "AWS_"+name) }
 			r.S3 = wire.S3Access{Endpoint: cmp.Or(env("ENDPOINT_URL_S3"), env("ENDPOINT_URL")),
 				Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")), Key: env("ACCESS_KEY_ID"),
 				Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}
@@ -158,7 +158,7 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 	})
 }
 
-// followMove shows the progress of a move until its end.
+// followMove shows the progress of a move until it ends.
 func followMove(ctx context.Context, s *session, id string) error {
 	for last := ""; ; pause.For(ctx, 200*time.Millisecond) {
 		m, err := s.api.Move(ctx, id)
@@ -238,11 +238,11 @@ func movesCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l := s.list("ID", "PEER", "STATE", "UPDATED", "MOVE", "PROGRESS")
+		s.columns("ID", "PEER", "STATE", "UPDATED", "MOVE", "PROGRESS")
 		for _, m := range all {
-			l.add(m, m.ID, m.ID, m.PeerName, m.State, human.Ago(m.Updated, time.Now()), m.Title(),
+			s.row(m, m.ID, m.ID, m.PeerName, m.State, human.Ago(m.Updated, time.Now()), m.Title(),
 				human.Move(m))
 		}
-		return l.end()
+		return nil
 	})
 }

@@ -18,7 +18,7 @@ func namesCommand(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "names",
 		Short: "Manage the names of published content",
-		Long: "Manage the names of published content. \"underlay publish\" makes them. A NAME may also " +
+		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may also " +
 			"be one of its host names, or its IPNS name.",
 	}, namesListCommand(g), namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g),
 		namesSetCommand(g), namesCheckCommand(g), namesGiveCommand(g), namesHistoryCommand(g),
@@ -35,18 +35,18 @@ func namesListCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l, now := s.list("NAME", "CHANGED", "BY", "VERSIONS", "ADDRESS"), time.Now()
-		called := s.accountNames(ctx)
+		s.columns("NAME", "CHANGED", "BY", "VERSIONS", "ADDRESS")
+		accountName := s.accountNames(ctx)
 		for _, n := range all {
 			current := n.Current()
 			address := n.Address(s.gatewayOf(n))
 			if n.Gone != nil {
 				address = "taken down"
 			}
-			l.add(n, n.Label, n.Label, publishedAgo(current, now), called(current.By),
+			s.row(n, n.Label, n.Label, human.Ago(current.At, time.Now()), accountName(current.By),
 				strconv.Itoa(len(n.Versions)), address)
 		}
-		return l.end()
+		return nil
 	})
 }
 
@@ -61,8 +61,8 @@ func namesLogCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return about(args[0], err)
 		}
-		l, now := s.list("CID", "PUBLISHED", "BY", "STATE"), time.Now()
-		called := s.accountNames(ctx)
+		s.columns("CID", "PUBLISHED", "BY", "STATE")
+		accountName := s.accountNames(ctx)
 		for _, v := range n.Versions {
 			state := ""
 			switch {
@@ -73,15 +73,14 @@ func namesLogCommand(g *globals) *cobra.Command {
 			case v == n.Current() && n.Gone == nil:
 				state = "current"
 			}
-			l.add(v, v.Cid, cmp.Or(v.Path, v.Cid), publishedAgo(v, now), called(v.By),
-				state)
+			s.row(v, v.Cid, cmp.Or(v.Path, v.Cid), human.Ago(v.At, time.Now()), accountName(v.By), state)
 		}
-		return l.end()
+		return nil
 	})
 }
 
-// accountNames returns a function that gives the name for the ID of an account. Callers who may not
-// list accounts get the ID.
+// accountNames returns a function that maps account IDs to names. Callers who may not list
+// accounts get the ID.
 func (s *session) accountNames(ctx context.Context) func(string) string {
 	all, _ := s.api.Accounts(ctx)
 	names := make(map[string]string)
@@ -91,18 +90,10 @@ func (s *session) accountNames(ctx context.Context) func(string) string {
 	return func(id string) string { return cmp.Or(names[id], id) }
 }
 
-// publishedAgo returns the age of a version. Earlier releases did not record it.
-func publishedAgo(v wire.Version, now time.Time) string {
-	if v.At.IsZero() {
-		return ""
-	}
-	return human.Ago(v.At, now)
-}
-
 func namesHistoryCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:               "history [NAME]",
-		Short:             "List who has changed what, latest first",
+		Short:             "List who changed what, latest first",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
@@ -110,13 +101,13 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l, now := s.list("WHEN", "WHO", "WHAT", "CID"), time.Now()
-		called := s.accountNames(ctx)
+		s.columns("WHEN", "WHO", "WHAT", "CID")
+		accountName := s.accountNames(ctx)
 		for _, c := range changes {
 			what := c.Did + " " + printable(c.Title)
-			l.add(c, what, human.Ago(c.At, now), called(c.By), what, c.Cid)
+			s.row(c, what, human.Ago(c.At, time.Now()), accountName(c.By), what, c.Cid)
 		}
-		return l.end()
+		return nil
 	})
 }
 
@@ -151,99 +142,94 @@ func namesCheckCommand(g *globals) *cobra.Command {
 }
 
 func namesGiveCommand(g *globals) *cobra.Command {
-	done := func(n wire.Name) string { return n.Label + " belongs to " + cmp.Or(n.Account, "cluster") }
-	return g.changing(&cobra.Command{
-		Use:   "give NAME ACCOUNT",
-		Short: "Hand a name over to another account, with its versions and its key",
-		Args:  cobra.ExactArgs(2),
-	}, done, func(args []string) (wire.NameRequest, error) {
-		return wire.NameRequest{Account: args[1]}, nil
-	})
-}
-
-// changing returns a command that makes one change to a name.
-func (g *globals) changing(cmd *cobra.Command, done func(wire.Name) string,
-	change func(args []string) (wire.NameRequest, error)) *cobra.Command {
-	cmd.ValidArgsFunction = g.completing(offerNames)
-	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		request, err := change(args)
-		if err != nil {
-			return err
-		}
-		if to := args[1:]; request.Return != "" && len(to) == 1 && to[0] != wire.ReturnPrevious {
-			if err := s.replaceNames(ctx, to); err != nil {
-				return err
-			}
-			request.Return = to[0]
-		}
-		n, err := s.api.ChangeName(ctx, args[0], request)
-		if err != nil {
-			return about(args[0], err)
-		}
-		if request.Account != "" {
+	return g.command(&cobra.Command{
+		Use:               "give NAME ACCOUNT",
+		Short:             "Transfer a name to another account, with its versions and its key",
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: g.completing(offerNames),
+	}, func(ctx context.Context, s *session, args []string) error {
+		return s.changeName(ctx, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
+			owner := cmp.Or(n.Account, "cluster")
 			all, _ := s.api.Buckets(ctx) // only for the warning
 			for _, b := range all {
-				if b.Website == n.IPNS && b.Account != cmp.Or(n.Account, "cluster") {
+				if b.Website == n.IPNS && b.Account != owner {
 					s.note("warning: bucket %s may no longer update it; see \"underlay s3 give\"", b.Name)
 				}
 			}
-		}
-		return s.result(n, n.Label, done(n))
+			return n.Label + " belongs to " + owner
+		})
 	})
+}
+
+// changeName makes one change to a name, and prints the text that done returns.
+func (s *session) changeName(ctx context.Context, name string, change wire.NameRequest,
+	done func(wire.Name) string) error {
+	n, err := s.api.ChangeName(ctx, name, change)
+	if err != nil {
+		return about(name, err)
+	}
+	return s.result(n, n.Label, done(n))
 }
 
 func leadsAgain(n wire.Name) string { return n.Label + " leads to " + n.Current().Cid + " again" }
 
 func namesRollbackCommand(g *globals) *cobra.Command {
-	return g.changing(&cobra.Command{
+	return g.command(&cobra.Command{
 		Use:   "rollback NAME [CID]",
 		Short: "Go back to an earlier version",
 		Long: "Make an earlier version current again, by default the one before the current. " +
 			"\"underlay names log\" lists them.",
-		Args: cobra.RangeArgs(1, 2),
-	}, leadsAgain, func(args []string) (wire.NameRequest, error) {
-		return wire.NameRequest{Return: append(args, wire.ReturnPrevious)[1]}, nil
+		Args:              cobra.RangeArgs(1, 2),
+		ValidArgsFunction: g.completing(offerNames),
+	}, func(ctx context.Context, s *session, args []string) error {
+		if len(args) == 1 || args[1] == wire.ReturnPrevious {
+			return s.changeName(ctx, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, leadsAgain)
+		}
+		if err := s.replaceNames(ctx, args[1:]); err != nil {
+			return err
+		}
+		return s.changeName(ctx, args[0], wire.NameRequest{Return: args[1]}, leadsAgain)
 	})
 }
 
 func namesRenameCommand(g *globals) *cobra.Command {
-	return g.changing(&cobra.Command{
-		Use:   "rename NAME NEW",
-		Short: "Rename a name; its earlier address still works",
-		Args:  cobra.ExactArgs(2),
-	}, func(n wire.Name) string { return "renamed to " + n.Label },
-		func(args []string) (wire.NameRequest, error) {
-			return wire.NameRequest{Label: args[1]}, nil
-		})
+	return g.command(&cobra.Command{
+		Use:               "rename NAME NEW",
+		Short:             "Rename a name; its earlier address still works",
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: g.completing(offerNames),
+	}, func(ctx context.Context, s *session, args []string) error {
+		return s.changeName(ctx, args[0], wire.NameRequest{Label: args[1]},
+			func(n wire.Name) string { return "renamed to " + n.Label })
+	})
 }
 
 func namesSetCommand(g *globals) *cobra.Command {
-	var title, hosts, keepFor string
+	var r wire.NameRequest
+	var hosts, keepFor string
 	var keep int
 	cmd := &cobra.Command{
-		Use:     "set NAME",
-		Short:   "Set the title and custom domains of a name, and which versions it keeps",
-		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
-		Args:    cobra.ExactArgs(1),
+		Use:               "set NAME",
+		Short:             "Set the title and custom domains of a name, and which versions it keeps",
+		Example:           "  underlay names set --host=www.example.org --keep=30 my-site",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completing(offerNames),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&hosts, "host", "", "`names` of hosts that lead here, separated by commas; empty "+
 		"removes them")
-	flags.StringVar(&title, "title", "", "display `text` of the name")
+	flags.StringVar(&r.Title, "title", "", "display `text` of the name")
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
-	flags.StringVar(&keepFor, "keep-for", "", "keep versions for this `time`, such as 90d; 0 is for "+
-		"ever")
+	flags.StringVar(&keepFor, "keep-for", "", "keep versions for this `time`, such as 90d; 0 is forever")
 	done := func(n wire.Name) string {
 		if hosts == "" {
 			return "changed " + n.Label
 		}
 		return fmt.Sprintf("changed %s; \"underlay names check %[1]s\" shows the DNS records", n.Label)
 	}
-	return g.changing(cmd, done, func([]string) (r wire.NameRequest, err error) {
-		r.Title = title
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		if flags.Changed("host") {
-			list := strings.FieldsFunc(hosts, func(c rune) bool { return c == ',' || c == ' ' })
-			r.Hosts = &list
+			r.Hosts = new(strings.FieldsFunc(hosts, func(c rune) bool { return c == ',' || c == ' ' }))
 		}
 		if flags.Changed("keep") {
 			r.Keep = &keep
@@ -252,9 +238,9 @@ func namesSetCommand(g *globals) *cobra.Command {
 			r.KeepFor = &keepFor
 		}
 		if r == (wire.NameRequest{}) {
-			err = usagef("nothing to set: use --title, --host, --keep or --keep-for")
+			return usagef("nothing to set: use --title, --host, --keep or --keep-for")
 		}
-		return r, err
+		return s.changeName(ctx, args[0], r, done)
 	})
 }
 
@@ -262,35 +248,30 @@ func namesDownCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down NAME",
 		Short: "Take a name down on all gateways at once",
-		Long: "Take a name down on all gateways at once. Its addresses then answer that it is gone; " +
-			"\"underlay names up\" brings it back. Copies that others have made stay where they are.",
-		Args: cobra.ExactArgs(1),
+		Long: "Take a name down on all gateways at once. Its addresses then report that it is gone; " +
+			"\"underlay names up\" brings it back. Copies made by others are not affected.",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completing(offerNames),
 	}
 	content := cmd.Flags().Bool("content", false, "also deny the CIDs of all versions; needs the "+
 		"scope admin")
 	done := func(n wire.Name) string {
-		return n.Label + " is down; copies that others have made stay where they are"
+		return n.Label + " is down; copies made by others are not affected"
 	}
-	return g.changing(cmd, done, func([]string) (wire.NameRequest, error) {
-		return wire.NameRequest{Gone: new(true), Content: *content}, nil
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		return s.changeName(ctx, args[0], wire.NameRequest{Gone: new(true), Content: *content}, done)
 	})
 }
 
 func namesUpCommand(g *globals) *cobra.Command {
-	gone := false
-	return g.changing(&cobra.Command{
-		Use:   "up NAME",
-		Short: "Bring back a name that was taken down",
-		Args:  cobra.ExactArgs(1),
-	}, leadsAgain, func([]string) (wire.NameRequest, error) {
-		return wire.NameRequest{Gone: &gone}, nil
+	return g.command(&cobra.Command{
+		Use:               "up NAME",
+		Short:             "Bring back a name that was taken down",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completing(offerNames),
+	}, func(ctx context.Context, s *session, args []string) error {
+		return s.changeName(ctx, args[0], wire.NameRequest{Gone: new(false)}, leadsAgain)
 	})
-}
-
-// removedName is the JSON output of names rm.
-type removedName struct {
-	Name    string `json:"name"`
-	Removed bool   `json:"removed"`
 }
 
 func namesRemoveCommand(g *globals) *cobra.Command {
@@ -304,7 +285,8 @@ func namesRemoveCommand(g *globals) *cobra.Command {
 			if err := s.api.RemoveName(ctx, name); err != nil {
 				return about(name, err)
 			}
-			if err := s.result(removedName{name, true}, name, "removed "+printable(name)); err != nil {
+			if err := s.result(removal{Name: name, Removed: true}, name,
+				"removed "+printable(name)); err != nil {
 				return err
 			}
 		}

@@ -11,22 +11,20 @@ import (
 // The first rows set the column widths. Later rows are printed at once.
 func TestTable(t *testing.T) {
 	var out bytes.Buffer
-	table := (&session{out: &sink{w: &out}, bar: &progress{}}).table("A", "LONG HEAD", "C")
-	if err := errors.Join(table.row("äöü", "b", "c"), table.row("1", "2", "\x1b[31mred\n"),
-		table.end()); err != nil {
-		t.Fatal(err)
-	}
-	want := "A    LONG HEAD  C\näöü  b          c\n1    2          \\x1b[31mred\\n\n"
+	s := &session{out: &sink{w: &out}, bar: &progress{}}
+	s.columns("A", "LONG HEAD", "C")
+	s.row(nil, "", "äöü", "b", "c")
+	s.row(nil, "", "1", "2", "\x1b[31mred\n")
+	s.printf("after")
+	want := "A    LONG HEAD  C\näöü  b          c\n1    2          \\x1b[31mred\\n\nafter\n"
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}
 
 	out.Reset()
-	table = (&session{out: &sink{w: &out}, bar: &progress{}}).table("N")
+	s.columns("N")
 	for n := range 10 * tableSample {
-		if err := table.row(fmt.Sprint(n)); err != nil {
-			t.Fatal(err)
-		}
+		s.row(nil, "", fmt.Sprint(n))
 		if n > tableSample && !strings.HasSuffix(out.String(), fmt.Sprintf("\n%d\n", n)) {
 			t.Fatalf("row %d is held back", n)
 		}
@@ -37,7 +35,7 @@ func TestTable(t *testing.T) {
 func TestFullOutput(t *testing.T) {
 	full := errors.New("no space left")
 	k := &sink{w: failing{full}}
-	s := &session{out: k, bar: newProgress(failing{full}, false)}
+	s := &session{out: k, bar: &progress{}}
 	s.printf("lost")
 	if !errors.Is(k.err, full) {
 		t.Errorf("got %v", k.err)
@@ -54,7 +52,7 @@ func (f failing) Write([]byte) (int, error) { return 0, f.err }
 // The progress line is updated at a limited rate, fits the terminal, and disappears at the end.
 func TestProgress(t *testing.T) {
 	var out bytes.Buffer
-	p := newProgress(&out, true)
+	p := &progress{w: &out, on: true}
 	for n := range uint64(1000) {
 		p.show("adding", n, 1000, strings.Repeat("wide", 50))
 	}
@@ -71,7 +69,7 @@ func TestProgress(t *testing.T) {
 		}
 	}
 	out.Reset()
-	off := newProgress(&out, false)
+	off := &progress{w: &out}
 	off.show("adding", 1, 2, "")
 	off.hide()
 	if out.Len() > 0 {

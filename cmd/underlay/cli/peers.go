@@ -15,15 +15,11 @@ func peersCommand(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "peers",
 		Short: "List, add and remove members of the cluster",
-	}, peersListCommand(g), peersAddCommand(g), peersRemoveCommand(g))
-}
-
-func peersListCommand(g *globals) *cobra.Command {
-	return g.reading(&cobra.Command{
+	}, g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
 		Args:  cobra.NoArgs,
-	}, listPeers)
+	}, listPeers), peersAddCommand(g), peersRemoveCommand(g))
 }
 
 func listPeers(ctx context.Context, s *session, _ []string) error {
@@ -33,8 +29,8 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 	}
 	var leader string
 	var version map[string]string
-	l := s.list("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS")
-	if l.table != nil {
+	s.columns("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS")
+	if s.forPeople() {
 		consensus, _ := s.api.Consensus(ctx) // on failure the table shows no leader
 		leader, version = consensus.Leader, versions(ctx, s)
 	}
@@ -49,14 +45,11 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 		if len(id.Addresses) > 0 {
 			address = id.Addresses[0].String()
 		}
-		l.add(id, id.ID.String(), nameOf(id), role, state,
+		s.row(id, id.ID.String(), nameOf(id), role, state,
 			cmp.Or(version[id.ID.String()], "-"), id.ID.String(), address)
 	}
-	if err := l.end(); err != nil || l.table == nil {
-		return err
-	}
 	for _, id := range ids {
-		if id.Error != "" {
+		if id.Error != "" && s.forPeople() {
 			s.printf("\n%s is down: %s", printable(cmp.Or(id.Peername, id.ID.String())),
 				printable(brief(id.Error)))
 		}
@@ -122,8 +115,8 @@ func peersAddCommand(g *globals) *cobra.Command {
 	})
 }
 
-// readmit makes a peer a member. The API reports an error if the peer does not run, although it is
-// a member then.
+// readmit makes a peer a member. The API reports an error if the peer is not running, although it
+// has become a member.
 func readmit(ctx context.Context, s *session, id string) (api.ID, error) {
 	added, fault := s.api.AddPeer(ctx, id)
 	if fault == nil {
@@ -134,12 +127,6 @@ func readmit(ctx context.Context, s *session, id string) (api.ID, error) {
 		return found[0], nil
 	}
 	return added, fault
-}
-
-// removed is the JSON output of peers rm.
-type removed struct {
-	ID      string `json:"id"`
-	Removed bool   `json:"removed"`
 }
 
 func peersRemoveCommand(g *globals) *cobra.Command {
@@ -158,6 +145,6 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 		if err := s.api.RemovePeer(ctx, id); err != nil {
 			return err
 		}
-		return s.result(removed{ID: id, Removed: true}, "", "removed "+id)
+		return s.result(removal{ID: id, Removed: true}, "", "removed "+id)
 	})
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -59,8 +58,7 @@ func pinListCommand(g *globals) *cobra.Command {
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "stop after this `number` of pins (default: never)")
 	cmd.Flags().BoolVar(&o.stale, "stale", false, "with --status, answer without a quorum, from the "+
 		"peer's own state")
-	// Fails only for an unknown flag.
-	_ = cmd.RegisterFlagCompletionFunc("status", completeStatuses)
+	completeFlag(cmd, "status", oneOf(texts(api.TrackerStatusAll())...))
 	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {
 		selection, err := o.selection()
 		switch {
@@ -73,8 +71,7 @@ func pinListCommand(g *globals) *cobra.Command {
 		case len(o.statuses) > 0:
 			return listStatuses(ctx, s, selection, o)
 		}
-		list := newPinList(s, o.limit)
-		return list.end(s.api.Allocations(ctx, selection, list.add))
+		return s.api.Allocations(ctx, selection, pinRows(s, o.limit))
 	})
 }
 
@@ -82,57 +79,31 @@ func listNamed(ctx context.Context, s *session, args []string) error {
 	if err := s.cids(ctx, args); err != nil {
 		return err
 	}
-	list := newPinList(s, 0)
+	show := pinRows(s, 0)
 	for _, name := range args {
 		pin, err := s.api.Allocation(ctx, name)
 		if err == nil {
-			err = list.add(pin)
+			err = show(pin)
 		}
 		if err != nil {
-			return list.end(about(name, err))
+			return about(name, err)
 		}
 	}
-	return list.end(nil)
+	return nil
 }
 
-// pinList prints pins up to a limit.
-type pinList struct {
-	*list
-	left int // pins until the limit; not positive: no limit
-	now  time.Time
+// pinRows begins a table of pins, and returns the callback that adds one.
+func pinRows(s *session, limit int) func(api.Pin) error {
+	s.columns("CID", "NAME", "MODE", "COPIES", "PINNED", "EXPIRES")
+	now := time.Now()
+	return upTo(s, limit, func(pin api.Pin) {
+		cid := pin.Cid.String()
+		s.row(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
+			human.Ago(pin.Timestamp, now), human.Within(pin.ExpireAt, now))
+	})
 }
 
-func newPinList(s *session, limit int) *pinList {
-	return &pinList{s.list("CID", "NAME", "MODE", "COPIES", "PINNED", "EXPIRES"), limit, time.Now()}
-}
-
-func (l *pinList) add(pin api.Pin) error {
-	cid := pin.Cid.String()
-	l.list.add(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
-		human.Ago(pin.Timestamp, l.now), human.Within(pin.ExpireAt, l.now))
-	return l.counted()
-}
-
-// counted returns an error that ends the stream: at the limit, or if the output has failed.
-func (l *pinList) counted() error {
-	if l.left--; l.left == 0 {
-		return cmp.Or(l.s.out.err, errEnough)
-	}
-	return l.s.out.err
-}
-
-// end ends the list with the error of the stream. An empty table after an error is not printed.
-func (l *pinList) end(err error) error {
-	if errors.Is(err, errEnough) {
-		err = nil
-	}
-	if err != nil && l.table != nil && len(l.table.rows) == 1 {
-		return err
-	}
-	return cmp.Or(err, l.list.end())
-}
-
-// copies returns the wanted number of copies.
+// copies returns the requested number of copies.
 func copies(pin api.Pin) string {
 	low, high := pin.ReplicationFactorMin, pin.ReplicationFactorMax
 	switch {
@@ -151,18 +122,15 @@ func listStatuses(ctx context.Context, s *session, selection client.Selection,
 			return usagef("--status: unknown status %q", name)
 		}
 	}
-	list := &pinList{list: s.list("CID", "NAME", "HELD", "PEERS", "ERROR"), left: o.limit}
+	s.columns("CID", "NAME", "HELD", "PEERS", "ERROR")
 	options := client.StatusOptions{Selection: selection, Filter: strings.Join(o.statuses, ","),
 		Stale: o.stale, AllPeers: !s.json}
-	return list.end(s.api.StatusAll(ctx, options, list.addStatus))
-}
-
-func (l *pinList) addStatus(info client.PinStatus) error {
-	peers, fault := peerCounts(info)
-	sum := summarize(info)
-	l.list.add(info, info.Cid, info.Cid, cmp.Or(info.Name, "-"),
-		fmt.Sprint(sum.Held(), "/", sum.Wanted()), peers, fault)
-	return l.counted()
+	return s.api.StatusAll(ctx, options, upTo(s, o.limit, func(info client.PinStatus) {
+		peers, fault := peerCounts(info)
+		sum := summarize(info)
+		s.row(info, info.Cid, info.Cid, cmp.Or(info.Name, "-"),
+			fmt.Sprint(sum.Held(), "/", sum.Wanted()), peers, fault)
+	}))
 }
 
 // peerCounts returns the number of peers with each status, and one of their errors.

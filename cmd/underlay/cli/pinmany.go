@@ -41,7 +41,7 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 	go func() { // ends when body is closed
 		defer writer.Close()
 		var err error
-		faults, err = writeChanges(writer, s.in, template)
+		faults, err = writeChanges(writer, s.Stdin, template)
 		read <- err
 	}()
 	defer body.Close()
@@ -52,7 +52,7 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 		if result.Error != "" {
 			failed++
 			s.bar.hide()
-			fmt.Fprintln(s.notes, "underlay:", joined(fmt.Sprintf("line %d:", result.Line), result.Cid,
+			fmt.Fprintln(s.Stderr, "underlay:", joined(fmt.Sprintf("line %d:", result.Line), result.Cid,
 				printable(result.Error)))
 		}
 		switch {

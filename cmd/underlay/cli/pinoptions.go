@@ -8,48 +8,45 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // pinOptions are the flags that add and pin add share.
 type pinOptions struct {
-	name                                 string
-	replication, replicationMin, replMax int
-	on                                   []string
-	expireIn                             time.Duration
-	meta                                 []string
+	flags    *pflag.FlagSet
+	name     string
+	on, meta []string
+	expireIn time.Duration
 }
 
 func pinFlags(g *globals, cmd *cobra.Command) *pinOptions {
-	o := &pinOptions{}
 	flags := cmd.Flags()
+	o := &pinOptions{flags: flags}
 	flags.StringVarP(&o.name, "name", "n", "", "`name` of the pin")
-	flags.IntVar(&o.replication, "replication", 0, "make this `number` of copies; -1: one on each "+
+	flags.Int("replication", 0, "make this `number` of copies; -1: one on each "+
 		"peer (default: the cluster's setting)")
-	flags.IntVar(&o.replicationMin, "replication-min", 0, "minimum `number` of copies, if it differs")
-	flags.IntVar(&o.replMax, "replication-max", 0, "maximum `number` of copies, if it differs")
+	flags.Int("replication-min", 0, "minimum `number` of copies, if it differs")
+	flags.Int("replication-max", 0, "maximum `number` of copies, if it differs")
 	flags.StringSliceVar(&o.on, "on", nil, "`peers` that hold the copies, by name or ID; repeatable")
 	durationVar(flags, &o.expireIn, "expire-in", "unpin after this `time`, such as 72h or 30d")
 	flags.StringArrayVar(&o.meta, "meta", nil, "metadata as `key=value`; repeatable")
-	// Fails only for an unknown flag.
-	_ = cmd.RegisterFlagCompletionFunc("on", g.completing(offerPeers))
+	completeFlag(cmd, "on", g.completing(offerPeers))
 	return o
+}
+
+// forward copies flags to query parameters of the same name, unless they have their default.
+func forward(query url.Values, flags *pflag.FlagSet, names ...string) {
+	for _, name := range names {
+		if f := flags.Lookup(name); f.Value.String() != f.DefValue {
+			query.Set(name, f.Value.String())
+		}
+	}
 }
 
 // query returns the options as parameters of the API.
 func (o *pinOptions) query(ctx context.Context, s *session) (url.Values, error) {
 	q := url.Values{}
-	if o.name != "" {
-		q.Set("name", o.name)
-	}
-	for _, number := range []struct {
-		name  string
-		value int
-	}{{"replication", o.replication}, {"replication-min", o.replicationMin},
-		{"replication-max", o.replMax}} {
-		if number.value != 0 {
-			q.Set(number.name, strconv.Itoa(number.value))
-		}
-	}
+	forward(q, o.flags, "name", "replication", "replication-min", "replication-max")
 	if o.expireIn != 0 {
 		q.Set("expire-in", o.expireIn.String())
 	}
@@ -71,7 +68,7 @@ func (o *pinOptions) query(ctx context.Context, s *session) (url.Values, error) 
 	if len(ids) > 0 {
 		q.Set("user-allocations", strings.Join(ids, ","))
 		// The default may be all peers.
-		if o.replication == 0 && o.replicationMin == 0 && o.replMax == 0 {
+		if !q.Has("replication") && !q.Has("replication-min") && !q.Has("replication-max") {
 			q.Set("replication", strconv.Itoa(len(ids)))
 		}
 	}

@@ -26,10 +26,12 @@ func Program() string {
 		}
 	}
 	if strings.ContainsAny(exe, " '\"\\$&;()<>|*?`") {
-		return "'" + strings.ReplaceAll(exe, "'", `'\''`) + "'"
+		return shellQuote(exe)
 	}
 	return exe
 }
+
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // Pasteable replaces the program's name in the commands of a text, so that users can paste them.
 // Commands are in quotes or parentheses, after a pipe, or on a line of their own.

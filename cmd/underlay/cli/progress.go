@@ -28,8 +28,6 @@ type progress struct {
 	drawn time.Time
 }
 
-func newProgress(w io.Writer, on bool) *progress { return &progress{w: w, on: on} }
-
 // show updates the line. A total of 0 is unknown and shows no bar.
 func (p *progress) show(what string, done, total uint64, text string) {
 	if !p.on {

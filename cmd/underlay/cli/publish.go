@@ -38,20 +38,19 @@ func publishCommand(g *globals) *cobra.Command {
 		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.name, "name", "", "`name` of the address (default: made of the file name)")
+	flags.StringVar(&o.name, "name", "", "`name` of the address (default: derived from the file name)")
 	flags.StringVar(&o.title, "title", "", "display `text`, such as \"Price list\"")
-	flags.BoolVar(&o.preview, "preview", false, "keep this version and print an address of its own; "+
+	flags.BoolVar(&o.preview, "preview", false, "keep this version and print its own address; "+
 		"visitors of the name see the current one")
 	flags.BoolVar(&o.replace, "force", false, "replace the current version even if somebody else "+
 		"publishes meanwhile")
 	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include hidden files, such as .well-known")
 	ShowFirst(cmd, "", "name", "preview")
-	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		return o.publish(ctx, s, args[0])
-	})
+	return g.command(cmd, o.publish)
 }
 
-func (o publishOptions) publish(ctx context.Context, s *session, what string) error {
+func (o *publishOptions) publish(ctx context.Context, s *session, args []string) error {
+	what := args[0]
 	change := wire.NameRequest{Preview: o.preview, Title: o.title}
 	info, missing := os.Stat(what)
 	name := o.name
@@ -75,7 +74,7 @@ func (o publishOptions) publish(ctx context.Context, s *session, what string) er
 
 // publishAs makes a change to a name. It first uploads the file or folder at what, unless the
 // change has a CID.
-func (o publishOptions) publishAs(ctx context.Context, s *session, what, name string,
+func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name string,
 	change wire.NameRequest) error {
 	now, err := s.api.Name(ctx, name)
 	if isStatus(err, http.StatusNotFound) && name != label.Of(name) { // it is a title
@@ -112,22 +111,20 @@ func (o publishOptions) publishAs(ctx context.Context, s *session, what, name st
 	return s.result(n, address, address)
 }
 
-// uploadFor adds a file or folder for a name. Its own pin ends soon, because the name pins it.
-func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (root string,
-	err error) {
+// uploadFor adds a file or folder for a name. Its own pin expires soon, because the name pins it.
+func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (string, error) {
 	o := addOptions{recursive: true, hidden: hidden}
 	query := map[string][]string{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
 		"raw-leaves": {"true"}, "recursive": {"true"}}
-	_, err = o.upload(ctx, s, []string{path}, query, func(added api.AddedOutput, isRoot bool) error {
-		if isRoot {
-			root = added.Cid.String()
-		}
-		return nil
-	})
-	return root, err
+	roots, err := o.upload(ctx, s, []string{path}, query,
+		func(api.AddedOutput, bool) error { return nil })
+	if len(roots) == 0 {
+		return "", err
+	}
+	return roots[len(roots)-1].Cid.String(), err
 }
 
-// dropUpload removes the pin that uploadFor has made for a change, but no lasting one.
+// dropUpload removes the temporary pin from uploadFor, but never a permanent one.
 func dropUpload(ctx context.Context, s *session, name string, change wire.NameRequest) {
 	pin, err := s.api.Allocation(ctx, change.Cid)
 	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
@@ -135,7 +132,7 @@ func dropUpload(ctx context.Context, s *session, name string, change wire.NameRe
 	}
 }
 
-// isStatus reports whether the API has answered with a status.
+// isStatus reports whether err is a response with this status.
 func isStatus(err error, status int) bool {
 	answer, ok := errors.AsType[*client.Error](err)
 	return ok && answer.Status == status

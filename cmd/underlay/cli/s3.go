@@ -8,8 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/textfile"
 )
 
 func s3Command(g *globals) *cobra.Command {
@@ -39,8 +41,8 @@ func bucketsCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		l := s.list("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "WEBSITE")
-		called := s.accountNames(ctx)
+		s.columns("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "WEBSITE")
+		accountName := s.accountNames(ctx)
 		for _, listed := range all {
 			b, err := s.api.Bucket(ctx, listed.Name)
 			if err != nil {
@@ -54,10 +56,10 @@ func bucketsCommand(g *globals) *cobra.Command {
 					site = n.Address(s.gatewayURL(ctx))
 				}
 			}
-			l.add(b, b.Name, b.Name, called(b.Account), strconv.FormatUint(*b.Objects, 10),
+			s.row(b, b.Name, b.Name, accountName(b.Account), strconv.FormatUint(*b.Objects, 10),
 				human.Size(*b.Bytes), cmp.Or(strings.ToLower(b.Versioning), "off"), site)
 		}
-		return l.end()
+		return nil
 	})
 }
 
@@ -80,7 +82,7 @@ func snapshotCommand(g *globals) *cobra.Command {
 func giveBucketCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
 		Use:   "give BUCKET ACCOUNT",
-		Short: "Hand a bucket over to another account",
+		Short: "Transfer a bucket to another account",
 		Args:  cobra.ExactArgs(2),
 	}, func(ctx context.Context, s *session, args []string) error {
 		b, err := s.api.GiveBucket(ctx, bucketName(args[0]), args[1])
@@ -90,3 +92,102 @@ func giveBucketCommand(g *globals) *cobra.Command {
 		return s.result(b, "", b.Name+" belongs to "+args[1])
 	})
 }
+
+func s3KeyCommand(g *globals) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "create [NAME]",
+		Short: "Create a key, and print the settings for aws, rclone and restic",
+		Long: "Create a key, and print the settings for aws, rclone and restic. The secret is not shown " +
+			"again. The key acts for your account, for the owner of --bucket, or for the account of --for. " +
+			"All keys of an account have the same buckets, so a new one replaces a lost one. --quiet " +
+			"prints only the variables.",
+		Example: "  eval \"$(underlay s3 key create -q)\"\n" +
+			"  underlay s3 key create --for backups --max-bytes 2TB\n" +
+			"  underlay s3 key create --bucket photos --read-only viewer\n" +
+			"  underlay s3 key create --import OLDACCESSKEY < secret.txt",
+		Args: cobra.MaximumNArgs(1),
+	}
+	var r wire.S3KeyRequest
+	flags := addGrantFlags(cmd, false)
+	readOnly := cmd.Flags().Bool("read-only", false, "allow only reads")
+	cmd.Flags().StringVar(&r.Bucket, "bucket", "", "allow only the bucket with this `name`")
+	cmd.Flags().StringVar(&r.ID, "import", "", "use an access `key` that clients already have; its "+
+		"secret is read from standard input")
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) (err error) {
+		switch {
+		case *readOnly && len(flags.scopes) > 0:
+			return usagef("--read-only and --scope exclude each other")
+		case *readOnly:
+			flags.scopes = []string{"read"}
+		case len(flags.scopes) == 0:
+			flags.scopes = []string{"add", "pin"}
+		}
+		if r.GrantRequest, err = flags.request(strings.Join(args, "")); err != nil {
+			return err
+		}
+		return createS3Key(ctx, s, r)
+	})
+}
+
+func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
+	if line := textfile.Lines(s.Stdin); r.ID != "" && line.Scan() {
+		r.Secret = strings.TrimSpace(line.Text())
+	}
+	if r.Bucket = bucketName(r.Bucket); r.Bucket != "" && r.For == "" {
+		all, err := s.api.Buckets(ctx)
+		if err != nil {
+			return err
+		}
+		for _, b := range all {
+			if b.Name == r.Bucket {
+				r.For = b.Account
+			}
+		}
+	}
+	key, err := s.api.CreateS3Key(ctx, r)
+	if err != nil {
+		return err
+	}
+	if key.Endpoint == "" { // without one, clients would send their data to Amazon
+		s.note("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
+		key.Endpoint = "http://127.0.0.1:9098"
+	}
+	if there, everywhere := reachedFrom(s.api.URL(), key.Endpoint); everywhere {
+		if strings.HasPrefix(s.api.URL(), "https:") { // a balancer may add TLS
+			there.Scheme = "https"
+		}
+		key.Endpoint = there.String()
+	}
+	if s.json {
+		return s.object(key)
+	}
+	text := s3Variables
+	if !s.quiet {
+		text = "# For aws, restic, Hugo and the SDKs, in this shell:\n" + text + s3Settings
+	}
+	s.printf("%s", strings.NewReplacer("{id}", key.ID, "{endpoint}", key.Endpoint,
+		"{region}", key.Region, "{secret}", shellQuote(key.Secret),
+		"{bucket}", cmp.Or(key.Bucket, "restic")).Replace(text))
+	s.note("this key acts for the account %q; its secret is not shown again", key.Account)
+	return nil
+}
+
+const s3Variables = `export AWS_ACCESS_KEY_ID={id}
+export AWS_SECRET_ACCESS_KEY={secret}
+export AWS_ENDPOINT_URL_S3={endpoint}
+export AWS_REGION={region} AWS_DEFAULT_REGION={region}`
+
+const s3Settings = `
+
+# For restic, also:
+export RESTIC_REPOSITORY=s3:{endpoint}/{bucket}
+
+# For "aws --profile underlay":
+aws configure set --profile underlay aws_access_key_id {id}
+aws configure set --profile underlay aws_secret_access_key {secret}
+aws configure set --profile underlay endpoint_url {endpoint}
+aws configure set --profile underlay region {region}
+
+# For "rclone lsd underlay:":
+rclone config create underlay s3 provider=Other endpoint={endpoint} region={region} \
+  access_key_id={id} secret_access_key={secret}`

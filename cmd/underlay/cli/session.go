@@ -1,35 +1,28 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
 	"strings"
-
-	"golang.org/x/term"
 
 	"github.com/underlay/underlay/client"
 )
 
 // session is the state of a running command: a client of the peer, and the output.
 type session struct {
+	Environment
 	settings
-	api   *client.Client
-	in    io.Reader
-	out   *sink
-	notes io.Writer // for errors and notes
-	json  bool
-	quiet bool
-	bar   *progress
+	api         *client.Client
+	changes     bool // the command changes the cluster
+	json, quiet bool
 
-	changes bool // the command changes the cluster
-	lookup  func(string) (string, bool)
-	links   map[string]string // results of linkTo
-	program string            // as in Environment
+	out   *sink
+	bar   *progress
+	table *table            // nil unless one is being printed
+	links map[string]string // results of linkTo
 }
 
 // open chooses the peer, as resolve does, but does not connect.
@@ -42,87 +35,30 @@ func (g *globals) open(changes bool) (*session, error) {
 	if err != nil {
 		return nil, usagef("%s: %w", found.source, err)
 	}
-	s := &session{
-		settings: found, api: api, in: g.env.Stdin, out: &sink{w: g.env.Stdout}, notes: g.env.Stderr,
-		json: g.json, quiet: g.quiet, program: g.env.Program, changes: changes, lookup: g.env.Lookup,
-		links: make(map[string]string),
-	}
-	s.bar = newProgress(g.env.Stderr, !s.json && !s.quiet && IsTerminal(g.env.Stderr) &&
-		variable(g.env.Lookup, "TERM") != "dumb")
+	s := &session{Environment: g.env, settings: found, api: api, changes: changes,
+		json: g.json, quiet: g.quiet, out: &sink{w: g.env.Stdout}, links: make(map[string]string)}
+	s.bar = &progress{w: s.Stderr,
+		on: s.forPeople() && IsTerminal(s.Stderr) && variable(s.Lookup, "TERM") != "dumb"}
 	if found.note != "" {
 		s.note("%s", found.note)
 	}
 	return s, nil
 }
 
-func (s *session) close() {
-	s.bar.hide()
-	s.api.Close()
-}
-
-// IsTerminal reports whether w is a terminal.
-func IsTerminal(w io.Writer) bool {
-	file, ok := w.(*os.File)
-	return ok && term.IsTerminal(int(file.Fd()))
-}
-
-// note prints a message on standard error, unless --quiet is set.
-func (s *session) note(format string, args ...any) {
-	if s.quiet {
-		return
+// finish prints the rest of the output, and returns the command's final error.
+func (s *session) finish(err error) error {
+	if errors.Is(err, errEnough) {
+		err = nil
 	}
-	s.bar.hide()
-	fmt.Fprintln(s.notes, Pasteable(s.program, fmt.Sprintf("underlay: "+format, args...)))
-}
-
-// sink keeps the first write error, so that a truncated result ends with an error.
-type sink struct {
-	w   io.Writer
-	err error
-}
-
-// Write implements io.Writer.
-func (k *sink) Write(p []byte) (int, error) {
-	if k.err != nil {
-		return 0, k.err
+	if err != nil && s.table != nil && s.table.widths == nil && len(s.table.rows) == 1 {
+		s.table = nil // only the heads
 	}
-	n, err := k.w.Write(p)
-	if err != nil {
-		k.err = fmt.Errorf("print the result: %w", err)
-	}
-	return n, k.err
-}
-
-// printf prints a line of the result.
-func (s *session) printf(format string, args ...any) {
-	s.bar.hide()
-	fmt.Fprintf(s.out, format+"\n", args...)
-}
-
-// object prints a result as JSON.
-func (s *session) object(v any) error {
-	s.bar.hide()
-	return json.NewEncoder(s.out).Encode(v)
-}
-
-// result prints v with --json, short with --quiet, and else line. Empty texts print nothing.
-func (s *session) result(v any, short, line string) error {
-	switch {
-	case s.json:
-		return s.object(v)
-	case s.quiet:
-		line = short
-	}
-	if line != "" {
-		s.printf("%s", line)
-	}
-	return nil
+	s.endTable()
+	return s.explain(cmp.Or(err, s.out.err))
 }
 
 // noRoute is the API's message for unknown paths.
 const noRoute = "not found"
-
-var errNoRoute = errors.New("unknown API route")
 
 // explain adds a remedy to an error.
 func (s *session) explain(err error) error {
@@ -141,7 +77,7 @@ func (s *session) explain(err error) error {
 		return fmt.Errorf("%w (address from %s)", err, s.source)
 	case answer != nil && answer.Status == http.StatusNotFound && answer.Message == noRoute:
 		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
-			"peer: %w", s.api.URL(), errNoRoute)
+			"peer: unknown API route", s.api.URL())
 	case answer != nil && answer.Status == http.StatusConflict:
 		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
 		return errors.New(flags.Replace(err.Error()))

@@ -192,24 +192,18 @@ func timeoutOf(lookup func(string) (string, bool), file settingsFile) (time.Dura
 
 // readSettings reads the file named by UNDERLAY_CLIENT, or else client.yaml if it exists.
 func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
-	path, named := lookup(envFile)
-	if !named || path == "" {
-		named = false
-		if path = usualPath(lookup); path == "" {
-			return settingsFile{}, nil
-		}
-	}
-	path = human.Home(path, variable(lookup, "HOME"))
+	named, _ := lookup(envFile)
+	path := human.Home(cmp.Or(named, usualPath(lookup)), variable(lookup, "HOME"))
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) && !named {
+	if errors.Is(err, fs.ErrNotExist) && named == "" {
 		return settingsFile{}, nil
 	}
 	if err != nil {
-		return settingsFile{}, usagef("settings of the command line: %w", err)
+		return settingsFile{}, usagef("read the client settings: %w", err)
 	}
 	raw, err := textfile.Read(path)
 	if err != nil {
-		return settingsFile{}, usagef("settings of the command line: %w", err)
+		return settingsFile{}, usagef("read the client settings: %w", err)
 	}
 	file := settingsFile{path: path}
 	decoder := yaml.NewDecoder(bytes.NewReader(raw))

@@ -95,7 +95,7 @@ func (s *session) targets(ctx context.Context, args []string) error {
 	return nil
 }
 
-// cids is targets for routes that take no paths.
+// cids is like targets, but resolves paths to CIDs.
 func (s *session) cids(ctx context.Context, args []string) error {
 	if err := s.targets(ctx, args); err != nil {
 		return err
@@ -112,7 +112,7 @@ func (s *session) cids(ctx context.Context, args []string) error {
 	return nil
 }
 
-// replaceNames replaces the names of pins with their CIDs, in arguments that have other forms too.
+// replaceNames replaces the names of pins with their CIDs, and leaves other arguments unchanged.
 func (s *session) replaceNames(ctx context.Context, args []string) error {
 	for i, arg := range args {
 		if _, err := pasted.Path(arg); err == nil || strings.HasPrefix(arg, "/") {

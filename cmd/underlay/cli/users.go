@@ -14,13 +14,14 @@ import (
 )
 
 func userCommand(g *globals) *cobra.Command {
-	k := users(g)
+	k := grants{g, client.Users, "user", []string{"NAME"},
+		func(c client.Grant) []string { return []string{c.Name} }}
 	return family(&cobra.Command{
 		Use:   "user",
 		Short: "Add, list, change and remove users with a password",
 		Long: "Add, list, change and remove users. A user has a name and a password of 12 to 72 bytes, " +
 			"for clients that only support basic authentication. For programs, tokens are better. As soon " +
-			"as a token or user exists, every request needs a credential. Therefore the first one must " +
+			"as a token or user exists, every request needs a credential. The first one must therefore " +
 			"have the scope admin.",
 	}, userAddCommand(g), k.listCommand(), k.updateCommand(), userPasswdCommand(k), k.removeCommand())
 }
@@ -61,7 +62,7 @@ func userPasswdCommand(k grants) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "passwd NAME",
 		Short: "Change a user's password",
-		Long: "Change a user's password, and revoke the tokens that were made with the old one. " +
+		Long: "Change a user's password, and revoke the tokens created with the old one. " +
 			passwordFrom,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: k.completing(k.offer),
@@ -85,19 +86,19 @@ func (s *session) readPassword(file, user string) (string, error) {
 		defer in.Close()
 		return firstLine(in, file)
 	}
-	if in, ok := s.in.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+	if in, ok := s.Stdin.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
 		return s.askPassword(in, user)
 	}
-	return firstLine(s.in, "standard input")
+	return firstLine(s.Stdin, "standard input")
 }
 
 // askPassword prompts twice for a password, without echo.
 func (s *session) askPassword(in *os.File, user string) (string, error) {
 	var typed [2]string
-	for i, question := range []string{"New password of " + printable(user) + ": ", "Again: "} {
-		fmt.Fprint(s.notes, question)
+	for i, question := range []string{"New password for " + printable(user) + ": ", "Again: "} {
+		fmt.Fprint(s.Stderr, question)
 		password, err := term.ReadPassword(int(in.Fd()))
-		fmt.Fprintln(s.notes)
+		fmt.Fprintln(s.Stderr)
 		if err != nil {
 			return "", fmt.Errorf("read the password: %w", err)
 		}

@@ -13,8 +13,6 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-var errDamaged = errors.New("blocks are damaged")
-
 func verifyCommand(g *globals) *cobra.Command {
 	var repair bool
 	cmd := &cobra.Command{
@@ -52,7 +50,7 @@ func membersNamed(ctx context.Context, s *session, names []string) (found []api.
 }
 
 func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) error {
-	l := s.list("PEER", "CHECKED", "DAMAGED", "ERROR")
+	s.columns("PEER", "CHECKED", "DAMAGED", "ERROR")
 	var faults []error
 	for _, p := range peers {
 		last, err := verifyOne(ctx, s, p, repair)
@@ -62,16 +60,16 @@ func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) err
 			fault = brief(err.Error())
 			faults = append(faults, fmt.Errorf("%s: %w", nameOf(p), err))
 		case last.Damaged > 0:
-			faults = append(faults, fmt.Errorf("%s: %w", nameOf(p), errDamaged))
+			faults = append(faults, fmt.Errorf("%s: blocks are damaged", nameOf(p)))
 		}
 		damaged := strconv.FormatInt(last.Damaged, 10)
-		l.add(struct {
+		s.row(struct {
 			wire.BlockCheck
 			Error string `json:"error,omitempty"`
 		}{last, fault}, p.ID.String()+" "+damaged, nameOf(p), human.Size(uint64(last.Checked)), damaged,
 			fault)
 	}
-	return errors.Join(append(faults, l.end())...)
+	return errors.Join(faults...)
 }
 
 // verifyOne returns the last report of a peer's check.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pause"
@@ -18,10 +20,10 @@ import (
 // The pauses between status requests.
 const (
 	firstPause = 50 * time.Millisecond
-	mostPause  = 2 * time.Second
+	maxPause   = 2 * time.Second
 )
 
-// summarize sums up the status of a pin on all peers.
+// summarize summarizes the status of a pin on all peers.
 func summarize(info client.PinStatus) pinstatus.Summary {
 	members := make([]pinstatus.Holder, 0, len(info.Peers))
 	for id, p := range info.Peers {
@@ -100,7 +102,7 @@ func await(ctx context.Context, s *session, what string, cids []string,
 		}
 		if len(left) > 0 {
 			s.bar.show(what, uint64(have), uint64(want),
-				fmt.Sprintf("%d of %s%s", have, human.Plural(want, unit), r.fetched))
+				fmt.Sprintf("%d of %s%s", have, human.Plural(want, unit), r.fetched()))
 		}
 		return err
 	})
@@ -119,7 +121,7 @@ func awaitNoneFailed(ctx context.Context, s *session) error {
 		if left := len(r.unfinished); left > 0 {
 			most = max(most, left)
 			s.bar.show("recovering", uint64(most-left), uint64(most),
-				human.Plural(left, "pin")+" left"+r.fetched.String())
+				human.Plural(left, "pin")+" left"+r.fetched())
 		}
 		return err
 	})
@@ -127,23 +129,23 @@ func awaitNoneFailed(ctx context.Context, s *session) error {
 
 // round has the unfinished pins that one poll has found.
 type round struct {
-	unfinished []string
-	last       client.PinStatus
-	fetched    fetched
+	unfinished    []string
+	last          client.PinStatus
+	wire.Progress // of all peers
 }
 
 func (r *round) add(info client.PinStatus) {
 	r.unfinished, r.last = append(r.unfinished, info.Cid), info
 	for _, p := range info.Peers {
-		r.fetched.nodes += p.Progress.Nodes
-		r.fetched.bytes += p.Progress.Bytes
+		r.Nodes += p.Progress.Nodes
+		r.Bytes += p.Progress.Bytes
 	}
 }
 
 // poll calls ask with growing pauses, until it finds no unfinished pin.
 func poll(ctx context.Context, ask func(*round) error) error {
 	var known round // the last complete one
-	for wait := firstPause; ; wait = min(2*wait, mostPause) {
+	for wait := firstPause; ; wait = min(2*wait, maxPause) {
 		var r round
 		if err := ask(&r); ctx.Err() == nil {
 			if known = r; err != nil || len(r.unfinished) == 0 {
@@ -156,18 +158,12 @@ func poll(ctx context.Context, ask func(*round) error) error {
 	}
 }
 
-// fetched is the progress of the peers that are fetching content.
-type fetched struct {
-	nodes int
-	bytes uint64
-}
-
-// String returns the end of a progress line. It is empty before the first block.
-func (f fetched) String() string {
-	if f.nodes == 0 {
+// fetched returns the end of a progress line. It is empty before the first block.
+func (r *round) fetched() string {
+	if r.Nodes == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", fetched %s, %s", human.Size(f.bytes), human.Plural(f.nodes, "node"))
+	return fmt.Sprintf(", fetched %s, %s", human.Size(r.Bytes), human.Plural(r.Nodes, "node"))
 }
 
 // notYet returns an error with the state of an unfinished pin.
@@ -205,12 +201,7 @@ func (e waitError) Error() string { return e.text }
 func (e waitError) Unwrap() error { return e.why }
 
 // peerLabel returns a peer's name, or its ID if it has none.
-func peerLabel(id string, p client.PeerStatus) string {
-	if p.Name != "" {
-		return printable(p.Name)
-	}
-	return id
-}
+func peerLabel(id string, p client.PeerStatus) string { return printable(cmp.Or(p.Name, id)) }
 
 // reason returns the status of a pin on a peer, with its error.
 func reason(p client.PeerStatus) string {

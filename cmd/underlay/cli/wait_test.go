@@ -27,7 +27,7 @@ func TestWaitShowsProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	var shown bytes.Buffer
-	s := &session{api: api, out: &sink{w: &shown}, bar: newProgress(&shown, true)}
+	s := &session{api: api, out: &sink{w: &shown}, bar: &progress{w: &shown, on: true}}
 	if err := awaitHolders(t.Context(), s, []string{"c"}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,195 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+)
+
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(file.Fd()))
+}
+
+// forPeople reports whether neither --json nor --quiet is set.
+func (s *session) forPeople() bool { return !s.json && !s.quiet }
+
+// note prints a message on standard error, unless --quiet is set.
+func (s *session) note(format string, args ...any) {
+	if s.quiet {
+		return
+	}
+	s.bar.hide()
+	fmt.Fprintln(s.Stderr, Pasteable(s.Program, fmt.Sprintf("underlay: "+format, args...)))
+}
+
+// sink keeps the first write error, so that a truncated result ends with an error.
+type sink struct {
+	w   io.Writer
+	err error
+}
+
+// Write implements io.Writer.
+func (k *sink) Write(p []byte) (int, error) {
+	if k.err != nil {
+		return 0, k.err
+	}
+	n, err := k.w.Write(p)
+	if err != nil {
+		k.err = fmt.Errorf("print the result: %w", err)
+	}
+	return n, k.err
+}
+
+// printf prints a line of the result.
+func (s *session) printf(format string, args ...any) {
+	s.endTable()
+	fmt.Fprintf(s.out, format+"\n", args...)
+}
+
+// object prints a result as JSON.
+func (s *session) object(v any) error {
+	s.bar.hide()
+	return json.NewEncoder(s.out).Encode(v)
+}
+
+// result prints v with --json, short with --quiet, and otherwise line. Empty texts print nothing.
+func (s *session) result(v any, short, line string) error {
+	switch {
+	case s.json:
+		return s.object(v)
+	case s.quiet:
+		line = short
+	}
+	if line != "" {
+		s.printf("%s", line)
+	}
+	return nil
+}
+
+// columns begins a table, unless --json or --quiet is set. The next printf ends it, or else the
+// end of the command.
+func (s *session) columns(heads ...string) {
+	s.endTable()
+	if s.forPeople() {
+		s.table = &table{out: s.out, rows: [][]string{heads}}
+	}
+}
+
+// row prints v with --json, short with --quiet, and otherwise the cells. The sink keeps any error.
+func (s *session) row(v any, short string, cells ...string) {
+	if s.table != nil {
+		s.table.add(cells...)
+	} else if err := s.result(v, short, ""); err != nil {
+		s.out.err = err
+	}
+}
+
+// endTable removes the progress line and prints the pending rows, so that other output can follow.
+func (s *session) endTable() {
+	s.bar.hide()
+	if s.table != nil {
+		s.table.flush()
+		s.table = nil
+	}
+}
+
+// errEnough ends a stream at its limit. The command succeeds.
+var errEnough = errors.New("limit reached")
+
+// upTo returns a callback that shows the items of a stream. It ends the stream when the output
+// fails, or after limit items if that is positive.
+func upTo[T any](s *session, limit int, show func(T)) func(T) error {
+	return func(item T) error {
+		show(item)
+		if limit--; limit == 0 {
+			return errEnough
+		}
+		return s.out.err
+	}
+}
+
+// removal is the JSON output of the commands that remove something other than pins.
+type removal struct {
+	ID      string `json:"id,omitempty"`   // of a peer, token or key
+	Name    string `json:"name,omitempty"` // of a user, or a published name
+	Rule    string `json:"rule,omitempty"`
+	Removed bool   `json:"removed,omitempty"`
+	Revoked bool   `json:"revoked,omitempty"`
+}
+
+// tableSample is the number of rows that set the column widths. Later rows are printed at once, so
+// a table can have any length.
+const tableSample = 200
+
+// table prints rows in aligned columns.
+type table struct {
+	out    *sink
+	rows   [][]string // not printed yet
+	widths []int      // nil until they are known
+}
+
+// add adds a row. Control characters in cells are escaped.
+func (t *table) add(cells ...string) {
+	for i := range cells {
+		cells[i] = printable(cells[i])
+	}
+	if t.rows = append(t.rows, cells); t.widths != nil || len(t.rows) > tableSample {
+		t.flush()
+	}
+}
+
+func (t *table) flush() {
+	if t.widths == nil {
+		t.widths = make([]int, len(t.rows[0]))
+		for _, row := range t.rows {
+			for i, cell := range row {
+				t.widths[i] = max(t.widths[i], utf8.RuneCountInString(cell))
+			}
+		}
+	}
+	for _, row := range t.rows {
+		var line strings.Builder
+		for i, cell := range row {
+			fmt.Fprintf(&line, "%-*s  ", t.widths[i], cell)
+		}
+		fmt.Fprintln(t.out, strings.TrimRight(line.String(), " "))
+	}
+	t.rows = nil
+}
+
+// printable escapes control characters, because they could manipulate the terminal.
+func printable(text string) string {
+	if strings.IndexFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+		return text
+	}
+	quoted := strconv.Quote(text)
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
+}
+
+// brief reduces a dial error of libp2p, which has a line for each address, to the last cause.
+func brief(problem string) string {
+	if !strings.Contains(problem, "failed to dial") {
+		return problem
+	}
+	cause := problem[strings.LastIndex(problem, ": ")+1:]
+	if strings.Contains(cause, "backoff") { // an earlier dial has failed
+		return "cannot connect"
+	}
+	return "cannot connect: " + strings.TrimSpace(cause)
+}
+
+// joined joins the words that are not empty.
+func joined(words ...string) string {
+	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
+}
