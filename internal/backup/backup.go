@@ -1,8 +1,8 @@
-// Package backup is the file format of a saved cluster state: one JSON object a line.
+// Package backup is the file format of a saved cluster state: one JSON object per line.
 //
 // The first line identifies the file. Then come the values that the peers share, such as keys and
 // settings, ordered by key. Then come the pins in the form of the REST API, with the claims of
-// their owners, ordered by the bytes of their CIDs. The last line has the numbers of both and a
+// their owners, ordered by the bytes of their CIDs. The last line has the counts of both and a
 // checksum of everything before it, so that a truncated or damaged file is detected. Secrets among
 // the values are sealed, and need the cluster's secret.
 //
@@ -14,6 +14,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -28,7 +29,7 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// version is the version that Write produces. Read also reads earlier ones.
+// version is the version that Write produces. Read also accepts earlier ones.
 const version = 2
 
 var (
@@ -66,7 +67,7 @@ type Summary struct {
 	Values int
 	Seal   []byte // shows whether a cluster's secret opens the values
 	Pins   int
-	Stock  bool      // written by stock IPFS Cluster, without a proof that it is complete
+	Stock  bool      // written by stock IPFS Cluster, so it may be incomplete
 	Sorted bool      // by the bytes of the CIDs
 	Taken  time.Time // zero for a stock export
 }
@@ -82,48 +83,27 @@ type Source struct {
 
 // Write writes a backup.
 func Write(w io.Writer, s Source) error {
-	out := &summer{w: bufio.NewWriterSize(w, 64<<10), sum: sha256.New()}
-	if err := out.line(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal}); err != nil {
-		return err
-	}
-	values, pins := 0, 0
-	err := s.Values(func(v Value) error {
-		values++
-		return out.line(v)
-	})
+	out, sum := bufio.NewWriterSize(w, 64<<10), sha256.New()
+	lines := json.NewEncoder(io.MultiWriter(out, sum))
+	end := footer{Pins: new(0)}
+	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal})
 	if err == nil {
-		err = s.Pins(func(p Pin) error {
-			pins++
-			return out.line(p)
+		err = s.Values(func(v Value) error {
+			end.Values++
+			return lines.Encode(v)
 		})
 	}
+	if err == nil {
+		err = s.Pins(func(p Pin) error {
+			*end.Pins++
+			return lines.Encode(p)
+		})
+	}
+	if err == nil {
+		end.SHA256 = hex.EncodeToString(sum.Sum(nil))
+		err = cmp.Or(lines.Encode(end), out.Flush())
+	}
 	if err != nil {
-		return fmt.Errorf("write backup: %w", err)
-	}
-	if err := out.line(footer{Pins: &pins, Values: values,
-		SHA256: hex.EncodeToString(out.sum.Sum(nil))}); err != nil {
-		return err
-	}
-	if err := out.w.Flush(); err != nil {
-		return fmt.Errorf("write backup: %w", err)
-	}
-	return nil
-}
-
-// summer writes lines and computes their checksum.
-type summer struct {
-	w   *bufio.Writer
-	sum hash.Hash
-}
-
-func (s *summer) line(v any) error {
-	raw, err := json.Marshal(v)
-	if err != nil {
-		return fmt.Errorf("encode line of backup: %w", err)
-	}
-	raw = append(raw, '\n')
-	s.sum.Write(raw) // a hash never fails
-	if _, err := s.w.Write(raw); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
@@ -150,10 +130,10 @@ func Read(r io.Reader, v Visitor) (Summary, error) {
 	if _, ok := errors.AsType[*textfile.LineError](err); ok {
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	if err != nil {
-		return in.summary, err
+	if err == nil && !in.summary.Stock && !in.ended {
+		err = fmt.Errorf("%w: it ends after line %d", ErrDamaged, in.number)
 	}
-	return in.end()
+	return in.summary, err
 }
 
 // reader is one Read in progress.
@@ -170,13 +150,16 @@ func (r *reader) take(line []byte) error {
 	switch {
 	case r.ended:
 		return fmt.Errorf("%w: lines after the end", ErrDamaged)
-	case r.number == 1 && r.isHeader(line):
+	case r.number == 1 && bytes.HasPrefix(line, []byte(`{"underlay_backup":`)):
 		return r.header(line)
 	case r.number == 1:
 		r.summary.Stock = true
 	}
-	if end, ok := r.footer(line); ok {
-		return r.finish(end)
+	if !r.summary.Stock && bytes.HasPrefix(line, []byte(`{"pins":`)) {
+		var end footer
+		if json.Unmarshal(line, &end) == nil && end.Pins != nil {
+			return r.finish(end)
+		}
 	}
 	if r.summary.Stock && len(bytes.TrimSpace(line)) == 0 {
 		return nil
@@ -186,10 +169,6 @@ func (r *reader) take(line []byte) error {
 		return r.value(line)
 	}
 	return r.pin(line)
-}
-
-func (r *reader) isHeader(line []byte) bool {
-	return bytes.HasPrefix(line, []byte(`{"underlay_backup":`))
 }
 
 func (r *reader) header(line []byte) error {
@@ -205,19 +184,10 @@ func (r *reader) header(line []byte) error {
 	return nil
 }
 
-// add adds a line to the checksum, with the line end that Write gave it.
+// add adds a line to the checksum, with the line ending that Write uses.
 func (r *reader) add(line []byte) {
 	r.sum.Write(line)
 	r.sum.Write([]byte{'\n'})
-}
-
-func (r *reader) footer(line []byte) (footer, bool) {
-	var end footer
-	if r.summary.Stock || !bytes.HasPrefix(line, []byte(`{"pins":`)) {
-		return end, false
-	}
-	err := json.Unmarshal(line, &end)
-	return end, err == nil && end.Pins != nil
 }
 
 func (r *reader) finish(end footer) error {
@@ -270,7 +240,7 @@ func (r *reader) pin(line []byte) error {
 	return r.visitor.Pin(p)
 }
 
-// checkComplete refuses a pin without a field that it needs to be held by any peer.
+// checkComplete refuses a pin that lacks a required field.
 func checkComplete(p api.Pin) error {
 	low, high := p.ReplicationFactorMin, p.ReplicationFactorMax
 	switch p.Type {
@@ -291,11 +261,4 @@ func checkComplete(p api.Pin) error {
 			"impossible", ErrIncomplete)
 	}
 	return nil
-}
-
-func (r *reader) end() (Summary, error) {
-	if !r.summary.Stock && !r.ended {
-		return r.summary, fmt.Errorf("%w: it ends after line %d", ErrDamaged, r.number)
-	}
-	return r.summary, nil
 }

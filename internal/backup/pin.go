@@ -7,7 +7,7 @@ type Pin struct {
 	api.Pin
 	// Claims has the claim of each owner. Files of earlier releases and stock exports have none.
 	Claims []Claim `json:"claims,omitempty"`
-	// Counted has the accounts in whose quotas the pin counts.
+	// Counted lists the accounts whose quotas include the pin.
 	Counted []Counted `json:"counted,omitempty"`
 }
 
@@ -18,7 +18,7 @@ type Claim struct {
 	Pin     *api.Pin `json:"pin,omitempty"` // with the options of the claim; nil: the pin's
 }
 
-// Counted is an account in whose quota a pin counts.
+// Counted is an account whose quota includes a pin.
 type Counted struct {
 	Account string `json:"account"`
 	Bytes   uint64 `json:"bytes"`

@@ -12,12 +12,9 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// askTimeout is how long the process's own API may take to answer. Without a leader some answers
-// never come.
+// askTimeout is how long the process's own API may take to respond. Without a leader, some
+// requests never return.
 const askTimeout = 5 * time.Second
-
-// errAbsent: an API has no such route.
-var errAbsent = errors.New("there is no such route")
 
 // Ask returns a part with a handler's response to a request line, such as "GET /health". The
 // headers are pairs.
@@ -38,7 +35,7 @@ func Ask(name string, h http.Handler, line string, headers ...string) Part {
 		}
 		switch {
 		case a.Status == http.StatusNotFound:
-			return errAbsent
+			return errors.New("there is no such route")
 		case a.Status >= 400:
 			return fmt.Errorf("%s: status %d", line, a.Status)
 		}

@@ -16,10 +16,11 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/pause"
 )
 
-// patience is the timeout of parts that need no other peer.
-const patience = 10 * time.Second
+// localTimeout is the timeout of parts that need no other peer.
+const localTimeout = 10 * time.Second
 
 // Process returns the parts that any process can report about itself. If cpu is above 0, they
 // include a CPU profile of that length.
@@ -27,23 +28,23 @@ func Process(version string, cpu time.Duration) []Part {
 	parts := []Part{
 		{"version.txt", func(_ context.Context, w io.Writer) error {
 			return writeVersion(w, version)
-		}, patience},
-		{"goroutines.txt", profile("goroutine", 2), patience},
-		{"heap.pprof", profile("heap", 0), patience},
-		{"limits.txt", writeLimits, patience},
+		}, localTimeout},
+		{"goroutines.txt", profile("goroutine", 2), localTimeout},
+		{"heap.pprof", profile("heap", 0), localTimeout},
+		{"limits.txt", writeLimits, localTimeout},
 	}
 	if cpu > 0 {
-		parts = append(parts, Part{"cpu.pprof", watchCPU(cpu), cpu + patience})
+		parts = append(parts, Part{"cpu.pprof", profileCPU(cpu), cpu + localTimeout})
 	}
 	return parts
 }
 
-// Text returns a part with a known content.
+// Text returns a part whose content is at hand.
 func Text(name string, content func() []byte) Part {
 	return Part{name, func(_ context.Context, w io.Writer) error {
 		_, err := w.Write(content())
 		return err
-	}, patience}
+	}, localTimeout}
 }
 
 func writeVersion(w io.Writer, version string) error {
@@ -59,20 +60,14 @@ func profile(name string, form int) func(context.Context, io.Writer) error {
 	return func(_ context.Context, w io.Writer) error { return pprof.Lookup(name).WriteTo(w, form) }
 }
 
-func watchCPU(d time.Duration) func(context.Context, io.Writer) error {
+func profileCPU(d time.Duration) func(context.Context, io.Writer) error {
 	return func(ctx context.Context, w io.Writer) error {
 		if err := pprof.StartCPUProfile(w); err != nil {
 			return err
 		}
 		defer pprof.StopCPUProfile()
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		pause.For(ctx, d)
+		return ctx.Err()
 	}
 }
 
@@ -140,5 +135,5 @@ func Disk(dir string) Part {
 			fmt.Fprintf(w, "%15d %s\n", sizes[in], in)
 		}
 		return err
-	}, patience}
+	}, localTimeout}
 }

@@ -1,8 +1,8 @@
-// Package diag writes a report on a running process, for the analysis of a problem: one archive
-// without the process's secrets.
+// Package diag writes a diagnostic report on a running process: one archive without the process's
+// secrets.
 //
 // If a part fails or takes too long, faults.txt names it with the reason, and the report has the
-// other parts. No part contains a secret that the report knows.
+// other parts. Known secrets are removed from all parts.
 //
 // Start reading at [Report].
 package diag
@@ -10,8 +10,10 @@ package diag
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -40,7 +42,7 @@ type Report struct {
 }
 
 // WriteTo creates all parts in parallel. Then it writes them in order, as a tar archive compressed
-// by gzip.
+// with gzip.
 func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 	contents, faults := make([]bytes.Buffer, len(r.Parts)), make([]error, len(r.Parts))
 	var making sync.WaitGroup
@@ -52,39 +54,28 @@ func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 		})
 	}
 	making.Wait()
-	zipped := gzip.NewWriter(w)
-	archive := tar.NewWriter(zipped)
-	hide := r.hider()
 	var failed strings.Builder
-	now := time.Now()
+	zipped := gzip.NewWriter(w)
+	archive, hide := tar.NewWriter(zipped), r.hider()
 	add := func(name, content string) error {
 		content = hide.Replace(content)
-		header := &tar.Header{Name: r.Name + "/" + name, Mode: 0o600, Size: int64(len(content)),
-			ModTime: now}
-		if err := archive.WriteHeader(header); err != nil {
-			return fmt.Errorf("write report: %w", err)
+		err := archive.WriteHeader(&tar.Header{Name: r.Name + "/" + name, Mode: 0o600,
+			Size: int64(len(content)), ModTime: time.Now()})
+		if err == nil {
+			_, err = io.WriteString(archive, content)
 		}
-		if _, err := io.WriteString(archive, content); err != nil {
-			return fmt.Errorf("write report: %w", err)
-		}
-		return nil
+		return err
 	}
 	for i, part := range r.Parts {
 		if faults[i] != nil {
 			fmt.Fprintf(&failed, "%s: %v\n", part.Name, faults[i])
 		}
 		if err := add(part.Name, contents[i].String()); err != nil {
-			return err
+			return fmt.Errorf("write report: %w", err)
 		}
 		contents[i].Reset()
 	}
-	if err := add(faultsFile, failed.String()); err != nil {
-		return err
-	}
-	if err := archive.Close(); err != nil {
-		return fmt.Errorf("write report: %w", err)
-	}
-	if err := zipped.Close(); err != nil {
+	if err := cmp.Or(add(faultsFile, failed.String()), archive.Close(), zipped.Close()); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	return nil
@@ -126,7 +117,7 @@ func Check(r io.Reader) (files int, err error) {
 		return files, fmt.Errorf("read report: %w", err)
 	}
 	if !strings.HasSuffix(last, "/"+faultsFile) {
-		return files, fmt.Errorf("read report: it is incomplete")
+		return files, errors.New("read report: it is incomplete")
 	}
 	return files, nil
 }

@@ -8,7 +8,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// Announcements formats the announcements of the members that have answered.
+// Announcements formats the announcements of the reachable members.
 func Announcements(all []wire.Announcement, now time.Time) (lines []string) {
 	for _, a := range all {
 		switch by := cmp.Or(a.PeerName, a.Peer); {

@@ -1,4 +1,4 @@
-// Package human formats numbers and times for people.
+// Package human formats and parses numbers and times for people.
 package human
 
 import (

@@ -112,7 +112,7 @@ func ParseTime(s string) (time.Time, error) {
 	return time.Time{}, errTime
 }
 
-// Home replaces ~, $HOME or ${HOME} at the beginning of a path by the home directory, as a shell
+// Home replaces ~, $HOME or ${HOME} at the beginning of a path with the home directory, as a shell
 // does. If home is empty, the path stays unchanged.
 func Home(path, home string) string {
 	for _, name := range []string{"~", "$HOME", "${HOME}"} {

@@ -1,4 +1,4 @@
-// Package pasted finds the content that a pasted text names: a CID, a path, the address of a
+// Package pasted finds the content that a pasted text names: a CID, a path, the URL of a
 // gateway, or a line of a list.
 package pasted
 
@@ -33,7 +33,7 @@ func Path(text string) (path.Path, error) {
 		candidates = append(candidates, bare(trimmed))
 	}
 	for _, candidate := range candidates {
-		if p, ok := named(candidate); ok {
+		if p, ok := parseForm(candidate); ok {
 			return p, nil
 		}
 	}
@@ -75,12 +75,12 @@ func OtherVersion(c cid.Cid) (other cid.Cid, ok bool) {
 	return cid.Undef, false
 }
 
-// named parses one form of a path.
-func named(text string) (path.Path, bool) {
+// parseForm parses one form of a path.
+func parseForm(text string) (path.Path, bool) {
 	if root, ok := rootOf(path.IPFSNamespace, strings.TrimSuffix(text, "/")); ok {
 		return newPath(path.IPFSNamespace, root, "")
 	}
-	u, err := url.Parse(restored(text))
+	u, err := url.Parse(asURL(text))
 	if err != nil {
 		return nil, false
 	}
@@ -101,9 +101,9 @@ func named(text string) (path.Path, bool) {
 	return nil, false
 }
 
-// restored returns the URL for an address without a scheme, or for one that a security report has
-// made unclickable, as in hxxps://gw[.]example. Paths stay as they are.
-func restored(text string) string {
+// asURL returns the URL for an address without a scheme, or for one that a security report has
+// defanged, as in hxxps://gw[.]example. Paths stay as they are.
+func asURL(text string) string {
 	address := strings.NewReplacer("[.]", ".", "(.)", ".", "{.}", ".", "[dot]", ".", "(dot)", ".",
 		"[:]", ":", "[://]", "://", "[/]", "/").Replace(text)
 	switch first, _, _ := strings.Cut(address, "/"); {

@@ -43,7 +43,7 @@ func explain(err error, raw []byte) error {
 }
 
 // syntaxFault describes the first character that JSON does not allow in raw, and returns its
-// offset. It returns no problem if there is none.
+// offset. The problem is empty if there is none.
 func syntaxFault(raw []byte) (at int, problem string) {
 	fault, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(json.RawMessage)))
 	if !ok || !strings.HasPrefix(fault.Error(), "invalid character") {

@@ -46,7 +46,7 @@ type Published struct {
 }
 
 // Read calls f for each entry until f fails. Entries have the default options unless they name
-// their own. A faulty entry does not end the list.
+// their own. An invalid entry does not end the list.
 func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	in := bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
 	skipped := skipComments(in)
@@ -54,7 +54,7 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 		return readArray(&lineCounter{in, skipped + 1}, defaults, f)
 	}
 	var columns *table
-	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the numbers of the lines
+	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the line numbers
 	lines := textfile.Lines(io.MultiReader(blank, in))
 	begun := false // until then a header may come, after a title
 	for number := 1; lines.Scan(); number++ {
@@ -87,7 +87,7 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 }
 
 // isComment reports whether a line has no entry: it is a comment, a code fence, an empty row, or
-// the hint with which a spreadsheet names its separator.
+// a spreadsheet's separator hint.
 func isComment(line string) bool {
 	line = strings.TrimFunc(line, func(r rune) bool { return r <= ' ' || textfile.IsInvisible(r) })
 	return strings.Trim(line, ",; \t") == "" || line[0] == '#' || strings.HasPrefix(line, "// ") ||
@@ -115,7 +115,7 @@ func skipComments(in *bufio.Reader) (lines int) {
 	}
 }
 
-// lineCounter has the number of the line up to which it has read.
+// lineCounter tracks the current line number.
 type lineCounter struct {
 	io.Reader
 	line int
@@ -163,7 +163,7 @@ func readArray(in *lineCounter, defaults api.PinOptions, f func(Entry) error) er
 	return nil
 }
 
-// readPlain reads a CID, the place of a CAR file, or a line of `ipfs pin ls --names`.
+// readPlain reads a CID, the location of a CAR file, or a line of `ipfs pin ls --names`.
 func (e *Entry) readPlain(line string) {
 	if f := strings.SplitN(line+" ", " ", 3); f[1] == "recursive" || f[1] == "direct" {
 		e.Cid, e.Mode = f[0], api.PinModeFromString(f[1])

@@ -35,7 +35,7 @@ type Peer struct {
 	Cluster string `json:"cluster"`
 	// TokenFile is a file with a token for the API, for users who can read it; empty: none.
 	TokenFile string `json:"token_file,omitempty"`
-	// CertFile holds the certificate that the API shows; empty: it speaks HTTP.
+	// CertFile holds the API's certificate; empty: it serves plain HTTP.
 	CertFile string `json:"cert_file,omitempty"`
 	// Gateway is the gateway's URL. Its host is unspecified if it listens on all addresses.
 	Gateway string `json:"gateway,omitempty"`
@@ -56,7 +56,7 @@ func (p Peer) Token() string {
 	if info, err := file.Stat(); err != nil || p.user != 0 && !grantedTo(p.user, info) {
 		return ""
 	}
-	raw, _ := io.ReadAll(io.LimitReader(file, textfile.MaxBytes)) // the peer refuses a part of it
+	raw, _ := io.ReadAll(io.LimitReader(file, textfile.MaxBytes)) // a truncated token is refused
 	return strings.TrimSpace(string(textfile.Plain(raw)))
 }
 
@@ -94,7 +94,6 @@ type Entry struct {
 	lock *flock.Flock
 }
 
-// errTaken: another process runs the same peer.
 var errTaken = errors.New("another process runs this peer")
 
 // Announce writes the file of a peer. Close removes it.
@@ -104,41 +103,24 @@ func Announce(dir string, p Peer) (*Entry, error) {
 	}
 	path := filepath.Join(dir, fileName(p))
 	lock := flock.New(path+lockExt, flock.SetPermissions(0o600))
-	if err := acquire(lock); err != nil {
-		return nil, fmt.Errorf("announce the peer in %s: %w", dir, err)
-	}
-	e := &Entry{path: path, lock: lock}
-	if err := write(path, p); err != nil {
-		return nil, errors.Join(fmt.Errorf("announce the peer in %s: %w", dir, err), e.Close())
-	}
-	return e, nil
-}
-
-// acquire takes the lock. It retries for a moment, because Find takes each lock briefly.
-func acquire(lock *flock.Flock) error {
+	// Retry for a moment, because Find takes each lock briefly.
 	ctx, cancel := context.WithTimeoutCause(context.Background(), 300*time.Millisecond, errTaken)
 	defer cancel()
 	if _, err := lock.TryLockContext(ctx, 20*time.Millisecond); err != nil {
-		if cause := context.Cause(ctx); cause != nil {
-			return cause
-		}
-		return err
+		return nil, fmt.Errorf("announce the peer in %s: %w", dir, cmp.Or(context.Cause(ctx), err))
 	}
-	return nil
+	e := &Entry{path: path, lock: lock}
+	raw, _ := json.Marshal(p) // strings and numbers always encode
+	if err := privatefile.Write(path, append(raw, '\n')); err != nil {
+		return nil, errors.Join(fmt.Errorf("announce the peer in %s: %w", dir, err), e.Close())
+	}
+	return e, nil
 }
 
 // fileName returns the file's name, which is the same for every start of a peer.
 func fileName(p Peer) string {
 	sum := sha256.Sum256([]byte(p.DataDir))
 	return hex.EncodeToString(sum[:8]) + suffix
-}
-
-func write(path string, p Peer) error {
-	raw, err := json.Marshal(p)
-	if err != nil {
-		return err
-	}
-	return privatefile.Write(path, append(raw, '\n'))
 }
 
 // Close removes the file. It may be called twice. The lock file stays, because removing it could

@@ -44,7 +44,7 @@ func Misplaced(r rune) (name, remedy string) {
 type slip struct {
 	pattern *regexp.Regexp // its group is the wrong character
 	remedy  string         // empty: the character's usual one
-	silent  bool           // the parser may accept it, and read something else than was meant
+	silent  bool           // the parser may accept it, and misread it
 }
 
 func slips() []slip {
@@ -75,17 +75,17 @@ func slips() []slip {
 // quotedOrComment matches the parts of a line in which any character is allowed.
 var quotedOrComment = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:^|[ \t]+)#.*`)
 
-// mostSlips bounds a report, because one mistake is often on every line.
-const mostSlips = 10
+// maxSlips bounds a report, because one mistake is often on every line.
+const maxSlips = 10
 
-// YAMLSlips returns a [LineError] for each line with a mistake of typing or pasting, or nil. Unless
+// YAMLSlips returns a [LineError] for each line with a typing or pasting mistake, or nil. Unless
 // the text was refused, it reports only mistakes that parsers accept. It never quotes the text,
 // which may have secrets.
 func YAMLSlips(text []byte, refused bool) error {
 	var found []error
 	all := slips()
 	lines := Lines(strings.NewReader(string(text)))
-	for number := 1; lines.Scan() && len(found) < mostSlips; number++ {
+	for number := 1; lines.Scan() && len(found) < maxSlips; number++ {
 		line := quotedOrComment.ReplaceAllStringFunc(lines.Text(), func(part string) string {
 			if part[0] != '"' && part[0] != '\'' {
 				return ""
