@@ -26,7 +26,7 @@ type Self struct {
 	Kind    string    `json:"kind"` // token, user, settings, metrics, kubo, certificate or anybody
 	ID      string    `json:"id,omitempty"`
 	Name    string    `json:"name,omitempty"`
-	Account string    `json:"account,omitempty"` // the ID of the account that owns the caller's things
+	Account string    `json:"account,omitempty"` // the ID of the caller's account
 	Scopes  []string  `json:"scopes"`
 	Expires time.Time `json:"expires,omitzero"`
 	Quota
@@ -48,7 +48,7 @@ type Usage struct {
 // GrantRequest creates a credential, or changes the fields that are set.
 type GrantRequest struct {
 	Name     string          `json:"name,omitempty"`
-	For      string          `json:"for,omitempty"`      // name or ID of the account; a new name makes one
+	For      string          `json:"for,omitempty"`      // account name or ID; a new name creates one
 	Password string          `json:"password,omitempty"` // of a user
 	Scopes   []string        `json:"scopes,omitempty"`
 	Expires  json.RawMessage `json:"expires,omitempty"`   // an RFC 3339 time, or null for never

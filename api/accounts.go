@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Account is a person, an app or the operator. It owns things, and credentials act for it.
+// Account is a person, an app or the operator. It owns content, and credentials act for it.
 type Account struct {
 	ID          string   `json:"id"` // as in claims and the audit log; it never changes
 	Name        string   `json:"name"`
@@ -23,7 +23,7 @@ type AccountRequest struct {
 	MaxBytes json.RawMessage `json:"max_bytes,omitempty"`
 }
 
-// GiveRequest hands all things of an account to another one.
+// GiveRequest transfers everything an account owns to another.
 type GiveRequest struct {
 	To string `json:"to"` // name or ID
 }
@@ -32,7 +32,7 @@ type GiveRequest struct {
 type Given struct {
 	From  string         `json:"from"` // IDs of the accounts
 	To    string         `json:"to"`
-	Moved map[string]int `json:"moved"` // numbers by kind, such as "pins"
+	Moved map[string]int `json:"moved"` // counts by kind, such as "pins"
 }
 
 // Summary returns the numbers as text.
@@ -44,7 +44,7 @@ func (g Given) Summary() string {
 	return strings.Join(parts, ", ")
 }
 
-// Tenants says whether the cluster keeps its accounts apart.
+// Tenants says whether the cluster isolates its accounts.
 type Tenants struct {
 	On    bool     `json:"on"`
 	Peers []string `json:"peers,omitempty"` // that have access.tenants in their settings

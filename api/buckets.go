@@ -10,9 +10,9 @@ type Bucket struct {
 	Versioning string    `json:"versioning,omitempty"` // Enabled or Suspended
 	// Website is the IPNS name of the published name that follows the bucket.
 	Website string `json:"website,omitempty"`
-	// Problem is the reason why the last change was not published.
+	// Problem says why the last change was not published.
 	Problem string `json:"problem,omitempty"`
-	// Objects and Bytes count the latest versions. Lists of buckets lack them.
+	// Objects and Bytes count the latest versions. Bucket lists omit them.
 	Objects *uint64 `json:"objects,omitempty"`
 	Bytes   *uint64 `json:"bytes,omitempty"`
 	// Cid is the folder with its objects, in the response to POST /buckets/NAME/snapshot.
@@ -28,15 +28,15 @@ type BucketRequest struct {
 type S3KeyRequest struct {
 	GrantRequest
 	Bucket string `json:"bucket,omitempty"` // the only one that the key may use
-	// ID and Secret import a key that clients have already. Without For it gets an account of its own.
+	// ID and Secret import a key that clients already have. Without For it gets its own account.
 	ID     string `json:"id,omitempty"`
 	Secret string `json:"secret,omitempty"`
 }
 
-// S3Key is a new key with all that a client needs. Its ID is the access key.
+// S3Key is a new key with everything a client needs. Its ID is the access key.
 type S3Key struct {
 	Grant
 	Secret   string `json:"secret"`
-	Endpoint string `json:"endpoint"` // empty: the peer that answered does not serve S3
+	Endpoint string `json:"endpoint"` // empty: the responding peer does not serve S3
 	Region   string `json:"region"`
 }

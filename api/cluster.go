@@ -18,12 +18,12 @@ type Consensus struct {
 	// Waiting lists, on the leader, the new members that have caught up but have no vote, with the
 	// reasons.
 	Waiting map[string]string `json:"waiting,omitempty"`
-	// Caution is the reason why no further disk may be replaced now; empty: one may.
+	// Caution says why it is unsafe to replace another disk now; empty: it is safe.
 	Caution string `json:"caution,omitempty"`
 }
 
 // Health is the response of a ready peer to GET /health if there is a caution and the client
-// accepts a body. Otherwise that has none.
+// accepts a body. Otherwise the response is empty.
 type Health struct {
 	Caution string `json:"caution"` // as in Consensus
 }
@@ -38,4 +38,13 @@ type Restored struct {
 	Values  int `json:"values"`  // committed
 	Pins    int `json:"pins"`    // committed
 	Removed int `json:"removed"` // pins that were not in the backup
+}
+
+// NewSecret is the request and the response of POST /secret. The request may omit all fields.
+type NewSecret struct {
+	// Secret is the new secret of the cluster, 64 hexadecimal digits. In the request, an empty one
+	// means a random one.
+	Secret string `json:"secret,omitempty"`
+	// Late names the members that get the secret when they come back. Only the response has it.
+	Late []string `json:"late,omitempty"`
 }

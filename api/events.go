@@ -39,9 +39,9 @@ type Event struct {
 	At time.Time `json:"at"`
 }
 
-// Outage is the time for which a peer, or the leader, was missing.
+// Outage is the time during which a peer, or the leader, was down.
 type Outage struct {
 	Peer string    `json:"peer"` // the cluster peer's ID; empty: the cluster had no leader
 	From time.Time `json:"from"`
-	To   time.Time `json:"to,omitzero"` // zero: it continues
+	To   time.Time `json:"to,omitzero"` // zero: ongoing
 }

@@ -6,17 +6,17 @@ import "time"
 type Announcement struct {
 	Peer     string    `json:"peer"`
 	PeerName string    `json:"peer_name"`
-	At       time.Time `json:"at,omitzero"`     // zero: it is the member's task, and not done yet
-	Until    time.Time `json:"until,omitzero"`  // when the network forgets it
+	At       time.Time `json:"at,omitzero"`     // zero: assigned to the member, but not done yet
+	Until    time.Time `json:"until,omitzero"`  // when the record expires
 	Error    string    `json:"error,omitempty"` // the member did not answer
 }
 
-// The steps by which a stranger finds content, in their order.
+// The steps by which an outside node finds content, in order.
 const (
 	StepNetwork   = "network"   // public nodes answer
 	StepName      = "name"      // the name resolves
 	StepAnnounced = "announced" // a member is a provider
-	StepAddress   = "address"   // it has an address that others reach
+	StepAddress   = "address"   // it has a reachable address
 	StepRelay     = "relay"     // not only through a relay
 	StepPort      = "port"      // it accepts a connection
 	StepBlock     = "block"     // it sends the root
@@ -29,7 +29,7 @@ type Check struct {
 	Steps []CheckStep `json:"steps"`
 }
 
-// CheckStep is a step of a Check. Each provider has only the last one that it has reached.
+// CheckStep is a step of a Check. Each provider has only the last step that it reached.
 type CheckStep struct {
 	Step string `json:"step"`
 	Node string `json:"node,omitempty"` // the provider

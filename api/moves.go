@@ -34,21 +34,21 @@ type MoveRequest struct {
 	From string `json:"from,omitempty"`
 	List string `json:"list,omitempty"` // the text of a list of CIDs or CAR files
 	To   string `json:"to,omitempty"`   // exports to an absolute path or to s3://BUCKET/PREFIX
-	Kind string `json:"kind,omitempty"` // empty: the peer finds out
+	Kind string `json:"kind,omitempty"` // empty: the peer detects it
 
 	DryRun bool `json:"dry_run,omitempty"`
-	// Patience is how long missing content is waited for without progress, such as "2m".
+	// Patience is how long to wait for missing content without progress, such as "2m".
 	Patience string   `json:"patience,omitempty"`
 	Gateways []string `json:"gateways,omitempty"` // URLs of trustless gateways with the content
 	Nodes    []string `json:"nodes,omitempty"`    // multiaddresses of IPFS nodes with the content
 	Token    string   `json:"token,omitempty"`    // of a pinning service or cluster
 	S3       S3Access `json:"s3,omitzero"`
 
-	BlocksOnly bool `json:"blocks_only,omitempty"` // serves a repository's blocks, and no more
+	BlocksOnly bool `json:"blocks_only,omitempty"` // serves a repository's blocks, and nothing else
 	Release    bool `json:"release,omitempty"`     // copies them, so that it may be deleted
 
 	// These select what is exported.
-	Name    string `json:"name,omitempty"`    // pins whose name begins so
+	Name    string `json:"name,omitempty"`    // pins whose name has this prefix
 	Label   string `json:"label,omitempty"`   // a published name, or KEY=VALUE in the metadata
 	Account string `json:"account,omitempty"` // pins and names of the account with this name or ID
 }
@@ -73,7 +73,7 @@ type MoveStatus struct {
 	DryRun   bool      `json:"dry_run,omitempty"`
 	Release  bool      `json:"release,omitempty"`
 	State    string    `json:"state"`
-	Error    string    `json:"error,omitempty"` // why it has failed
+	Error    string    `json:"error,omitempty"` // why it failed
 	Started  time.Time `json:"started"`
 	Updated  time.Time `json:"updated"`
 
@@ -82,7 +82,7 @@ type MoveStatus struct {
 	Keys     int `json:"keys"`
 	Names    int `json:"names"`
 	Settings int `json:"settings"`
-	Known    int `json:"known"` // those of the above that were there already
+	Known    int `json:"known"` // how many of these already existed
 
 	Pending int    `json:"pending"` // pins whose holders still need blocks
 	Bytes   uint64 `json:"bytes"`   // copied from CAR files or a repository, or exported

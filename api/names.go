@@ -21,13 +21,13 @@ type Name struct {
 	Gateway string `json:"gateway,omitempty"`
 	// URL is the name's own host, if the cluster has a domain for them (gateway.sites_domain).
 	URL string `json:"url,omitempty"`
-	// Hosts are the own domains of the name.
+	// Hosts are the custom domains of the name.
 	Hosts []string `json:"hosts,omitempty"`
 	// Former are earlier labels. They still lead here.
 	Former []string `json:"former,omitempty"`
-	// Versions are the kept versions, latest first. The first one that is no preview is current.
+	// Versions are the kept versions, latest first. The first one that is not a preview is current.
 	Versions []Version `json:"versions"`
-	// Keep is how many versions are kept, and KeepFor how long; 0: the default, and for ever.
+	// Keep is how many versions are kept, and KeepFor how long; 0: the default, and forever.
 	Keep    int           `json:"keep,omitempty"`
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 	// Gone is set while the name is taken down.
@@ -46,7 +46,7 @@ type Version struct {
 	By   string    `json:"by,omitempty"` // the account that published it
 	// File is the name of a single file, for downloads.
 	File string `json:"file,omitempty"`
-	// Preview marks a version that was never current. It has a Label and a URL of its own.
+	// Preview marks a version that was never current. It has its own Label and URL.
 	Preview bool   `json:"preview,omitempty"`
 	Label   string `json:"label,omitempty"`
 	URL     string `json:"url,omitempty"`
@@ -91,7 +91,7 @@ func (n Name) Current() Version {
 func (n Name) Called() string { return cmp.Or(n.Title, n.Label) }
 
 // Address returns the link to send to people, given the URL of a gateway. It does not depend on the
-// DNS records of an own domain.
+// DNS records of a custom domain.
 func (n Name) Address(gateway string) string {
 	if n.Plain {
 		return gateway + "/ipns/" + n.IPNS
@@ -107,7 +107,7 @@ func (v Version) Target() string {
 	return "/ipfs/" + v.Cid
 }
 
-// Address returns a link to this very version, given the URL of a gateway.
+// Address returns a link to this exact version, given the URL of a gateway.
 func (v Version) Address(gateway string) string {
 	if v.Label == "" {
 		return gateway + v.Target() + v.slash()
@@ -130,7 +130,7 @@ const (
 
 // NameRequest is the body of POST /names/NAME. All its changes are made in one step.
 type NameRequest struct {
-	// Over is the CID that the caller has seen as current, or OverNothing. If that is no longer so,
+	// Over is the CID that the caller has seen as current, or OverNothing. If it has changed,
 	// nothing changes and the status is 409.
 	Over string `json:"over,omitempty"`
 
@@ -148,12 +148,12 @@ type NameRequest struct {
 
 	Label string `json:"label,omitempty"` // a new label; the earlier one still leads here
 	Title string `json:"title,omitempty"`
-	// Account hands the name over to the account with this name or ID; "cluster" is the operator's.
+	// Account transfers the name to the account with this name or ID; "cluster" is the operator's.
 	Account string `json:"account,omitempty"`
 
-	Hosts   *[]string `json:"hosts,omitempty"` // replaces the own domains
+	Hosts   *[]string `json:"hosts,omitempty"` // replaces the custom domains
 	Keep    *int      `json:"keep,omitempty"`
-	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0: for ever
+	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0: forever
 
 	// Gone takes the name down everywhere, or brings it back.
 	Gone *bool `json:"gone,omitempty"`
@@ -180,12 +180,12 @@ type NameChange struct {
 	At      time.Time `json:"at"`
 	By      string    `json:"by,omitempty"` // an account; empty: the operator
 	Did     string    `json:"did"`
-	Title   string    `json:"title"` // what the name was called after the change
+	Title   string    `json:"title"` // the title after the change
 	IPNS    string    `json:"ipns"`
 	Account string    `json:"account,omitempty"` // the owner after the change
 	Cid     string    `json:"cid,omitempty"`     // the new version
 	Was     string    `json:"was,omitempty"`     // the earlier title of a renamed name
-	// Undo is the request to POST /names/IPNS that takes the change back; nil: there is none.
+	// Undo is the request to POST /names/IPNS that reverts the change; nil: there is none.
 	Undo *NameRequest `json:"undo,omitempty"`
 }
 
@@ -202,7 +202,7 @@ const (
 	DomainUnknown     = "unknown"     // the check itself failed
 )
 
-// Domain is the result of checking an own domain of a name.
+// Domain is the result of checking a custom domain of a name.
 type Domain struct {
 	Host  string `json:"host"`
 	URL   string `json:"url"`

@@ -9,7 +9,7 @@ import (
 // Overview is the state of the cluster at one moment, as one peer sees it.
 type Overview struct {
 	At     time.Time      `json:"at"`
-	Asked  string         `json:"asked"`  // the ID of the peer that answered
+	Asked  string         `json:"asked"`  // the ID of the responding peer
 	Leader string         `json:"leader"` // its ID; empty while there is none
 	Term   uint64         `json:"term"`
 	Pins   uint64         `json:"pins"`  // in the pinset
@@ -22,10 +22,10 @@ type Overview struct {
 
 // PeerOverview is the state of one member.
 type PeerOverview struct {
-	// The latest answer of the peer. It has only ID and name if there never was one.
+	// The peer's latest report. Without one, only ID and name are set.
 	Vitals
-	Error string    `json:"error,omitempty"` // why it does not answer now
-	Seen  time.Time `json:"seen,omitzero"`   // time of the latest answer; zero: never
+	Error string    `json:"error,omitempty"` // why it is unreachable now
+	Seen  time.Time `json:"seen,omitzero"`   // time of the latest report; zero: never
 	// Behind is the number of log entries that another peer has applied and this one has not.
 	Behind uint64 `json:"behind"`
 	// Waiting is the leader's reason why the peer has no vote although it has caught up.
@@ -74,7 +74,7 @@ func (o Overview) Unfinished() (sum PinVitals) {
 
 // Copies counts pins by their reachable copies.
 type Copies struct {
-	// Away pins have copies only on peers that do not answer.
+	// Away pins have copies only on unreachable peers.
 	Away int `json:"away"`
 	// Incomplete pins have no complete copy yet, although all their holders respond.
 	Incomplete int `json:"incomplete"`
@@ -84,7 +84,7 @@ type Copies struct {
 
 // Alert describes a problem.
 type Alert struct {
-	// Grave alerts are about a cluster, or a part of it, that does not work.
+	// Grave means that the cluster, or a part of it, does not work.
 	Grave  bool      `json:"grave"`
 	Kind   string    `json:"kind"` // one of the Alert constants
 	Text   string    `json:"text"`
@@ -109,7 +109,7 @@ const (
 	AlertVersion  = "version"  // peers run different versions
 )
 
-// Verdict sums up the state of the cluster in words.
+// Verdict summarizes the state of the cluster in words.
 type Verdict struct {
 	Grade string `json:"grade"` // one of the constants below
 	Text  string `json:"text"`  // whether content is available

@@ -18,21 +18,21 @@ type Vitals struct {
 	// Public is the node's state in the public IPFS network; nil: it does not join that.
 	Public *PublicVitals `json:"public,omitempty"`
 
-	// Gateway is the URL of the peer's gateway. Its host is 0.0.0.0 if that is at every address of the
-	// machine.
+	// Gateway is the URL of the peer's gateway. Its host is 0.0.0.0 if it listens on all
+	// addresses.
 	Gateway string `json:"gateway,omitempty"`
 
 	// SetAside are directories with earlier consensus data of this peer, which has joined as a new
 	// member since. The data is damaged or, with ForeignMark in the name, has lost changes.
 	SetAside []string `json:"set_aside,omitempty"`
 
-	// Apart has a sentence about each peer that the settings name and that is not in the cluster.
+	// Apart has a sentence about each configured peer that is not in the cluster.
 	Apart []string `json:"apart,omitempty"`
 
-	// Unmet has the names of the peers whose IPFS nodes are out of reach of this peer's node.
+	// Unmet has the names of the peers whose IPFS nodes this peer's node cannot reach.
 	Unmet []string `json:"unmet,omitempty"`
 
-	// Expiring has the certificates that expire within two weeks, and that nothing renews.
+	// Expiring has the certificates that expire within two weeks and are not being renewed.
 	Expiring []Certificate `json:"expiring,omitempty"`
 }
 
@@ -77,7 +77,7 @@ type ConsensusVitals struct {
 type DiskVitals struct {
 	Used uint64 `json:"used"`
 	Free uint64 `json:"free"`
-	// Cached is the part of Free that blocks of visitors use. They are deleted when space is needed.
+	// Cached is the part of Free that holds blocks for visitors. They are evicted on demand.
 	Cached uint64 `json:"cached"`
 	// Damaged is the number of damaged or lost blocks that no other peer has sent yet.
 	Damaged uint64 `json:"damaged"`

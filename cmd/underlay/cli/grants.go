@@ -112,8 +112,8 @@ func tokenCommand(g *globals) *cobra.Command {
 		Use:   "token",
 		Short: "Create, list, change and revoke access tokens",
 		Long: "Create, list, change and revoke access tokens. As soon as a token or user exists, every " +
-			"request needs a credential. The first one must therefore have the scope admin. The scopes are " +
-			"read, pin, add and admin.",
+			"request needs a credential. The first one must therefore have the scope admin. The scopes " +
+			"are read, pin, add and admin.",
 	}, tokenCreateCommand(g), k.listCommand(), k.updateCommand(), k.removeCommand(),
 		tokenSelfCommand(g))
 }

@@ -18,8 +18,8 @@ func namesCommand(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "names",
 		Short: "Manage the names of published content",
-		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may also " +
-			"be one of its host names, or its IPNS name.",
+		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may " +
+			"also be one of its host names, or its IPNS name.",
 	}, namesListCommand(g), namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g),
 		namesSetCommand(g), namesCheckCommand(g), namesGiveCommand(g), namesHistoryCommand(g),
 		namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g))
@@ -220,7 +220,8 @@ func namesSetCommand(g *globals) *cobra.Command {
 		"removes them")
 	flags.StringVar(&r.Title, "title", "", "display `text` of the name")
 	flags.IntVar(&keep, "keep", 0, "keep this `number` of versions; 0 is the default, 10")
-	flags.StringVar(&keepFor, "keep-for", "", "keep versions for this `time`, such as 90d; 0 is forever")
+	flags.StringVar(&keepFor, "keep-for", "",
+		"keep versions for this `time`, such as 90d; 0: forever")
 	done := func(n wire.Name) string {
 		if hosts == "" {
 			return "changed " + n.Label
