@@ -51,15 +51,13 @@ func addCommand(g *globals) *cobra.Command {
 	flags.BoolVarP(&o.wrap, "wrap", "w", false, "wrap everything in a directory, which keeps the "+
 		"file names")
 	flags.BoolVar(&o.wait, "wait", false, waitHelp)
-	flags.Bool("local", false, "store the blocks on the peer that receives them; the "+
-		"others fetch them later")
+	flags.Bool("local", false, "store the blocks on the receiving peer; the others fetch them later")
 	flags.BoolVar(&o.noPin, "no-pin", false, "add without pinning")
 	flags.StringP("chunker", "s", "", "split files by this `method`: size-262144, "+
 		"rabin-min-avg-max or buzhash")
 	flags.IntVar(&o.cidVersion, "cid-version", 0, "CID `version`, 0 or 1; 1 implies --raw-leaves")
 	flags.Bool("raw-leaves", false, "store file content in raw blocks")
-	flags.StringVar(&o.hash, "hash", "", "hash `function`; any but sha2-256 implies CID "+
-		"version 1")
+	flags.StringVar(&o.hash, "hash", "", "hash `function`; any but sha2-256 implies CID version 1")
 	flags.String("layout", "", "build DAGs of this `shape`: balanced or trickle")
 	flags.String("format", "", "read input in this `format`: unixfs, or car to import "+
 		"the blocks of CAR files")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 	"time"
@@ -184,14 +183,14 @@ func (s *session) backupToBucket(ctx context.Context, url string) (pins int, err
 		return 0, fmt.Errorf("write backup: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	prefix, name := path.Split(url)
-	file := filepath.Join(dir, name)
+	file := filepath.Join(dir, latestBackup)
 	if pins, err = s.saveBackup(ctx, file); err != nil {
 		return 0, err
 	}
 	if err := s.Store(ctx, file, url); err != nil {
 		return 0, err
 	}
+	prefix := url[:strings.LastIndexByte(url, '/')+1]
 	return pins, s.Store(ctx, file, prefix+latestBackup)
 }
 
