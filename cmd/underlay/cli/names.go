@@ -156,7 +156,7 @@ func namesGiveCommand(g *globals) *cobra.Command {
 					s.note("warning: bucket %s may no longer update it; see \"underlay s3 give\"", b.Name)
 				}
 			}
-			return n.Label + " belongs to " + owner
+			return n.Label + " belongs to " + printable(s.accountNames(ctx)(owner))
 		})
 	})
 }

@@ -97,6 +97,7 @@ func (s *session) unpin(ctx context.Context, args []string) ([]string, error) {
 		pin, err := s.api.Unpin(ctx, target)
 		if isStatus(err, http.StatusNotFound) {
 			if other, absent := s.api.Allocation(ctx, target); absent == nil {
+				s.note("%s is not pinned; removing the pin of its other CID version, %s", target, other.Cid)
 				return s.api.Unpin(ctx, other.Cid.String())
 			}
 		}

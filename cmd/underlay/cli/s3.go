@@ -168,7 +168,8 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	s.printf("%s", strings.NewReplacer("{id}", key.ID, "{endpoint}", key.Endpoint,
 		"{region}", key.Region, "{secret}", shellQuote(key.Secret),
 		"{bucket}", cmp.Or(key.Bucket, "restic")).Replace(text))
-	s.note("this key acts for the account %q; its secret is not shown again", key.Account)
+	s.note("this key acts for the account %q; its secret is not shown again",
+		s.accountNames(ctx)(key.Account))
 	return nil
 }
 
