@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -238,19 +239,36 @@ func (o *addOptions) openPath(path string) (files.DirEntry, uint64, error) {
 		}
 		return files.FileEntry(filepath.Base(path), files.NewReaderFile(file)), 0, nil
 	}
-	name := filepath.Base(path)
-	if info.IsDir() && strings.HasPrefix(name, ".") {
-		path += "/." // otherwise Size skips a directory that is itself hidden
-	}
-	node, err := files.NewSerialFile(path, o.hidden, info)
+	size, err := o.measure(path)
 	if err != nil {
 		return nil, 0, fmt.Errorf("add: %w", err)
 	}
-	size, err := node.Size()
+	node, err := files.NewSerialFile(path, o.hidden, info)
 	if err != nil {
-		return nil, 0, errors.Join(fmt.Errorf("add: %w", err), node.Close())
+		return nil, 0, fmt.Errorf("add %s: %w", path, err)
 	}
-	return files.FileEntry(name, node), uint64(size), nil
+	return files.FileEntry(filepath.Base(path), node), size, nil
+}
+
+// measure returns the total size of the files to add at or below a path. Unlike the Size method of
+// boxo, it does not open skipped directories, which may be unreadable.
+func (o *addOptions) measure(path string) (total uint64, err error) {
+	err = filepath.WalkDir(path, func(at string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if at != path && !o.hidden && strings.HasPrefix(d.Name(), ".") {
+			if d.IsDir() {
+				return filepath.SkipDir
+			}
+			return nil
+		}
+		if info, err := d.Info(); err == nil && info.Mode().IsRegular() {
+			total += uint64(info.Size())
+		}
+		return nil
+	})
+	return total, err
 }
 
 // meter returns a function that counts uploaded bytes and shows the progress.
