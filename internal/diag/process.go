@@ -39,7 +39,7 @@ func Process(version string, cpu time.Duration) []Part {
 	return parts
 }
 
-// Text returns a part whose content is at hand.
+// Text returns a part with the bytes that content returns.
 func Text(name string, content func() []byte) Part {
 	return Part{name, func(_ context.Context, w io.Writer) error {
 		_, err := w.Write(content())

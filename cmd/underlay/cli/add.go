@@ -37,8 +37,8 @@ func addCommand(g *globals) *cobra.Command {
 		Use:        "add PATH...",
 		SuggestFor: []string{"upload", "put", "share"},
 		Short:      "Add and pin files and directories",
-		Long: "Add files and directories to the cluster, and pin them. With - the command adds standard " +
-			"input. It returns when the pins are committed and enough peers hold the blocks " +
+		Long: "Add files and directories to the cluster, and pin them. With - the command adds " +
+			"standard input. It returns when the pins are committed and enough peers hold the blocks " +
 			"(cluster.ack_replicas).",
 		Example: "  underlay add --cid-version=1 picture.jpg\n" +
 			"  underlay add --recursive --name=website --replication=2 --wait public/\n" +

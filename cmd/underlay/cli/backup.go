@@ -23,9 +23,9 @@ func restoreCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore pins, keys and settings from a backup",
-		Long: "Restore the pins, keys, names and settings of a new cluster from a backup. If the cluster " +
-			"already has any, the command changes nothing without --force. The whole file is checked " +
-			"before the first change.",
+		Long: "Restore the pins, keys, names and settings of a new cluster from a backup. If the " +
+			"cluster already has any, the command changes nothing without --force. The whole file is " +
+			"checked before the first change.",
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVar(&how.Force, "force", false, "replace the existing pins, keys, names and "+
@@ -40,8 +40,8 @@ func importCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
 		Use:   "import FILE",
 		Short: "Import pins from \"ipfs-cluster-service state export\"",
-		Long: "Import the pins in a file from \"ipfs-cluster-service state export\". Existing pins stay, " +
-			"but take the options of the file if it has them too.",
+		Long: "Import the pins in a file from \"ipfs-cluster-service state export\". Existing pins " +
+			"stay, but take the options of the file if it has them too.",
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, s *session, args []string) error {
 		return sendBackup(ctx, s, args[0], client.RestoreOptions{}, true)

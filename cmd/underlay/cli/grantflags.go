@@ -99,8 +99,8 @@ func (o *grantFlags) change() (r client.GrantRequest, err error) {
 	}
 	if len(o.scopes) == 0 && o.expireIn == 0 && !o.forever && o.maxPins == "" && o.maxBytes == "" &&
 		o.account == "" {
-		return r, usagef("nothing to change; use --scope, --for, --expire-in, --no-expiry, --max-pins or " +
-			"--max-bytes")
+		return r, usagef("nothing to change; use --scope, --for, --expire-in, --no-expiry, --max-pins " +
+			"or --max-bytes")
 	}
 	return o.fields()
 }

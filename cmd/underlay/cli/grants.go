@@ -122,9 +122,9 @@ func tokenCreateCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a token and print it",
-		Long: "Create a token and print it. It cannot be shown again, because the cluster keeps only its " +
-			"hash. NAME is a label for people. A token with the name of a revoked one replaces it and owns " +
-			"the same pins and names; --for chooses the account. --quiet prints only the token.",
+		Long: "Create a token and print it. It cannot be shown again, because the cluster keeps only " +
+			"its hash. NAME is a label for people. A token with the name of a revoked one replaces " +
+			"it and owns the same pins and names; --for chooses the account. --quiet prints only the token.",
 		Example: "  underlay token create --scope=admin me\n" +
 			"  export UNDERLAY_TOKEN=$(underlay token create -q --scope=add,pin ci)\n" +
 			"  underlay token create --scope=add,pin --for ci-website runner\n" +

@@ -60,7 +60,8 @@ func exportCommand(g *globals) *cobra.Command {
 	cmd.Flags().StringVar(&r.Name, "name", "", "only pins whose name has this `prefix`")
 	cmd.Flags().StringVar(&r.Label, "label", "", "only the published name with this `label`, or "+
 		"pins with the metadata KEY=VALUE")
-	cmd.Flags().StringVar(&r.Account, "account", "", "only content of the account with this `name` or ID")
+	cmd.Flags().StringVar(&r.Account, "account", "",
+		"only content of the account with this `name` or ID")
 	return g.moving(cmd, &r, func(_ *session, args []string) error {
 		r.To = absolute(args[0])
 		return nil

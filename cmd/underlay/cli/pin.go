@@ -111,8 +111,8 @@ func pinRemoveCommand(g *globals) *cobra.Command {
 		Use:        "rm NAME|CID|PATH...",
 		SuggestFor: []string{"remove", "delete", "unpin", "rm"},
 		Short:      "Remove pins",
-		Long: "Remove pins. The blocks stay until the next garbage collection. With - the command reads " +
-			"CIDs from standard input, one per line, and unpins them in batches.",
+		Long: "Remove pins. The blocks stay until the next garbage collection. With - the command " +
+			"reads CIDs from standard input, one per line, and unpins them in batches.",
 		Example: "  underlay pin rm bafybei... old-website\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
 		Args:              cobra.MinimumNArgs(1),

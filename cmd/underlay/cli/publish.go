@@ -29,9 +29,9 @@ func publishCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "publish PATH",
 		Short: "Publish a file or folder under a name",
-		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all later " +
-			"versions, and \"underlay names\" goes back to an earlier one. The content is pinned as long as " +
-			"the name keeps the version.",
+		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all " +
+			"later versions, and \"underlay names\" goes back to an earlier one. The content is pinned " +
+			"as long as the name keeps the version.",
 		Example: "  underlay publish --name=price-list prices.pdf\n" +
 			"  underlay publish --name=my-site public/\n" +
 			"  underlay publish --name=my-site --preview public/",

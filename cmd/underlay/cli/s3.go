@@ -22,8 +22,8 @@ func s3Command(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "s3",
 		Short: "Manage the keys and buckets of the S3 API",
-		Long: "Manage the keys and buckets of the S3 API. Objects are for S3 clients such as aws, rclone " +
-			"and restic; \"underlay s3 key create\" prints their settings.",
+		Long: "Manage the keys and buckets of the S3 API. Objects are for S3 clients such as aws, " +
+			"rclone and restic; \"underlay s3 key create\" prints their settings.",
 	}, keys, bucketsCommand(g), snapshotCommand(g), giveBucketCommand(g))
 }
 
@@ -97,10 +97,10 @@ func s3KeyCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create [NAME]",
 		Short: "Create a key, and print the settings for aws, rclone and restic",
-		Long: "Create a key, and print the settings for aws, rclone and restic. The secret is not shown " +
-			"again. The key acts for your account, for the owner of --bucket, or for the account of --for. " +
-			"All keys of an account have the same buckets, so a new one replaces a lost one. --quiet " +
-			"prints only the variables.",
+		Long: "Create a key, and print the settings for aws, rclone and restic. The secret is not " +
+			"shown again. The key acts for your account, for the owner of --bucket, or for the account " +
+			"of --for. All keys of an account have the same buckets, so a new one replaces a lost one. " +
+			"--quiet prints only the variables.",
 		Example: "  eval \"$(underlay s3 key create -q)\"\n" +
 			"  underlay s3 key create --for backups --max-bytes 2TB\n" +
 			"  underlay s3 key create --bucket photos --read-only viewer\n" +

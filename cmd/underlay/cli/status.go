@@ -69,8 +69,9 @@ func showStatus(ctx context.Context, s *session, cid string) error {
 		s.table.add(peerLabel(id, p), string(p.Status), human.Ago(p.Since, time.Now()),
 			strconv.Itoa(p.Tries), brief(p.Error))
 	}
-	s.endTable()                                       // before the next request
-	announced, _ := s.api.Announcements(ctx, info.Cid) // private clusters and old peers have none
+	s.endTable() // before the next request
+	// Private clusters and earlier releases have no announcements.
+	announced, _ := s.api.Announcements(ctx, info.Cid)
 	for _, line := range human.Announcements(announced, time.Now()) {
 		s.printf("%s", printable(line))
 	}

@@ -23,7 +23,7 @@ const (
 	maxPause   = 2 * time.Second
 )
 
-// summarize summarizes the status of a pin on all peers.
+// summarize combines the statuses of a pin on all peers.
 func summarize(info client.PinStatus) pinstatus.Summary {
 	members := make([]pinstatus.Holder, 0, len(info.Peers))
 	for id, p := range info.Peers {

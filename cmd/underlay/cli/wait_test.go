@@ -13,8 +13,11 @@ import (
 // The progress of a wait has the number of holders and the fetched bytes.
 func TestWaitShowsProgress(t *testing.T) {
 	answers := []string{
-		`{"cid":"c","peer_map":{"1":{"status":"pinned"},"2":{"status":"pinning","progress":{"nodes":7,"bytes":1536}},"3":{"status":"pinning","progress":{"nodes":3,"bytes":512}}}}`,
-		`{"cid":"c","peer_map":{"1":{"status":"pinned"},"2":{"status":"pinned"},"3":{"status":"pinned"}}}`,
+		`{"cid":"c","peer_map":{"1":{"status":"pinned"},` +
+			`"2":{"status":"pinning","progress":{"nodes":7,"bytes":1536}},` +
+			`"3":{"status":"pinning","progress":{"nodes":3,"bytes":512}}}}`,
+		`{"cid":"c","peer_map":{"1":{"status":"pinned"},"2":{"status":"pinned"},` +
+			`"3":{"status":"pinned"}}}`,
 	}
 	asked := 0
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
