@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -48,11 +47,7 @@ func observed(ctx context.Context, conf config.Config, load func() (config.Confi
 	env.tracer = traces.Tracer
 	env.live = newSettings(conf, load, logger)
 	env.live.parts = append(env.live.parts, logPart())
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tracesTimeout)
-		defer cancel()
-		err = errors.Join(err, traces.Close(ctx))
-	}()
+	defer traces.Close(tracesTimeout)
 	return serveUntilDone(ctx, conf, logger, env)
 }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"time"
 
 	exporters "github.com/ipfs/boxo/tracing"
 	"go.opentelemetry.io/otel"
@@ -60,13 +61,15 @@ func Start(ctx context.Context, name, version string, logger *slog.Logger) (*Tra
 	return &Traces{Tracer: provider.Tracer(request.Scope), provider: provider}, nil
 }
 
-// Close exports the remaining spans until ctx ends.
-func (t *Traces) Close(ctx context.Context) error {
+// Close exports the remaining spans. Lost spans are no reason to fail a stop, so it only logs a
+// failure.
+func (t *Traces) Close(timeout time.Duration) {
 	if t.provider == nil {
-		return nil
+		return
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
 	if err := t.provider.Shutdown(ctx); err != nil {
-		return fmt.Errorf("send the last traces: %w", err)
+		otel.Handle(fmt.Errorf("send the last traces: %w", err))
 	}
-	return nil
 }
