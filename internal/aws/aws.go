@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
 // timeout bounds one call, retries included.
@@ -59,32 +60,6 @@ func Open(ctx context.Context) (*Cloud, error) {
 // Account returns the credentials and the region, for clients of the SDK.
 func (c *Cloud) Account() (aws.CredentialsProvider, string) { return c.credentials, c.region }
 
-// Tagged returns the private addresses of the running machines that have all the tags. It needs
-// ec2:DescribeInstances.
-func (c *Cloud) Tagged(ctx context.Context, tags map[string]string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	ask := url.Values{"Filter.1.Name": {"instance-state-name"}, "Filter.1.Value.1": {"running"}}
-	for key, value := range tags {
-		filter := fmt.Sprintf("Filter.%d.", len(ask)/2+1)
-		ask.Set(filter+"Name", "tag:"+key)
-		ask.Set(filter+"Value.1", value)
-	}
-	var addrs []string
-	for more := true; more; more = ask.Get("NextToken") != "" {
-		var page struct {
-			Addrs []string `xml:"reservationSet>item>instancesSet>item>privateIpAddress"`
-			Next  string   `xml:"nextToken"`
-		}
-		if err := c.query(ctx, "ec2", ec2Version, "DescribeInstances", ask, &page); err != nil {
-			return addrs, fmt.Errorf("list EC2 instances with the tags %v: %w", tags, err)
-		}
-		addrs = append(addrs, page.Addrs...)
-		ask.Set("NextToken", page.Next)
-	}
-	return addrs, nil
-}
-
 // Parameter is a parameter of Systems Manager that is written only once.
 type Parameter struct {
 	cloud *Cloud
@@ -97,8 +72,6 @@ func (c *Cloud) Parameter(name string) *Parameter { return &Parameter{c, name} }
 
 // Read returns the parameter's value, or "" if it does not exist.
 func (p *Parameter) Read(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	value, err := p.cloud.value(ctx, p.name, false)
 	if isFault(err, "ParameterNotFound") {
 		return "", nil
@@ -108,8 +81,6 @@ func (p *Parameter) Read(ctx context.Context) (string, error) {
 
 // Create sets the parameter's value. If it already has one, Create does nothing.
 func (p *Parameter) Create(ctx context.Context, value string) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	err := p.cloud.parameter(ctx, "PutParameter", map[string]any{
 		"Name": p.name, "Value": value, "Type": "String", "Overwrite": false,
 		"Description": "Written once by an underlay cluster. Do not change.",
@@ -134,4 +105,39 @@ func (c *Cloud) value(ctx context.Context, name string, decrypt bool) (string, e
 func isFault(err error, codes ...string) bool {
 	fault, ok := errors.AsType[*Fault](err)
 	return ok && slices.Contains(codes, fault.Code)
+}
+
+// Secret returns the value of a parameter, decrypted if it is a SecureString. It needs
+// ssm:GetParameter.
+func (c *Cloud) Secret(ctx context.Context, name string) (string, error) {
+	return c.value(ctx, name, true)
+}
+
+// Put stores a file of up to 5 GB as an object s3://BUCKET/KEY. It needs s3:PutObject. It returns
+// when the object is stored or ctx ends.
+func (c *Cloud) Put(ctx context.Context, file, object string) error {
+	bucket, key, ok := strings.Cut(strings.TrimPrefix(object, "s3://"), "/")
+	if !ok || bucket == "" || key == "" || !strings.HasPrefix(object, "s3://") {
+		return fmt.Errorf("%s is not of the form s3://BUCKET/KEY", object)
+	}
+	body, err := os.Open(file)
+	if err != nil {
+		return fmt.Errorf("store %s: %w", object, err)
+	}
+	defer body.Close()
+	client, err := c.objects(ctx)
+	if err == nil {
+		_, err = client.PutObject(ctx, &s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: body})
+	}
+	if err != nil {
+		return fmt.Errorf("store %s as %s: %w", file, object, err)
+	}
+	return nil
+}
+
+// objects returns a client of S3. At a configured endpoint the bucket is part of the path.
+func (c *Cloud) objects(ctx context.Context) (*s3.Client, error) {
+	endpoint, err := c.endpoint(ctx, "s3")
+	return s3.New(s3.Options{Region: c.region, Credentials: c.credentials, BaseEndpoint: &endpoint,
+		UsePathStyle: c.at != ""}), err
 }

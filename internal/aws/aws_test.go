@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -212,18 +214,23 @@ func TestRequestsAreRetried(t *testing.T) {
 func TestObjectURLs(t *testing.T) {
 	setAWS(t, "")
 	for _, c := range []struct{ region, bucket, want string }{
-		{"eu-central-1", "b", "b.s3.eu-central-1.amazonaws.com"},
-		{"us-east-1", "b", "b.s3.us-east-1.amazonaws.com"},
-		{"cn-north-1", "b", "b.s3.cn-north-1.amazonaws.com.cn"},
-		{"us-gov-west-1", "b", "b.s3.us-gov-west-1.amazonaws.com"},
-		{"eusc-de-east-1", "b", "b.s3.eusc-de-east-1.amazonaws.eu"},
+		{"eu-central-1", "pins", "pins.s3.eu-central-1.amazonaws.com"},
+		{"us-east-1", "pins", "pins.s3.us-east-1.amazonaws.com"},
+		{"cn-north-1", "pins", "pins.s3.cn-north-1.amazonaws.com.cn"},
+		{"us-gov-west-1", "pins", "pins.s3.us-gov-west-1.amazonaws.com"},
+		{"eusc-de-east-1", "pins", "pins.s3.eusc-de-east-1.amazonaws.eu"},
 		{"eu-central-1", "example.org", "s3.eu-central-1.amazonaws.com/example.org"},
 		{"us-east-1", "Legacy", "s3.us-east-1.amazonaws.com/Legacy"},
 	} {
 		t.Setenv("AWS_REGION", c.region)
-		got, err := open(t).objectURL(t.Context(), c.bucket, "a/b c")
-		if want := "https://" + c.want + "/a/b%20c"; err != nil || got != want {
-			t.Errorf("got %s, %v; want %s", got, err, want)
+		client, err := open(t).objects(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := s3.NewPresignClient(client).PresignPutObject(t.Context(), // sends nothing
+			&s3.PutObjectInput{Bucket: &c.bucket, Key: new("a/b c")})
+		if want := "https://" + c.want + "/a/b%20c?"; err != nil || !strings.HasPrefix(got.URL, want) {
+			t.Errorf("got %v, %v; want %s", got, err, want)
 		}
 	}
 }

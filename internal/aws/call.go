@@ -2,6 +2,7 @@ package aws
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -9,9 +10,9 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,8 +24,8 @@ import (
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// This package builds its few requests itself, and the SDK signs them. The SDK's clients of EC2 and
-// CloudFormation would double the size of the program.
+// This package builds its few requests itself, except for S3, and the SDK signs them. The SDK's
+// clients of EC2 and CloudFormation would double the size of the program.
 
 const maxAnswer = 16 << 20
 
@@ -42,32 +43,14 @@ func (f *Fault) Error() string { return fmt.Sprintf("%s (%d): %s", f.Code, f.Sta
 func (f *Fault) ErrorCode() string   { return f.Code }
 func (f *Fault) HTTPStatusCode() int { return f.Status }
 
-// withRetries calls send until it succeeds, with the retries and pauses of the SDK. It returns the
-// last error.
-func withRetries(ctx context.Context, send func() error) error {
-	plan := retry.NewStandard()
-	for attempt := 1; ; attempt++ {
-		err := send()
-		if err == nil || attempt == plan.MaxAttempts() || !plan.IsErrorRetryable(err) {
-			return err
-		}
-		wait, planned := plan.RetryDelay(attempt, err)
-		if planned != nil || !pause.For(ctx, wait) {
-			return err
-		}
-	}
-}
-
 // query sends a request to a service's Query API and decodes the response into a struct, unless
 // that is nil.
 func (c *Cloud) query(ctx context.Context, service, version, action string, parameters url.Values,
 	into any) error {
 	form := url.Values{"Action": {action}, "Version": {version}}
-	for name, values := range parameters {
-		form[name] = values
-	}
+	maps.Copy(form, parameters)
 	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded; charset=utf-8"}}
-	answer, err := c.call(ctx, service, header, []byte(form.Encode()), faultOfXML)
+	answer, err := c.call(ctx, service, header, []byte(form.Encode()))
 	if err != nil || into == nil {
 		return err
 	}
@@ -82,53 +65,61 @@ func (c *Cloud) parameter(ctx context.Context, action string, in, into any) erro
 	}
 	header := http.Header{"Content-Type": {"application/x-amz-json-1.1"},
 		"X-Amz-Target": {"AmazonSSM." + action}}
-	answer, err := c.call(ctx, "ssm", header, body, faultOfJSON)
+	answer, err := c.call(ctx, "ssm", header, body)
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal(answer, into)
 }
 
-// call sends a request with retries and returns the body of the response.
-func (c *Cloud) call(ctx context.Context, service string, header http.Header, body []byte,
-	fault func(int, []byte) *Fault) (answer []byte, err error) {
-	err = withRetries(ctx, func() error {
-		status, said, err := c.send(ctx, service, header, body)
-		if answer = said; err == nil && status != http.StatusOK {
-			err = fault(status, answer)
+// call sends a request with the retries and pauses of the SDK, and returns the body of the
+// response.
+func (c *Cloud) call(ctx context.Context, service string, header http.Header,
+	body []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	plan := retry.NewStandard()
+	for attempt := 1; ; attempt++ {
+		answer, err := c.send(ctx, service, header, body)
+		if err == nil || attempt == plan.MaxAttempts() || !plan.IsErrorRetryable(err) {
+			return answer, err
 		}
-		return err
-	})
-	return answer, err
+		if wait, planned := plan.RetryDelay(attempt, err); planned != nil || !pause.For(ctx, wait) {
+			return nil, err
+		}
+	}
 }
 
 func (c *Cloud) send(ctx context.Context, service string, header http.Header,
-	body []byte) (status int, answer []byte, err error) {
+	body []byte) ([]byte, error) {
 	endpoint, err := c.endpoint(ctx, service)
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, bytes.NewReader(body))
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	req.Header = header.Clone()
 	credentials, err := c.credentials.Retrieve(ctx)
 	if err != nil {
-		return 0, nil, fmt.Errorf("find credentials for AWS: %w", err)
+		return nil, fmt.Errorf("find credentials for AWS: %w", err)
 	}
 	sum := sha256.Sum256(body)
 	if err := v4.NewSigner().SignHTTP(ctx, credentials, req, hex.EncodeToString(sum[:]), service,
 		c.region, time.Now()); err != nil {
-		return 0, nil, fmt.Errorf("sign the request: %w", err)
+		return nil, fmt.Errorf("sign the request: %w", err)
 	}
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	defer res.Body.Close()
-	answer, err = io.ReadAll(io.LimitReader(res.Body, maxAnswer))
-	return res.StatusCode, answer, err
+	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
+	if err == nil && res.StatusCode != http.StatusOK {
+		return nil, faultOf(res.StatusCode, answer)
+	}
+	return answer, err
 }
 
 // endpoint returns the URL of a service in this region.
@@ -162,33 +153,21 @@ func (c *Cloud) partitionDomain(ctx context.Context) (string, error) {
 	return strings.TrimPrefix(at.URI.Host, "s3."+c.region+"."), nil
 }
 
-func faultOfXML(status int, answer []byte) *Fault {
-	type said struct{ Code, Message string }
-	var all struct {
-		S3     said
-		EC2    []said `xml:"Errors>Error"`
-		Others []said `xml:"Error"`
-	}
-	f := &Fault{Status: status, Code: "Unknown", Message: string(answer[:min(len(answer), 1<<10)])}
-	if xml.Unmarshal(answer, &all.S3) != nil || xml.Unmarshal(answer, &all) != nil {
-		return f
-	}
-	for _, s := range slices.Concat([]said{all.S3}, all.EC2, all.Others) {
-		if s.Code != "" {
-			f.Code, f.Message = s.Code, s.Message
-		}
-	}
-	return f
-}
-
-func faultOfJSON(status int, answer []byte) *Fault {
+// faultOf reads an error response: JSON of Systems Manager, or one of the two forms of XML.
+func faultOf(status int, answer []byte) *Fault {
 	var refusal struct {
-		Type    string `json:"__type"`
-		Message string `json:"message"`
+		Type    string  `json:"__type"`
+		Message string  `json:"message"`
+		EC2     []Fault `xml:"Errors>Error"`
+		Others  []Fault `xml:"Error"`
 	}
 	f := &Fault{Status: status, Code: "Unknown", Message: string(answer[:min(len(answer), 1<<10)])}
 	if json.Unmarshal(answer, &refusal) == nil && refusal.Type != "" {
 		f.Code, f.Message = refusal.Type[strings.LastIndexByte(refusal.Type, '#')+1:], refusal.Message
+	} else if xml.Unmarshal(answer, &refusal) == nil {
+		for _, one := range append(refusal.EC2, refusal.Others...) {
+			f.Code, f.Message = cmp.Or(one.Code, f.Code), one.Message
+		}
 	}
 	return f
 }

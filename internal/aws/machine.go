@@ -38,14 +38,6 @@ func (c *Cloud) Metadata(ctx context.Context, name string) (string, error) {
 	return strings.TrimSpace(string(value)), nil
 }
 
-// Secret returns the value of a parameter, decrypted if it is a SecureString. It needs
-// ssm:GetParameter.
-func (c *Cloud) Secret(ctx context.Context, name string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return c.value(ctx, name, true)
-}
-
 // ErrNotAwaited reports a stack that does not wait for a resource, or has none of that name.
 var ErrNotAwaited = errors.New("the stack does not wait for it")
 
@@ -57,8 +49,6 @@ func (c *Cloud) Signal(ctx context.Context, stack, resource string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	err = c.query(ctx, "cloudformation", "2010-05-15", "SignalResource", url.Values{
 		"StackName": {stack}, "LogicalResourceId": {resource}, "UniqueId": {me}, "Status": {"SUCCESS"},
 	}, nil)

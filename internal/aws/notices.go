@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,61 +37,29 @@ type Notice struct {
 // Notices returns EC2's current notices for this machine, the most urgent first. There may be none.
 // With an error it may still return some.
 func (c *Cloud) Notices(ctx context.Context) (notices []Notice, err error) {
-	for _, ask := range []func(context.Context) (*Notice, error){c.spotInterruption, c.termination,
-		c.rebalance} {
-		n, failure := ask(ctx)
-		if n != nil {
-			notices = append(notices, *n)
+	for _, ask := range []struct {
+		kind Kind
+		key  string
+	}{
+		{SpotInterruption, "spot/instance-action"}, // whether the machine ends, hibernates or stops
+		{Termination, "autoscaling/target-lifecycle-state"},
+		{Rebalance, "events/recommendations/rebalance"},
+	} {
+		switch text, failure := c.Metadata(ctx, ask.key); {
+		case errors.Is(failure, ErrNoMetadata):
+		case failure != nil:
+			err = errors.Join(err, failure)
+		case ask.kind != Termination: // the notice counts even if it cannot be parsed
+			var times struct{ Time, NoticeTime time.Time }
+			if failure := json.Unmarshal([]byte(text), &times); failure != nil {
+				err = errors.Join(err, fmt.Errorf("read %s of this machine: %w", ask.key, failure))
+			}
+			notices = append(notices, Notice{ask.kind, cmp.Or(times.Time, times.NoticeTime)})
+		case text == "Terminated":
+			notices = append(notices, Notice{Kind: Termination})
 		}
-		err = errors.Join(err, failure)
 	}
 	return notices, err
-}
-
-func (c *Cloud) spotInterruption(ctx context.Context) (*Notice, error) {
-	// The action does not matter: the machine ends, hibernates or stops.
-	var notice struct{ Time time.Time }
-	found, err := c.metadataJSON(ctx, "spot/instance-action", &notice)
-	if !found {
-		return nil, err
-	}
-	return &Notice{SpotInterruption, notice.Time}, err
-}
-
-func (c *Cloud) rebalance(ctx context.Context) (*Notice, error) {
-	var notice struct{ NoticeTime time.Time }
-	found, err := c.metadataJSON(ctx, "events/recommendations/rebalance", &notice)
-	if !found {
-		return nil, err
-	}
-	return &Notice{Rebalance, notice.NoticeTime}, err
-}
-
-func (c *Cloud) termination(ctx context.Context) (*Notice, error) {
-	state, err := c.Metadata(ctx, "autoscaling/target-lifecycle-state")
-	switch {
-	case errors.Is(err, ErrNoMetadata): // the machine is in no group
-		return nil, nil
-	case err != nil || state != "Terminated":
-		return nil, err
-	}
-	return &Notice{Kind: Termination}, nil
-}
-
-// metadataJSON reads a key of the metadata as JSON, and reports whether it exists. A value that
-// cannot be parsed exists too.
-func (c *Cloud) metadataJSON(ctx context.Context, name string, into any) (found bool, err error) {
-	text, err := c.Metadata(ctx, name)
-	switch {
-	case errors.Is(err, ErrNoMetadata):
-		return false, nil
-	case err != nil:
-		return false, err
-	}
-	if err := json.Unmarshal([]byte(text), into); err != nil {
-		return true, fmt.Errorf("read %s of this machine: %w", name, err)
-	}
-	return true, nil
 }
 
 // CompleteTermination allows the machine's auto scaling group to terminate it now. It needs
@@ -104,8 +73,6 @@ func (c *Cloud) CompleteTermination(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	err = c.query(ctx, "autoscaling", "2011-01-01", "CompleteLifecycleAction", url.Values{
 		"AutoScalingGroupName": {group}, "InstanceId": {me}, "LifecycleHookName": {DrainHook},
 		"LifecycleActionResult": {"CONTINUE"},

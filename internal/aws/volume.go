@@ -41,8 +41,6 @@ func (c *Cloud) Attach(ctx context.Context, volume string, say func(string)) err
 
 // tryAttach returns the reason to wait, or "" if the machine has the volume.
 func (c *Cloud) tryAttach(ctx context.Context, volume, me string) (why string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	var found struct {
 		Volumes []struct {
 			Status      string `xml:"status"`
