@@ -62,21 +62,6 @@ func (s allowedStore) GetSize(ctx context.Context, c cid.Cid) (int, error) {
 	return s.Blockstore.GetSize(ctx, c)
 }
 
-// View implements blockstore.Viewer, even for stores that do not.
-func (s allowedStore) View(ctx context.Context, c cid.Cid, f func([]byte) error) error {
-	if err := s.policy.CheckBlock(c); err != nil {
-		return err
-	}
-	if viewer, ok := s.Blockstore.(blockstore.Viewer); ok {
-		return viewer.View(ctx, c, f)
-	}
-	block, err := s.Blockstore.Get(ctx, c)
-	if err != nil {
-		return err
-	}
-	return f(block.RawData())
-}
-
 // allowedExchange is an exchange that never requests denied blocks.
 type allowedExchange struct {
 	exchange.Interface

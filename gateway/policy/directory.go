@@ -21,27 +21,27 @@ const (
 	maxListBytes = 128 << 20
 )
 
-// directory has the operator's lists. Only one goroutine at a time may call look.
+// directory has the operator's lists. Only one goroutine at a time may call scan.
 type directory struct {
-	path    string
-	keep    string // directory for copies of the lists; empty: none
-	log     *slog.Logger
-	trouble complaint.Complaint // about the directory itself
-	ignored []string            // names of the files that are not lists, as of the last look
+	path     string
+	keep     string // directory for copies of the lists; empty: none
+	log      *slog.Logger
+	failures complaint.Complaint // about the directory itself
+	ignored  []string            // names of the files that are not lists, as of the last scan
 
-	mu    sync.Mutex // held to change files, and to read it outside of look
+	mu    sync.Mutex // held to change files, and to read it outside of scan
 	files []*file    // ordered by name
 }
 
 // file is a denylist in the directory.
 type file struct {
-	path    string
-	kept    string // the copy for the next start; empty: none
-	seen    stamp  // state at the last look
-	taken   stamp  // state that was read, or could not be read
-	list    *list  // the last valid list; nil: there was none
-	broken  bool   // list is older than the file
-	trouble complaint.Complaint
+	path     string
+	kept     savedCopy
+	seen     stamp // state at the last scan
+	taken    stamp // state that was read, or could not be read
+	list     *list // the last valid list; nil: there was none
+	broken   bool  // list is older than the file
+	failures complaint.Complaint
 }
 
 // stamp identifies a version of a file.
@@ -51,7 +51,7 @@ type stamp struct {
 }
 
 func newDirectory(path string, o Options) *directory {
-	return &directory{path: path, keep: o.Keep, log: o.Logger, trouble: complaint.Complaint{
+	return &directory{path: path, keep: o.Keep, log: o.Logger, failures: complaint.Complaint{
 		Logger: o.Logger.With("directory", path),
 		Fails:  "cannot read the directory of denylists; the lists that were read stay in force",
 		Works:  "the directory of denylists can be read again",
@@ -59,16 +59,12 @@ func newDirectory(path string, o Options) *directory {
 }
 
 func (d *directory) newFile(name string) *file {
-	f := &file{path: filepath.Join(d.path, name)}
-	f.trouble = complaint.Complaint{
-		Logger: d.log.With("file", f.path),
+	path := filepath.Join(d.path, name)
+	return &file{path: path, kept: copyOf(d.keep, path), failures: complaint.Complaint{
+		Logger: d.log.With("file", path),
 		Fails:  "cannot read a denylist; the previous version stays in force",
 		Works:  "the denylist can be read again",
-	}
-	if d.keep != "" {
-		f.kept = keptFile(d.keep, f.path)
-	}
-	return f
+	}}
 }
 
 // lists returns the lists that were read last.
@@ -95,14 +91,14 @@ func (d *directory) broken() (n int) {
 	return n
 }
 
-// look reads the files that have changed, and reports whether the rules have changed. It skips a
-// file that is still being written, except at the first look.
-func (d *directory) look(first bool) (changed bool) {
+// scan reads the files that have changed, and reports whether the rules have changed. It skips a
+// file that is still being written, except at the first scan.
+func (d *directory) scan(first bool) (changed bool) {
 	entries, err := os.ReadDir(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	if d.trouble.Note(err); err != nil {
+	if d.failures.Note(err); err != nil {
 		return false
 	}
 	known := make(map[string]*file)
@@ -125,9 +121,7 @@ func (d *directory) look(first bool) (changed bool) {
 	}
 	for _, f := range known {
 		d.log.Info("a denylist was removed", "file", f.path)
-		if f.kept != "" {
-			_ = os.Remove(f.kept) // there is no copy if the list was never valid
-		}
+		_ = os.Remove(string(f.kept)) // there is no copy if the list was never valid
 		changed = true
 	}
 	d.mu.Lock()
@@ -173,13 +167,13 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 		l, err = f.read()
 	}
 	if err != nil && f.list == nil {
-		l = f.readKept()
+		l, _, _ = readFile(filepath.Base(f.path), string(f.kept)) // nil without a copy
 	}
 	f.taken = now
 	if _, ok := errors.AsType[*fs.PathError](err); ok {
 		f.taken = stamp{} // try again, since a stamp does not show permissions
 	}
-	f.trouble.Note(err)
+	f.failures.Note(err)
 	if l != nil {
 		logList(d.log, f.path, l)
 	}
@@ -192,36 +186,16 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 	return l != nil
 }
 
-// read reads the list in a file, and keeps a copy in case the file is broken at the next start.
+// read reads the list in a file, and saves a copy in case the file is broken at the next start.
 func (f *file) read() (*list, error) {
-	data, err := readBounded(f.path)
+	l, data, err := readFile(filepath.Base(f.path), f.path)
 	if err != nil {
 		return nil, err
 	}
-	l, err := readList(filepath.Base(f.path), data)
-	if err != nil || f.kept == "" {
-		return l, err
-	}
-	if has(f.kept, data) {
-		return l, nil
-	}
-	if err := keep(f.kept, data); err != nil {
-		f.trouble.Logger.Error("the denylist is in force, but no copy of it is kept", "error", err)
+	if err := f.kept.save(data); err != nil {
+		f.failures.Logger.Error("the denylist is in force, but its copy cannot be saved", "error", err)
 	}
 	return l, nil
-}
-
-// readKept returns the copy of a list, or nil if there is none.
-func (f *file) readKept() *list {
-	if f.kept == "" {
-		return nil
-	}
-	data, err := readBounded(f.kept)
-	if err != nil {
-		return nil
-	}
-	l, _ := readList(filepath.Base(f.path), data) // it was a list when it was kept
-	return l
 }
 
 // logList logs a list read from a file or URL, and its faults.

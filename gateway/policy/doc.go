@@ -6,8 +6,8 @@
 //
 // As soon as a rule is in force, no request gets the denied content, in any format or by any
 // detour: by its path, through a name, as a child of other content, or as a block of a CAR or TAR.
-// A running answer ends before the first denied block. A broken or incomplete list never replaces a
-// good one. A list that was read once survives restarts, even if it is unreadable by then.
+// A running response ends before the first denied block. A broken or incomplete list never replaces
+// a good one. A list that was read once survives restarts, even if it is unreadable by then.
 //
 // Denied blocks are not deleted. They can be read through the private API, and the members exchange
 // them. A rule for a path denies this path, not the same content elsewhere: for that, deny its CID.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 )
 
@@ -46,7 +45,7 @@ type tag struct {
 }
 
 // fetch fetches a list, unless the server still has the version of the tag; data is then nil. An
-// incomplete answer is an error.
+// incomplete response is an error.
 func fetch(ctx context.Context, client *http.Client, url string, known tag,
 	limit int64) (data []byte, now tag, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -68,7 +67,7 @@ func fetch(ctx context.Context, client *http.Client, url string, known tag,
 	case resp.StatusCode == http.StatusNotModified && known != (tag{}):
 		return nil, known, nil
 	case resp.StatusCode != http.StatusOK:
-		return nil, now, fmt.Errorf("the server answers %s", resp.Status)
+		return nil, now, fmt.Errorf("the server returned %s", resp.Status)
 	}
 	data, err = readAll(resp.Body, resp.ContentLength, limit)
 	if err != nil {
@@ -92,37 +91,4 @@ func readAll(r io.Reader, size, limit int64) ([]byte, error) {
 		err = fmt.Errorf("%w of %d bytes", errTooLarge, limit)
 	}
 	return data.Bytes(), err
-}
-
-// readBounded reads a list from a file.
-func readBounded(name string) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	return readAll(f, info.Size(), maxListBytes)
-}
-
-// has reports whether a file has this content.
-func has(name string, data []byte) bool {
-	f, err := os.Open(name)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	part := make([]byte, 64<<10)
-	for {
-		n, err := f.Read(part)
-		if !bytes.HasPrefix(data, part[:n]) {
-			return false
-		}
-		if data = data[n:]; err != nil {
-			return errors.Is(err, io.EOF) && len(data) == 0
-		}
-	}
 }

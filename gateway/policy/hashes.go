@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ipfs/go-cid"
-	"github.com/multiformats/go-multibase"
 )
 
 // digest is the SHA-256 of a rule's target.
@@ -27,27 +26,15 @@ func (h hashes) has(d digest) bool {
 	return found
 }
 
-// digestsOf returns the two double hashes of a path below a CID. The older form is the CID in
-// base32, a slash and the path; the newer one has the multihash in base58.
-func digestsOf(c cid.Cid, below string) []digest {
-	older, newer := base32(c)+"/"+below, c.Hash().B58String()
+// digestsOf returns the two double hashes of a path below a CID, or below a domain if c is
+// undefined. For a CID, the older form has it in base32, and the newer one its multihash in base58.
+func digestsOf(c cid.Cid, domain, below string) []digest {
+	older, newer := domain, "/ipns/"+domain
+	if c.Defined() {
+		older, newer = cid.NewCidV1(c.Type(), c.Hash()).String(), c.Hash().B58String()
+	}
 	if below != "" {
 		newer += "/" + below
 	}
-	return []digest{sha256.Sum256([]byte(older)), sha256.Sum256([]byte(newer))}
-}
-
-func base32(c cid.Cid) string {
-	// The only possible error is an unknown base.
-	text, _ := cid.NewCidV1(c.Type(), c.Hash()).StringOfBase(multibase.Base32)
-	return text
-}
-
-// digestsOfDomain returns the same for a path below a domain.
-func digestsOfDomain(domain, below string) []digest {
-	newer := "/ipns/" + domain
-	if below != "" {
-		newer += "/" + below
-	}
-	return []digest{sha256.Sum256([]byte(domain + "/" + below)), sha256.Sum256([]byte(newer))}
+	return []digest{sha256.Sum256([]byte(older + "/" + below)), sha256.Sum256([]byte(newer))}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs-shipyard/nopfs"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
-	"github.com/multiformats/go-multihash"
 )
 
 // statusHint is the hint with the status for denied content, for a list or a rule.
@@ -57,18 +56,9 @@ func plainHash(line []byte) (d digest, ok bool) {
 		_, err := hex.Decode(d[:], text)
 		return d, err == nil
 	}
-	if len(text) != 46 { // of a multihash of SHA-256 in base58
-		return d, false
-	}
-	sum, err := multihash.FromB58String(string(text))
-	if err != nil {
-		return d, false
-	}
-	decoded, err := multihash.Decode(sum)
-	if err != nil || decoded.Code != multihash.SHA2_256 || len(decoded.Digest) != len(d) {
-		return d, false
-	}
-	return digest(decoded.Digest), true
+	var sum [sumBytes]byte
+	ok = len(text) == 46 && decodeBase58(&sum, text) && isSHA256(sum)
+	return digest(sum[2:]), ok
 }
 
 // statusOf returns the status in the hints, or 0 if there is none that a gateway uses.

@@ -46,7 +46,7 @@ func parseRule(line []byte) (rule, error) {
 	c, root, ok := rootOf(parts[1], parts[2])
 	switch {
 	case !ok:
-		return r, fmt.Errorf("%q is no CID", parts[2])
+		return r, fmt.Errorf("%q is not a CID", parts[2])
 	case !c.Defined() && (!strings.Contains(root, ".") || strings.ContainsAny(root, "*?%#:@")):
 		return r, fmt.Errorf("%q is neither a key nor a domain", parts[2])
 	case parts[1] != path.IPNSNamespace && isSafe(c.Hash()):

@@ -52,7 +52,7 @@ func TestListOfCIDsIsSmall(t *testing.T) {
 	d := newDirectory(filepath.Dir(file), Options{Keep: t.TempDir(),
 		Logger: slog.New(slog.DiscardHandler)})
 	f := d.newFile(filepath.Base(file))
-	if err := os.WriteFile(f.kept, nil, 0o600); err != nil {
+	if err := os.WriteFile(string(f.kept), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	l, err := f.read()

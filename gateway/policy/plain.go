@@ -30,7 +30,11 @@ func plainCID(line []byte) (sum [sumBytes]byte, ok bool) {
 	default:
 		return sum, false
 	}
-	return sum, sum[0] == multihash.SHA2_256 && sum[1] == sumBytes-2
+	return sum, isSHA256(sum)
+}
+
+func isSHA256(sum [sumBytes]byte) bool {
+	return sum[0] == multihash.SHA2_256 && sum[1] == sumBytes-2
 }
 
 // decodeBase32 fills raw from a text in lower case without padding.

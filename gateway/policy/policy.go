@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -11,8 +12,8 @@ import (
 
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
-	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -36,9 +37,9 @@ type Options struct {
 
 const (
 	defaultInterval = time.Hour
-	// lookEvery is the interval at which a directory is checked. A file is read when two checks in a
+	// scanEvery is the interval at which a directory is checked. A file is read when two checks in a
 	// row have found it unchanged.
-	lookEvery = time.Second
+	scanEvery = time.Second
 )
 
 // Policy decides which content is denied. Any goroutine may use it.
@@ -59,10 +60,7 @@ type Policy struct {
 // Open reads the lists in the directories, and the copies of fetched ones. It omits and logs lists
 // that cannot be read. [Policy.Serve] keeps the lists up to date.
 func Open(o Options) *Policy {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	p := &Policy{log: o.Logger, next: make(chan Options, 1)}
+	p := &Policy{log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), next: make(chan Options, 1)}
 	p.rules.Store(&rules{})
 	p.take(o)
 	return p
@@ -80,20 +78,12 @@ func (p *Policy) Replace(o Options) {
 
 // take reads the sources and puts their rules into force.
 func (p *Policy) take(o Options) {
-	o.Logger = p.log
-	if o.Status == 0 {
-		o.Status = http.StatusGone
-	}
-	if o.Interval <= 0 {
-		o.Interval = defaultInterval
-	}
-	if o.Client == nil {
-		o.Client = newClient()
-	}
+	o.Logger, o.Client = p.log, cmp.Or(o.Client, newClient())
+	o.Status, o.Interval = cmp.Or(o.Status, http.StatusGone), cmp.Or(o.Interval, defaultInterval)
 	var dirs []*directory
 	for _, path := range o.Dirs {
 		d := newDirectory(path, o)
-		d.look(true)
+		d.scan(true)
 		dirs = append(dirs, d)
 	}
 	var fetched []*subscription
@@ -111,52 +101,38 @@ func (p *Policy) take(o Options) {
 // Serve keeps the lists up to date until ctx ends, and then returns nil.
 func (p *Policy) Serve(ctx context.Context) error {
 	for {
-		until, stop := context.WithCancel(ctx)
-		followed := p.followAll(until)
+		stop := p.follow(ctx)
 		select {
 		case o := <-p.next:
 			stop()
-			if err := followed.Wait(); err != nil {
-				return err
-			}
 			p.take(o)
 		case <-ctx.Done():
 			stop()
-			return followed.Wait()
+			return nil
 		}
 	}
 }
 
-// followAll follows the current sources. Only Serve changes them.
-func (p *Policy) followAll(ctx context.Context) *errgroup.Group {
-	g, ctx := errgroup.WithContext(ctx)
+// follow polls the current sources until stop is called. Only Serve changes the sources.
+func (p *Policy) follow(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	poll := func(check func() (changed bool, next time.Duration)) {
+		for ctx.Err() == nil {
+			changed, next := check()
+			if changed {
+				p.renew()
+			}
+			pause.For(ctx, next)
+		}
+	}
 	for _, d := range p.dirs {
-		g.Go(func() error {
-			p.follow(ctx, func() (bool, time.Duration) { return d.look(false), lookEvery })
-			return nil
-		})
+		running.Go(func() { poll(func() (bool, time.Duration) { return d.scan(false), scanEvery }) })
 	}
 	for _, s := range p.fetched {
-		g.Go(func() error {
-			p.follow(ctx, func() (bool, time.Duration) { return s.refresh(ctx) })
-			return nil
-		})
+		running.Go(func() { poll(func() (bool, time.Duration) { return s.refresh(ctx) }) })
 	}
-	return g
-}
-
-// follow calls look repeatedly, after the pauses that look returns, until ctx ends.
-func (p *Policy) follow(ctx context.Context, look func() (changed bool, next time.Duration)) {
-	for ctx.Err() == nil {
-		changed, next := look()
-		if changed {
-			p.renew()
-		}
-		select {
-		case <-time.After(next):
-		case <-ctx.Done():
-		}
-	}
+	return func() { cancel(); running.Wait() }
 }
 
 // renew puts the current lists of all sources into force.

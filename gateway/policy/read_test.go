@@ -154,8 +154,8 @@ func TestBrokenFileAfterStart(t *testing.T) {
 			if err := breakIt(file); err != nil {
 				t.Fatal(err)
 			}
-			running.dirs[0].look(false)
-			running.dirs[0].look(false)
+			running.dirs[0].scan(false)
+			running.dirs[0].scan(false)
 			running.renew()
 			started := Open(o)
 			for when, p := range map[string]*Policy{"while it runs": running, "after a start": started} {
@@ -166,7 +166,7 @@ func TestBrokenFileAfterStart(t *testing.T) {
 			if err := os.Remove(file); err != nil {
 				t.Fatal(err)
 			}
-			started.dirs[0].look(false)
+			started.dirs[0].scan(false)
 			started.renew()
 			write(t, file, "<html>\n")
 			if started.denies(t, a) || Open(o).denies(t, a) {

@@ -1,6 +1,8 @@
 package policy
 
 import (
+	"cmp"
+
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 )
@@ -35,16 +37,7 @@ func (r *rules) path(p path.Path) Verdict {
 	if !ok {
 		return Verdict{}
 	}
-	for _, l := range r.lists {
-		if v, ok := l.path(s); ok {
-			if !v.Denied {
-				break
-			}
-			return r.complete(v)
-		}
-	}
-	r.paths.add(text)
-	return Verdict{}
+	return r.first(&r.paths, text, func(l *list) (Verdict, bool) { return l.path(s) })
 }
 
 // block returns the verdict on a block, whichever path leads to it.
@@ -55,25 +48,24 @@ func (r *rules) block(c cid.Cid) Verdict {
 	var hashed []digest
 	digests := func() []digest {
 		if hashed == nil {
-			hashed = digestsOf(c, "")
+			hashed = digestsOf(c, "", "")
 		}
 		return hashed
 	}
-	for _, l := range r.lists {
-		if v, ok := l.block(c, digests); ok {
-			if !v.Denied {
-				break
-			}
-			return r.complete(v)
-		}
-	}
-	r.blocks.add(c.KeyString())
-	return Verdict{}
+	return r.first(&r.blocks, c.KeyString(),
+		func(l *list) (Verdict, bool) { return l.block(c, digests) })
 }
 
-func (r *rules) complete(v Verdict) Verdict {
-	if v.Status == 0 {
-		v.Status = r.status
+// first returns the verdict of the first list that has one, and caches the key of allowed content.
+func (r *rules) first(allowed *recent, key string, ask func(*list) (Verdict, bool)) Verdict {
+	for _, l := range r.lists {
+		if v, ok := ask(l); ok && v.Denied {
+			v.Status = cmp.Or(v.Status, r.status)
+			return v
+		} else if ok {
+			break
+		}
 	}
-	return v
+	allowed.add(key)
+	return Verdict{}
 }

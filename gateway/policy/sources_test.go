@@ -275,7 +275,7 @@ func TestKeptListDamaged(t *testing.T) {
 	if _, err := sub.fetch(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	write(t, sub.file, "\x00\x00\x00\n")
+	write(t, string(sub.file), "\x00\x00\x00\n")
 	p := Open(o)
 	if p.denies(t, a) {
 		t.Fatal("the damaged list is in force")

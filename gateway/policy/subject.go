@@ -83,13 +83,9 @@ func (s *subject) digests() []digest {
 	if s.hashed != nil {
 		return s.hashed
 	}
-	of := func(below string) []digest { return digestsOfDomain(s.root, below) }
-	if s.cid.Defined() {
-		of = func(below string) []digest { return digestsOf(s.cid, below) }
-	}
-	s.hashed = of("")
+	s.hashed = digestsOf(s.cid, s.root, "")
 	if len(s.below) > 0 {
-		s.hashed = append(s.hashed, of(strings.Join(s.below, "/"))...)
+		s.hashed = append(s.hashed, digestsOf(s.cid, s.root, strings.Join(s.below, "/"))...)
 	}
 	return s.hashed
 }

@@ -1,9 +1,8 @@
 package policy
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,10 +10,10 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
+	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -25,7 +24,7 @@ const firstRetry = 10 * time.Second
 // subscription is a list that is fetched from a URL. One goroutine refreshes it.
 type subscription struct {
 	url      weburl.URL
-	file     string // path of the copy; empty: none
+	file     savedCopy
 	interval time.Duration
 	limit    int64 // in bytes
 	client   *http.Client
@@ -37,35 +36,18 @@ type subscription struct {
 }
 
 func newSubscription(url weburl.URL, o Options) *subscription {
-	s := &subscription{url: url, interval: o.Interval, limit: maxListBytes, client: o.Client,
-		log: o.Logger.With("url", url)}
-	if o.Keep != "" {
-		s.file = keptFile(o.Keep, string(url))
-	}
-	return s
-}
-
-// keptFile returns the path of the copy of a list from a URL or file.
-func keptFile(dir, from string) string {
-	name := sha256.Sum256([]byte(from))
-	return filepath.Join(dir, hex.EncodeToString(name[:8])+fileSuffix)
+	return &subscription{url: url, file: copyOf(o.Keep, string(url)), interval: o.Interval,
+		limit: maxListBytes, client: o.Client, log: o.Logger.With("url", url)}
 }
 
 // tagFile returns the path of the copy's tag.
-func (s *subscription) tagFile() string { return s.file + ".json" }
+func (s *subscription) tagFile() string { return string(s.file) + ".json" }
 
 // load reads the copy of the list. The next fetch repairs a broken copy.
 func (s *subscription) load() {
-	if s.file == "" {
-		return
-	}
-	data, err := readBounded(s.file)
+	l, _, err := readFile(s.url.String(), string(s.file))
 	if errors.Is(err, fs.ErrNotExist) {
 		return
-	}
-	var l *list
-	if err == nil {
-		l, err = readList(s.url.String(), data)
 	}
 	if err != nil {
 		s.log.Error("the copy of a denylist cannot be read; it will be fetched again", "error", err)
@@ -93,16 +75,9 @@ func (s *subscription) refresh(ctx context.Context) (changed bool, next time.Dur
 	s.retry = min(max(2*s.retry, firstRetry), s.interval)
 	if ctx.Err() == nil {
 		s.log.Error("could not fetch a denylist; the previous version stays in force",
-			"error", err, "rules", s.size(), "next attempt in", s.retry)
+			"error", err, "rules", cmp.Or(s.list.Load(), &list{}).size, "next attempt in", s.retry)
 	}
 	return false, s.retry
-}
-
-func (s *subscription) size() int {
-	if l := s.list.Load(); l != nil {
-		return l.size
-	}
-	return 0
 }
 
 func (s *subscription) fetch(ctx context.Context) (changed bool, err error) {
@@ -120,62 +95,23 @@ func (s *subscription) fetch(ctx context.Context) (changed bool, err error) {
 	s.list.Store(l)
 	s.known = now
 	logList(s.log, s.url.String(), l)
-	if err := s.keep(data); err != nil {
+	if err := s.save(data); err != nil {
 		s.log.Error("the denylist is in force, but will be lost at a restart", "error", err)
 	}
 	return true, nil
 }
 
-// keep stores the list, and then its tag. Without a tag, the list is only fetched once more.
-func (s *subscription) keep(data []byte) error {
+// save stores the list, and then its tag. Without a tag, the list is only fetched once more.
+func (s *subscription) save(data []byte) error {
 	if s.file == "" {
 		return nil
 	}
 	if err := os.Remove(s.tagFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("keep denylist: %w", err)
-	}
-	if err := keep(s.file, data); err != nil {
 		return err
 	}
-	raw, err := json.Marshal(s.known)
-	if err != nil {
-		return fmt.Errorf("keep the version of a denylist: %w", err)
-	}
-	if err := replaceFile(s.tagFile(), raw); err != nil {
-		return fmt.Errorf("keep the version of a denylist: %w", err)
-	}
-	return nil
-}
-
-// keep stores a list, and creates its directory if needed.
-func keep(file string, data []byte) error {
-	err := os.MkdirAll(filepath.Dir(file), 0o700)
-	if err == nil {
-		err = replaceFile(file, data)
-	}
-	if err != nil {
-		return fmt.Errorf("keep denylist: %w", err)
-	}
-	return nil
-}
-
-// replaceFile replaces a file. After any failure it has the old content or the new.
-func replaceFile(name string, data []byte) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
-	if err != nil {
+	if err := s.file.save(data); err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	raw, _ := json.Marshal(s.known) // two strings
+	return privatefile.Write(s.tagFile(), raw)
 }

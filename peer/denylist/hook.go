@@ -18,7 +18,7 @@ import (
 const (
 	// hookTimeout bounds a call of the hook.
 	hookTimeout = 30 * time.Second
-	// hookAnswerBytes bounds how much of its answer is read.
+	// hookAnswerBytes bounds how much of its response is read.
 	hookAnswerBytes = 64 << 10
 )
 
@@ -79,7 +79,7 @@ func (h Hook) call(ctx context.Context, message purge) error {
 	// Only the status matters.
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, hookAnswerBytes))
 	if resp.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("call the purge hook: it answers %s", resp.Status)
+		return fmt.Errorf("call the purge hook: it returned %s", resp.Status)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // Purging returns the duty that purges the CDN of new rules. A purge is done only after the CDN's
-// answer, so a new leader may repeat the last one.
+// response, so a new leader may repeat the last one.
 func (d *Denylist) Purging() duty.Duty {
 	return duty.Duty{Name: "purge the CDN of denied content", Every: 100 * time.Millisecond,
 		Space: space.Deny, Do: d.purge}

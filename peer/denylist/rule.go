@@ -18,6 +18,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/pasted"
 )
 
@@ -28,23 +29,11 @@ const (
 
 // Errors of changes.
 var (
-	ErrInvalid  error = &failure{http.StatusBadRequest, "invalid rule"}
-	ErrNotFound error = &failure{http.StatusNotFound, "there is no such rule"}
-	ErrFull     error = &failure{http.StatusInsufficientStorage, "the cluster's denylist is full; a " +
-		"list that is fetched may be longer"}
+	ErrInvalid  = httperr.With(http.StatusBadRequest, errors.New("invalid rule"))
+	ErrNotFound = httperr.With(http.StatusNotFound, errors.New("there is no such rule"))
+	ErrFull     = httperr.With(http.StatusInsufficientStorage,
+		errors.New("the cluster's denylist is full; a subscribed list may be longer"))
 )
-
-// failure is an error with an HTTP status.
-type failure struct {
-	status int
-	text   string
-}
-
-// Error implements error.
-func (f *failure) Error() string { return f.text }
-
-// HTTPStatus returns the status of the answer.
-func (f *failure) HTTPStatus() int { return f.status }
 
 // check returns a new rule in canonical form. Errors match ErrInvalid.
 func check(r wire.DenyRule) (wire.DenyRule, error) {
@@ -187,7 +176,7 @@ func canonicalRoot(namespace, root string) (string, error) {
 	case path.IPFSNamespace:
 		c, err := cid.Decode(root)
 		if err != nil {
-			return "", fmt.Errorf("%w: %q is no CID: %w", ErrInvalid, root, err)
+			return "", fmt.Errorf("%w: %q is not a CID: %w", ErrInvalid, root, err)
 		}
 		if what, ok := nopfs.SafeCids[c]; ok {
 			return "", fmt.Errorf("%w: %s is the %s, which cannot be denied, because too much "+

@@ -1,0 +1,73 @@
+package policy
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/underlay/underlay/internal/privatefile"
+)
+
+// savedCopy is the path of a list's copy, which a start uses if the list cannot be fetched or read.
+// If it is empty, no copy is kept.
+type savedCopy string
+
+// copyOf returns the copy in dir of a list from a URL or file.
+func copyOf(dir, from string) savedCopy {
+	if dir == "" {
+		return ""
+	}
+	name := sha256.Sum256([]byte(from))
+	return savedCopy(filepath.Join(dir, hex.EncodeToString(name[:8])+fileSuffix))
+}
+
+// save replaces the copy if it differs, and creates its directory if needed.
+func (c savedCopy) save(data []byte) error {
+	if c == "" || has(string(c), data) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(string(c)), 0o700); err != nil {
+		return err
+	}
+	return privatefile.Write(string(c), data)
+}
+
+// has reports whether a file has this content.
+func has(name string, data []byte) bool {
+	f, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	part := make([]byte, 64<<10)
+	for {
+		n, err := f.Read(part)
+		if !bytes.HasPrefix(data, part[:n]) {
+			return false
+		}
+		if data = data[n:]; err != nil {
+			return errors.Is(err, io.EOF) && len(data) == 0
+		}
+	}
+}
+
+// readFile returns the list in a file with its text.
+func readFile(name, path string) (l *list, data []byte, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, nil, err
+	}
+	if data, err = readAll(f, info.Size(), maxListBytes); err == nil {
+		l, err = readList(name, data)
+	}
+	return l, data, err
+}
