@@ -17,7 +17,7 @@ import (
 // smallAnswer is the largest response that can be sent without waiting for the reader.
 const smallAnswer = 12 << 10
 
-// serveFile completes the header for a file or symbolic link, sends the answer and caches it.
+// serveFile completes the header for a file or symbolic link, sends the response and caches it.
 func (v *visit) serveFile(p place, h http.Header) error {
 	if err := v.checkSize(p.Size); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (v *visit) send(a *hot.Answer, local bool) error {
 	return nil
 }
 
-// setHeader sets the header of a successful answer.
+// setHeader sets the header of a successful response.
 func (v *visit) setHeader(of http.Header) http.Header {
 	h := v.w.Header()
 	if v.caching != "" {
@@ -122,7 +122,7 @@ func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
 			begun = true
 			h := v.setHeader(nil)
 			switch whole := int64(len(piece)) == p.length; {
-			case whole && local: // no timeout replaces such an answer
+			case whole && local: // no timeout replaces such a response
 				httpserver.GatherHeader(v.r, h, a.Header)
 			case whole && p.length <= smallAnswer:
 				httpserver.Gather(v.r)
@@ -189,17 +189,17 @@ func (v *visit) conditions(content http.Header) (done bool, err error) {
 		h["If-Match"] == nil && h["If-Unmodified-Since"] == nil {
 		return false, nil
 	}
-	said := &probe{header: http.Header{"Etag": content["Etag"], "Content-Type": nil}}
-	http.ServeContent(said, v.r, "", v.modified(content), strings.NewReader(""))
-	switch said.status {
+	result := &probe{header: http.Header{"Etag": content["Etag"], "Content-Type": nil}}
+	http.ServeContent(result, v.r, "", v.modified(content), strings.NewReader(""))
+	switch result.status {
 	case http.StatusPreconditionFailed:
-		return true, refuse(said.status,
+		return true, refuse(result.status,
 			"the content has another version than If-Match or If-Unmodified-Since asks for")
 	case http.StatusNotModified:
 		h := v.setHeader(content)
 		h.Del("Content-Type")
 		h.Del("Content-Length")
-		v.w.WriteHeader(said.status)
+		v.w.WriteHeader(result.status)
 		return true, nil
 	}
 	return false, nil

@@ -72,7 +72,7 @@ func (v *visit) otherFormat() error {
 	return f.err
 }
 
-// formatted receives the answer of boxo's handler.
+// formatted receives the response of boxo's handler.
 type formatted struct {
 	v      *visit
 	header http.Header
@@ -115,10 +115,10 @@ func (f *formatted) WriteHeader(status int) {
 	}
 }
 
-// largestBlock bounds the answers of boxo's handler that have ranges.
+// largestBlock bounds the responses of boxo's handler that have ranges.
 const largestBlock = 4 << 20
 
-// complete gives a successful answer the same kind of header as a file has.
+// complete gives a successful response the same kind of header as a file has.
 func (f *formatted) complete() {
 	v, h := f.v, f.header
 	if tag := h.Get("Etag"); !strings.HasSuffix(tag, `"`) { // an IPNS record's Etag is unquoted

@@ -1,8 +1,8 @@
 // Package content handles requests for content paths. It serves files, directories and websites
 // itself, and leaves blocks, CARs, TARs, IPNS records and structured data to boxo's handler.
 //
-// A request resolves its name once, so all parts of an answer are of one version. Every path and
-// block on the way is checked against the denylists. An answer for a file is the same with and
+// A request resolves its name once, so all parts of a response are of one version. Every path and
+// block on the way is checked against the denylists. A response for a file is the same with and
 // without the cache, because one function sends both.
 //
 // Start reading at visit.serve.
@@ -75,8 +75,8 @@ func New(o Options) *Handler {
 		memory: semaphore.NewWeighted(entriesMemory)}
 }
 
-// Known answers a request for a file under a CID if its answer is cached and its first bytes are on
-// this peer. Otherwise it writes nothing and returns false. New denials empty the cache.
+// Known serves a request for a file under a CID if its response is cached and its first bytes are
+// on this peer. Otherwise it writes nothing and returns false. New denials empty the cache.
 func (h *Handler) Known(w http.ResponseWriter, r *http.Request, origin Origin) bool {
 	if !reads(r) || origin.Trustless || !strings.HasPrefix(r.URL.Path, "/ipfs/") ||
 		r.Header["Service-Worker"] != nil {
@@ -90,7 +90,7 @@ func (h *Handler) Known(w http.ResponseWriter, r *http.Request, origin Origin) b
 	return ok && v.send(a, true) == nil
 }
 
-// Serve answers a request whose URL has a content path. Errors are written as by http.Error.
+// Serve handles a request whose URL has a content path. Errors are written as by http.Error.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
 	v := &visit{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
 		ctx: blockservice.ContextWithSession(h.o.ForBlocks(r.Context()), h.o.Blocks)}
@@ -103,7 +103,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
 	}
 }
 
-// serve answers the request, or returns an error with nothing written.
+// serve handles the request, or returns an error with nothing written.
 func (v *visit) serve() error {
 	if !reads(v.r) {
 		v.w.Header().Set("Allow", "GET, HEAD, OPTIONS")
@@ -187,7 +187,7 @@ func (v *visit) check() (err error) {
 	return nil
 }
 
-// isVerifiable reports whether the client can verify the answer.
+// isVerifiable reports whether the client can verify the response.
 func (v *visit) isVerifiable() bool {
 	if v.path.Mutable() {
 		_, err := ipns.NameFromString(v.path.Segments()[1])
@@ -243,7 +243,7 @@ func refuse(status int, format string, args ...any) error {
 	return boxo.NewErrorStatusCode(fmt.Errorf(format, args...), status)
 }
 
-// statusOf returns the status of the answer for an error.
+// statusOf returns the status of the response for an error.
 func statusOf(err error) int {
 	if known, ok := errors.AsType[interface {
 		error

@@ -112,7 +112,7 @@ func (v *visit) wantsFile() bool {
 func (v *visit) isPublished() bool { return v.title != "" }
 func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/") }
 
-// key returns the key of the answer in the cache.
+// key returns the key of the response in the cache.
 func (v *visit) key() hot.Key {
 	k := hot.Key{Path: v.r.URL.Path, Filename: v.query.Get("filename"),
 		Download: v.query.Get("download"), Own: v.origin.Own != "", Subdomain: v.origin.Subdomain,

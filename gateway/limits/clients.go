@@ -66,5 +66,5 @@ func (c *clients) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (c *clients) refuse(refused *refusal, w http.ResponseWriter) {
 	c.Refused(refused.kind)
-	refused.tell(w)
+	refused.send(w)
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// mostHeld bounds the part of a body that is held back. It is more than the server buffers, so an
-// answer that is cut later has its status line. Load balancers consider a peer broken if it closes
-// a connection without one.
+// mostHeld bounds the part of a body that is held back. It is more than the server buffers, so a
+// response that is cut later has its status line. Load balancers consider a peer broken if it
+// closes a connection without one.
 const mostHeld = 8 << 10
 
 // held is a response that holds back its header and the first bytes of its body. Until it begins,

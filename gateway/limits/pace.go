@@ -9,7 +9,7 @@ import (
 const (
 	// piece is how many bytes are written under one deadline.
 	piece = 128 << 10
-	small = 16 << 10 // bytes of an answer that is not paced
+	small = 16 << 10 // bytes of a response that is not paced
 	// deadlineStep is the minimum change of a deadline before it is set again, because that takes a
 	// system lock.
 	deadlineStep = time.Second
@@ -34,7 +34,7 @@ func (p *paced) Write(b []byte) (n int, err error) {
 	for {
 		part := b[n:min(len(b), n+piece)]
 		began := time.Now()
-		allowed := p.credit + p.worth(len(part))
+		allowed := p.credit + p.timeFor(len(part))
 		p.deadline(began.Add(allowed))
 		m, err := p.ResponseWriter.Write(part)
 		n += m
@@ -45,16 +45,16 @@ func (p *paced) Write(b []byte) (n int, err error) {
 	}
 }
 
-// isSmall reports whether an answer fits into the kernel's buffer, so that no write waits for the
+// isSmall reports whether a response fits into the kernel's buffer, so that no write waits for the
 // reader. The server's own limit is enough for it. A deadline would cost more than the rest of a
-// small answer from memory.
+// small response from memory.
 func isSmall(h http.Header) bool {
 	length, err := strconv.ParseInt(h.Get("Content-Length"), 10, 64)
 	return err == nil && length <= small
 }
 
-// worth returns the time for n bytes at the minimum rate.
-func (p *paced) worth(n int) time.Duration {
+// timeFor returns the time for n bytes at the minimum rate.
+func (p *paced) timeFor(n int) time.Duration {
 	return time.Duration(float64(n) / p.rate * float64(time.Second))
 }
 
@@ -68,7 +68,7 @@ func (p *paced) deadline(at time.Time) {
 
 // Flush implements http.Flusher.
 func (p *paced) Flush() {
-	p.deadline(time.Now().Add(p.credit + p.worth(piece)))
+	p.deadline(time.Now().Add(p.credit + p.timeFor(piece)))
 	// The next Write reports a client that has gone.
 	_ = http.NewResponseController(p.ResponseWriter).Flush()
 }
@@ -76,7 +76,7 @@ func (p *paced) Flush() {
 // end leaves the reader time for data that the server has not sent yet.
 func (p *paced) end() {
 	if !p.until.IsZero() {
-		p.deadline(time.Now().Add(p.credit + p.worth(piece)))
+		p.deadline(time.Now().Add(p.credit + p.timeFor(piece)))
 	}
 }
 

@@ -17,10 +17,10 @@ const (
 	KindClient   Kind = "client"   // a client has too many running requests
 	KindFull     Kind = "full"     // no slot is free
 	KindYields   Kind = "yields"   // a stuck request gave way to another
-	KindDuration Kind = "duration" // the answer took too long
+	KindDuration Kind = "duration" // the response took too long
 	KindStalled  Kind = "stalled"  // no content arrived in time
-	KindSize     Kind = "size"     // the answer is too large
-	KindBroken   Kind = "broken"   // content was missing in the middle of the answer
+	KindSize     Kind = "size"     // the response is too large
+	KindBroken   Kind = "broken"   // content was missing in the middle of the response
 	KindStopped  Kind = "stopped"  // the peer is stopping
 )
 
@@ -44,8 +44,8 @@ func (f *refusal) Error() string { return f.reason }
 // ignoreRefusal ignores refusals.
 func ignoreRefusal(Kind) {}
 
-// tell sends the refusal. No cache may store the response.
-func (f *refusal) tell(w http.ResponseWriter) {
+// send writes the refusal. No cache may store the response.
+func (f *refusal) send(w http.ResponseWriter) {
 	h := w.Header()
 	for _, ofContent := range []string{"Content-Range", "Etag", "X-Ipfs-Roots"} {
 		h.Del(ofContent)

@@ -12,7 +12,7 @@ import (
 const (
 	// bodyTimeout bounds the wait for a request body. No request to the gateway needs a large one.
 	bodyTimeout = 10 * time.Second
-	// unusedTimeout and unusedBytes bound the reading of a body that the answer does not depend on.
+	// unusedTimeout and unusedBytes bound the reading of a body that the response does not depend on.
 	unusedTimeout = 500 * time.Millisecond
 	unusedBytes   = 64 << 10
 )

@@ -30,19 +30,20 @@ type search struct {
 }
 
 const (
-	// haste is how much sooner a request gives way if its client holds more slots than the new one.
-	haste = 10
-	// thrift is how much longer a client waits for another slot when it already has its share. Each
-	// slot that changes hands wastes a search for content, and no client would gain.
-	thrift = 4
+	// greedyDivisor is how much sooner a request gives way if its client holds more slots than the new
+	// one.
+	greedyDivisor = 10
+	// overShareFactor is how much longer a client waits for another slot when it already has its
+	// share. Each slot that changes hands wastes a search for content, and no client would gain.
+	overShareFactor = 4
 )
 
 const (
 	// searchPause follows an unsuccessful search, which has checked all slots.
 	searchPause = 10 * time.Millisecond
-	// thriftPause follows a slot for a client that had its share. Otherwise many would change hands at
-	// once.
-	thriftPause = 2 * time.Millisecond
+	// overSharePause follows a slot for a client that had its share. Otherwise many would change hands
+	// at once.
+	overSharePause = 2 * time.Millisecond
 )
 
 // holder is a client with slots.
@@ -100,7 +101,7 @@ func (s *slots) victim(share int) *slot {
 	if s.leaving >= s.most || share >= s.search.share && now.Before(s.search.until) {
 		return nil
 	}
-	greedy := s.longest(now.Add(-s.patience/haste), func(one *slot) int {
+	greedy := s.longest(now.Add(-s.patience/greedyDivisor), func(one *slot) int {
 		if n := one.of.places; n > share {
 			return n
 		}
@@ -111,7 +112,7 @@ func (s *slots) victim(share int) *slot {
 	}
 	patience, pause := s.patience, time.Duration(0)
 	if share > s.most/len(s.clients) {
-		patience, pause = thrift*patience, thriftPause
+		patience, pause = overShareFactor*patience, overSharePause
 	}
 	stuck := s.longest(now.Add(-patience), func(*slot) int { return 1 })
 	if stuck == nil {

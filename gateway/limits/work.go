@@ -98,7 +98,7 @@ func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a := &answer{held: held{ResponseWriter: w, sendTimeout: k.Send}, work: k, ctx: ctx, end: end}
 	if a.slot = k.place(r, a); a.slot == nil {
 		k.Refused(k.full.kind)
-		k.full.tell(w)
+		k.full.send(w)
 		return
 	}
 	defer k.slots.give(a.slot)
@@ -134,8 +134,8 @@ func (k *work) place(r *http.Request, a *answer) *slot {
 	return k.slots.take(client, a.giveWay, k.yields)
 }
 
-// finish sends the rest of an answer. If the request was ended here, the client gets the reason. If
-// the answer has begun, it is cut instead.
+// finish sends the rest of a response. If the request was ended here, the client gets the reason.
+// If the response has begun, it is cut instead.
 func (k *work) finish(a *answer, w http.ResponseWriter, r *http.Request) {
 	ended := a.ended()
 	if ended == nil && r.Context().Err() == nil && a.lacks(r.Method) {
@@ -153,7 +153,7 @@ func (k *work) finish(a *answer, w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // makes the server cut the connection or its stream
 	default:
 		a.renewDeadline()
-		ended.tell(w)
+		ended.send(w)
 	}
 }
 
@@ -229,8 +229,8 @@ func (a *answer) Flush() {
 // Unwrap lets http.ResponseController reach the connection.
 func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// Cut ends the request of ctx. If its answer has not begun, the client gets the status. Otherwise
-// the answer is cut, so that no client considers it complete.
+// Cut ends the request of ctx. If its response has not begun, the client gets the status. Otherwise
+// the response is cut, so that no client considers it complete.
 func Cut(ctx context.Context, status int, why error) {
 	kind := KindBroken
 	if status == http.StatusGone {

@@ -22,8 +22,8 @@ const (
 )
 
 // processors bounds the processor time of long requests to half of the processors. While all
-// processors are busy, Go checks for new requests only every 10 ms, which also delays answers from
-// memory.
+// processors are busy, Go checks for new requests only every 10 ms, which also delays responses
+// from memory.
 type processors struct{ *rate.Limiter } // of microseconds
 
 func newProcessors() processors {

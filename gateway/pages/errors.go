@@ -15,21 +15,21 @@ import (
 // mostMessage is the maximum length of a handler's error message; the rest is dropped.
 const mostMessage = 4 << 10
 
-// Errors replaces the errors of next by explanations, as HTML, JSON or plain text. An error is an
-// answer with a status of 400 or more, and with plain text or no body, as http.Error writes it.
-// Other answers pass unchanged, such as a website's own page for a 404. No cache may store an
+// Errors replaces the errors of next by explanations, as HTML, JSON or plain text. An error is a
+// response with a status of 400 or more, and with plain text or no body, as http.Error writes it.
+// Other responses pass unchanged, such as a website's own page for a 404. No cache may store an
 // error.
 func (p *Pages) Errors(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		held := &holdErrors{ResponseWriter: w}
 		next.ServeHTTP(held, r)
 		if held.status != 0 {
-			p.answer(w, r, held)
+			p.writeError(w, r, held)
 		}
 	})
 }
 
-// holdErrors passes an answer on unless it is an error.
+// holdErrors passes a response on unless it is an error.
 type holdErrors struct {
 	http.ResponseWriter
 	begun   bool
@@ -86,21 +86,21 @@ func (h *holdErrors) Flush() {
 // Unwrap lets http.ResponseController set deadlines.
 func (h *holdErrors) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
-// answer writes an error.
-func (p *Pages) answer(w http.ResponseWriter, r *http.Request, held *holdErrors) {
+// writeError writes an error.
+func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErrors) {
 	h, status, message := w.Header(), held.status, strings.TrimSpace(held.message.String())
 	if wait := retryAfter(status); wait != "" && h.Get("Retry-After") == "" {
 		h.Set("Retry-After", wait)
 	}
-	told := p.explain(r, h, status, message)
+	shown := p.explain(r, h, status, message)
 	if held.cause != nil && held.cause.status == status {
-		told = held.cause.problem
+		shown = held.cause.problem
 	} else if status >= 500 && status != http.StatusServiceUnavailable &&
 		status != http.StatusGatewayTimeout && status != http.StatusNotImplemented {
-		if told.RequestID = request.ID(r.Context()); told.RequestID == "" {
-			told.RequestID = rand.Text()[:12]
+		if shown.RequestID = request.ID(r.Context()); shown.RequestID == "" {
+			shown.RequestID = rand.Text()[:12]
 		}
-		p.Logger.Error("gateway failed", "request", told.RequestID, "status", status, "method", r.Method,
+		p.Logger.Error("gateway failed", "request", shown.RequestID, "status", status, "method", r.Method,
 			"path", r.RequestURI, "error", message)
 	}
 	for _, name := range []string{"Content-Length", "Content-Encoding", "Content-Disposition", "Etag",
@@ -109,15 +109,15 @@ func (p *Pages) answer(w http.ResponseWriter, r *http.Request, held *holdErrors)
 		h.Del(name)
 	}
 	h.Set("Cache-Control", "no-store")
-	told.Status, told.Detail = status, message
+	shown.Status, shown.Detail = status, message
 	if !slices.Contains(h["Vary"], "Accept") {
 		h.Add("Vary", "Accept")
 	}
 	h.Set("X-Content-Type-Options", "nosniff")
-	if told.RequestID != "" {
-		h.Set("X-Request-Id", told.RequestID)
+	if shown.RequestID != "" {
+		h.Set("X-Request-Id", shown.RequestID)
 	}
-	body := p.write(r.Context(), h, told, p.kindOf(r))
+	body := p.write(r.Context(), h, shown, p.kindOf(r))
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client is gone if this fails
 }
@@ -134,20 +134,20 @@ func retryAfter(status int) string {
 }
 
 // write returns the body in the given form and sets its type.
-func (p *Pages) write(ctx context.Context, h http.Header, told problem, kind int) []byte {
+func (p *Pages) write(ctx context.Context, h http.Header, shown problem, kind int) []byte {
 	switch kind {
 	case kindHTML:
 		page, err := p.render(ctx, "error.html", struct {
 			Style template.CSS
 			problem
-		}{p.style, told})
+		}{p.style, shown})
 		if err == nil {
 			p.Secure(h)
 			return page
 		}
 		p.Logger.Error("could not make an error page", "error", err)
 	case kindJSON:
-		body, err := json.Marshal(told)
+		body, err := json.Marshal(shown)
 		if err == nil {
 			h.Set("Content-Type", "application/problem+json")
 			return append(body, '\n')
@@ -155,7 +155,7 @@ func (p *Pages) write(ctx context.Context, h http.Header, told problem, kind int
 		p.Logger.Error("could not make a problem document", "error", err)
 	}
 	h.Set("Content-Type", "text/plain; charset=utf-8")
-	return []byte(told.text())
+	return []byte(shown.text())
 }
 
 // The forms of an error.

@@ -65,7 +65,7 @@ type Cause struct {
 // Unwrap returns the technical error.
 func (c *Cause) Unwrap() error { return c.error }
 
-// HTTPStatus returns the status of the answer.
+// HTTPStatus returns the status of the response.
 func (c *Cause) HTTPStatus() int { return c.status }
 
 // Missing explains that the directory at the path above has no entry with a name.

@@ -18,8 +18,8 @@ type Complaint struct {
 	Fails  string // message when it fails
 	Works  string // message when it works again
 
-	cause string // cause of the last failure; empty: it works
-	said  time.Time
+	cause  string // cause of the last failure; empty: it works
+	logged time.Time
 }
 
 // Note records the outcome of an attempt. Causes that differ only in digits, such as the port of a
@@ -33,9 +33,9 @@ func (c *Complaint) Note(err error) {
 		return
 	}
 	cause := strings.Map(withoutDigits, err.Error())
-	if cause != c.cause || time.Since(c.said) >= interval {
+	if cause != c.cause || time.Since(c.logged) >= interval {
 		c.Logger.Warn(c.Fails, "error", err)
-		c.cause, c.said = cause, time.Now()
+		c.cause, c.logged = cause, time.Now()
 	}
 }
 

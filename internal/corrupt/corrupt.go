@@ -1,8 +1,8 @@
 // Package corrupt distinguishes damaged files from files that cannot be read at the moment.
 //
-// A peer abandons damaged files and gets their content elsewhere. So an error counts as damage only
-// if a retry cannot succeed. Missing permissions, a full disk or too many open files do not mean
-// that the content is damaged.
+// A peer abandons damaged files and gets their content elsewhere. An error therefore counts as
+// damage only if a retry cannot succeed. Missing permissions, a full disk or too many open files do
+// not mean that the content is damaged.
 package corrupt
 
 import (

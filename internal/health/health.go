@@ -1,7 +1,7 @@
-// Package health answers the health checks of load balancers and supervisors. GET /healthz reports
+// Package health serves the health checks of load balancers and supervisors. GET /healthz reports
 // whether the process is alive, GET /readyz whether it accepts requests.
 //
-// The answer is 200 with "ok", or 503 with the reason. It must not be cached.
+// The response is 200 with "ok", or 503 with the reason. It must not be cached.
 package health
 
 import (
@@ -9,7 +9,7 @@ import (
 	"net/http"
 )
 
-// Handler answers /healthz and /readyz, and passes other requests to next. ready returns the reason
+// Handler serves /healthz and /readyz, and passes other requests to next. ready returns the reason
 // why requests are not accepted, or nil. Many goroutines may call it at once and often, so it
 // should not block.
 func Handler(ready func() error, next http.Handler) http.Handler {

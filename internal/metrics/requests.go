@@ -26,19 +26,19 @@ func NewRequests(to prometheus.Registerer) *Requests {
 	q := &Requests{
 		total: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "underlay_http_requests_total",
-			Help: "Requests that were answered, by API, handler, method and class of status; the class is " +
-				"aborted if the answer was cut.",
+			Help: "Finished requests, by API, handler, method and class of status; the class is " +
+				"aborted if the response was cut.",
 		}, []string{"api", "handler", "method", "code"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "underlay_http_request_duration_seconds",
-			Help:    "Time from a request's header to the end of its answer.",
+			Help:    "Time from a request's header to the end of its response.",
 			Buckets: []float64{.001, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 10, 60},
 		}, []string{"api", "handler"}),
 		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "underlay_http_response_bytes_total", Help: "Bytes of the bodies of answers.",
+			Name: "underlay_http_response_bytes_total", Help: "Bytes of response bodies.",
 		}, []string{"api"}),
 		inFlight: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "underlay_http_requests_in_flight", Help: "Requests that are being answered.",
+			Name: "underlay_http_requests_in_flight", Help: "Requests in progress.",
 		}, []string{"api"}),
 		panics: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "underlay_http_panics_total",

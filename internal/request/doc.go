@@ -3,9 +3,9 @@
 //
 // A request keeps the ID of its load balancer or client (X-Request-Id, X-Amzn-Trace-Id,
 // traceparent, in this order) if that is short and has only harmless characters. Otherwise it gets
-// a new one. The answer has the ID. Without a trace, [Start] costs one lookup in the context and no
-// allocation. A panic does not end the process or other requests, if other goroutines of a request
-// run their code through [Run].
+// a new one. The response has the ID. Without a trace, [Start] costs one lookup in the context and
+// no allocation. A panic does not end the process or other requests, if other goroutines of a
+// request run their code through [Run].
 //
 // Start reading at [Handler]. [Transport] and [Pack] pass a request's ID and trace to other peers.
 package request

@@ -25,7 +25,7 @@ type Options struct {
 	Panicked func()
 }
 
-// Handler gives each request an ID, returns the ID in the answer, and traces the request through
+// Handler gives each request an ID, returns the ID in the response, and traces the request through
 // next. It recovers from panics of next.
 func Handler(o Options, next http.Handler) http.Handler {
 	report := o.report
@@ -125,22 +125,22 @@ func route(path string) string {
 	return "/" + first
 }
 
-// recorder is the answer of Handler.
+// recorder is the response of Handler.
 type recorder struct {
 	Recorder
 	served  served
-	ended   bool // false: the answer was interrupted
+	ended   bool // false: the response was interrupted
 	account string
 }
 
-// describe adds the answer to its span and ends the span.
+// describe adds the response to its span and ends the span.
 func (r *recorder) describe(span Span) {
 	if span.IsRecording() {
 		span.SetAttributes(attribute.Int("http.response.status_code", r.Status),
 			attribute.Int64("http.response.body.size", r.Bytes))
 		switch {
 		case !r.ended:
-			span.SetStatus(codes.Error, "the answer was broken off")
+			span.SetStatus(codes.Error, "the response was interrupted")
 		case r.Status >= 500:
 			span.SetStatus(codes.Error, http.StatusText(r.Status))
 		}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Header is the header with the ID of a request. Requests, answers and the resulting calls between
-// peers have it.
+// Header is the header with the ID of a request. Requests, responses and the resulting calls
+// between peers have it.
 const Header = "X-Request-Id"
 
 // maxID bounds the length of an ID.

@@ -8,7 +8,7 @@ import (
 	"runtime/debug"
 )
 
-// errPanic is the answer to a request whose handler panicked. The log has the cause.
+// errPanic is the response to a request whose handler panicked. The log has the cause.
 var errPanic = errors.New("internal error; the log of this peer has the cause")
 
 type reportKey struct{}
@@ -23,8 +23,8 @@ func (o Options) report(ctx context.Context, cause any) {
 		slog.String("stack", string(debug.Stack())))
 }
 
-// serve calls next. If next panics, the client gets a 500. If the answer has begun, the connection
-// is cut instead.
+// serve calls next. If next panics, the client gets a 500. If the response has begun, the
+// connection is cut instead.
 func (o Options) serve(next http.Handler, w *recorder, r *http.Request) {
 	defer func() {
 		cause := recover()

@@ -5,14 +5,14 @@ import (
 	"net/http"
 )
 
-// Recorder is an http.ResponseWriter that records the status and size of an answer.
+// Recorder is an http.ResponseWriter that records the status and size of a response.
 type Recorder struct {
 	http.ResponseWriter
-	Status int // 0 before the answer begins
+	Status int // 0 before the response begins
 	Bytes  int64
 }
 
-// begin records the start of the answer. Without a status, it is 200.
+// begin records the start of the response. Without a status, it is 200.
 func (r *Recorder) begin() {
 	if r.Status < http.StatusOK {
 		r.Status = http.StatusOK

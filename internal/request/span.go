@@ -109,7 +109,7 @@ func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := t.RoundTripper.RoundTrip(r)
 	span.Done(err)
 	if err == nil {
-		resp.Header.Del(Header) // the answer of this peer already has it
+		resp.Header.Del(Header) // the response of this peer already has it
 	}
 	return resp, err
 }

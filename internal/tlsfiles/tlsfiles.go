@@ -97,12 +97,12 @@ func (w *Watched) current() *content {
 	}
 	next, err := w.now.files.read()
 	if err != nil {
-		w.logger.Error("the certificate has changed and cannot be used; the one before it stays in use",
+		w.logger.Error("the new certificate is unusable; keeping the previous one",
 			"error", err)
 		w.now.stamps = stamps
 		return w.now
 	}
-	w.logger.Info("the certificate was read again", "file", next.files.Cert)
+	w.logger.Info("reloaded the certificate", "file", next.files.Cert)
 	w.now = next
 	return next
 }

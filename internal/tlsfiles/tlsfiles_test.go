@@ -156,7 +156,7 @@ func TestReplacedCertificate(t *testing.T) {
 	await(t, "the second certificate is shown", shows(2))
 	p.put(p.Cert, []byte("nonsense"))
 	await(t, "the fault is logged", func() bool {
-		return shows(2)() && strings.Contains(log.String(), "stays in use")
+		return shows(2)() && strings.Contains(log.String(), "keeping the previous one")
 	})
 	if !shows(2)() {
 		t.Error("the second certificate is no longer shown")
