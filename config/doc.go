@@ -13,5 +13,5 @@
 // configuration.
 //
 // The package reads the settings file, the files with secrets and the host's name, but not the data
-// directory. Start reading at [Config] and [Load].
+// directory. Start reading at table.go and [Load].
 package config

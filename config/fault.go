@@ -3,7 +3,11 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/internal/suggest"
 )
 
 // Fault is one thing wrong with the settings. Get it from an error of this package with errors.As.
@@ -27,7 +31,14 @@ func (f *Fault) Error() string {
 type faults []*Fault
 
 func (fs *faults) add(setting, format string, args ...any) {
-	*fs = append(*fs, &Fault{Setting: setting, Problem: fmt.Sprintf(format, args...)})
+	fs.addFrom("", setting, format, args...)
+}
+
+// note adds a problem, unless it is empty.
+func (fs *faults) note(setting, problem string) {
+	if problem != "" {
+		fs.add(setting, "%s", problem)
+	}
 }
 
 func (fs *faults) addFrom(source, setting, format string, args ...any) {
@@ -71,4 +82,45 @@ func (c Config) Source(path string) string {
 		return source
 	}
 	return "default"
+}
+
+// nameShape matches names of settings. Messages do not repeat other keys: a secret may become part
+// of a key, as in "secret:0123", where a space is missing.
+var nameShape = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,40}$`)
+
+// shownKey returns a key for messages.
+func shownKey(key string) string {
+	if nameShape.MatchString(key) {
+		return key
+	}
+	return notName
+}
+
+const notName = "(a key that is not a name)"
+
+// didYouMean returns the second half of a message about an unknown name.
+func didYouMean(prefix, suggestion string) string {
+	return unless(suggestion == "", ", did you mean "+prefix+suggestion+"?")
+}
+
+// linkShape matches the variables that Kubernetes sets for a service named underlay.
+var linkShape = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_[0-9]+_.*)?)$`)
+
+// UnknownVariables returns a warning for each variable of environ that looks like a setting but is
+// not one. environ has the form of [os.Environ]. others are further variables of this program.
+func UnknownVariables(environ []string, others ...string) (warnings []string) {
+	known := append(slices.Clone(others), EnvFile)
+	for _, s := range Settings() {
+		known = append(known, s.Env)
+	}
+	for _, v := range environ {
+		name, _, _ := strings.Cut(v, "=")
+		if strings.HasPrefix(name, "UNDERLAY_") && !slices.Contains(known, name) &&
+			!linkShape.MatchString(name) {
+			warnings = append(warnings, fmt.Sprintf("environment variable %s is not a setting and has no "+
+				"effect%s", shownKey(name), didYouMean("", suggest.Closest(name, known))))
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
 }

@@ -57,9 +57,9 @@ func (l *loader) decode(path string, data []byte) error {
 	if len(doc.Content) == 0 || isNull(doc.Content[0]) {
 		return nil
 	}
-	f := fileReader{loader: l, file: filepath.Base(path), byPath: make(map[string]field),
+	f := fileReader{loader: l, file: filepath.Base(path), byPath: make(map[string]Setting),
 		sections: make(map[string]bool), lines: make(map[string]int)}
-	for _, fd := range fields() {
+	for _, fd := range l.config.table() {
 		f.byPath[fd.Path] = fd
 		if end := strings.LastIndexByte(fd.Path, '.'); end > 0 {
 			f.sections[fd.Path[:end]] = true
@@ -81,7 +81,7 @@ func yamlError(path string, err error) error {
 type fileReader struct {
 	*loader
 	file     string
-	byPath   map[string]field
+	byPath   map[string]Setting
 	sections map[string]bool
 	lines    map[string]int // of the settings read so far, by path
 }
@@ -104,7 +104,7 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 			}
 		case !known:
 			f.fault(p.key, prefix+shownKey(p.key.Value), "unknown setting%s",
-				didYouMean(f.meant(prefix, p.key.Value)))
+				didYouMean("", f.meant(prefix, p.key.Value)))
 		case f.lines[path] != 0: // as a.b and as b below a
 			f.fault(p.key, path, "is set twice, first at line %d", f.lines[path])
 		case path == pathIPFS:
@@ -174,8 +174,8 @@ func (f *fileReader) pairs(n *yaml.Node, path string) []pair {
 }
 
 // setting reads the value of one setting.
-func (f *fileReader) setting(fd field, n *yaml.Node) {
-	target := fd.value(&f.config)
+func (f *fileReader) setting(fd Setting, n *yaml.Node) {
+	target := fd.value()
 	before, value := len(f.faults), reflect.Value{}
 	switch kind := target.Kind(); {
 	case isNull(n) && (kind == reflect.Slice || kind == reflect.Map):
@@ -217,7 +217,7 @@ func (f *fileReader) scalar(n *yaml.Node, path string) (string, bool) {
 	return "", false
 }
 
-func (f *fileReader) stringMap(fd field, n *yaml.Node) (m map[string]string) {
+func (f *fileReader) stringMap(fd Setting, n *yaml.Node) (m map[string]string) {
 	for _, p := range f.pairs(n, fd.Path) {
 		if text, good := f.scalar(p.value, fd.Path+"."+shownKey(p.key.Value)); good {
 			if m == nil {

@@ -2,22 +2,39 @@ package config
 
 import (
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/underlay/underlay/internal/weburl"
 )
 
 // BindFlags registers a flag for every setting. [Load] checks the values together with those of
 // other sources, so parsing the command line never fails because of one.
 func BindFlags(fs *pflag.FlagSet) {
-	for _, f := range fields() {
-		v := &flagValue{def: f.Default, kind: f.kind(), hidden: f.hidden()}
-		usage := f.Doc
-		if f.Path == pathIPFS {
-			v.kind = "name=value"
+	for _, s := range Settings() {
+		v, usage := &flagValue{def: s.Default, kind: "string"}, s.Doc
+		switch s.field.(type) {
+		case *time.Duration:
+			v.kind = "duration"
+		case *bool:
+			v.kind = "bool"
+		case *int:
+			v.kind = "int"
+		case *[]string:
+			v.kind = "a,b,..."
+		case *map[string]string, *map[string]Host:
+			v.kind = "k=v,..."
+		case *Secret, *weburl.URL:
+			v.hidden = true
+		case *[]weburl.URL:
+			v.kind, v.hidden = "a,b,...", true
+		case *KuboSettings:
+			v.kind, v.hidden = "name=value", true
 			usage = "Kubo's own settings, repeatable, for example Pubsub.Enabled=true; the value is JSON, " +
 				"else text."
 		}
-		flag := fs.VarPF(v, f.Flag, "", usage+" ["+f.Env+"]")
+		flag := fs.VarPF(v, s.Flag, "", usage+" ["+s.Env+"]")
 		if v.kind == "bool" {
 			flag.NoOptDefVal = "true"
 		}

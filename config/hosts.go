@@ -2,7 +2,6 @@ package config
 
 import (
 	"net/netip"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -68,7 +67,7 @@ func splitHosts(text string) (hosts map[string]Host, problem string) {
 }
 
 // hosts reads a mapping of host names to kinds or to details.
-func (f *fileReader) hosts(fd field, n *yaml.Node) (hosts map[string]Host) {
+func (f *fileReader) hosts(fd Setting, n *yaml.Node) (hosts map[string]Host) {
 	for _, p := range f.pairs(n, fd.Path) {
 		path := fd.Path + "." + shownHost(p.key.Value)
 		if hosts == nil {
@@ -108,20 +107,17 @@ func (f *fileReader) host(path string, n *yaml.Node) (h Host) {
 				}
 			}
 		default:
-			meant := suggest.Closest(p.key.Value, []string{"kind", "dnslink", "paths"})
-			if meant != "" {
-				meant = path + "." + meant
-			}
-			f.fault(p.key, below, "unknown setting%s", didYouMean(meant))
+			f.fault(p.key, below, "unknown setting%s", didYouMean(path+".",
+				suggest.Closest(p.key.Value, []string{"kind", "dnslink", "paths"})))
 		}
 	}
 	return h
 }
 
 // checkHosts reports invalid names and kinds, and combinations without effect.
-func (c Config) checkHosts(fs *faults) {
-	for _, name := range sortedKeys(c.Gateway.Hosts) {
-		h, path := c.Gateway.Hosts[name], "gateway.hosts."+shownHost(name)
+func checkHosts(fs *faults, setting string, hosts map[string]Host) {
+	for _, name := range sortedKeys(hosts) {
+		h, path := hosts[name], setting+"."+shownHost(name)
 		if problem := hostNameProblem(name); problem != "" {
 			fs.add(path, "%s", problem)
 			continue
@@ -144,7 +140,7 @@ func (c Config) checkHosts(fs *faults) {
 		}
 		for _, p := range h.Paths {
 			if !slices.Contains(hostPaths(), p) {
-				fs.add(path+".paths", "must be of %s", choices(hostPaths()))
+				fs.add(path+".paths", "must each be %s", choices(hostPaths()))
 				break
 			}
 		}
@@ -182,25 +178,4 @@ func shownHost(name string) string {
 		return name
 	}
 	return shownKey(name)
-}
-
-// checkRootRedirect accepts valid values of a Location header.
-func (c Config) checkRootRedirect(fs *faults) {
-	to := c.Gateway.RootRedirect
-	if to == "" {
-		return
-	}
-	u, err := url.Parse(to)
-	switch {
-	case c.Gateway.LandingPage != "":
-		fs.add("gateway.root_redirect", "cannot be set together with gateway.landing_page, which is at "+
-			"/ too")
-	case err != nil || !printable(to):
-		fs.add("gateway.root_redirect", "must be a path or a URL")
-	case u.Scheme == "" && (u.Host != "" || !strings.HasPrefix(to, "/") || u.Path == "/"):
-		fs.add("gateway.root_redirect", "must be a path such as /ipns/docs.example.org, or a URL with "+
-			"its scheme")
-	case u.Scheme != "" && ((u.Scheme != "http" && u.Scheme != "https") || u.Host == ""):
-		fs.add("gateway.root_redirect", "must be a URL of http or https")
-	}
 }

@@ -54,7 +54,7 @@ func TestFaultsOfHosts(t *testing.T) {
 		{"a path alone", "a.example: {kind: deserialised, paths: /ipfs}", "a.example.paths: must be a " +
 			"list, for example [/ipfs, /ipns]"},
 		{"unknown path", "a.example: {kind: deserialised, paths: [/ipfs/]}",
-			`a.example.paths: must be of "/ipfs", "/ipns" or "/routing/v1"`},
+			`a.example.paths: must each be "/ipfs", "/ipns" or "/routing/v1"`},
 		{"port", "a.example:80: trustless", "a.example:80: must not have a port: a host is the same on " +
 			"all of them"},
 		{"upper case", "A.example: trustless", "A.example: must be in lower case"},

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -67,54 +68,44 @@ type merger struct{ faults faults }
 
 // merge sets dst from value. dst must be settable.
 func (m *merger) merge(dst reflect.Value, value any, path string) {
-	if isPlaceholder(value) {
+	settings, isMap := value.(map[string]any)
+	list, isList := value.([]any)
+	switch kind := dst.Kind(); {
+	case isPlaceholder(value):
 		m.faults.add(path, "is a placeholder for a secret; write the secret itself")
-		return
-	}
-	t := dst.Type()
-	if isLeaf(t) {
+	case isLeaf(dst.Type()), kind == reflect.Interface:
 		m.decode(dst, value, path)
-		return
-	}
-	switch t.Kind() {
-	case reflect.Pointer:
-		m.mergePointer(dst, value, path)
-	case reflect.Struct:
-		m.mergeStruct(dst, value, path)
-	case reflect.Map:
-		m.mergeMap(dst, value, path)
-	case reflect.Slice:
-		m.mergeSlice(dst, value, path)
-	default:
-		if value == nil && t.Kind() != reflect.Interface {
-			m.faults.add(path, "has no value")
-			return
-		}
-		m.decode(dst, value, path)
-	}
-}
-
-func (m *merger) mergePointer(dst reflect.Value, value any, path string) {
-	if value == nil {
+	case value == nil && kind == reflect.Struct: // an empty section changes nothing
+	case value == nil && (kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice):
 		dst.SetZero()
-		return
+	case value == nil:
+		m.faults.add(path, "has no value")
+	case kind == reflect.Pointer:
+		if dst.IsNil() {
+			dst.Set(reflect.New(dst.Type().Elem()))
+		}
+		m.merge(dst.Elem(), value, path)
+	case kind == reflect.Struct && isMap:
+		m.mergeStruct(dst, settings, path)
+	case kind == reflect.Struct:
+		m.faults.add(path, "must be a mapping of settings, not %s", kindOf(value))
+	case kind == reflect.Map && isMap:
+		m.mergeMap(dst, settings, path)
+	case kind == reflect.Map:
+		m.faults.add(path, "must be a mapping of names to values, not %s", kindOf(value))
+	case kind == reflect.Slice && isList:
+		dst.Set(reflect.MakeSlice(dst.Type(), len(list), len(list)))
+		for i, e := range list {
+			m.merge(dst.Index(i), e, fmt.Sprintf("%s[%d]", path, i))
+		}
+	case kind == reflect.Slice:
+		m.faults.add(path, "must be a list, not %s", kindOf(value))
+	default:
+		m.decode(dst, value, path)
 	}
-	if dst.IsNil() {
-		dst.Set(reflect.New(dst.Type().Elem()))
-	}
-	m.merge(dst.Elem(), value, path)
 }
 
-func (m *merger) mergeStruct(dst reflect.Value, value any, path string) {
-	// An empty section changes nothing.
-	if value == nil {
-		return
-	}
-	settings, ok := value.(map[string]any)
-	if !ok {
-		m.faults.add(path, "must be a mapping of settings, not %s", kindOf(value))
-		return
-	}
+func (m *merger) mergeStruct(dst reflect.Value, settings map[string]any, path string) {
 	for _, key := range sortedKeys(settings) {
 		below := path + "." + shownKey(key)
 		if why := refusedIPFS(below); why != "" {
@@ -138,28 +129,16 @@ func (m *merger) known(t reflect.Type, key, path string) bool {
 			}
 		}
 	}
-	meant := suggest.Closest(key, names)
-	if meant != "" {
-		meant = path + "." + meant
-	}
-	m.faults.add(path+"."+shownKey(key), "unknown setting of kubo%s", didYouMean(meant))
+	m.faults.add(path+"."+shownKey(key), "unknown setting of kubo%s",
+		didYouMean(path+".", suggest.Closest(key, names)))
 	return false
 }
 
-func (m *merger) mergeMap(dst reflect.Value, value any, path string) {
-	if value == nil {
-		dst.SetZero()
-		return
-	}
-	settings, ok := value.(map[string]any)
-	if !ok {
-		m.faults.add(path, "must be a mapping of names to values, not %s", kindOf(value))
-		return
-	}
+func (m *merger) mergeMap(dst reflect.Value, settings map[string]any, path string) {
 	elem := dst.Type().Elem()
 	if elem.Kind() == reflect.Interface {
 		dst.SetZero()
-		m.decode(dst, value, path)
+		m.decode(dst, settings, path)
 		return
 	}
 	if dst.IsNil() {
@@ -174,23 +153,6 @@ func (m *merger) mergeMap(dst reflect.Value, value any, path string) {
 		m.merge(entry, settings[key], path+"."+key)
 		dst.SetMapIndex(k, entry)
 	}
-}
-
-func (m *merger) mergeSlice(dst reflect.Value, value any, path string) {
-	if value == nil {
-		dst.SetZero()
-		return
-	}
-	list, ok := value.([]any)
-	if !ok {
-		m.faults.add(path, "must be a list, not %s", kindOf(value))
-		return
-	}
-	fresh := reflect.MakeSlice(dst.Type(), len(list), len(list))
-	for i, e := range list {
-		m.merge(fresh.Index(i), e, fmt.Sprintf("%s[%d]", path, i))
-	}
-	dst.Set(fresh)
 }
 
 // decode sets a value that kubo decodes from JSON itself.
@@ -272,17 +234,8 @@ func deref(t reflect.Type) reflect.Type {
 
 // kindOf describes a value without showing it.
 func kindOf(value any) string {
-	switch value.(type) {
-	case map[string]any:
-		return "a mapping"
-	case []any:
-		return "a list"
-	case string:
-		return "text"
-	case bool:
-		return "true or false"
-	case nil:
-		return "nothing"
+	if kind := reflect.TypeOf(value); !kind.ConvertibleTo(reflect.TypeFor[float64]()) {
+		return want(kind)
 	}
 	return "a number"
 }
@@ -291,17 +244,8 @@ func kindOf(value any) string {
 // a number, which may follow.
 func jsonKind(description string) string {
 	word, _, _ := strings.Cut(description, " ")
-	switch word {
-	case "string":
-		return "text"
-	case "array":
-		return "a list"
-	case "object":
-		return "a mapping"
-	case "bool":
-		return "true or false"
-	}
-	return "a " + word
+	return cmp.Or(map[string]string{"string": "text", "array": "a list", "object": "a mapping",
+		"bool": "true or false"}[word], "a "+word)
 }
 
 // want describes the values of a type.

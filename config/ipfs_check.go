@@ -14,7 +14,9 @@ func checkKubo(c *kubo.Config) faults {
 	var fs faults
 	checkRelay(c, &fs)
 	checkRemoved(c, &fs)
-	checkImport(c, &fs)
+	if err := kubo.ValidateImportConfig(&c.Import); err != nil {
+		fs.add("ipfs.Import", "%v", err)
+	}
 	checkProvide(c, &fs)
 	checkBitswap(c, &fs)
 	checkChoices(c, &fs)
@@ -77,12 +79,6 @@ func checkBytes(path, text string, fs *faults) {
 	}
 }
 
-func checkImport(c *kubo.Config, fs *faults) {
-	if err := kubo.ValidateImportConfig(&c.Import); err != nil {
-		fs.add("ipfs.Import", "%v", err)
-	}
-}
-
 func checkProvide(c *kubo.Config, fs *faults) {
 	if err := kubo.ValidateProvideConfig(&c.Provide); err != nil {
 		fs.add("ipfs.Provide", "%v", err)
@@ -131,16 +127,16 @@ func checkBitswap(c *kubo.Config, fs *faults) {
 
 // checkChoices checks settings that take one of a few words.
 func checkChoices(c *kubo.Config, fs *faults) {
-	checkWord(fs, "ipfs.Swarm.ConnMgr.Type", c.Swarm.ConnMgr.Type.WithDefault("basic"),
-		"basic", "none", "")
-	checkWord(fs, "ipfs.Pubsub.Router", c.Pubsub.Router, "gossipsub", "floodsub", "")
-	checkWord(fs, "ipfs.Pubsub.SeenMessagesStrategy",
-		c.Pubsub.SeenMessagesStrategy.WithDefault(kubo.DefaultSeenMessagesStrategy),
-		kubo.LastSeenMessagesStrategy, kubo.FirstSeenMessagesStrategy)
-	checkWord(fs, "ipfs.Routing.Type", c.Routing.Type.WithDefault(kubo.DefaultRoutingType),
-		"auto", "autoclient", "dht", "dhtclient", "dhtserver", "none", "delegated", "custom")
-	checkWord(fs, "ipfs.Internal.Libp2pForceReachability",
-		c.Internal.Libp2pForceReachability.WithDefault("public"), "public", "private")
+	oneOf("basic", "none", "")(fs, "ipfs.Swarm.ConnMgr.Type",
+		c.Swarm.ConnMgr.Type.WithDefault("basic"))
+	oneOf("gossipsub", "floodsub", "")(fs, "ipfs.Pubsub.Router", c.Pubsub.Router)
+	oneOf(kubo.LastSeenMessagesStrategy, kubo.FirstSeenMessagesStrategy)(fs,
+		"ipfs.Pubsub.SeenMessagesStrategy",
+		c.Pubsub.SeenMessagesStrategy.WithDefault(kubo.DefaultSeenMessagesStrategy))
+	oneOf("auto", "autoclient", "dht", "dhtclient", "dhtserver", "none", "delegated", "custom")(fs,
+		"ipfs.Routing.Type", c.Routing.Type.WithDefault(kubo.DefaultRoutingType))
+	oneOf("public", "private")(fs, "ipfs.Internal.Libp2pForceReachability",
+		c.Internal.Libp2pForceReachability.WithDefault("public"))
 	switch c.AutoNAT.ServiceMode {
 	case kubo.AutoNATServiceUnset, kubo.AutoNATServiceEnabled, kubo.AutoNATServiceDisabled,
 		kubo.AutoNATServiceEnabledV1Only:
@@ -164,4 +160,14 @@ func checkIPNS(c *kubo.Config, fs *faults) {
 			fs.add("ipfs.Ipns.RecordLifetime", "must be a duration above 0, for example 48h")
 		}
 	}
+}
+
+// checkIPFS merges the kubo settings into a new kubo configuration, which reveals their faults.
+func checkIPFS(fs *faults, path string, settings KuboSettings) {
+	base, err := kubo.InitWithIdentity(kubo.Identity{})
+	if err != nil {
+		fs.add(path, "make a kubo configuration: %v", err)
+		return
+	}
+	*fs = append(*fs, mergeIPFS(base, settings)...)
 }

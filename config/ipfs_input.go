@@ -1,12 +1,9 @@
 package config
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
-	"maps"
 	"reflect"
 	"strconv"
 	"strings"
@@ -20,40 +17,22 @@ import (
 // redacted. Convert it to map[string]any to read the values.
 type KuboSettings map[string]any
 
-// String returns the settings as JSON, secrets redacted.
-func (s KuboSettings) String() string {
+// Format prints the settings as JSON, secrets redacted, for every verb.
+func (s KuboSettings) Format(f fmt.State, _ rune) {
 	text, err := s.MarshalJSON()
 	if err != nil {
-		return "(settings that JSON cannot express)"
+		text = []byte("(settings that JSON cannot express)")
 	}
-	return string(text)
-}
-
-// GoString returns the settings as JSON, secrets redacted.
-func (s KuboSettings) GoString() string { return "config.KuboSettings(" + s.String() + ")" }
-
-// Format prints the settings as JSON, secrets redacted, for every verb.
-func (s KuboSettings) Format(f fmt.State, verb rune) {
-	text := s.String()
-	if verb == 'v' && f.Flag('#') {
-		text = s.GoString()
-	}
-	_, _ = io.WriteString(f, text)
+	_, _ = f.Write(text)
 }
 
 // MarshalJSON returns the settings as JSON, secrets redacted.
-func (s KuboSettings) MarshalJSON() ([]byte, error) { return json.Marshal(s.redact()) }
+func (s KuboSettings) MarshalJSON() ([]byte, error) {
+	return json.Marshal(redactValue("", map[string]any(s)))
+}
 
 // MarshalYAML returns the settings with secrets redacted.
-func (s KuboSettings) MarshalYAML() (any, error) { return s.redact(), nil }
-
-// LogValue returns the settings as JSON, secrets redacted.
-func (s KuboSettings) LogValue() slog.Value { return slog.StringValue(s.String()) }
-
-func (s KuboSettings) redact() map[string]any {
-	m, _ := redactValue("", map[string]any(s)).(map[string]any)
-	return m
-}
+func (s KuboSettings) MarshalYAML() (any, error) { return redactValue("", map[string]any(s)), nil }
 
 func redactValue(key string, value any) any {
 	if holdsSecret(key) && value != nil && value != "" {
@@ -84,12 +63,8 @@ func redactValue(key string, value any) any {
 // mistyped settings are redacted too.
 func holdsSecret(key string) bool {
 	name := strings.ToLower(key[strings.LastIndexByte(key, '.')+1:])
-	switch name {
-	case "key", "privkey", "authsecret", "registrationtoken":
-		return true
-	}
-	return strings.Contains(name, "secret") || strings.Contains(name, "token") ||
-		strings.Contains(name, "password")
+	return name == "key" || name == "privkey" || strings.Contains(name, "secret") ||
+		strings.Contains(name, "token") || strings.Contains(name, "password")
 }
 
 // setIPFSJSON sets kubo settings from a JSON object. An empty string is an empty object.
@@ -127,7 +102,7 @@ func (l *loader) setIPFSFlags(given []string, source string) {
 // parseJSON reads exactly one JSON value. Whole numbers stay integers, because a float64 would
 // round large ones.
 func parseJSON(text string) (value any, ok bool) {
-	d := json.NewDecoder(bytes.NewReader([]byte(text)))
+	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
 	if err := d.Decode(&value); err != nil {
 		return nil, false
@@ -174,37 +149,34 @@ func expandDotted(settings map[string]any) (map[string]any, faults) {
 		for i := len(path) - 1; i > 0; i-- {
 			value = map[string]any{path[i]: value}
 		}
-		insert(nested, path[0], value, pathIPFS, &fs)
+		for _, twice := range overlay(nested, map[string]any{path[0]: value}, pathIPFS) {
+			fs.add(twice, "is set twice")
+		}
 	}
 	return nested, fs
 }
 
-// insert adds a value to a map. The map may already have other parts of it, but not the same ones.
-// Maps are copied, never shared with the input.
-func insert(into map[string]any, key string, value any, path string, fs *faults) {
-	path += "." + key
-	have, exists := into[key]
-	m, isMap := value.(map[string]any)
-	if !isMap {
-		if exists {
-			fs.add(path, "is set twice")
-			return
+// overlay merges over into base. It merges maps, without sharing any of over, and replaces all
+// other values. It returns the paths of the replaced ones.
+func overlay(base, over map[string]any, path string) (replaced []string) {
+	for _, key := range sortedKeys(over) {
+		old, exists := base[key]
+		into, hadMap := old.(map[string]any)
+		from, isMap := over[key].(map[string]any)
+		if exists && !(hadMap && isMap) {
+			replaced = append(replaced, path+"."+key)
 		}
-		into[key] = value
-		return
+		if !isMap {
+			base[key] = over[key]
+			continue
+		}
+		if !hadMap {
+			into = make(map[string]any)
+			base[key] = into
+		}
+		replaced = append(replaced, overlay(into, from, path+"."+key)...)
 	}
-	haveMap, haveIsMap := have.(map[string]any)
-	if exists && !haveIsMap {
-		fs.add(path, "is set twice")
-		return
-	}
-	if !exists {
-		haveMap = make(map[string]any)
-		into[key] = haveMap
-	}
-	for _, k := range sortedKeys(m) {
-		insert(haveMap, k, m[k], path, fs)
-	}
+	return replaced
 }
 
 // splitPath splits a dotted key along kubo's structs. The rest after the name of a map is one key
@@ -226,20 +198,5 @@ func splitPath(key string) []string {
 			return append(path, strings.Split(rest, ".")...)
 		}
 		path, rest, t = append(path, name), after, sf.Type
-	}
-}
-
-// mergeMaps merges over into base. It merges maps and replaces all other values.
-func mergeMaps(base, over map[string]any) {
-	for k, v := range over {
-		m, isMap := v.(map[string]any)
-		have, haveMap := base[k].(map[string]any)
-		if isMap && haveMap {
-			merged := maps.Clone(have)
-			mergeMaps(merged, m)
-			base[k] = merged
-			continue
-		}
-		base[k] = v
 	}
 }

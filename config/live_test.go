@@ -9,22 +9,6 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// Every name in the list is a setting.
-func TestLiveSettingsAreThere(t *testing.T) {
-	var marked []string
-	for _, s := range Settings() {
-		if s.Live {
-			marked = append(marked, s.Path)
-		}
-	}
-	listed := liveSettings()
-	slices.Sort(marked)
-	slices.Sort(listed)
-	if !slices.Equal(marked, listed) {
-		t.Errorf("marked are %v\nlisted are %v", marked, listed)
-	}
-}
-
 func TestReload(t *testing.T) {
 	running := Default(nil)
 	running.API.TLSCert, running.API.TLSKey = "cert", "key"
@@ -57,14 +41,14 @@ func TestReload(t *testing.T) {
 			next := running
 			c.change(&next)
 			now, changed, waiting := running.Reload(next)
-			if got := paths(changed); !slices.Equal(got, c.changed) {
+			if got := changed; !slices.Equal(got, c.changed) {
 				t.Errorf("changed are %v, want %v", got, c.changed)
 			}
-			if got := paths(waiting); !slices.Equal(got, c.waiting) {
+			if got := waiting; !slices.Equal(got, c.waiting) {
 				t.Errorf("waiting are %v, want %v", got, c.waiting)
 			}
 			if _, again, still := now.Reload(next); len(again) > 0 ||
-				!slices.Equal(paths(still), c.waiting) {
+				!slices.Equal(still, c.waiting) {
 				t.Errorf("the second time: %v, %v", again, still)
 			}
 			if len(c.waiting) == 0 && len(c.changed) > 0 && !reflect.DeepEqual(now, next) {
@@ -72,11 +56,4 @@ func TestReload(t *testing.T) {
 			}
 		})
 	}
-}
-
-func paths(settings []Setting) (names []string) {
-	for _, s := range settings {
-		names = append(names, s.Path)
-	}
-	return names
 }

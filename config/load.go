@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -60,7 +60,7 @@ func filePath(opts LoadOptions) string {
 // maxFileBytes bounds a settings file.
 const maxFileBytes = 1 << 20
 
-// fileItself is the key of the settings file in sources. It is no path of a setting.
+// fileItself is the key of the settings file in sources. It is not the path of a setting.
 const fileItself = ""
 
 // loader collects values, their sources and faults.
@@ -82,24 +82,24 @@ func (l *loader) loadFile(path string) error {
 }
 
 func (l *loader) loadEnv(getenv func(string) (string, bool)) {
-	for _, f := range fields() {
-		text, ok := lookup(getenv, f.Env)
+	for _, s := range l.config.table() {
+		text, ok := lookup(getenv, s.Env)
 		if !ok {
 			continue
 		}
 		text = strings.TrimSpace(text) // secrets often end with a newline
-		source := "environment variable " + f.Env
-		if f.Path == pathIPFS {
+		source := "environment variable " + s.Env
+		if s.Path == pathIPFS {
 			l.setIPFSJSON(text, source)
 			continue
 		}
-		l.setText(f, text, source)
+		l.setText(s, text, source)
 	}
 }
 
 func (l *loader) loadFlags(fs *pflag.FlagSet) {
-	for _, f := range fields() {
-		flag := fs.Lookup(f.Flag)
+	for _, s := range l.config.table() {
+		flag := fs.Lookup(s.Flag)
 		if flag == nil || !flag.Changed {
 			continue
 		}
@@ -107,21 +107,21 @@ func (l *loader) loadFlags(fs *pflag.FlagSet) {
 		if !ours {
 			continue
 		}
-		source := "flag --" + f.Flag
-		if f.Path == pathIPFS {
+		source := "flag --" + s.Flag
+		if s.Path == pathIPFS {
 			l.setIPFSFlags(v.given, source)
 			continue
 		}
-		l.setText(f, v.text(), source)
+		l.setText(s, v.text(), source)
 	}
 }
 
-func (l *loader) setText(f field, text, source string) {
-	if problem := f.setText(&l.config, text); problem != "" {
-		l.faults.addFrom(source, f.Path, "%s", problem)
+func (l *loader) setText(s Setting, text, source string) {
+	if problem := s.setText(text); problem != "" {
+		l.faults.addFrom(source, s.Path, "%s", problem)
 		return
 	}
-	l.sources[f.Path] = source
+	l.sources[s.Path] = source
 }
 
 // mergeIPFS merges the kubo settings of one source over those of earlier ones.
@@ -132,12 +132,10 @@ func (l *loader) mergeIPFS(settings map[string]any, source func(path string) str
 	}
 	l.faults = append(l.faults, bad...)
 	noteSources(l.sources, pathIPFS, nested, source)
-	merged := maps.Clone(map[string]any(l.config.IPFS))
-	if merged == nil {
-		merged = make(map[string]any)
+	if l.config.IPFS == nil {
+		l.config.IPFS = make(KuboSettings)
 	}
-	mergeMaps(merged, nested)
-	l.config.IPFS = merged
+	overlay(l.config.IPFS, nested, pathIPFS)
 }
 
 // noteSources records the source of every value below path.
@@ -149,5 +147,22 @@ func noteSources(sources map[string]string, path string, value any, source func(
 	}
 	for k, v := range m {
 		noteSources(sources, path+"."+k, v, source)
+	}
+}
+
+// expandPaths replaces a leading ~ or $HOME in all texts, as a shell does in paths, and makes the
+// data directory absolute.
+func (c *Config) expandPaths(getenv func(string) (string, bool)) {
+	home, _ := lookup(getenv, "HOME")
+	for _, s := range c.table() {
+		if p, isText := s.field.(*string); isText {
+			*p = human.Home(*p, home)
+		}
+	}
+	if c.DataDir == "" {
+		return
+	}
+	if absolute, err := filepath.Abs(c.DataDir); err == nil { // fails only without a working directory
+		c.DataDir = absolute
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,19 +87,20 @@ func TestPrecedence(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.path, func(t *testing.T) {
+			s := Settings()[slices.IndexFunc(Settings(), func(s Setting) bool { return s.Path == tt.path })]
 			content := tt.path + ": " + tt.file
 			if section, key, ok := strings.Cut(tt.path, "."); ok {
 				content = section + ":\n  " + key + ": " + tt.file
 			}
 			opts := LoadOptions{File: writeFile(t, content), Getenv: env(nil)}
-			sources := [3]string{"underlay.yaml line ", "environment variable " + envName(tt.path),
-				"flag --" + flagName(tt.path)}
+			sources := [3]string{"underlay.yaml line ", "environment variable " + s.Env,
+				"flag --" + s.Flag}
 			for rank := range 3 {
 				if rank >= 1 {
-					opts.Getenv = env(map[string]string{envName(tt.path): tt.env})
+					opts.Getenv = env(map[string]string{s.Env: tt.env})
 				}
 				if rank >= 2 {
-					opts.Flags = flags(t, "--"+flagName(tt.path)+"="+tt.flag)
+					opts.Flags = flags(t, "--"+s.Flag+"="+tt.flag)
 				}
 				c, err := Load(opts)
 				if err != nil {

@@ -3,9 +3,11 @@ package config
 import (
 	"flag"
 	"fmt"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/test/docs"
 )
@@ -50,7 +52,21 @@ func settingsTables() string {
 			mark = " *"
 		}
 		doc := pages.ReplaceAllString(s.Doc, "[$2](../$1$2.md)")
-		fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", s.Path, mark, s.Kind, def, doc)
+		fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", s.Path, mark, kindOfSetting(s), def, doc)
 	}
 	return b.String()
+}
+
+// kindOfSetting returns the kind of a setting's values, in a word or two.
+func kindOfSetting(s Setting) string {
+	switch s.field.(type) {
+	case *time.Duration:
+		return "duration"
+	case *KuboSettings:
+		return "object"
+	case *Secret:
+		return "secret"
+	}
+	return map[reflect.Kind]string{reflect.Bool: "true or false", reflect.Int: "number",
+		reflect.Slice: "list", reflect.Map: "map", reflect.String: "text"}[s.value().Kind()]
 }

@@ -1,13 +1,17 @@
 package config
 
 import (
+	"crypto/x509"
 	"encoding/hex"
 	"fmt"
 	"io"
-	"log/slog"
+	"path/filepath"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -29,10 +33,7 @@ func (s Secret) Bytes() ([]byte, error) {
 	if problem := s.problem(); problem != "" {
 		return nil, fmt.Errorf("decode secret: %s", problem)
 	}
-	b := make([]byte, secretBytes)
-	// problem has already decoded it, so this cannot fail.
-	_, _ = hex.Decode(b, []byte(s))
-	return b, nil
+	return hex.DecodeString(string(s))
 }
 
 // problem returns the reason why the secret is invalid, without showing it, or "".
@@ -45,23 +46,6 @@ func (s Secret) problem() string {
 			2*secretBytes)
 	}
 	return ""
-}
-
-// ReadSecret returns the secret, from its file if that is set, or "" if there is none. The error
-// does not contain it.
-func (c Cluster) ReadSecret() (Secret, error) {
-	if c.SecretFile == "" {
-		return c.Secret, nil
-	}
-	raw, err := textfile.Read(c.SecretFile)
-	if err != nil {
-		return "", fmt.Errorf("cluster.secret_file: %w", err)
-	}
-	secret := Secret(strings.TrimSpace(string(raw)))
-	if problem := secret.problem(); problem != "" {
-		return "", fmt.Errorf("cluster.secret_file: %s: %s", c.SecretFile, problem)
-	}
-	return secret, nil
 }
 
 // isPlaceholder reports whether a value was printed instead of a secret, or without one.
@@ -78,24 +62,123 @@ func (s Secret) String() string {
 	return redacted
 }
 
-// GoString returns a placeholder.
-func (s Secret) GoString() string { return fmt.Sprintf("config.Secret(%q)", s.String()) }
-
 // Format prints a placeholder for every verb, because fmt shows the plain value for verbs that do
 // not fit a string.
-func (s Secret) Format(f fmt.State, verb rune) {
-	if verb == 'v' && f.Flag('#') {
-		_, _ = io.WriteString(f, s.GoString())
-		return
-	}
-	_, _ = io.WriteString(f, s.String())
-}
+func (s Secret) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, s.String()) }
 
-// MarshalText returns a placeholder. encoding/json uses it too.
+// MarshalText returns a placeholder. JSON, YAML and slog use it.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// MarshalYAML returns a placeholder.
-func (s Secret) MarshalYAML() (any, error) { return s.String(), nil }
+// minToken is the minimum length of a token. It must be long, because failed attempts are not
+// counted.
+const minToken = 32
 
-// LogValue returns a placeholder.
-func (s Secret) LogValue() slog.Value { return slog.StringValue(s.String()) }
+// tokenProblem returns the reason why a token is invalid, without showing the token.
+func tokenProblem(token Secret) string {
+	switch {
+	case len(token) < minToken:
+		return fmt.Sprintf("must have at least %d characters, has %d", minToken, len(token))
+	case token == redacted || strings.ContainsFunc(string(token), func(r rune) bool {
+		return r > unicode.MaxASCII || !unicode.IsGraphic(r) || r == ' '
+	}):
+		return "must consist of visible ASCII characters, without blanks"
+	}
+	return ""
+}
+
+// ReadSecret returns the cluster's secret, from its file if that is set, or "" if there is none.
+func (c Cluster) ReadSecret() (Secret, error) {
+	return readSecret(c.Secret, "cluster.secret_file", c.SecretFile, "", Secret.problem)
+}
+
+// ReadAdminToken returns the admin token, from its file if that is set, or "" if there is none.
+func (a API) ReadAdminToken() (Secret, error) {
+	return readSecret(a.AdminToken, "api.admin_token_file", a.AdminTokenFile, "the token ",
+		tokenProblem)
+}
+
+// ReadMetricsToken returns the metrics token from its file, or "" if there is none.
+func (a API) ReadMetricsToken() (Secret, error) {
+	return readSecret("", "api.metrics_token_file", a.MetricsTokenFile, "the token ", tokenProblem)
+}
+
+// ReadClientSecret returns the secret for the provider from its file, or "" if there is none.
+func (o OIDC) ReadClientSecret() (Secret, error) {
+	return readSecret("", "access.oidc.client_secret_file", o.ClientSecretFile, "the file ",
+		func(s Secret) string { return unless(s != "", "is empty") })
+}
+
+// readSecret returns the secret in the file of a setting, or inline if there is no file. The error
+// does not contain the secret. subject begins the sentence about a problem.
+func readSecret(inline Secret, setting, file, subject string,
+	problemOf func(Secret) string) (Secret, error) {
+	if file == "" {
+		return inline, nil
+	}
+	raw, err := textfile.Read(file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", setting, err)
+	}
+	secret := Secret(strings.TrimSpace(string(raw)))
+	if problem := problemOf(secret); problem != "" {
+		return "", fmt.Errorf("%s: %s: %s%s", setting, file, subject, problem)
+	}
+	return secret, nil
+}
+
+// SecretFiles lists the files from which the settings take secrets. It includes the settings file
+// if that has secrets itself.
+func (c Config) SecretFiles() []string {
+	files := []string{c.API.AdminTokenFile, c.API.MetricsTokenFile, c.API.TLSKey, c.Cluster.SecretFile,
+		c.Gateway.PurgeTokenFile, c.Access.OIDC.ClientSecretFile}
+	settings := c.sources[fileItself]
+	for path, source := range c.sources {
+		if strings.HasPrefix(source, filepath.Base(settings)+" line ") && c.isSecret(path) {
+			files = append(files, settings)
+		}
+	}
+	slices.Sort(files)
+	return slices.DeleteFunc(slices.Compact(files), func(file string) bool { return file == "" })
+}
+
+// Credentials returns the credentials in the URLs of the settings.
+func (c Config) Credentials() (all []string) {
+	for _, s := range c.table() {
+		all = append(all, s.credentials()...)
+	}
+	return append(all, weburl.Within(map[string]any(c.IPFS))...)
+}
+
+func (s Setting) credentials() (all []string) {
+	switch v := s.value().Interface().(type) {
+	case weburl.URL:
+		return v.Credentials()
+	case []weburl.URL:
+		for _, u := range v {
+			all = append(all, u.Credentials()...)
+		}
+	}
+	return all
+}
+
+func (c Config) isSecret(path string) bool {
+	if strings.HasPrefix(path, pathIPFS+".") {
+		return holdsSecret(path)
+	}
+	return slices.ContainsFunc(c.table(), func(s Setting) bool {
+		_, secret := s.field.(*Secret)
+		return s.Path == path && (secret || len(s.credentials()) > 0)
+	})
+}
+
+// ReadACMERoots returns the certificates of gateway.acme_roots_file, or nil if that is not set.
+func (g Gateway) ReadACMERoots() (*x509.CertPool, error) {
+	if g.ACMERootsFile == "" {
+		return nil, nil
+	}
+	roots, _, err := tlsfiles.ReadAuthorities(g.ACMERootsFile)
+	if err != nil {
+		return nil, fmt.Errorf("gateway.acme_roots_file: %w", err)
+	}
+	return roots, nil
+}

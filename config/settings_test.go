@@ -9,10 +9,11 @@ import (
 
 // TestTableMatchesStruct finds fields without a row and rows without a field.
 func TestTableMatchesStruct(t *testing.T) {
-	var inStruct, inTable []string
+	var inTable []any
 	seen := make(map[string]string)
-	for _, s := range Settings() {
-		inStruct = append(inStruct, s.Path)
+	var c Config
+	for _, s := range c.table() {
+		inTable = append(inTable, s.field)
 		if s.Doc == "" || strings.ContainsAny(s.Doc, "\n`") {
 			t.Errorf("%s: doc %q must be one line without backquotes", s.Path, s.Doc)
 		}
@@ -26,19 +27,37 @@ func TestTableMatchesStruct(t *testing.T) {
 			t.Errorf("section %s has no doc", section)
 		}
 	}
-	for _, r := range table() {
-		inTable = append(inTable, r.path)
+	names, pointers := leaves(reflect.ValueOf(&c).Elem(), "")
+	if len(names) != len(inTable) {
+		t.Fatalf("the struct has %d fields, the table %d rows", len(names), len(inTable))
 	}
-	if !reflect.DeepEqual(inStruct, inTable) {
-		t.Errorf("the struct has\n%v\nthe table has\n%v", inStruct, inTable)
+	for i, s := range Settings() {
+		if pointers[i] != inTable[i] ||
+			!strings.EqualFold(names[i], strings.ReplaceAll(s.Path, "_", "")) {
+			t.Errorf("the row %s does not belong to the field %s", s.Path, names[i])
+		}
 	}
+}
+
+// leaves returns the paths and addresses of the exported fields of nested structs.
+func leaves(v reflect.Value, prefix string) (names []string, pointers []any) {
+	for i := range v.NumField() {
+		switch f := v.Type().Field(i); {
+		case f.Type.Kind() == reflect.Struct:
+			n, p := leaves(v.Field(i), prefix+f.Name+".")
+			names, pointers = append(names, n...), append(pointers, p...)
+		case f.IsExported():
+			names, pointers = append(names, prefix+f.Name), append(pointers, v.Field(i).Addr().Interface())
+		}
+	}
+	return names, pointers
 }
 
 // TestDefaultsAreCanonical checks that help shows defaults in the form of a printed configuration.
 func TestDefaultsAreCanonical(t *testing.T) {
 	c := Default(env(nil))
-	for _, f := range fields() {
-		n, err := f.node(&c)
+	for _, f := range c.table() {
+		n, err := f.node()
 		if err != nil {
 			t.Fatal(err)
 		}

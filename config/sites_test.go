@@ -16,9 +16,12 @@ func TestCheckSites(t *testing.T) {
 		"gateway.sites_domain":   {SitesDomain: "*.sites.test"},
 		"gateway.dns_server":     {DNSServer: "192.0.2.1"},
 	} {
-		var fs faults
-		if g.checkSites(&fs); !strings.HasPrefix(fmt.Sprint(fs.err()), want) {
-			t.Errorf("got %v, want %s", fs.err(), want)
+		c := Default(env(nil))
+		to := &c.Gateway
+		to.TLSListen, to.ACMEDirectory, to.ACMEEmail = g.TLSListen, g.ACMEDirectory, g.ACMEEmail
+		to.SitesDomain, to.DNSServer = g.SitesDomain, g.DNSServer
+		if err := c.Validate(); !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -12,11 +13,10 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// setText sets the field in c from its text form in the environment, flags and defaults. If the
+// setText sets the field from its text form in the environment, flags and defaults. If the
 // text is invalid it returns the reason, without the text, and leaves the field unchanged.
-func (f field) setText(c *Config, text string) (problem string) {
-	v := f.value(c)
-	switch p := v.Addr().Interface().(type) {
+func (s Setting) setText(text string) (problem string) {
+	switch p := s.field.(type) {
 	case *time.Duration:
 		d, err := human.ParseDuration(text)
 		if err != nil {
@@ -31,7 +31,7 @@ func (f field) setText(c *Config, text string) (problem string) {
 		*p = b
 	case *int:
 		n, err := strconv.Atoi(strings.TrimSpace(text))
-		if err != nil && f.isSize() {
+		if err != nil && s.isSize() {
 			size, err := human.ParseSize(text)
 			if err != nil {
 				return err.Error()
@@ -59,18 +59,18 @@ func (f field) setText(c *Config, text string) (problem string) {
 		*p = hosts
 	default:
 		// A string or a Secret. A test of the table finds fields of any other kind.
-		if v.Kind() != reflect.String {
+		if s.value().Kind() != reflect.String {
 			return "cannot be given as text"
 		}
-		v.SetString(text)
+		s.value().SetString(text)
 	}
 	return ""
 }
 
 // isSize reports whether the field is a number of bytes.
-func (f field) isSize() bool {
-	return strings.HasSuffix(f.Path, "_size") || strings.HasSuffix(f.Path, "_bytes") ||
-		f.Path == "gateway.min_send_rate"
+func (s Setting) isSize() bool {
+	return strings.HasSuffix(s.Path, "_size") || strings.HasSuffix(s.Path, "_bytes") ||
+		s.Path == "gateway.min_send_rate"
 }
 
 // splitList reads a,b,c. It ignores spaces around elements, and empty elements.
@@ -103,36 +103,31 @@ func splitMap(text string) (m map[string]string, problem string) {
 	return m, ""
 }
 
-// kind returns the type of the field for the command line's help.
-func (f field) kind() string {
-	var c Config
-	switch f.value(&c).Interface().(type) {
-	case time.Duration:
-		return "duration"
-	case bool:
-		return "bool"
-	case int:
-		return "int"
-	case []string, []weburl.URL:
-		return "a,b,..."
-	case map[string]string, map[string]Host, KuboSettings:
-		return "k=v,..."
-	default:
-		return "string"
-	}
-}
-
-// hidden reports whether the field may hold a secret.
-func (f field) hidden() bool {
-	var c Config
-	switch f.value(&c).Interface().(type) {
-	case Secret, KuboSettings, weburl.URL, []weburl.URL:
-		return true
-	}
-	return false
-}
-
 // sortedKeys returns the keys in order, so that reports and files are reproducible.
 func sortedKeys[V any](m map[string]V) []string {
 	return slices.Sorted(maps.Keys(m))
+}
+
+// Space is an amount of disk space: a number of bytes or a share of the volume.
+type Space struct {
+	Bytes int64
+	Share float64 // 0.9 for 90%; 0: use Bytes
+}
+
+// ParseSpace reads a size with its unit, such as 200GB or 1.5 TiB, or a share such as 90%.
+func ParseSpace(text string) (Space, error) {
+	share, isShare := strings.CutSuffix(strings.TrimSpace(text), "%")
+	if isShare {
+		n, err := strconv.ParseFloat(strings.TrimSpace(share), 64)
+		if err != nil || !(n > 0 && n <= 100) {
+			return Space{}, fmt.Errorf("must be more than 0%% and at most 100%%, is %q", text)
+		}
+		return Space{Share: n / 100}, nil
+	}
+	n, err := human.ParseSize(text)
+	// 90 without a unit is probably a share
+	if err != nil || n == 0 || strings.Trim(text, "0123456789. ") == "" {
+		return Space{}, fmt.Errorf("must be a size such as 200GB or a share such as 90%%, is %q", text)
+	}
+	return Space{Bytes: int64(n)}, nil
 }

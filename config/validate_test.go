@@ -44,8 +44,6 @@ ipfs:
 		"ipfs: must be name=value, for example Pubsub.Enabled=true (flag --ipfs)",
 		"name: must not be empty (underlay.yaml line 2)",
 		"gateway.retrieval_timeout: must be above 0, is 0s (underlay.yaml line 5)",
-		"gateway.listen: must be host:port, for example 127.0.0.1:9095 or [::1]:9095 (underlay.yaml "+
-			"line 4)",
 		"cluster.secret: must be 64 hexadecimal digits, has 10 (environment variable "+
 			"UNDERLAY_CLUSTER_SECRET)",
 		"cluster.peers[1]: must be host:port, for example 127.0.0.1:9095 or [::1]:9095 (underlay.yaml "+
@@ -56,6 +54,8 @@ ipfs:
 		"ipfs.Pubsub.Enabld: unknown setting of kubo, did you mean ipfs.Pubsub.Enabled? (underlay.yaml "+
 			"line 13)",
 		"ipfs.Swarm.ConnMgr.HighWater: must be a whole number, not text (underlay.yaml line 14)",
+		"gateway.listen: must be host:port, for example 127.0.0.1:9095 or [::1]:9095 (underlay.yaml "+
+			"line 4)",
 	)
 	var fault *Fault
 	if !errors.As(err, &fault) || fault.Setting != "nmae" || fault.Source != "underlay.yaml line 1" {
@@ -125,10 +125,10 @@ func TestValidate(t *testing.T) {
 			"cluster.peers[8]: has a host that is neither a name nor an address"}},
 		{"places", func(c *Config) {
 			c.Cluster.Peers = []string{"dns:x:0", "a:1", "ec2:role:1", "file:x", "srv:"}
-			c.Cluster.Genesis = "s3:x"
+			c.Cluster.BootstrapExpect, c.Cluster.Genesis = 3, "s3:x"
 		}, []string{
 			"cluster.peers[0]: must have a port from 1 to 65535",
-			`cluster.peers[2]: must be ec2:TAG=VALUE,...:PORT; "role" is no tag with a value`,
+			`cluster.peers[2]: must be ec2:TAG=VALUE,...:PORT; "role" is not a tag with a value`,
 			"cluster.peers[3]: must be file:PATH with an absolute path",
 			"cluster.peers[4]: must be srv:NAME, for example srv:_underlay._tcp.example.org",
 			"cluster.genesis: must be ssm:NAME, for example ssm:/underlay/genesis"}},
@@ -164,13 +164,13 @@ func TestValidate(t *testing.T) {
 				c.Gateway.PurgeTokenFile = 0, 404, "cdn.example", "f"
 			c.Gateway.PublicURL = "javascript:alert(1)//x"
 		}, []string{
+			"gateway.public_url: must be a URL that begins with https:// or http://",
 			"gateway.denylists: has a URL without its credentials; write them too",
 			`gateway.denylists: has "https://lists.example/a.deny" twice`,
 			`gateway.denylists: must be URLs that begin with https://, not "http://lists.example/c.deny"`,
 			"gateway.denylist_interval: must be above 0, is 0s",
 			"gateway.denied_status: must be 410 or 451, is 404",
-			"gateway.purge_url: must be a URL that begins with https:// or http://",
-			"gateway.public_url: must be a URL that begins with https:// or http://"}},
+			"gateway.purge_url: must be a URL that begins with https:// or http://"}},
 		{"purge token without a URL", func(c *Config) { c.Gateway.PurgeTokenFile = "f" },
 			[]string{"gateway.purge_token_file: needs gateway.purge_url"}},
 		{"kubo", func(c *Config) {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -14,28 +15,25 @@ import (
 func (c Config) WriteYAML(w io.Writer) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	sections := make(map[string]*yaml.Node)
-	for _, f := range fields() {
-		into, key := root, f.Path
+	for _, s := range c.table() {
+		into, key := root, s.Path
 		for name, rest, ok := strings.Cut(key, "."); ok; name, rest, ok = strings.Cut(key, ".") {
-			section := strings.TrimSuffix(f.Path, "."+rest)
+			section := strings.TrimSuffix(s.Path, "."+rest)
 			if sections[section] == nil {
 				sections[section] = &yaml.Node{Kind: yaml.MappingNode}
 				appendPair(into, name, sectionDoc(section), sections[section])
 			}
 			into, key = sections[section], rest
 		}
-		value, err := f.node(&c)
+		value, err := s.node()
 		if err != nil {
-			return fmt.Errorf("write setting %s: %w", f.Path, err)
+			return fmt.Errorf("write setting %s: %w", s.Path, err)
 		}
-		appendPair(into, key, f.Doc, value)
+		appendPair(into, key, s.Doc, value)
 	}
 	e := yaml.NewEncoder(w)
 	e.SetIndent(2)
-	if err := e.Encode(root); err != nil {
-		return fmt.Errorf("write settings: %w", err)
-	}
-	if err := e.Close(); err != nil {
+	if err := cmp.Or(e.Encode(root), e.Close()); err != nil {
 		return fmt.Errorf("write settings: %w", err)
 	}
 	return nil
@@ -51,17 +49,17 @@ type InEffect struct {
 // InEffect lists every setting with its value. Secrets are redacted.
 func (c Config) InEffect() ([]InEffect, error) {
 	var all []InEffect
-	for _, f := range fields() {
-		value, err := f.node(&c)
+	for _, s := range c.table() {
+		value, err := s.node()
 		if err != nil {
-			return nil, fmt.Errorf("write setting %s: %w", f.Path, err)
+			return nil, fmt.Errorf("write setting %s: %w", s.Path, err)
 		}
 		value.Style = yaml.FlowStyle
 		text, err := yaml.Marshal(value)
 		if err != nil {
-			return nil, fmt.Errorf("write setting %s: %w", f.Path, err)
+			return nil, fmt.Errorf("write setting %s: %w", s.Path, err)
 		}
-		all = append(all, InEffect{f.Setting, strings.TrimSpace(string(text)), c.Source(f.Path)})
+		all = append(all, InEffect{s, strings.TrimSpace(string(text)), c.Source(s.Path)})
 	}
 	return all, nil
 }
@@ -72,7 +70,7 @@ func appendPair(into *yaml.Node, key, comment string, value *yaml.Node) {
 }
 
 // node renders the field's value.
-func (f field) node(c *Config) (*yaml.Node, error) {
+func (s Setting) node() (*yaml.Node, error) {
 	n := new(yaml.Node)
-	return n, n.Encode(f.value(c).Interface())
+	return n, n.Encode(s.value().Interface())
 }

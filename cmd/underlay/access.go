@@ -1,114 +1,132 @@
 package main
 
 import (
-	"crypto/tls"
+	"cmp"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
-	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/tlsfiles"
-	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
-	"github.com/underlay/underlay/proxy/console"
+	"github.com/underlay/underlay/proxy/psa"
 )
 
-// accessFiles has the contents of the files named in the access settings.
-type accessFiles struct {
-	tokens
-	certs *tlsfiles.Watched // nil: none
-}
-
 // tokens are the tokens in the settings. Empty ones are not set.
-type tokens struct{ admin, metrics string }
+type tokens struct{ admin, metrics config.Secret }
 
 func readTokens(conf config.Config) (t tokens, err error) {
 	if t.admin, err = conf.API.ReadAdminToken(); err != nil {
 		return t, err
 	}
-	if t.admin == "" && conf.API.RequireToken {
-		if t.admin, err = readOwnToken(conf); err != nil {
-			return t, err
+	if t.admin == "" && conf.API.RequireToken { // makeOwn may have created one
+		raw, err := os.ReadFile(ownTokenFile(conf))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return t, fmt.Errorf("api.require_token: %w", err)
 		}
+		t.admin = config.Secret(strings.TrimSpace(string(raw)))
 	}
 	t.metrics, err = conf.API.ReadMetricsToken()
 	return t, err
 }
 
-func readAccessFiles(conf config.Config, logger *slog.Logger) (files accessFiles, err error) {
-	if files.tokens, err = readTokens(conf); err != nil {
-		return files, cli.UsageError{Err: err}
+// makeOwn creates an admin token if the peer requires one and has none.
+func (t *tokens) makeOwn(conf config.Config) error {
+	if t.admin != "" || !conf.API.RequireToken {
+		return nil
 	}
-	if conf.API.TLSCert == "" {
-		return files, nil
+	t.admin = config.Secret(newSecret())
+	if err := privatefile.Write(ownTokenFile(conf), []byte(t.admin+"\n")); err != nil {
+		return fmt.Errorf("save admin token: %w", err)
 	}
-	if files.certs, err = certificates(conf.API).Open(logger); err != nil {
-		return files, cli.UsageError{Err: err}
+	return nil
+}
+
+// newSecret returns 32 random bytes as hexadecimal digits.
+func newSecret() string {
+	fresh := make([]byte, 32)
+	_, _ = rand.Read(fresh) // never fails
+	return hex.EncodeToString(fresh)
+}
+
+// ownTokenFile returns the file with the admin token, for the command line of the peer's user; or
+// "".
+func ownTokenFile(conf config.Config) string {
+	switch {
+	case conf.API.AdminTokenFile != "":
+		return conf.API.AdminTokenFile
+	case conf.API.RequireToken && conf.API.AdminToken == "":
+		return filepath.Join(conf.DataDir, "admin-token")
 	}
-	return files, nil
+	return ""
+}
+
+// readSecrets reads the tokens, the certificate and the cluster's secret.
+func (d *daemon) readSecrets() (err error) {
+	if d.tokens, err = readTokens(d.conf); err != nil {
+		return err
+	}
+	if d.conf.API.TLSCert != "" {
+		if d.certs, err = certificates(d.conf.API).Open(d.logger); err != nil {
+			return err
+		}
+	}
+	d.conf.Cluster.Secret, err = d.conf.Cluster.ReadSecret()
+	return err
 }
 
 func certificates(conf config.API) tlsfiles.Files {
 	return tlsfiles.Files{Cert: conf.TLSCert, Key: conf.TLSKey, ClientCA: conf.TLSClientCA}
 }
 
-// tls returns nil without a certificate.
-func (f accessFiles) tls() *tls.Config {
-	if f.certs == nil {
-		return nil
+// openAccess creates the guard of the private APIs, and the stores whose content accounts own. It
+// returns an error if other hosts can reach the APIs and there is no credential.
+func (d *daemon) openAccess() (err error) {
+	p, conf := d.peer, d.conf
+	d.expiry = &expiry{files: d.certs, unrenewed: p.Unrenewed, logger: d.logger}
+	if d.registry, err = access.OpenRegistry(p.Replicated(), p, d.log(logging.Access)); err != nil {
+		return err
 	}
-	return f.certs.Config()
-}
-
-// entrance controls access to the private APIs.
-type entrance struct {
-	registry *access.Registry
-	guard    *access.Guard
-	buckets  *buckets.Store
-	expiry   *expiry
-}
-
-// openEntrance returns an error if other hosts can reach the private APIs and there is no
-// credential.
-func openEntrance(conf config.Config, files accessFiles, p *peer.Peer,
-	logger *slog.Logger) (*entrance, error) {
-	node, err := p.Node().Repo.Config()
-	if err != nil {
-		return nil, fmt.Errorf("read the node's settings: %w", err)
-	}
-	e := &entrance{expiry: &expiry{files: files.certs, unrenewed: p.Unrenewed, logger: logger}}
-	if e.registry, err = access.OpenRegistry(p.Replicated(), p,
-		logging.Named(logger, logging.Access)); err != nil {
-		return nil, err
-	}
-	e.buckets = newBuckets(p, e.registry)
-	terms := accessTerms(conf, files.tokens)
+	d.buckets = buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Names: p.Published(),
+		DAG: p.Node().DAG, Owner: d.registry.Owner})
+	d.pinning = psa.New(psa.Options{State: p.Replicated(), Cluster: p.API(),
+		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API)})
+	terms := accessTerms(conf, d.tokens)
 	provider, err := oidcOptions(conf.Access.OIDC)
 	if err != nil {
-		return nil, cli.UsageError{Err: err}
+		return cli.UsageError{Err: err}
 	}
-	e.guard = access.New(access.Options{
-		Registry: e.registry, Kubo: node.API.Authorizations, Terms: terms, S3: s3Keys(conf, p),
-		OIDC: provider, Belongings: belongings(p, e.buckets),
-		Logger: logging.Named(logger, logging.Access),
+	d.guard = access.New(access.Options{
+		Registry: d.registry, Kubo: d.node.API.Authorizations, Terms: terms, OIDC: provider,
+		S3: access.S3{Sealer: p.API().Secrets, Region: conf.S3.Region,
+			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
+		Belongings: d.belongings(), Logger: d.log(logging.Access),
 	})
-	if e.guard.Closed(terms) {
-		return nil, cli.UsageError{Err: errNobody(conf)}
+	if d.guard.Closed(terms) {
+		return cli.UsageError{Err: errNobody(conf)}
 	}
-	return e, nil
+	return nil
 }
 
 // oidcOptions reads the client's secret, and the scopes of each group.
 func oidcOptions(conf config.OIDC) (o access.OIDC, err error) {
 	o = access.OIDC{Issuer: conf.Issuer, ClientID: conf.ClientID, GroupsClaim: conf.GroupsClaim,
 		Groups: make(map[string]access.Scopes)}
-	if o.ClientSecret, err = conf.ReadClientSecret(); err != nil {
+	secret, err := conf.ReadClientSecret()
+	if err != nil {
 		return o, err
 	}
+	o.ClientSecret = string(secret)
 	for group, scopes := range conf.Groups {
 		if o.Groups[group], err = access.ParseScopes(strings.Fields(scopes)); err != nil {
 			return o, fmt.Errorf("access.oidc.groups: %s: %w", group, err)
@@ -119,7 +137,8 @@ func oidcOptions(conf config.OIDC) (o access.OIDC, err error) {
 
 func accessTerms(conf config.Config, t tokens) access.Terms {
 	return access.Terms{
-		AdminToken: t.admin, MetricsToken: t.metrics, Hosts: conf.API.Hosts, Tenants: conf.Access.Tenants,
+		AdminToken: string(t.admin), MetricsToken: string(t.metrics),
+		Hosts: conf.API.Hosts, Tenants: conf.Access.Tenants,
 		Open: len(conf.Exposed()) == 0 || conf.API.TrustNetwork || conf.API.TLSClientCA != "",
 	}
 }
@@ -132,33 +151,32 @@ func errNobody(conf config.Config) error {
 		strings.Join(conf.Exposed(), " and "))
 }
 
-// part reloads tokens and certificates.
-func (e *entrance) part(certs *tlsfiles.Watched) part {
-	return part{"access", func(_, now config.Config) (func(), error) {
-		tokens, err := readTokens(now)
-		if err != nil {
-			return nil, err
+// containerSecrets is the directory of secrets in containers. Other users cannot reach it.
+const containerSecrets = "/run/secrets/"
+
+// warnOfOpenSecrets warns of files with secrets that other users of the machine can read.
+func warnOfOpenSecrets(conf config.Config, logger *slog.Logger) {
+	for _, file := range append(conf.SecretFiles(), ownTokenFile(conf)) {
+		if file != "" && !strings.HasPrefix(file, containerSecrets) && othersRead(file) {
+			logger.Warn("other users of this machine can read a file with a secret; run: chmod 600 "+file,
+				"file", file)
 		}
-		terms, show := accessTerms(now, tokens), func() {}
-		if e.guard.Closed(terms) {
-			return nil, errNobody(now)
-		}
-		if certs != nil {
-			if show, err = certs.Replace(certificates(now.API)); err != nil {
-				return nil, err
-			}
-		}
-		return func() {
-			show()
-			e.guard.Use(terms)
-		}, nil
-	}}
+	}
 }
 
-// clients protects the private APIs.
-func (e *entrance) clients(h http.Handler) http.Handler {
-	return e.guard.Wrap(h, console.Dialect(access.Private))
+// othersRead reports whether users who are neither the file's owner nor in its group can read it.
+func othersRead(file string) bool {
+	path := absolute(file)
+	info, err := os.Stat(path)
+	if err != nil || info.Mode().Perm()&0o004 == 0 {
+		return false
+	}
+	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err != nil || info.Mode().Perm()&0o001 == 0 {
+			return false
+		}
+		if dir == filepath.Dir(dir) {
+			return true
+		}
+	}
 }
-
-// pinning protects the pinning service on its own listener.
-func (e *entrance) pinning(h http.Handler) http.Handler { return e.guard.WrapPinning(h) }

@@ -2,13 +2,17 @@ package main
 
 import (
 	"cmp"
+	"maps"
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
+	"strings"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/proxy/console"
 )
 
 // nodeSettings applies the peer's settings to kubo's configuration. The node ignores the addresses
@@ -44,4 +48,55 @@ func multiaddrOf(address string, secure bool) string {
 		text += "/https"
 	}
 	return text
+}
+
+// gatewayLinks returns the gateway to which the console links: gateway.public_url, else the first
+// of gateway.hosts that serves content. Browsers may not reach this peer's own listener.
+func gatewayLinks(conf config.Gateway) console.Gateway {
+	_, port, _ := net.SplitHostPort(conf.Listen)
+	links := console.Gateway{URL: conf.PublicURL.Bare(), Port: port}
+	for _, kind := range []string{config.HostDeserialised, config.HostSubdomain} {
+		for _, name := range slices.Sorted(maps.Keys(conf.Hosts)) {
+			if conf.Hosts[name].Kind == kind && !strings.Contains(name, "*") && links.URL == "" {
+				// A load balancer terminates TLS; see docs/reference/gateway.md.
+				links.URL = "https://" + name
+			}
+		}
+	}
+	return links
+}
+
+// gatewayURL returns the gateway's URL for clients.
+func gatewayURL(conf config.Gateway) string {
+	return cmp.Or(gatewayLinks(conf).URL, listenerURL("http://", conf.Listen))
+}
+
+// listenerURL returns the URL of HOST:PORT, or "" if the listener is off. Its host is 0.0.0.0 for a
+// listener on all addresses.
+func listenerURL(scheme, address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return ""
+	}
+	return scheme + net.JoinHostPort(cmp.Or(host, "0.0.0.0"), port)
+}
+
+// apiScheme returns the beginning of the URLs of the private APIs.
+func apiScheme(conf config.Config) string {
+	if conf.API.TLSCert != "" {
+		return "https://"
+	}
+	return "http://"
+}
+
+// reachable returns the address at which this machine reaches a listener.
+func reachable(addr net.Addr) string {
+	host, port, err := net.SplitHostPort(addr.String())
+	if err != nil {
+		return addr.String()
+	}
+	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return net.JoinHostPort(host, port)
 }

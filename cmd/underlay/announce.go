@@ -2,60 +2,50 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"log/slog"
+	"fmt"
+	"io"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"strings"
+	"time"
 
+	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/runfile"
 )
 
 // announce writes a run file, by which the command line of the same user finds the peer. Without
-// such a file users need --api.
-func announce(conf config.Config, api, gateway net.Addr, env environment,
-	logger *slog.Logger) (withdraw func() error) {
-	none := func() error { return nil }
-	if env.lookup == nil {
-		return none
+// such a file it returns nil, and users need --api.
+func (d *daemon) announce() io.Closer {
+	if d.lookup == nil || len(runfile.Dirs(d.lookup)) == 0 {
+		return nil
 	}
-	dirs := runfile.Dirs(env.lookup)
-	if len(dirs) == 0 {
-		return none
-	}
-	scheme, cert := "http", ""
-	if conf.API.TLSCert != "" {
-		scheme = "https"
-		cert, _ = filepath.Abs(conf.API.TLSCert)
-	}
-	token := ownTokenFile(conf)
-	if token != "" {
-		token, _ = filepath.Abs(token) // on failure the command line resolves the path
-	}
-	entry, err := runfile.Announce(dirs[0], runfile.Peer{
+	conf := d.conf
+	entry, err := runfile.Announce(runfile.Dirs(d.lookup)[0], runfile.Peer{
 		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: clusterOf(conf),
-		API: scheme + "://" + reachable(api), CertFile: cert, TokenFile: token,
-		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+gateway.String()),
+		API:      apiScheme(conf) + reachable(d.listeners.api.Addr()),
+		CertFile: absolute(conf.API.TLSCert), TokenFile: absolute(ownTokenFile(conf)),
+		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+d.listeners.gateway.Addr().String()),
 	})
 	if err != nil {
-		logger.Warn("commands need --api to find this peer", "error", err)
-		return none
+		d.logger.Warn("commands need --api to find this peer", "error", err)
+		return nil
 	}
-	return entry.Close
+	return entry
 }
 
-// reachable returns the address at which this machine reaches a listener.
-func reachable(addr net.Addr) string {
-	host, port, err := net.SplitHostPort(addr.String())
-	if err != nil {
-		return addr.String()
+// absolute returns the absolute form of a path, if it is not empty and has one.
+func absolute(path string) string {
+	if whole, err := filepath.Abs(path); err == nil && path != "" {
+		return whole
 	}
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	return net.JoinHostPort(host, port)
+	return path
 }
 
 // clusterOf returns an identifier that is equal for peers with the same secret. Without a secret in
@@ -67,4 +57,66 @@ func clusterOf(conf config.Config) string {
 	}
 	sum := sha256.Sum256(of)
 	return hex.EncodeToString(sum[:8])
+}
+
+// greetTimeout bounds the wait for the cluster before the greeting.
+const greetTimeout = 5 * time.Second
+
+// greet prints a greeting on a terminal when the peer is ready, or after greetTimeout.
+func (d *daemon) greet(ctx context.Context) error {
+	if !cli.IsTerminal(d.stdout) {
+		return nil
+	}
+	for end := time.Now().Add(greetTimeout); d.peer.Ready() != nil && time.Now().Before(end); {
+		if !pause.For(ctx, 50*time.Millisecond) {
+			return nil
+		}
+	}
+	_, err := io.WriteString(d.stdout, d.greeting(d.peer.Ready()))
+	return err
+}
+
+// greeting describes the peer, with its addresses and some commands to try. notReady is the reason
+// why the peer is not ready, or nil.
+func (d *daemon) greeting(notReady error) string {
+	conf, listeners := d.conf, d.listeners
+	api := apiScheme(conf) + reachable(listeners.api.Addr())
+	network := "private, not connected to the public IPFS network"
+	if conf.PublicNetwork {
+		network = "public; anyone in the IPFS network can find the content of this peer"
+	}
+	var text strings.Builder
+	fmt.Fprintf(&text, "\nunderlay %s, peer %s\n\n", version(), conf.Name)
+	for _, line := range []struct{ name, value string }{
+		{"Console", api + "/ui/"},
+		{"Gateway", "http://" + reachable(listeners.gateway.Addr()) +
+			reachOf(listeners.gateway.Addr())},
+		{"API", api + reachOf(listeners.api.Addr())},
+		{"Data", conf.DataDir},
+		{"Network", network},
+	} {
+		fmt.Fprintf(&text, "  %-8s %s\n", line.name, line.value)
+	}
+	if notReady != nil {
+		fmt.Fprintf(&text, "\nThe peer is not in a cluster yet: %v\n", notReady)
+		return text.String()
+	}
+	text.WriteString(cli.Pasteable(d.program, `
+Try this in another terminal:
+`+cli.Choice(d.lookup, api)+`  echo "Hello" > hello.txt
+  underlay add --name=hello hello.txt
+
+Ctrl-C stops the peer and keeps its data.
+
+`))
+	return text.String()
+}
+
+// reachOf describes from where a listener can be reached.
+func reachOf(addr net.Addr) string {
+	at, err := netip.ParseAddrPort(addr.String())
+	if err == nil && at.Addr().IsLoopback() {
+		return " (this machine only)"
+	}
+	return " (open to the network)"
 }

@@ -2,24 +2,31 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
+	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/ipfs/boxo/blockservice"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/health"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/metrics/history"
+	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/moves"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/console"
 	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/proxy/overview"
 	"github.com/underlay/underlay/proxy/psa"
 	"github.com/underlay/underlay/proxy/rest"
 	"github.com/underlay/underlay/proxy/rpc"
@@ -28,78 +35,135 @@ import (
 	"github.com/underlay/underlay/proxy/webui"
 )
 
-// apis are a peer's private APIs.
+// apis are a peer's private APIs, with the parts that they share.
 type apis struct {
-	rpc     *rpc.API
-	rest    http.Handler
-	s3      http.Handler // nil: off
-	pinning *psa.Service
-	console *console.Console
-	surveys surveys
-	moves   *moves.Moves
-	ready   func() error // the reason why this peer wants no requests
+	registry *access.Registry
+	guard    *access.Guard
+	buckets  *buckets.Store
+	expiry   *expiry
+	pinning  *psa.Service
+	ready    func() error // the reason why this peer wants no requests
+	rpc      *rpc.API
+	rest     http.Handler
+	s3       http.Handler // nil: off
+	console  *console.Console
+	copies   *overview.Counter
+	moves    *moves.Moves
 }
 
-// openAPIs creates the private APIs of a peer whose RPC API listens on l. They are not ready after
-// the end of ending, and their streams end with ctx.
-func openAPIs(ctx, ending context.Context, conf config.Config, p *peer.Peer, denied *denials,
-	door *entrance, l net.Listener, env environment, logger *slog.Logger) (apis, error) {
-	api, err := rpc.New(rpcOptions(conf, p, l, env, logger))
-	if err != nil {
-		return apis{}, err
-	}
-	ready, left := readiness(ending, p), unfinished.New(p, p)
-	about := contents.New(p.API().Describe, p)
-	asked := newSurveys(self{p, gatewayURL(conf.Gateway), door.expiry}, env.figures,
-		logging.Named(logger, logging.API))
-	node, err := p.Node().Repo.Config()
-	if err != nil {
-		return apis{}, fmt.Errorf("read the node's settings: %w", err)
-	}
-	cluster, pinning := restOptions(ctx, ready, p, denied, asked, logger), psaOptions(p, logger)
-	cluster.HTTPHeaders, pinning.HTTPHeaders = node.API.HTTPHeaders, node.API.HTTPHeaders
-	moving := p.NewMoves(s3.Mover{Buckets: door.buckets})
-	cluster.Moves = moving
+// errEnding makes load balancers stop sending requests while the peer still serves them.
+var errEnding = errors.New("this peer is about to stop")
+
+// openAPIs creates the private APIs. They are not ready after the end of ending, and their streams
+// end with ctx.
+func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 	if err := access.Check(slices.Concat(rest.Routes(), console.Routes(),
 		psa.Routes(), rpc.Commands())); err != nil {
-		return apis{}, err
+		return err
 	}
-	objects, err := openS3(conf.S3, door, ready, env, logger)
-	if err != nil {
-		return apis{}, err
+	p := d.peer
+	d.ready = func() error {
+		if ending.Err() != nil {
+			return errEnding
+		}
+		return p.Ready()
 	}
-	cluster.Buckets = door.buckets
-	clusterAPI := rest.New(cluster)
+	if d.rpc, err = rpc.New(d.rpcOptions()); err != nil {
+		return err
+	}
+	if err := d.openS3(); err != nil {
+		return err
+	}
+	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
+	d.moves = p.NewMoves(s3.Mover{Buckets: d.buckets})
+	vitals := overview.New(self{p, gatewayURL(d.conf.Gateway), d.expiry}, p, d.copies)
+	links := member.NewSurvey(p, "/node/links", time.Second, p.Links)
+	hours := member.NewSurvey(p, "/node/hour", history.Interval/2,
+		func(context.Context) (history.Hour, error) { return d.meter.History.Hour(), nil })
+	cluster := rest.Options{
+		Cluster: p.API(), Ready: d.ready, Caution: p.Caution, Events: p.Events(), Overview: vitals,
+		Links: links, Denylist: d.denylist, Names: p.Published(), Audit: p.Audit(), Found: p.Found(),
+		Verify: p.Verify, Ending: ctx, Consensus: p.Consensus, Peers: p, Moves: d.moves,
+		Buckets: d.buckets, HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
+	}
+	d.rest = rest.New(cluster)
 	for _, forwarded := range []string{member.ConsensusPath, member.VerifyPath,
 		"GET /moves/{id}/problems"} {
-		p.Handle(forwarded, clusterAPI)
+		p.Handle(forwarded, d.rest)
 	}
-	pages, err := console.New(console.Options{
-		Buckets:  door.buckets,
-		Overview: asked.overview, Pins: p.API(), Contents: about, Unfinished: left,
-		Names: p.Published(), AccountName: door.guard.AccountName,
-		Adder: rest.NewAdder(cluster), Commands: api.Clients, API: withCredentials(clusterAPI,
-			door.guard.API()),
-		Links: asked.links, Hours: asked.hours, Events: p.Events(),
-		Outages: asked.outages, Audit: p.Audit(), Settings: env.live.shown,
-		Sessions: door.guard, Gateway: gatewayLinks(conf.Gateway), Version: version(),
-		Logger: logging.Named(logger, logging.API),
+	withCredentials := http.NewServeMux()
+	withCredentials.Handle("/", d.rest)
+	withCredentials.Handle("/access/", d.guard.API())
+	d.console, err = console.New(console.Options{
+		Buckets: d.buckets, Overview: vitals, Pins: p.API(), Contents: contents.New(p.API().Describe, p),
+		Unfinished: unfinished.New(p, p), Names: p.Published(), AccountName: d.guard.AccountName,
+		Adder: rest.NewAdder(cluster), Commands: d.rpc.Clients, API: withCredentials,
+		Links: links, Hours: hours, Events: p.Events(), Audit: p.Audit(), Settings: d.settings.shown,
+		Outages:  member.NewSurvey(p, "/node/outages", time.Second, p.Outages),
+		Sessions: d.guard, Gateway: gatewayLinks(d.conf.Gateway), Version: version(),
+		Logger: d.log(logging.API),
 	})
-	if err != nil {
-		return apis{}, err
-	}
-	return apis{
-		rpc: api, rest: clusterAPI, moves: moving, pinning: psa.New(pinning), s3: objects,
-		console: pages, surveys: asked, ready: ready,
-	}, nil
+	return err
 }
 
-// withCredentials adds the API for credentials to the REST API.
-func withCredentials(cluster, credentials http.Handler) http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("/", cluster)
-	mux.Handle("/access/", credentials)
-	return mux
+func (d *daemon) rpcOptions() rpc.Options {
+	c, p := d.conf, d.peer
+	o := rpc.Options{
+		Node:     p.Node(),
+		Repo:     filepath.Join(c.DataDir, "ipfs"),
+		Pinset:   p.API().Here(),
+		Keys:     p,
+		Peers:    p,
+		Collect:  p,
+		Settings: p.Settings(),
+		Files:    p.Files(),
+		Size:     p.RepoStat,
+		Ahead:    p.Ahead(),
+		Copies:   c.Cluster.ReplicationMax,
+		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
+		Listener: d.listeners.api,
+		Logger:   d.log(logging.API),
+	}
+	if d.logs != nil {
+		o.Logs = d.logs
+	}
+	return o
+}
+
+// self adds the gateway's URL and the expiring certificates to the vitals of this peer.
+type self struct {
+	*peer.Peer
+	gateway string // URL
+	expiry  *expiry
+}
+
+// Vitals implements overview.Self.
+func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
+	v, err := s.Peer.Vitals(ctx)
+	v.Gateway, v.Expiring = s.gateway, s.expiry.soon()
+	return v, err
+}
+
+// openS3 creates the S3 API with health checks, unless it is off.
+func (d *daemon) openS3() error {
+	if d.listeners.s3 == nil {
+		return nil
+	}
+	api, err := s3.New(s3.Options{Buckets: d.buckets, Keys: d.guard, Region: d.conf.S3.Region,
+		Domain: d.conf.S3.Domain, Logger: d.log(logging.API)})
+	if err != nil {
+		return err
+	}
+	counted := d.meter.S3(api.Target, api)
+	checked := health.Handler(d.ready, counted)
+	d.s3 = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if api.Target(r) == "object" { // on the host of a bucket, /healthz is a key
+			counted.ServeHTTP(w, r)
+		} else {
+			checked.ServeHTTP(w, r)
+		}
+	})
+	return nil
 }
 
 // webUI serves IPFS WebUI, or redirects to the console without its content. A private cluster asks
@@ -112,32 +176,36 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	return webui.Handler(blocks, webui.Release(), console.Root)
 }
 
-// servers returns a server for each listener of the private APIs, with health checks for load
-// balancers.
-func (a apis) servers(conf config.Config, files accessFiles, p *peer.Peer, listeners *listenerSet,
-	door *entrance, env environment, logger *slog.Logger) (servers []func(context.Context) error) {
-	own := proxy.Handler(proxy.Parts{
-		RPC: a.rpc.Clients, Pinning: a.pinning.Handler(), Console: a.console,
-		WebUI:   webUI(conf, p),
-		Debug:   a.debugging(files, p, env),
-		Metrics: env.figures.Handler(logger), REST: a.rest,
-	})
-	for l, h := range map[net.Listener]http.Handler{
-		listeners.api: env.figures.Private(door.guard,
-			console.FromRoot(door.clients(health.Handler(a.ready, own)))),
-		listeners.rest: env.figures.Private(door.guard, door.clients(health.Handler(a.ready, a.rest))),
-		listeners.psa: env.figures.Pinning(door.guard,
-			door.pinning(health.Handler(a.ready, a.pinning.Handler()))),
-	} {
+// servers returns a server for each listener, except the gateway's first one. The private APIs get
+// health checks for load balancers.
+func (d *daemon) servers() (servers []task) {
+	var secure *tls.Config
+	if d.certs != nil {
+		secure = d.certs.Config()
+	}
+	add := func(l net.Listener, name string, public bool, h http.Handler) {
 		if l != nil {
-			h = env.requests("api", false, logger, h)
-			servers = append(servers, proxy.NewServer(l, files.tls(), h, conf.ShutdownTimeout/2,
-				logging.Named(logger, logging.HTTP)).Serve)
+			servers = append(servers, proxy.NewServer(l, secure, d.requests(name, public, h),
+				d.conf.ShutdownTimeout/2, d.log(logging.HTTP)).Serve)
 		}
 	}
-	if a.s3 != nil {
-		servers = append(servers, proxy.NewServer(listeners.s3, files.tls(), a.s3, conf.ShutdownTimeout/2,
-			logging.Named(logger, logging.HTTP)).Serve)
+	guarded := func(h http.Handler) http.Handler {
+		return d.guard.Wrap(health.Handler(d.ready, h), console.Dialect(access.Private))
+	}
+	own := proxy.Handler(proxy.Parts{
+		RPC: d.rpc.Clients, Pinning: d.pinning.Handler(), Console: d.console,
+		WebUI: webUI(d.conf, d.peer), Debug: d.debugging(),
+		Metrics: d.meter.Handler(d.logger), REST: d.rest,
+	})
+	add(d.listeners.api, "api", false, d.meter.Private(d.guard, console.FromRoot(guarded(own))))
+	add(d.listeners.rest, "api", false, d.meter.Private(d.guard, guarded(d.rest)))
+	add(d.listeners.psa, "api", false, d.meter.Pinning(d.guard,
+		d.guard.WrapPinning(health.Handler(d.ready, d.pinning.Handler()))))
+	if d.s3 != nil {
+		add(d.listeners.s3, "s3", true, d.s3)
+	}
+	if d.listeners.tls != nil {
+		servers = append(servers, d.gateway.Secure(d.listeners.tls, d.peer.TLS()).Serve)
 	}
 	return servers
 }

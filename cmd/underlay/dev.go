@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,8 +42,8 @@ func devCommand(env environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a cluster of three peers on this machine",
-		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process of " +
-			"its own. They listen only on loopback and stay out of the public IPFS network.",
+		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process " +
+			"of its own. They listen only on loopback and stay out of the public IPFS network.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return dev(cmd.Context(), o, env) },
 	}
@@ -148,11 +149,12 @@ func (c *devCluster) run(ctx context.Context, ending string) error {
 
 // devCluster is the set of child processes.
 type devCluster struct {
-	layout devLayout
-	peers  []*devProcess
-	env    environment
-	began  time.Time
-	ready  bool // all peers have been in the cluster
+	layout    devLayout
+	peers     []*devProcess
+	env       environment
+	began     time.Time
+	terminate func() // asks all peers to stop
+	ready     bool   // all peers have been in the cluster
 }
 
 func startDevCluster(layout devLayout, env environment) (*devCluster, error) {
@@ -160,9 +162,10 @@ func startDevCluster(layout devLayout, env environment) (*devCluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the program file: %w", err)
 	}
-	c := &devCluster{layout: layout, env: env, began: time.Now()}
+	ctx, terminate := context.WithCancel(context.Background())
+	c := &devCluster{layout: layout, env: env, began: time.Now(), terminate: terminate}
 	for _, p := range layout.peers {
-		process, err := startDevProcess(exe, p)
+		process, err := startDevProcess(ctx, exe, p, devStopTimeout+layout.drain)
 		if err != nil {
 			return nil, errors.Join(err, c.stop())
 		}
@@ -189,75 +192,41 @@ func (c *devCluster) awaitReady(ctx context.Context) error {
 	return g.Wait()
 }
 
-// clusterFile is the content of DIR/cluster.json, for tests and tools.
-type clusterFile struct {
-	Peers []clusterFilePeer `json:"peers"`
-}
-
-type clusterFilePeer struct {
-	Name    string `json:"name"`
-	ID      string `json:"id"`
-	PID     int    `json:"pid"`
-	Gateway string `json:"gateway"`
-	API     string `json:"api"`
-	REST    string `json:"rest"`
-	PSA     string `json:"psa"`
-	S3      string `json:"s3"`
-}
-
+// writeFile writes DIR/cluster.json. It reads the IDs from the data directories, because the APIs
+// may need a credential.
 func (c *devCluster) writeFile() error {
-	var file clusterFile
 	for _, p := range c.peers {
-		id, err := p.peerID()
-		if err != nil {
-			return err
+		var identity struct{ ID string }
+		raw, err := os.ReadFile(filepath.Join(p.dataDir(), "cluster", "identity.json"))
+		if err := cmp.Or(err, json.Unmarshal(raw, &identity)); err != nil {
+			return fmt.Errorf("read the ID of %s: %w", p.Name, err)
 		}
-		file.Peers = append(file.Peers, clusterFilePeer{
-			Name: p.Name, ID: id, PID: p.pid(), Gateway: p.gatewayURL(), API: p.apiURL(), REST: p.restURL(),
-			PSA: p.psaURL(), S3: p.s3URL(),
-		})
+		p.ID = identity.ID
 	}
-	raw, err := json.MarshalIndent(file, "", "  ")
+	raw, err := json.MarshalIndent(map[string]any{"peers": c.peers}, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode cluster.json: %w", err)
 	}
-	path := c.layout.clusterFile()
+	path := c.layout.clusterFile() // renamed, so that readers never see a part of it
 	if err := os.WriteFile(path+".tmp", append(raw, '\n'), 0o644); err != nil {
 		return fmt.Errorf("write cluster.json: %w", err)
 	}
-	if err := os.Rename(path+".tmp", path); err != nil { // readers never see a part of it
-		return fmt.Errorf("write cluster.json: %w", err)
-	}
-	return nil
-}
-
-// peerID reads the peer's ID from its data directory, because its API may need a credential.
-func (p devPeer) peerID() (string, error) {
-	raw, err := os.ReadFile(filepath.Join(p.dataDir(), "cluster", "identity.json"))
-	if err != nil {
-		return "", fmt.Errorf("read the ID of %s: %w", p.Name, err)
-	}
-	var id struct{ ID string }
-	if err := json.Unmarshal(raw, &id); err != nil {
-		return "", fmt.Errorf("read the ID of %s: %w", p.Name, err)
-	}
-	return id.ID, nil
+	return os.Rename(path+".tmp", path)
 }
 
 // describe prints the addresses of the peers, and on a terminal also some commands to try.
 func (c *devCluster) describe() {
 	if !cli.IsTerminal(c.env.stdout) {
 		for _, p := range c.peers {
-			fmt.Fprintf(c.env.stdout, "%s (process %d): gateway %s, API %s\n", p.Name, p.pid(),
-				p.gatewayURL(),
-				p.apiURL())
+			fmt.Fprintf(c.env.stdout, "%s (process %d): gateway %s, API %s\n", p.Name, p.PID,
+				p.Gateway, p.API)
 		}
 		return
 	}
 	table := tabwriter.NewWriter(c.env.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "\nPEER\tPROCESS\tGATEWAY\tAPI\n")
 	for _, p := range c.peers {
-		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", p.Name, p.pid(), p.gatewayURL(), p.apiURL())
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", p.Name, p.PID, p.Gateway, p.API)
 	}
 	table.Flush()
 	first, last := c.peers[0], c.peers[len(c.peers)-1]
@@ -280,7 +249,7 @@ So do clients of S3, with the settings from:
   underlay s3 key create
 
 Data, settings and logs are in %[6]s.
-`, first.apiURL(), cli.Choice(c.env.lookup, first.apiURL()), last.pid(), last.api, first.rest,
+`, first.API, cli.Choice(c.env.lookup, first.API), last.PID, last.api, first.rest,
 		c.layout.dir, c.layout.network)))
 }
 
@@ -300,30 +269,22 @@ func (c *devCluster) watch(ctx context.Context) error {
 			return nil
 		case p := <-ended:
 			fmt.Fprint(c.env.stdout, cli.Pasteable(c.env.program, fmt.Sprintf(
-				"%s (process %d) ended: %v; its log is %s\nTo restart it, run:\n  underlay daemon --config %s\n",
-				p.Name, p.pid(), p.state(), p.logFile(), p.configFile())))
+				"%s (process %d) ended: %v; its log is %s\nTo restart it, run:\n"+
+					"  underlay daemon --config %s\n",
+				p.Name, p.PID, p.cmd.ProcessState, p.logFile(), p.configFile())))
 		}
 	}
 	return errors.New("all peers have ended")
 }
 
 // stop stops all peers at once and waits for them.
-func (c *devCluster) stop() error {
+func (c *devCluster) stop() (err error) {
+	c.terminate()
 	for _, p := range c.peers {
-		p.terminate()
-	}
-	within := devStopTimeout + c.layout.drain
-	deadline := time.After(within)
-	var errs []error
-	for _, p := range c.peers {
-		select {
-		case <-p.ended:
-		case <-deadline:
-			p.kill()
-			<-p.ended
-			errs = append(errs, fmt.Errorf("%s did not stop within %s and was killed; its log is %s", p.Name,
-				within, p.logFile()))
+		if <-p.ended; p.killed {
+			err = errors.Join(err, fmt.Errorf("%s did not stop within %s and was killed; its log is %s",
+				p.Name, p.cmd.WaitDelay, p.logFile()))
 		}
 	}
-	return errors.Join(errs...)
+	return err
 }

@@ -1,8 +1,7 @@
 package main
 
 import (
-	"crypto/rand"
-	"encoding/hex"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -36,30 +35,25 @@ func (l devLayout) removeClusterFile() error {
 	return nil
 }
 
-// devPeer has a peer's directory and its ports on loopback.
+// devPeer has a peer's directory and its ports on loopback. The exported fields are its entry in
+// DIR/cluster.json, for tests and tools.
 type devPeer struct {
-	Name string
-	dir  string
+	Name    string `json:"name"`
+	ID      string `json:"id"`
+	PID     int    `json:"pid"`
+	Gateway string `json:"gateway"`
+	API     string `json:"api"`
+	REST    string `json:"rest"`
+	PSA     string `json:"psa"`
+	S3      string `json:"s3"`
+
+	dir string
 
 	gateway, api, rest, psa, s3, cluster, swarm int
-
-	tls bool // its private listeners speak HTTPS
 }
 
 func (p devPeer) dataDir() string { return filepath.Join(p.dir, "data") }
 
-func (p devPeer) scheme() string {
-	if p.tls {
-		return "https://"
-	}
-	return "http://"
-}
-
-func (p devPeer) gatewayURL() string { return "http://" + loopback(p.gateway) }
-func (p devPeer) apiURL() string     { return p.scheme() + loopback(p.api) }
-func (p devPeer) restURL() string    { return p.scheme() + loopback(p.rest) }
-func (p devPeer) psaURL() string     { return p.scheme() + loopback(p.psa) }
-func (p devPeer) s3URL() string      { return p.scheme() + loopback(p.s3) }
 func (p devPeer) configFile() string { return filepath.Join(p.dir, "underlay.yaml") }
 func (p devPeer) logFile() string    { return filepath.Join(p.dir, "underlay.log") }
 
@@ -69,20 +63,17 @@ func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.It
 const portStep = 100
 
 // newDevPeer returns peer n, counted from 0. Without a base port the first one has the default
-// ports.
-func newDevPeer(dir string, n, base int) devPeer {
-	name := "peer" + strconv.Itoa(n+1)
-	p := devPeer{Name: name, dir: filepath.Join(dir, name)}
+// ports. scheme is that of its private APIs.
+func newDevPeer(dir string, n, base int, scheme string) devPeer {
+	name, shift := "peer"+strconv.Itoa(n+1), base+n*portStep
+	gateway, private, swarm := shift, shift, shift
 	if base == 0 {
-		p.gateway, p.api, p.rest, p.psa, p.cluster, p.swarm = 8080, 9095, 9094, 9097, 9096, 4001
-	} else {
-		p.gateway, p.api, p.rest, p.psa, p.cluster, p.swarm = base+80, base+95, base+94, base+97,
-			base+96, base+1
+		gateway, private, swarm = 8000+shift, 9000+shift, 4000+shift
 	}
-	for _, port := range []*int{&p.gateway, &p.api, &p.rest, &p.psa, &p.cluster, &p.swarm} {
-		*port += n * portStep
-	}
-	p.s3 = p.psa + 1
+	p := devPeer{Name: name, dir: filepath.Join(dir, name), gateway: gateway + 80, swarm: swarm + 1,
+		rest: private + 94, api: private + 95, cluster: private + 96, psa: private + 97, s3: private + 98}
+	p.Gateway, p.API = "http://"+loopback(p.gateway), scheme+loopback(p.api)
+	p.REST, p.PSA, p.S3 = scheme+loopback(p.rest), scheme+loopback(p.psa), scheme+loopback(p.s3)
 	return p
 }
 
@@ -101,10 +92,13 @@ func newDevLayout(o devOptions, env environment) (devLayout, error) {
 	if o.public {
 		layout.network = "The cluster is part of the public IPFS network."
 	}
+	scheme := "http://"
+	if section(settings, "api")["tls_cert"] != nil {
+		scheme = "https://"
+	}
 	var members []string
 	for n := range o.peers {
-		p := newDevPeer(o.dir, n, o.basePort)
-		p.tls = section(settings, "api")["tls_cert"] != nil
+		p := newDevPeer(o.dir, n, o.basePort, scheme)
 		layout.peers = append(layout.peers, p)
 		members = append(members, loopback(p.cluster))
 	}
@@ -137,11 +131,8 @@ func devSettings(o devOptions,
 		return nil, 0, wrongSettings(err)
 	}
 	raw, err := textfile.Read(o.config)
-	if err != nil {
-		return nil, 0, fmt.Errorf("read %s: %w", o.config, err)
-	}
 	var doc yaml.Node
-	if err := yaml.Unmarshal(raw, &doc); err != nil {
+	if err := cmp.Or(err, yaml.Unmarshal(raw, &doc)); err != nil {
 		return nil, 0, fmt.Errorf("read %s: %w", o.config, err)
 	}
 	if len(doc.Content) > 0 { // else the file is empty
@@ -244,11 +235,9 @@ func devSecret(dir string) (string, error) {
 	if !errors.Is(err, os.ErrNotExist) {
 		return "", fmt.Errorf("read cluster secret: %w", err)
 	}
-	fresh := make([]byte, 32)
-	_, _ = rand.Read(fresh) // never fails
-	secret := hex.EncodeToString(fresh)
+	secret := newSecret()
 	if err := os.WriteFile(path, []byte(secret), 0o600); err != nil {
-		return "", fmt.Errorf("keep cluster secret: %w", err)
+		return "", fmt.Errorf("save cluster secret: %w", err)
 	}
 	return secret, nil
 }
@@ -269,8 +258,8 @@ func (l devLayout) checkPorts() error {
 		}
 	}
 	if reason != nil {
-		return fmt.Errorf("cannot use the ports %s: %w\nStop the programs that use them, or choose others "+
-			"with --base-port", strings.Join(ports, ", "), reason)
+		return fmt.Errorf("cannot use the ports %s: %w\nStop the programs that use them, or choose "+
+			"others with --base-port", strings.Join(ports, ", "), reason)
 	}
 	return nil
 }

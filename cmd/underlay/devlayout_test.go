@@ -21,7 +21,7 @@ func TestDevKeepsTexts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newDevPeer(dir, 0, 0)
+	p := newDevPeer(dir, 0, 0, "http://")
 	if err := p.writeSettings(settings); err != nil {
 		t.Fatal(err)
 	}

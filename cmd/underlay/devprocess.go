@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -19,57 +19,42 @@ import (
 // devProcess is a child process that runs a peer.
 type devProcess struct {
 	devPeer
-	cmd   *exec.Cmd
-	ended chan struct{} // closed when the process has ended
+	cmd    *exec.Cmd
+	ended  chan struct{} // closed when the process has ended
+	killed bool          // it did not stop in time; valid after the end
 }
 
 // startDevProcess starts a peer, without the environment variables that would override its settings
-// file.
-func startDevProcess(exe string, place devPeer) (*devProcess, error) {
+// file. When ctx ends the peer is asked to stop, and it is killed after patience.
+func startDevProcess(ctx context.Context, exe string, place devPeer,
+	patience time.Duration) (*devProcess, error) {
 	log, err := os.OpenFile(place.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", place.Name, err)
 	}
 	defer log.Close() // the child has its own descriptor
 	p := &devProcess{devPeer: place, ended: make(chan struct{})}
-	p.cmd = exec.Command(exe, "daemon", "--config", place.configFile())
-	p.cmd.Env = withoutSettings(os.Environ())
+	p.cmd = exec.CommandContext(ctx, exe, "daemon", "--config", place.configFile())
+	p.cmd.Cancel = func() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
+	p.cmd.WaitDelay = patience
+	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return slices.ContainsFunc(config.Settings(),
+			func(s config.Setting) bool { return strings.HasPrefix(variable, s.Env+"=") })
+	})
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.SysProcAttr = childAttributes()
 	if err := p.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", place.Name, err)
 	}
+	p.PID = p.cmd.Process.Pid
 	go func() {
 		defer close(p.ended)
-		_ = p.cmd.Wait() // state returns the result
+		_ = p.cmd.Wait() // ProcessState has the result
+		status := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
+		p.killed = ctx.Err() != nil && status.Signal() == syscall.SIGKILL
 	}()
 	return p, nil
 }
-
-func withoutSettings(environ []string) []string {
-	ours := make(map[string]bool)
-	for _, s := range config.Settings() {
-		ours[s.Env] = true
-	}
-	var kept []string
-	for _, v := range environ {
-		if name, _, _ := strings.Cut(v, "="); !ours[name] {
-			kept = append(kept, v)
-		}
-	}
-	return kept
-}
-
-func (p *devProcess) pid() int { return p.cmd.Process.Pid }
-
-// state returns the exit status. It is valid after ended is closed.
-func (p *devProcess) state() string { return p.cmd.ProcessState.String() }
-
-// terminate and kill fail only if the process has ended already.
-func (p *devProcess) terminate() { _ = p.cmd.Process.Signal(syscall.SIGTERM) }
-func (p *devProcess) kill()      { _ = p.cmd.Process.Kill() }
-
-var errEnded = errors.New("the process has ended")
 
 // awaitReady polls the peer's health until it is in the cluster. An error has the last reason.
 func (p *devProcess) awaitReady(ctx context.Context) error {
@@ -77,37 +62,27 @@ func (p *devProcess) awaitReady(ctx context.Context) error {
 	client := &http.Client{
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer client.CloseIdleConnections()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	for {
-		health := checkHealth(ctx, client, p.restURL())
+		health := checkHealth(ctx, client, p.REST)
 		if health == nil {
 			return nil
 		}
 		select {
 		case <-p.ended:
-			return fmt.Errorf("%w: %s", errEnded, p.state())
+			return fmt.Errorf("the process has ended: %s", p.cmd.ProcessState)
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", context.Cause(ctx), health)
-		case <-tick.C:
+		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
 
 func checkHealth(ctx context.Context, client *http.Client, rest string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, rest+"/health", nil)
-	if err != nil {
-		return err
+	status, err := statusOf(ctx, client, rest+"/health")
+	if err == nil && status != http.StatusNoContent {
+		err = fmt.Errorf("health is %d %s", status, http.StatusText(status))
 	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusNoContent {
-		return fmt.Errorf("health is %s", resp.Status)
-	}
-	return nil
+	return err
 }
 
 // lastLog returns the last lines of the peer's log.

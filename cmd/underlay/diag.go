@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -16,7 +17,6 @@ import (
 	"github.com/underlay/underlay/internal/diag"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/weburl"
-	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/profile"
 )
@@ -27,66 +27,62 @@ const (
 )
 
 // debugging serves profiles and diagnostic reports to administrators.
-func (a apis) debugging(files accessFiles, p *peer.Peer, env environment) http.Handler {
+func (d *daemon) debugging() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(profile.Path, profile.Handler())
-	mux.Handle("GET "+diagPath,
-		profile.OwnSite(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			cpu := time.Duration(0)
-			if asked := r.URL.Query().Get("cpu"); asked != "" {
-				var err error
-				if cpu, err = human.ParseDuration(asked); err != nil || cpu < 0 || cpu > maxCPU {
-					http.Error(w, "cpu must be a duration of at most "+maxCPU.String(), http.StatusBadRequest)
-					return
-				}
-			}
-			w.Header().Set("Content-Type", "application/gzip")
-			if err := a.report(*env.live.now.Load(), files, p, env, cpu).WriteTo(r.Context(),
-				w); err != nil {
-				panic(http.ErrAbortHandler) // so that clients notice a truncated report
-			}
-		})))
+	mux.Handle("GET "+diagPath, profile.OwnSite(http.HandlerFunc(d.serveReport)))
 	return mux
 }
 
+func (d *daemon) serveReport(w http.ResponseWriter, r *http.Request) {
+	cpu, err := human.ParseDuration(cmp.Or(r.URL.Query().Get("cpu"), "0s"))
+	if err != nil || cpu < 0 || cpu > maxCPU {
+		http.Error(w, "cpu must be a duration of at most "+maxCPU.String(), http.StatusBadRequest)
+		return
+	}
+	w.Header().Set("Content-Type", "application/gzip")
+	if err := d.report(*d.settings.now.Load(), cpu).WriteTo(r.Context(), w); err != nil {
+		panic(http.ErrAbortHandler) // so that clients notice a truncated report
+	}
+}
+
 // report describes the contents of a diagnostic report.
-func (a apis) report(conf config.Config, files accessFiles, p *peer.Peer, env environment,
-	cpu time.Duration) diag.Report {
-	here := []string{member.Header, p.ID().String()}
+func (d *daemon) report(conf config.Config, cpu time.Duration) diag.Report {
+	here := []string{member.Header, d.peer.ID().String()}
 	parts := append(diag.Process(version(), cpu),
 		diag.Part{Name: "settings.yaml", Within: time.Second,
 			Write: func(_ context.Context, w io.Writer) error { return conf.WriteYAML(w) }},
-		diag.Ask("kubo-config.json", a.rpc.Clients, "POST /api/v0/config/show", here...),
-		diag.Ask("kubo-repo.json", a.rpc.Clients, "POST /api/v0/repo/stat", here...),
-		diag.Ask("kubo-swarm.json", a.rpc.Clients, "POST /api/v0/swarm/peers", here...),
-		diag.Ask("kubo-bitswap.json", a.rpc.Clients, "POST /api/v0/stats/bitswap", here...),
-		diag.Ask("health.json", a.rest, "GET /health"),
-		diag.Ask("consensus.json", a.rest, "GET /health/consensus"),
-		diag.Ask("graph.json", a.rest, "GET /health/graph"),
-		diag.Ask("alerts.json", a.rest, "GET /health/alerts"),
-		diag.Ask("id.json", a.rest, "GET /id"),
-		diag.Ask("peers.json", a.rest, "GET /peers"),
-		diag.Ask("failing-pins.json", a.rest, "GET /pins?filter=error&local=true"),
-		diag.Ask("metrics.txt", env.figures.Handler(slog.New(slog.DiscardHandler)), "GET /metrics"),
+		diag.Ask("kubo-config.json", d.rpc.Clients, "POST /api/v0/config/show", here...),
+		diag.Ask("kubo-repo.json", d.rpc.Clients, "POST /api/v0/repo/stat", here...),
+		diag.Ask("kubo-swarm.json", d.rpc.Clients, "POST /api/v0/swarm/peers", here...),
+		diag.Ask("kubo-bitswap.json", d.rpc.Clients, "POST /api/v0/stats/bitswap", here...),
+		diag.Ask("health.json", d.rest, "GET /health"),
+		diag.Ask("consensus.json", d.rest, "GET /health/consensus"),
+		diag.Ask("graph.json", d.rest, "GET /health/graph"),
+		diag.Ask("alerts.json", d.rest, "GET /health/alerts"),
+		diag.Ask("id.json", d.rest, "GET /id"),
+		diag.Ask("peers.json", d.rest, "GET /peers"),
+		diag.Ask("failing-pins.json", d.rest, "GET /pins?filter=error&local=true"),
+		diag.Ask("metrics.txt", d.meter.Handler(slog.New(slog.DiscardHandler)), "GET /metrics"),
 		diag.Disk(conf.DataDir))
-	if env.logs != nil {
-		parts = append(parts, diag.Text("log.txt", env.logs.Recent))
+	if d.logs != nil {
+		parts = append(parts, diag.Text("log.txt", d.logs.Recent))
 	}
 	return diag.Report{
 		Name: "underlay-" + conf.Name + "-" + time.Now().UTC().Format("20060102T150405"), Parts: parts,
-		Secrets: secrets(conf, files, p),
+		Secrets: d.secrets(conf),
 	}
 }
 
 // secrets returns the texts to remove from a report. They could appear anywhere, for example in the
 // log.
-func secrets(conf config.Config, files accessFiles, p *peer.Peer) []string {
-	found := []string{files.admin, files.metrics}
+func (d *daemon) secrets(conf config.Config) []string {
+	found := []string{string(d.tokens.admin), string(d.tokens.metrics)}
 	if secret, err := conf.Cluster.ReadSecret(); err == nil {
 		found = append(found, string(secret))
 	}
 	if now, err := readTokens(conf); err == nil { // the files may have changed
-		found = append(found, now.admin, now.metrics)
+		found = append(found, string(now.admin), string(now.metrics))
 	}
 	for _, file := range []string{filepath.Join(conf.DataDir, "cluster", "secret"),
 		conf.Gateway.PurgeTokenFile} {
@@ -95,7 +91,7 @@ func secrets(conf config.Config, files accessFiles, p *peer.Peer) []string {
 		}
 	}
 	found = append(found, conf.Credentials()...)
-	kubo, err := p.Node().Repo.Config()
+	kubo, err := d.peer.Node().Repo.Config()
 	if err != nil {
 		return found
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/privatefile"
 )
 
 // The default of gateway.listen was publicGateway in earlier versions. Their data directories keep
@@ -49,10 +50,5 @@ func settleGateway(conf config.Config, logger *slog.Logger) error {
 	if err := os.MkdirAll(conf.DataDir, 0o700); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	mark, err := os.OpenFile(filepath.Join(conf.DataDir, localGatewayFile),
-		os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fmt.Errorf("prepare data directory: %w", err)
-	}
-	return errors.Join(mark.Sync(), mark.Close())
+	return privatefile.Write(filepath.Join(conf.DataDir, localGatewayFile), nil)
 }

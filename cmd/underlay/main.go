@@ -1,7 +1,7 @@
 // Command underlay runs an IPFS cluster peer, and is the command line of the cluster.
 //
-// Start reading at run.go for the commands, serve.go for the parts of a peer, and dev.go for the
-// local cluster.
+// Start reading at run.go for the commands, process.go and serve.go for the life of a peer, and
+// dev.go for the local cluster.
 package main
 
 import (
@@ -29,7 +29,7 @@ func main() {
 }
 
 // endAtOnce exits without a clean stop, for example after a failed sync of the log. Any further
-// answer of the peer could be wrong.
+// response of the peer could be wrong.
 func endAtOnce(err error) {
 	fmt.Fprintln(os.Stderr, "underlay: fatal error, exiting at once:", err)
 	os.Exit(3)

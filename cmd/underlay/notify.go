@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/coreos/go-systemd/v22/daemon"
+	systemd "github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/underlay/underlay/internal/pause"
 )
@@ -40,7 +40,7 @@ func newNotifier(addr net.Addr, ready func() error, logger *slog.Logger) *notifi
 		stopping: func() string { return "stopping" }, logger: logger,
 		client: &http.Client{Timeout: aliveTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
 	}
-	if within, err := daemon.SdWatchdogEnabled(false); err == nil && within > 0 {
+	if within, err := systemd.SdWatchdogEnabled(false); err == nil && within > 0 {
 		n.interval = min(n.interval, within/3)
 	}
 	return n
@@ -52,7 +52,7 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(ending, cancel)()
-	state := daemon.SdNotifyReady + "\n" + daemon.SdNotifyWatchdog
+	state := systemd.SdNotifyReady + "\n" + systemd.SdNotifyWatchdog
 	for wait := 50 * time.Millisecond; ; {
 		status, err := n.check(ctx)
 		switch {
@@ -63,12 +63,12 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 			return nil
 		default:
 			n.status(status)
-			state, wait = daemon.SdNotifyWatchdog, n.interval
+			state, wait = systemd.SdNotifyWatchdog, n.interval
 		}
 		if !pause.For(ctx, wait) {
 			// A peer that changes its cluster serves again. Systemd would kill it after this message.
 			if ending.Err() != nil {
-				n.send(daemon.SdNotifyStopping + "\nSTATUS=" + n.stopping())
+				n.send(systemd.SdNotifyStopping + "\nSTATUS=" + n.stopping())
 			}
 			return nil
 		}
@@ -87,16 +87,7 @@ func stopStatus(drain, shutdown time.Duration) string {
 
 // check returns the peer's status in one line, or an error if it makes no progress.
 func (n *notifier) check(ctx context.Context) (status string, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.alive, nil)
-	if err != nil {
-		return "", fmt.Errorf("ask the gateway: %w", err)
-	}
-	res, err := n.client.Do(req)
-	if err != nil {
-		return "", fmt.Errorf("ask the gateway: %w", err)
-	}
-	defer res.Body.Close()
-	if _, err := io.Copy(io.Discard, res.Body); err != nil {
+	if _, err := statusOf(ctx, n.client, n.alive); err != nil {
 		return "", fmt.Errorf("ask the gateway: %w", err)
 	}
 	if why := n.ready(); why != nil {
@@ -113,9 +104,24 @@ func (n *notifier) status(text string) {
 
 // send returns false without systemd.
 func (n *notifier) send(state string) bool {
-	sent, err := daemon.SdNotify(false, state)
+	sent, err := systemd.SdNotify(false, state)
 	if err != nil {
 		n.logger.Warn("cannot notify systemd", "error", err)
 	}
 	return sent || err != nil
+}
+
+// statusOf returns the status of a GET request.
+func statusOf(ctx context.Context, client *http.Client, url string) (int, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return 0, err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	_, err = io.Copy(io.Discard, resp.Body)
+	return resp.StatusCode, err
 }

@@ -2,32 +2,41 @@ package main
 
 import (
 	"context"
-	"errors"
-	"log/slog"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
+	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/gateway"
+	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/internal/discover"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/certs"
+	"github.com/underlay/underlay/peer/denylist"
+	"github.com/underlay/underlay/peer/domains"
+	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/proxy/console"
-	"github.com/underlay/underlay/proxy/psa"
-	"github.com/underlay/underlay/proxy/rest"
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/rpc"
 )
 
-// This file converts the settings into the options of the components, which do not import config.
+// This file converts the settings into the options of the peer and the gateway, which do not
+// import config.
 
-func peerOptions(c config.Config, s sources, env environment, logger *slog.Logger) peer.Options {
+func (d *daemon) peerOptions() peer.Options {
+	c := d.conf
 	secret, _ := c.Cluster.Secret.Bytes() // validated when loaded; none if empty
 	return peer.Options{
 		Dir:            c.DataDir,
@@ -35,9 +44,7 @@ func peerOptions(c config.Config, s sources, env environment, logger *slog.Logge
 		Listen:         c.Cluster.Listen,
 		Announce:       c.Cluster.Announce,
 		Secret:         secret,
-		Places:         s.places,
 		Expect:         c.Cluster.BootstrapExpect,
-		Record:         s.record,
 		Tuning:         tuning(c),
 		ReplicationMin: c.Cluster.ReplicationMin,
 		ReplicationMax: c.Cluster.ReplicationMax,
@@ -46,64 +53,192 @@ func peerOptions(c config.Config, s sources, env environment, logger *slog.Logge
 		PinWorkers:     c.Cluster.PinWorkers,
 		Tags:           c.Cluster.Tags,
 		Slot:           c.Cluster.Slot,
-		Machines:       s.machines,
 		Public:         c.PublicNetwork,
-		Stays:          env.stays,
+		Stays:          d.stays,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		ConfigureIPFS:  func(base *kuboconfig.Config) error { return nodeSettings(c, base) },
 		CloseTimeout:   c.ShutdownTimeout / 2,
 		Version:        version(),
-		Logger:         logging.Named(logger, logging.Peer),
-		Tracer:         env.tracer,
-		Observe:        env.figures.Consensus(),
+		Logger:         d.log(logging.Peer),
+		Tracer:         d.tracer,
+		Observe:        d.meter.Consensus,
 		NoteFailure:    rpc.NoteFailure,
-		Fatal:          env.fatal,
+		Fatal:          d.fatal,
 	}
 }
 
-func gatewayOptions(c config.Config, p *peer.Peer, denied *denials, env environment,
-	logger *slog.Logger) gateway.Options {
-	o := gatewayListenerOptions(c, env, logger)
+func (d *daemon) openPeer(ctx context.Context) (err error) {
+	o := d.peerOptions()
+	if err := addSources(ctx, d.conf, &o); err != nil {
+		return err
+	}
+	if o.Sites, err = siteOptions(d.conf.Gateway, d.settings); err != nil {
+		return wrongSettings(err)
+	}
+	if d.peer, err = peer.Open(ctx, o); err != nil {
+		return fmt.Errorf("open peer: %w", err)
+	}
+	return nil
+}
+
+// addSources sets the options by which the peer finds the other members, and the first members of a
+// new cluster.
+func addSources(ctx context.Context, conf config.Config, o *peer.Options) (err error) {
+	var cloud *aws.Cloud
+	c := conf.Cluster
+	if conf.Cloud == "ec2" || c.Genesis != "" ||
+		slices.ContainsFunc(c.Peers, func(p string) bool { return discover.KindOf(p) == "ec2" }) {
+		if cloud, err = aws.Open(ctx); err != nil {
+			return err
+		}
+		if c.Slot != "" {
+			o.Machines = cloud
+		}
+	}
+	if name, ok := strings.CutPrefix(c.Genesis, "ssm:"); ok {
+		o.Record = genesis.NewRecord(cloud.Parameter(name))
+	}
+	if len(c.Peers) > 0 {
+		if o.Places, err = discover.Parse(c.Peers, net.DefaultResolver, cloud); err != nil {
+			return fmt.Errorf("cluster.peers: %w", err)
+		}
+	}
+	return nil
+}
+
+// siteOptions returns the options for published names, their domains and their certificates.
+func siteOptions(g config.Gateway, live *settings) (o peer.Sites, err error) {
+	o.Account = access.OwnerNamed
+	if g.PurgeURL != "" {
+		o.Purge = denylist.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile}.PurgeNames
+	}
+	o.Domains = domains.Settings{Gateway: gatewayURL(g), Sites: g.SitesDomain, Resolver: g.DNSServer,
+		Hosts: func() []string { return slices.Collect(maps.Keys(live.now.Load().Gateway.Hosts)) }}
+	if g.TLSListen == "" {
+		return o, nil
+	}
+	// Without a port in the gateway's URL, visitors use the standard ports, which may be forwarded.
+	if u, err := url.Parse(o.Domains.Gateway); err == nil && u.Port() != "" && u.Port() != "80" {
+		_, o.Domains.HTTPPort, _ = net.SplitHostPort(g.Listen) // validated when loaded
+		if _, o.Domains.HTTPSPort, _ = net.SplitHostPort(g.TLSListen); u.Scheme == "https" {
+			o.Domains.HTTPSPort = u.Port()
+		}
+	}
+	o.HTTPS = &certs.Settings{Directory: string(g.ACMEDirectory), Email: g.ACMEEmail, HTTP: g.Listen,
+		HTTPS: g.TLSListen}
+	o.HTTPS.Roots, err = g.ReadACMERoots()
+	return o, err
+}
+
+// tuning returns the peer's options that can change at run time.
+func tuning(c config.Config) peer.Tuning {
+	most, _ := config.ParseSpace(c.Storage.Max) // validated when loaded
+	cache, _ := config.ParseSpace(c.Storage.Cache)
+	return peer.Tuning{
+		AckReplicas: c.Cluster.AckReplicas, AckTimeout: c.Cluster.AckTimeout,
+		RepinAfter: c.Cluster.RepinAfter, VerifyEvery: c.Storage.VerifyEvery,
+		Space: blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes},
+	}
+}
+
+// openGateway loads the denylists on this peer's disk and the cluster's own list, and then opens
+// the gateway.
+func (d *daemon) openGateway() (err error) {
+	d.policy = policy.Open(d.policyOptions(d.conf))
+	o := denylist.Options{State: d.peer.Replicated(), Apply: d.deny, Logger: d.log(logging.Gateway)}
+	if g := d.conf.Gateway; g.PurgeURL != "" {
+		o.Purge = denylist.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile}.Purge
+	}
+	if d.denylist, err = denylist.Open(o); err != nil {
+		return err
+	}
+	if err := d.gateway.Open(d.gatewayOptions(d.conf)); err != nil {
+		return fmt.Errorf("open gateway: %w", err)
+	}
+	return nil
+}
+
+// deny applies the cluster's own list.
+func (d *daemon) deny(rules []wire.DenyRule) error {
+	entries := make([]policy.Entry, len(rules))
+	for i, r := range rules {
+		entries[i] = policy.Entry{Rule: r.Rule, Status: r.Status}
+	}
+	return d.policy.SetEntries(entries)
+}
+
+func (d *daemon) policyOptions(c config.Config) policy.Options {
+	if _, err := os.Stat(c.Gateway.DenylistDir); err != nil && c.Gateway.DenylistDir != "" {
+		d.logger.Warn("no list of gateway.denylist_dir is in force; create the directory, or correct "+
+			"the setting", "directory", c.Gateway.DenylistDir, "error", err)
+	}
+	return policy.Options{
+		Dirs:     denylistDirs(c, d.lookup),
+		URLs:     c.Gateway.Denylists,
+		Interval: c.Gateway.DenylistInterval,
+		Keep:     filepath.Join(c.DataDir, "fetched-denylists"),
+		Status:   c.Gateway.DeniedStatus,
+		Logger:   d.log(logging.Gateway),
+	}
+}
+
+// denylistDirs returns gateway.denylist_dir and kubo's own directories, so that the gateway and the
+// node deny the same content.
+func denylistDirs(c config.Config, lookup func(string) (string, bool)) []string {
+	dirs := []string{c.DenylistDir()}
+	if lookup == nil { // a test, which must not read the machine's lists
+		return dirs
+	}
+	if home, ok := lookup("XDG_CONFIG_HOME"); ok && home != "" {
+		dirs = append(dirs, filepath.Join(home, "ipfs", "denylists"))
+	} else if home, ok := lookup("HOME"); ok && home != "" {
+		dirs = append(dirs, filepath.Join(home, ".config", "ipfs", "denylists"))
+	}
+	return append(dirs, "/etc/ipfs/denylists")
+}
+
+func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
+	o, p, g := d.gatewayListenerOptions(c), d.peer, c.Gateway
 	o.Removals, o.Domains = p.Removals, p.AnswerDomains
 	o.Node, o.NamesOver = p.IPNS().PublicNode(), p.IPNS().Over
-	o.Held, o.HeldOnly = p.API().Blocks(), c.Gateway.PinnedOnly
-	o.LandingPage, o.RobotsFile, o.RootRedirect = c.Gateway.LandingPage, c.Gateway.RobotsFile,
-		c.Gateway.RootRedirect
-	o.Hosts, o.CodecConversion, o.RoutingAPI = gatewayHosts(c.Gateway.Hosts),
-		c.Gateway.CodecConversion, c.Gateway.RoutingAPI
-	o.Policy, o.Metrics, o.BoxoMetrics = denied.policy, env.figures.Registerer(),
-		env.figures.BoxoRegisterer()
-	o.Published, o.ForBlocks = gatewayNames(p), blocks.ForVisitor
+	o.Held, o.HeldOnly = p.API().Blocks(), g.PinnedOnly
+	o.LandingPage, o.RobotsFile, o.RootRedirect = g.LandingPage, g.RobotsFile, g.RootRedirect
+	o.CodecConversion, o.RoutingAPI = g.CodecConversion, g.RoutingAPI
+	o.Policy, o.Metrics, o.BoxoMetrics = d.policy, d.meter.Registry, d.meter.Boxo
+	o.Published, o.ForBlocks = d.publishedName, blocks.ForVisitor
+	o.Hosts = make(map[string]gateway.Host)
+	for name, h := range g.Hosts {
+		o.Hosts[name] = gateway.Host{Kind: gateway.Kind(h.Kind), DNSLink: h.ServesDNSLink(),
+			Paths: h.Paths}
+	}
 	return o
 }
 
-// gatewayNames returns the lookup of published names for the gateway.
-func gatewayNames(p *peer.Peer) func(context.Context, string) (gateway.Name, bool) {
-	return func(ctx context.Context, address string) (gateway.Name, bool) {
-		n, ok := p.IPNS().At(ctx, address)
-		if !ok {
-			return gateway.Name{}, false
-		}
-		files := make(map[string]string)
-		for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
-			files[v.Cid] = v.File
-		}
-		return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
-			Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true
+// publishedName looks up a published name for the gateway.
+func (d *daemon) publishedName(ctx context.Context, address string) (gateway.Name, bool) {
+	n, ok := d.peer.IPNS().At(ctx, address)
+	if !ok {
+		return gateway.Name{}, false
 	}
+	files := make(map[string]string)
+	for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
+		files[v.Cid] = v.File
+	}
+	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
+		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true
 }
 
 // gatewayListenerOptions returns the options that the gateway needs before the peer is open.
-func gatewayListenerOptions(c config.Config, env environment, logger *slog.Logger) gateway.Options {
+func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 	return gateway.Options{
 		Trust: gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
 			Headers: c.Gateway.TrustedHeaders},
 		Limits:          gatewayLimits(c.Gateway),
 		CacheBytes:      int64(c.Gateway.CacheMiB) << 20,
 		ShutdownTimeout: c.ShutdownTimeout / 2,
-		Logger:          logging.Named(logger, logging.Gateway),
+		Logger:          d.log(logging.Gateway),
 		Observe: func(h http.Handler) http.Handler {
-			return env.figures.Gateway(env.requests("gateway", true, logger, h))
+			return d.meter.Gateway(d.requests("gateway", true, h))
 		},
 	}
 }
@@ -129,104 +264,4 @@ func gatewayLimits(g config.Gateway) gateway.Limits {
 		RangeFileSize:     int64(g.MaxRangeFileSize),
 		DirectoryEntries:  g.MaxDirectoryEntries,
 	}
-}
-
-func gatewayHosts(hosts map[string]config.Host) map[string]gateway.Host {
-	rules := make(map[string]gateway.Host, len(hosts))
-	for name, h := range hosts {
-		rules[name] = gateway.Host{Kind: gateway.Kind(h.Kind), DNSLink: h.ServesDNSLink(), Paths: h.Paths}
-	}
-	return rules
-}
-
-func rpcOptions(c config.Config, p *peer.Peer, l net.Listener, env environment,
-	logger *slog.Logger) rpc.Options {
-	return rpc.Options{
-		Node:     p.Node(),
-		Repo:     filepath.Join(c.DataDir, "ipfs"),
-		Pinset:   p.API().Here(),
-		Keys:     p,
-		Peers:    p,
-		Collect:  p,
-		Settings: p.Settings(),
-		Files:    p.Files(),
-		Size:     p.RepoStat,
-		Ahead:    p.Ahead(),
-		Copies:   c.Cluster.ReplicationMax,
-		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
-		Listener: l,
-		Logger:   logging.Named(logger, logging.API),
-		Logs:     env.tail(),
-	}
-}
-
-func psaOptions(p *peer.Peer, logger *slog.Logger) psa.Options {
-	return psa.Options{State: p.Replicated(), Cluster: p.API(),
-		Logger: logging.Named(logger, logging.API)}
-}
-
-// errEnding makes load balancers stop sending requests while the peer still answers.
-var errEnding = errors.New("this peer is about to stop")
-
-// tuning returns the peer's options that can change at run time.
-func tuning(c config.Config) peer.Tuning {
-	return peer.Tuning{
-		AckReplicas: c.Cluster.AckReplicas, AckTimeout: c.Cluster.AckTimeout,
-		RepinAfter: c.Cluster.RepinAfter,
-		Space:      spaceLimits(c.Storage), VerifyEvery: c.Storage.VerifyEvery,
-	}
-}
-
-func spaceLimits(s config.Storage) blocks.Limits {
-	most, _ := config.ParseSpace(s.Max) // validated when loaded
-	cache, _ := config.ParseSpace(s.Cache)
-	return blocks.Limits{Max: most.Bytes, Share: most.Share, Cache: cache.Bytes}
-}
-
-// readiness returns a function with the reason why the private APIs want no requests, or nil.
-func readiness(ending context.Context, p *peer.Peer) func() error {
-	return func() error {
-		if ending.Err() != nil {
-			return errEnding
-		}
-		return p.Ready()
-	}
-}
-
-// restOptions takes the context of the listeners, with which streams end.
-func restOptions(ctx context.Context, ready func() error, p *peer.Peer, denied *denials,
-	asked surveys, logger *slog.Logger) rest.Options {
-	return rest.Options{
-		Cluster:   p.API(),
-		Ready:     ready,
-		Caution:   p.Caution,
-		Events:    p.Events(),
-		Overview:  asked.overview,
-		Links:     asked.links,
-		Denylist:  denied.list,
-		Names:     p.Published(),
-		Audit:     p.Audit(),
-		Found:     p.Found(),
-		Verify:    p.Verify,
-		Ending:    ctx,
-		Consensus: p.Consensus,
-		Peers:     p,
-		Logger:    logging.Named(logger, logging.API),
-	}
-}
-
-// gatewayLinks returns the gateway to which the console links: gateway.public_url, else the first
-// of gateway.hosts that serves content. Browsers may not reach this peer's own listener.
-func gatewayLinks(conf config.Gateway) console.Gateway {
-	_, port, _ := net.SplitHostPort(conf.Listen)
-	links := console.Gateway{URL: conf.PublicURL.Bare(), Port: port}
-	for _, kind := range []string{config.HostDeserialised, config.HostSubdomain} {
-		for _, name := range slices.Sorted(maps.Keys(conf.Hosts)) {
-			if conf.Hosts[name].Kind == kind && !strings.Contains(name, "*") && links.URL == "" {
-				// A load balancer terminates TLS; see docs/reference/gateway.md.
-				links.URL = "https://" + name
-			}
-		}
-	}
-	return links
 }

@@ -15,13 +15,13 @@ import (
 func TestOwnToken(t *testing.T) {
 	conf := config.Config{DataDir: t.TempDir()}
 	conf.API.RequireToken = true
-	var first string
+	var first config.Secret
 	for range 2 {
-		files, err := readAccessFiles(conf, slog.New(slog.DiscardHandler))
+		files, err := readTokens(conf)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := files.makeOwnToken(conf); err != nil {
+		if err := files.makeOwn(conf); err != nil {
 			t.Fatal(err)
 		}
 		if len(files.admin) != 64 || first != "" && files.admin != first {

@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/console"
 )
 
@@ -21,17 +19,12 @@ import (
 type settings struct {
 	now    atomic.Pointer[config.Config]
 	read   func() (config.Config, error)
-	parts  []part
 	logger *slog.Logger
 }
 
-// part is a part of a running peer that takes new settings.
-type part struct {
-	name string
-	// prepare checks new settings and the files that they name. It changes nothing before the call of
-	// use.
-	prepare func(was, now config.Config) (use func(), err error)
-}
+// preparer checks new settings and the files that they name. Nothing changes before the call of
+// use.
+type preparer func(was, now config.Config) (use func(), err error)
 
 func newSettings(conf config.Config, read func() (config.Config, error),
 	logger *slog.Logger) *settings {
@@ -54,11 +47,11 @@ func (s *settings) shown() (list []console.Setting, err error) {
 }
 
 // Serve reloads the settings at each signal until ctx ends.
-func (s *settings) Serve(ctx context.Context, signals <-chan os.Signal) error {
+func (s *settings) Serve(ctx context.Context, signals <-chan os.Signal, prepare preparer) error {
 	for {
 		select {
 		case <-signals:
-			s.reload()
+			s.reload(prepare)
 		case <-ctx.Done():
 			return nil
 		}
@@ -66,7 +59,7 @@ func (s *settings) Serve(ctx context.Context, signals <-chan os.Signal) error {
 }
 
 // reload applies all changes, or none if there is an error.
-func (s *settings) reload() {
+func (s *settings) reload(prepare preparer) {
 	next, err := s.read()
 	if err != nil {
 		s.refuse(err)
@@ -74,25 +67,17 @@ func (s *settings) reload() {
 	}
 	was := *s.now.Load()
 	now, changed, waiting := was.Reload(next)
-	err = now.Validate() // some new values wait for a restart, so the mix is checked too
-	uses := []func(){func() { s.now.Store(&now) }}
-	for _, p := range s.parts {
-		use, failure := p.prepare(was, now)
-		if failure != nil {
-			err = errors.Join(err, fmt.Errorf("%s: %w", p.name, failure))
-		}
-		uses = append(uses, use)
-	}
-	if err != nil {
+	use, err := prepare(was, now)
+	// Some new values wait for a restart, so the mix is checked too.
+	if err := errors.Join(now.Validate(), err); err != nil {
 		s.refuse(err)
 		return
 	}
-	for _, use := range uses {
-		use()
-	}
-	s.logger.Info("reloaded the settings and the files that they name", "changed", namesOf(changed))
+	s.now.Store(&now)
+	use()
+	s.logger.Info("reloaded the settings and the files that they name", "changed", changed)
 	if len(waiting) > 0 {
-		s.logger.Warn("some changed settings need a restart", "settings", namesOf(waiting))
+		s.logger.Warn("some changed settings need a restart", "settings", waiting)
 	}
 }
 
@@ -107,48 +92,46 @@ func (s *settings) refuse(err error) {
 	s.logger.Error("the new settings are invalid; keeping the old ones", "error", err)
 }
 
-func namesOf(list []config.Setting) []string {
-	names := make([]string, len(list))
-	for i, s := range list {
-		names[i] = s.Path
+// prepareReload is the preparer of a running peer.
+func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
+	useAccess, err := d.prepareAccess(now)
+	if err != nil {
+		err = fmt.Errorf("access: %w", err)
 	}
-	return names
-}
-
-// logPart changes the log levels. Levels set through the API stay unless the settings of the log
-// have changed.
-func logPart() part {
-	return part{"log", func(was, now config.Config) (func(), error) {
-		if reflect.DeepEqual(was.Log, now.Log) {
-			return func() {}, nil
+	useGateway := func() {}
+	// A new handler has an empty cache, so the old one stays unless its settings or files may differ.
+	if g := now.Gateway; !reflect.DeepEqual(was.Gateway, g) || g.LandingPage+g.RobotsFile != "" {
+		var failure error
+		if useGateway, failure = d.gateway.Replace(d.gatewayOptions(now)); failure != nil {
+			err = errors.Join(err, fmt.Errorf("gateway: %w", failure))
 		}
-		// Already validated.
-		return func() { _ = logging.Levels{}.Set(now.Log.Level, now.Log.Levels) }, nil
-	}}
-}
-
-func tuningPart(p *peer.Peer) part {
-	return part{"cluster", func(_, now config.Config) (func(), error) {
-		return func() { p.Tune(tuning(now)) }, nil
-	}}
-}
-
-// gatewayPart replaces the gateway's handler, which empties its cache. Therefore it does so only if
-// the gateway's settings have changed, or name files that may have changed.
-func gatewayPart(gw *gateway.Gateway, p *peer.Peer, denied *denials, env environment,
-	logger *slog.Logger) part {
-	return part{"gateway", func(was, now config.Config) (func(), error) {
-		if reflect.DeepEqual(was.Gateway, now.Gateway) && now.Gateway.LandingPage == "" &&
-			now.Gateway.RobotsFile == "" {
-			return func() {}, nil
+	}
+	return func() {
+		if !reflect.DeepEqual(was.Log, now.Log) { // else levels that were set through the API stay
+			_ = logging.SetLevels(now.Log.Level, now.Log.Levels) // already validated
 		}
-		return gw.Replace(gatewayOptions(now, p, denied, env, logger))
-	}}
+		d.peer.Tune(tuning(now))
+		useAccess()
+		d.policy.Replace(d.policyOptions(now))
+		useGateway()
+	}, err
 }
 
-// denylistPart reloads the denylists.
-func denylistPart(denied *denials, env environment, logger *slog.Logger) part {
-	return part{"denylists", func(_, now config.Config) (func(), error) {
-		return func() { denied.policy.Replace(policyOptions(now, env.lookup, logger)) }, nil
-	}}
+// prepareAccess reads the tokens and certificates again.
+func (d *daemon) prepareAccess(now config.Config) (use func(), err error) {
+	tokens, err := readTokens(now)
+	if err != nil {
+		return nil, err
+	}
+	terms, useCerts := accessTerms(now, tokens), func() {}
+	if d.guard.Closed(terms) {
+		return nil, errNobody(now)
+	}
+	if d.certs != nil {
+		useCerts, err = d.certs.Replace(certificates(now.API))
+	}
+	return func() {
+		useCerts()
+		d.guard.Use(terms)
+	}, err
 }

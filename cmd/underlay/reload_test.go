@@ -48,24 +48,25 @@ func newReloading(t *testing.T) *reloading {
 	r := &reloading{next: threeConfigs(t)[0]}
 	r.settings = newSettings(r.next, func() (config.Config, error) { return r.next, r.fault },
 		slog.New(slog.NewTextHandler(&r.log, nil)))
-	r.parts = []part{{"noting", func(_, now config.Config) (func(), error) {
-		return func() { r.delays = append(r.delays, now.DrainDelay) }, r.refuse
-	}}}
 	return r
+}
+
+func (r *reloading) prepare(_, now config.Config) (func(), error) {
+	return func() { r.delays = append(r.delays, now.DrainDelay) }, r.refuse
 }
 
 // Live settings change at once for every part. Others are logged at each reload.
 func TestReload(t *testing.T) {
 	r := newReloading(t)
 	r.next.DrainDelay, r.next.Log.Level, r.next.DataDir = time.Minute, "warn", "/other"
-	r.reload()
+	r.reload(r.prepare)
 	if r.drainDelay() != time.Minute || !slices.Equal(r.delays, []time.Duration{time.Minute}) {
 		t.Errorf("the delay is %s, the part got %v", r.drainDelay(), r.delays)
 	}
 	if r.now.Load().DataDir == "/other" {
 		t.Error("a setting that needs a restart has changed")
 	}
-	r.reload()
+	r.reload(r.prepare)
 	for text, want := range map[string]int{`changed="[drain_delay log.level]"`: 1, "changed=[]": 1,
 		"settings=[data_dir]": 2} {
 		if got := strings.Count(r.log.String(), text); got != want {
@@ -85,7 +86,7 @@ func TestReloadWithFaults(t *testing.T) {
 		}, []string{"error=one", "error=two"}},
 		"a part": {func(r *reloading) {
 			r.refuse = errors.New("no such file")
-		}, []string{`error="noting: no such file"`}},
+		}, []string{`error="no such file"`}},
 		"combination": {func(r *reloading) {
 			r.next.API.TLSClientCA = "ca"
 		}, []string{"api.tls_client_ca: needs api.tls_cert"}},
@@ -94,7 +95,7 @@ func TestReloadWithFaults(t *testing.T) {
 			r := newReloading(t)
 			r.next.DrainDelay = time.Minute
 			c.spoil(r)
-			r.reload()
+			r.reload(r.prepare)
 			if r.drainDelay() != 0 || len(r.delays) > 0 {
 				t.Errorf("the delay is %s, the part got %v", r.drainDelay(), r.delays)
 			}
@@ -115,7 +116,7 @@ func TestReloadOnSignals(t *testing.T) {
 	signals := make(chan os.Signal)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- r.Serve(ctx, signals) }()
+	go func() { ended <- r.Serve(ctx, signals, r.prepare) }()
 	signals <- syscall.SIGHUP
 	signals <- syscall.SIGHUP // received after the first reload
 	cancel()

@@ -5,28 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"os"
-	"os/signal"
-	"path/filepath"
-	"runtime"
-	"runtime/debug"
-	"slices"
-	"sync"
-	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/memlimit"
-	"github.com/underlay/underlay/peer"
-	"github.com/underlay/underlay/peer/members"
 )
 
-// environment is the part of the process that the program uses. Tests replace it.
+// environment is the part of the operating system that the program uses. Tests replace it.
 type environment struct {
 	lookup  func(string) (string, bool)
 	environ []string // all variables, to find misspelled ones
@@ -35,22 +21,6 @@ type environment struct {
 	stderr  io.Writer
 	program string      // see cli.Program
 	fatal   func(error) // ends the process or the test
-	observation
-
-	// Set while a peer runs.
-	stop    func()           // begins a clean stop
-	watch   *watch           // of the machine's end; may be nil
-	live    *settings        // nil: fixed settings
-	hangups <-chan os.Signal // reload the settings
-	stays   bool             // the peer may not leave its cluster, even if that is empty
-}
-
-// liveSettings returns the peer's settings, or conf as fixed settings.
-func (e environment) liveSettings(conf config.Config, logger *slog.Logger) *settings {
-	if e.live != nil {
-		return e.live
-	}
-	return newSettings(conf, func() (config.Config, error) { return conf, nil }, logger)
 }
 
 const rootHelp = `An IPFS node, cluster peer and gateway in one program, and the command line of the cluster.
@@ -95,19 +65,6 @@ func inGroup(id string, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// follow returns the functions that reload the settings and watch for the machine's end.
-func (e environment) follow(p *peer.Peer) []func(context.Context) error {
-	serve := []func(context.Context) error{func(ctx context.Context) error {
-		return e.live.Serve(ctx, e.hangups)
-	}}
-	if e.watch != nil {
-		serve = append(serve, func(ctx context.Context) error {
-			return e.watch.Serve(ctx, e.stop, p.Yield)
-		})
-	}
-	return serve
-}
-
 func daemonCommand(env environment) *cobra.Command {
 	var load func() (config.Config, error)
 	cmd := &cobra.Command{
@@ -123,36 +80,11 @@ func daemonCommand(env environment) *cobra.Command {
 			if err != nil {
 				return wrongSettings(err)
 			}
-			// Some of kubo's commands find the repository only by this variable.
-			if err := os.Setenv("IPFS_PATH", filepath.Join(conf.DataDir, "ipfs")); err != nil {
-				return fmt.Errorf("set IPFS_PATH: %w", err)
-			}
-			defer tuneMemory(env.lookup)()
-			hangups := make(chan os.Signal, 1)
-			signal.Notify(hangups, syscall.SIGHUP)
-			defer signal.Stop(hangups)
-			env.hangups = hangups
-			return observed(cmd.Context(), conf, load, env)
+			return runProcess(cmd.Context(), conf, load, env)
 		},
 	}
 	load = withConfig(cmd, env)
 	return cmd
-}
-
-// tuneMemory sets a soft memory limit of four fifths of the control group's limit, unless
-// GOMEMLIMIT is set. The rest is for stacks and for mapped or cached files. Unless GOGC is set, it
-// also paces the garbage collector until stop is called.
-func tuneMemory(lookup func(string) (string, bool)) (stop func()) {
-	limit := memlimit.Of(os.DirFS("/"))
-	if _, set := lookup("GOMEMLIMIT"); !set && limit > 0 {
-		debug.SetMemoryLimit(limit / 5 * 4)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var pacing sync.WaitGroup
-	if _, set := lookup("GOGC"); !set {
-		pacing.Go(func() { memlimit.Pace(ctx, limit) })
-	}
-	return func() { cancel(); pacing.Wait() }
 }
 
 func configCommand(env environment) *cobra.Command {
@@ -202,69 +134,4 @@ func wrongSettings(err error) error {
 		return nil
 	}
 	return cli.UsageError{Err: fmt.Errorf("invalid settings:\n%w", err)}
-}
-
-var errStuck = errors.New("the peer did not stop in time; its goroutines are listed above")
-
-// serveUntilDone runs a peer until ctx ends. If the peer does not stop in time, it prints all
-// goroutines and returns errStuck.
-func serveUntilDone(ctx context.Context, conf config.Config, logger *slog.Logger,
-	env environment) error {
-	ctx, env.stop = context.WithCancel(ctx)
-	defer env.stop()
-	var err error
-	if env.watch, err = openWatch(ctx, conf, logger); err != nil {
-		return fmt.Errorf("watch for the end of the machine: %w", err)
-	}
-	done := make(chan error, 1)
-	go func() { done <- serveOn(ctx, conf, logger, env) }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-	}
-	logger.Info("stopping")
-	if delay := env.live.drainDelay(); delay > 0 {
-		logger.Info(stopStatus(delay, conf.ShutdownTimeout), "drain_delay", delay)
-	}
-	timer := time.NewTimer(env.live.drainDelay() + conf.ShutdownTimeout)
-	defer timer.Stop()
-	select {
-	case err := <-done:
-		if err == nil {
-			logger.Info("stopped")
-			if env.watch != nil {
-				env.watch.Stopped(ctx)
-			}
-		}
-		return err
-	case <-timer.C:
-		stacks := make([]byte, 16<<20)
-		stacks = stacks[:runtime.Stack(stacks, true)]
-		_, err := env.stderr.Write(stacks)
-		return errors.Join(errStuck, err)
-	}
-}
-
-// serveOn calls serve again after the peer has left an empty cluster to join another one, or its
-// place in the cluster to join anew.
-func serveOn(ctx context.Context, conf config.Config, logger *slog.Logger, env environment) error {
-	parts := env.live.parts
-	for {
-		env.live.parts = slices.Clone(parts)
-		err := serve(ctx, conf, logger, env)
-		if errors.Is(err, consensus.ErrForeign) && ctx.Err() == nil {
-			continue
-		}
-		if !errors.Is(err, members.ErrMoves) {
-			return err
-		}
-		if err := peer.Vacate(conf.DataDir, logger); err != nil {
-			logger.Warn("could not leave the empty cluster; staying in it", "error", err)
-			env.stays = true
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
 }

@@ -5,114 +5,129 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
+	"net/http"
+
+	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/meter"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/gateway"
+	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/denylist"
 	"github.com/underlay/underlay/proxy"
 )
+
+// daemon is a running peer with its gateway and APIs. serve fills it from top to bottom.
+type daemon struct {
+	*process
+	conf      config.Config // at the start, with the cluster's secret
+	tokens    tokens
+	certs     *tlsfiles.Watched // nil: no TLS
+	listeners *listenerSet
+	meter     *meter.Meter
+	gateway   *gateway.Gateway
+	peer      *peer.Peer
+	node      *kuboconfig.Config // at the start
+	policy    *policy.Policy
+	denylist  *denylist.Denylist
+	apis
+}
+
+// task runs until its context ends.
+type task = func(context.Context) error
 
 // serve runs one peer with its gateway and APIs until ctx ends or one of them fails.
 //
 // It opens the listeners first, so that a port in use changes nothing on disk. Until the peer is
-// open, the gateway answers that it is starting. When ctx ends, the health checks fail for the
+// open, the gateway reports that it is starting. When ctx ends, the health checks fail for the
 // drain delay, so that load balancers choose other peers. Then the servers drain, and the peer
-// hands over leadership and closes. env.fatal must end the process.
-func serve(ctx context.Context, conf config.Config, logger *slog.Logger,
-	env environment) (err error) {
-	env.live = env.liveSettings(conf, logger)
-	env.figures = meter.New(version())
-	files, listeners, err := prepare(&conf, logger)
-	if err != nil {
+// hands over leadership and closes. pr.fatal must end the process.
+func (pr *process) serve(ctx context.Context) (err error) {
+	d := &daemon{process: pr, conf: *pr.settings.now.Load(), meter: meter.New(version())}
+	if err := d.readSecrets(); err != nil {
+		return cli.UsageError{Err: err}
+	}
+	if d.listeners, err = listen(d.conf); err != nil {
 		return err
 	}
-	defer joinClose(&err, "listeners", listeners)
-
-	gw := gateway.New(listeners.gateway, gatewayListenerOptions(conf, env, logger))
-	gatewayServes := begin(ctx, gw.Serve)
-
-	p, err := openPeer(ctx, conf, env, logger)
-	if err != nil {
-		return errors.Join(err, gw.Close())
-	}
-	defer joinClose(&err, "peer", p)
-	defer joinClose(&err, "gateway", gw)
-	denied, err := openGateway(gw, conf, p, env, logger)
-	if err != nil {
+	defer joinClose(&err, "listeners", d.listeners)
+	if err := errors.Join(settleGateway(d.conf, d.logger), d.tokens.makeOwn(d.conf)); err != nil {
 		return err
 	}
-	door, err := openEntrance(conf, files, p, logger)
-	if err != nil {
+	warnOfOpenSecrets(d.conf, d.logger)
+
+	d.gateway = gateway.New(d.listeners.gateway, d.gatewayListenerOptions(d.conf))
+	gatewayServes := begin(ctx, d.gateway.Serve)
+	if err := d.openPeer(ctx); err != nil {
+		return errors.Join(err, d.gateway.Close())
+	}
+	defer joinClose(&err, "peer", d.peer)
+	defer joinClose(&err, "gateway", d.gateway)
+	if d.node, err = d.peer.Node().Repo.Config(); err != nil {
+		return fmt.Errorf("read the node's settings: %w", err)
+	}
+	if err := d.openGateway(); err != nil {
+		return err
+	}
+	if err := d.openAccess(); err != nil {
 		return err
 	}
 	ending := ctx
-	ctx, end := outlive(ctx, env.live.drainDelay, gw.Drain)
+	ctx, end := outlive(ctx, d.settings.drainDelay, d.gateway.Drain)
 	defer end()
-	private, err := openAPIs(ctx, ending, conf, p, denied, door, listeners.api, env, logger)
-	if err != nil {
+	if err := d.openAPIs(ctx, ending); err != nil {
 		return err
 	}
 
-	env.figures.WatchReady(gw.Ready, func() bool { return private.ready() == nil })
-	env.figures.WatchCertificates(door.expiry.all)
-	withdraw := announce(conf, listeners.api.Addr(), listeners.gateway.Addr(), env, logger)
-	defer func() { err = errors.Join(err, withdraw()) }()
-
-	calls, members := p.Calls()
-	manager := newNotifier(listeners.gateway.Addr(), p.Ready, logger)
-	manager.stopping = func() string { return stopStatus(env.live.drainDelay(), conf.ShutdownTimeout) }
-	inside := []func(context.Context) error{
-		p.Serve, env.figures.History.Serve, denied.serve, door.registry.Serve, door.expiry.Serve,
-		func(ctx context.Context) error {
-			return duty.Serve(ctx, p.Office(), logger, duties(p, denied, private, door)...)
-		},
-		private.surveys.copies.Serve, private.moves.Serve,
-		proxy.NewServer(calls, nil, env.requests("members", false, logger, members),
-			conf.ShutdownTimeout/4, logger).Serve,
-		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
-		func(ctx context.Context) error { return greet(ctx, conf, listeners, p.Ready, env) },
+	d.meter.Watch(d.peer)
+	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
+	d.meter.WatchCertificates(d.expiry.all)
+	if entry := d.announce(); entry != nil {
+		defer joinClose(&err, "run file", entry)
 	}
-	env.live.parts = append(env.live.parts, tuningPart(p), door.part(files.certs),
-		denylistPart(denied, env, logger), gatewayPart(gw, p, denied, env, logger))
-	inside = append(inside, env.follow(p)...)
-	clients := append(private.servers(conf, files, p, listeners, door, env, logger), gatewayServes)
-	if listeners.tls != nil {
-		clients = append(clients, gw.Secure(listeners.tls, p.TLS()).Serve)
-	}
-	logServing(conf, p, logger)
+	inside, clients := d.tasks(ending), append(d.servers(), gatewayServes)
+	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
+		"data", d.conf.DataDir, "gateway", d.conf.Gateway.Listen, "api", d.conf.API.Listen,
+		"rest", d.conf.API.RESTListen, "psa", d.conf.PSA.Listen, "s3", d.conf.S3.Listen)
 	return serveInStages(ctx, inside, clients)
 }
 
-// prepare reads the files that the settings name, opens the listeners and prepares the data
-// directory. It sets the cluster's secret in conf.
-func prepare(conf *config.Config, logger *slog.Logger) (files accessFiles, set *listenerSet,
-	err error) {
-	if files, err = readAccessFiles(*conf, logger); err != nil {
-		return files, nil, err
+// tasks returns everything that runs beside the servers for clients.
+func (d *daemon) tasks(ending context.Context) []task {
+	p := d.peer
+	calls, members := p.Calls()
+	manager := newNotifier(d.listeners.gateway.Addr(), p.Ready, d.logger)
+	manager.stopping = func() string {
+		return stopStatus(d.settings.drainDelay(), d.conf.ShutdownTimeout)
 	}
-	if conf.Cluster.Secret, err = conf.Cluster.ReadSecret(); err != nil {
-		return files, nil, cli.UsageError{Err: err}
+	tasks := []task{
+		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.registry.Serve,
+		d.expiry.Serve, d.copies.Serve, d.moves.Serve, d.greet,
+		func(ctx context.Context) error { return duty.Serve(ctx, p.Office(), d.logger, d.duties()...) },
+		proxy.NewServer(calls, nil, d.requests("members", false, members),
+			d.conf.ShutdownTimeout/4, d.logger).Serve,
+		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
+		func(ctx context.Context) error { return d.settings.Serve(ctx, d.hangups, d.prepareReload) },
 	}
-	if set, err = listen(*conf); err != nil {
-		return files, nil, err
+	if d.watch != nil {
+		tasks = append(tasks,
+			func(ctx context.Context) error { return d.watch.Serve(ctx, d.stop, p.Yield) })
 	}
-	if err = errors.Join(settleGateway(*conf, logger), files.makeOwnToken(*conf)); err != nil {
-		return files, nil, errors.Join(err, set.Close())
-	}
-	warnOfOpenSecrets(*conf, logger)
-	return files, set, nil
+	return tasks
 }
 
-func logServing(conf config.Config, p *peer.Peer, logger *slog.Logger) {
-	logger.Info("serving", "peer", p.ID(), "node", p.Node().Identity, "data", conf.DataDir,
-		"gateway", conf.Gateway.Listen, "api", conf.API.Listen, "rest", conf.API.RESTListen, "psa",
-		conf.PSA.Listen, "s3", conf.S3.Listen)
+// requests adds logs, traces and recovery from panics to h.
+func (d *daemon) requests(server string, public bool, h http.Handler) http.Handler {
+	return request.Handler(request.Options{Server: server, Public: public,
+		Logger: d.log(logging.Requests), Tracer: d.tracer, Panicked: d.meter.Panics(server)}, h)
 }
 
 // listenerSet holds a peer's HTTP listeners; tls, rest, psa and s3 are nil when they are off.
@@ -120,11 +135,6 @@ type listenerSet struct{ gateway, tls, api, rest, psa, s3 net.Listener }
 
 func listen(conf config.Config) (set *listenerSet, err error) {
 	set = &listenerSet{}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, set.Close())
-		}
-	}()
 	for _, l := range []struct {
 		setting, addr string
 		to            *net.Listener
@@ -140,7 +150,7 @@ func listen(conf config.Config) (set *listenerSet, err error) {
 			continue
 		}
 		if *l.to, err = httpserver.Listen(l.addr); err != nil {
-			return set, fmt.Errorf("%s: %w", l.setting, err)
+			return nil, errors.Join(fmt.Errorf("%s: %w", l.setting, err), set.Close())
 		}
 	}
 	return set, nil

@@ -221,3 +221,9 @@ func (w testWriter) Write(line []byte) (int, error) {
 	w.t.Logf("%s: %s", w.name, bytes.TrimSpace(line))
 	return len(line), nil
 }
+
+// serve runs a peer with fixed settings in this process.
+func serve(ctx context.Context, conf config.Config, logger *slog.Logger, env environment) error {
+	pr := &process{environment: env, logger: logger, settings: newSettings(conf, nil, logger)}
+	return pr.serve(ctx)
+}

@@ -9,7 +9,7 @@ import (
 
 // serveInStages runs all functions until ctx ends or one fails. Then it first stops the functions
 // in clients, and afterwards those in inside, which the last requests still need.
-func serveInStages(ctx context.Context, inside, clients []func(context.Context) error) error {
+func serveInStages(ctx context.Context, inside, clients []task) error {
 	until, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	all, ctx := errgroup.WithContext(ctx)
@@ -44,7 +44,7 @@ func outlive(ctx context.Context, delay func() time.Duration,
 
 // begin starts f. The returned function waits for f, and cancels it when its own context ends. If
 // it is never called, something else must end f.
-func begin(ctx context.Context, f func(context.Context) error) func(context.Context) error {
+func begin(ctx context.Context, f task) task {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
 	go func() {

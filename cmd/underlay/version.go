@@ -52,7 +52,7 @@ func versionCommand(env environment) *cobra.Command {
 				text = fmt.Sprintf("underlay %s (%s, %s/%s)", text, runtime.Version(), runtime.GOOS,
 					runtime.GOARCH)
 			}
-			return printLine(env, text, nil)
+			return env.printLine(text, nil)
 		},
 	}
 }

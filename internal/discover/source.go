@@ -1,3 +1,10 @@
+// Package discover finds addresses at which other peers may be: in a list, a file, the DNS, or an
+// inventory of machines.
+//
+// Addresses need not be correct. A handshake proves that a peer there knows the cluster's secret,
+// so a wrong or old address does no harm.
+//
+// Start reading at [Parse].
 package discover
 
 import (
@@ -9,99 +16,92 @@ import (
 	"strings"
 )
 
-// Source finds addresses, host:port, at which peers may be. Each call returns the current ones.
-// Only one goroutine at a time may call it. It returns when ctx ends at the latest. With an error
-// it may still return some addresses.
-type Source interface {
-	Addrs(ctx context.Context) ([]string, error)
+// Resolver is the part of net.Resolver that this package uses.
+type Resolver interface {
+	LookupHost(ctx context.Context, host string) ([]string, error)
+	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
-// Kind returns the source of a place written as KIND:REST, from REST. The error says why REST is
-// invalid.
-type Kind func(rest string) (Source, error)
+// Instances is an inventory of machines.
+type Instances interface {
+	// Tagged returns the private addresses of the running machines that have all the tags.
+	Tagged(ctx context.Context, tags map[string]string) ([]string, error)
+}
 
-// Kinds returns dns:NAME:PORT, srv:NAME, file:PATH and ec2:TAG=VALUE,...:PORT. For a check of the
-// syntax alone, instances may be nil.
-func Kinds(instances Instances) map[string]Kind {
-	resolver := net.DefaultResolver
-	return map[string]Kind{
-		"dns":  func(rest string) (Source, error) { return newHosts(resolver, rest) },
-		"srv":  func(rest string) (Source, error) { return newServices(resolver, rest) },
-		"file": func(rest string) (Source, error) { return newFile(rest) },
-		"ec2":  func(rest string) (Source, error) { return newTagged(instances, rest) },
+// source returns the current addresses, host:port, of a place. With an error it may still return
+// some.
+type source func(ctx context.Context) ([]string, error)
+
+// Places are the places where peers may be. Only one goroutine at a time may use them.
+type Places struct {
+	dns       Resolver
+	instances Instances
+	all       []place
+}
+
+type place struct {
+	text string
+	find source
+	last []string // the result of the last successful search
+}
+
+// Parse parses places: dns:NAME:PORT, srv:NAME, file:PATH, ec2:TAG=VALUE,...:PORT, or addresses,
+// which are not checked.
+func Parse(texts []string, dns Resolver, instances Instances) (*Places, error) {
+	p := &Places{dns: dns, instances: instances}
+	for _, text := range texts {
+		find, err := p.parse(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", text, err)
+		}
+		p.all = append(p.all, place{text: text, find: find})
 	}
+	return p, nil
+}
+
+// Check returns the reason why a place is invalid, or nil.
+func Check(place string) error {
+	_, err := new(Places).parse(place)
+	return err
 }
 
 // KindOf returns the kind of a place, or "" if it is an address.
 func KindOf(place string) string {
 	name, _, _ := strings.Cut(place, ":")
-	if Kinds(nil)[name] == nil {
+	if new(Places).kinds()[name] == nil {
 		return ""
 	}
 	return name
 }
 
-// Places are the places where peers may be. Each search checks all of them.
-type Places struct {
-	fixed   []string
-	sources []place
-}
-
-type place struct {
-	text string
-	Source
-	last []string // the result of the last successful search
-}
-
-// Fault is an invalid place in a list.
-type Fault struct {
-	Index   int // in the list
-	Problem string
-}
-
-// Error returns the fault as one line.
-func (f *Fault) Error() string { return fmt.Sprintf("place %d: %s", f.Index, f.Problem) }
-
-// Parse parses places. Each has one of the given kinds or is an address, which is not checked. The
-// error joins a [Fault] for each invalid place.
-func Parse(texts []string, kinds map[string]Kind) (*Places, error) {
-	p := &Places{}
-	var errs []error
-	for i, text := range texts {
-		name, rest, _ := strings.Cut(text, ":")
-		kind, known := kinds[name]
-		if !known {
-			p.fixed = append(p.fixed, text)
-			continue
-		}
-		source, err := kind(rest)
-		if err != nil {
-			errs = append(errs, &Fault{Index: i, Problem: err.Error()})
-			continue
-		}
-		p.sources = append(p.sources, place{text: text, Source: source})
+// kinds returns the parser of the text after the colon for each kind of place.
+func (p *Places) kinds() map[string]func(string) (source, error) {
+	return map[string]func(string) (source, error){
+		"dns": p.hosts, "srv": p.services, "file": file, "ec2": p.tagged,
 	}
-	return p, errors.Join(errs...)
 }
 
-// Fixed returns the addresses among the places. all reports whether there are no other places.
-func (p *Places) Fixed() (addrs []string, all bool) { return p.fixed, len(p.sources) == 0 }
+func (p *Places) parse(text string) (source, error) {
+	name, rest, _ := strings.Cut(text, ":")
+	if kind := p.kinds()[name]; kind != nil {
+		return kind(rest)
+	}
+	return func(context.Context) ([]string, error) { return []string{text}, nil }, nil
+}
 
-// Addrs implements Source. For a place that fails, it returns the error and the last known
-// addresses: during the outage of a zone, EC2 fails all searches by tags.
-func (p *Places) Addrs(ctx context.Context) ([]string, error) {
-	addrs := slices.Clone(p.fixed)
-	var errs []error
-	for i := range p.sources {
-		s := &p.sources[i]
-		found, err := s.Addrs(ctx)
-		if err == nil {
+// Addrs returns the addresses of all places. For a place that fails, it returns the error and the
+// last known addresses: during the outage of a zone, EC2 fails all searches by tags.
+func (p *Places) Addrs(ctx context.Context) (addrs []string, err error) {
+	for i := range p.all {
+		s := &p.all[i]
+		found, failure := s.find(ctx)
+		if failure == nil {
 			s.last = found
 		} else {
-			errs = append(errs, fmt.Errorf("look for peers in %s: %w", s.text, err))
+			err = errors.Join(err, fmt.Errorf("look for peers in %s: %w", s.text, failure))
 		}
 		addrs = slices.Concat(addrs, found, s.last)
 	}
 	slices.Sort(addrs)
-	return slices.Compact(addrs), errors.Join(errs...)
+	return slices.Compact(addrs), err
 }

@@ -26,24 +26,14 @@ func (n *names) LookupSRV(context.Context, string, string, string) (string, []*n
 	return "", n.services, n.err
 }
 
-func kindsOf(n *names) map[string]Kind {
-	kinds := Kinds(nil)
-	kinds["dns"] = func(rest string) (Source, error) { return newHosts(n, rest) }
-	kinds["srv"] = func(rest string) (Source, error) { return newServices(n, rest) }
-	return kinds
-}
-
 func TestPlacesAreAskedTogether(t *testing.T) {
 	list := filepath.Join(t.TempDir(), "peers")
 	dns := &names{hosts: []string{"10.0.0.2", "fd00::2"},
 		services: []*net.SRV{{Target: "one.example.org.", Port: 7}}}
 	p, err := Parse([]string{"10.0.0.1:9096", "dns:peers.example.org:9096",
-		"srv:_underlay._tcp.example.org", "file:" + list}, kindsOf(dns))
+		"srv:_underlay._tcp.example.org", "file:" + list}, dns, nil)
 	if err != nil {
 		t.Fatal(err)
-	}
-	if fixed, all := p.Fixed(); all || len(fixed) != 1 {
-		t.Errorf("fixed are %v, all %t", fixed, all)
 	}
 	expect := func(want ...string) {
 		t.Helper()
@@ -68,7 +58,7 @@ func TestFaultyPlaceHidesNoOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	timeout := errors.New("timeout")
-	p, err := Parse([]string{"dns:x:1", "file:" + list, "10.0.0.1:1"}, kindsOf(&names{err: timeout}))
+	p, err := Parse([]string{"dns:x:1", "file:" + list, "10.0.0.1:1"}, &names{err: timeout}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,12 +70,9 @@ func TestFaultyPlaceHidesNoOther(t *testing.T) {
 }
 
 func TestFixedPlaces(t *testing.T) {
-	p, err := Parse([]string{"b:2", "a:1"}, Kinds(nil))
+	p, err := Parse([]string{"b:2", "a:1"}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
-	}
-	if fixed, all := p.Fixed(); !all || len(fixed) != 2 {
-		t.Errorf("fixed are %v, all %t", fixed, all)
 	}
 	if got, err := p.Addrs(t.Context()); err != nil || !slices.Equal(got, []string{"a:1", "b:2"}) {
 		t.Errorf("got %v, %v", got, err)
@@ -93,17 +80,11 @@ func TestFixedPlaces(t *testing.T) {
 }
 
 func TestWrongPlacesAreNamed(t *testing.T) {
-	_, err := Parse([]string{
-		"dns:x", "dns::1", "dns:x:0", "srv:", "srv:a:1", "file:relative", "ec2:a=b", "ec2:a:1",
-		"ec2:=b:1", "ec2:a=b:x", "10.0.0.1:1",
-	}, Kinds(nil))
-	joined, ok := err.(interface{ Unwrap() []error })
-	if !ok || len(joined.Unwrap()) != 10 {
-		t.Fatalf("faults are %v", err)
-	}
-	for i, err := range joined.Unwrap() {
-		if fault, ok := errors.AsType[*Fault](err); !ok || fault.Index != i {
-			t.Errorf("fault %d is %v", i, err)
+	for _, place := range []string{"dns:x", "dns::1", "dns:x:0", "srv:", "srv:a:1", "file:relative",
+		"ec2:a=b", "ec2:a:1", "ec2:=b:1", "ec2:a=b:x"} {
+		_, err := Parse([]string{"10.0.0.1:1", place}, nil, nil)
+		if Check(place) == nil || err == nil || !strings.HasPrefix(err.Error(), place+": must") {
+			t.Errorf("%s: %v", place, err)
 		}
 	}
 }
@@ -128,7 +109,7 @@ func (o *outage) Tagged(context.Context, map[string]string) ([]string, error) {
 // A place that fails keeps its last addresses, until it has new ones.
 func TestFailedPlaceKeepsAddresses(t *testing.T) {
 	ec2 := new(outage)
-	p, err := Parse([]string{"a:1", "ec2:cluster=prod:1"}, Kinds(ec2))
+	p, err := Parse([]string{"a:1", "ec2:cluster=prod:1"}, nil, ec2)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +128,7 @@ func TestFailedPlaceKeepsAddresses(t *testing.T) {
 
 func TestTaggedInstances(t *testing.T) {
 	p, err := Parse([]string{"ec2:cluster=prod,role=peer:9096"},
-		Kinds(inventory{"prod/peer": {"10.0.0.7", "10.0.1.7"}}))
+		nil, inventory{"prod/peer": {"10.0.0.7", "10.0.1.7"}})
 	if err != nil {
 		t.Fatal(err)
 	}

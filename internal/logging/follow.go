@@ -8,27 +8,23 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	golog "github.com/ipfs/go-log/v2"
 	"go.uber.org/zap/zapcore"
 )
 
-// behind is how many lines a follower may lag before it misses some.
-const behind = 1024
+// maxLag is how many lines a follower may lag before it misses some.
+const maxLag = 1024
 
 // follower receives new lines in the format of go-log.
 type follower struct {
-	least slog.Level
-	lines chan []byte
-	lost  atomic.Int64
-	ended chan struct{}
-	end   func()
-
-	formatting sync.Mutex
-	line       bytes.Buffer
-	format     slog.Handler // into line
-	rest       []byte       // rest of a line that was read in part
+	least  slog.Level
+	format slog.Handler // writes to the follower
+	lines  chan []byte
+	lost   int
+	rest   []byte // of a line that was read in part
+	end    func()
+	ended  chan struct{}
 }
 
 // Follow returns new lines of at least the given level (empty: any level), one JSON object each.
@@ -42,9 +38,9 @@ func (s *Stream) Follow(least string) (io.ReadCloser, error) {
 		}
 		level = zapcore.Level(parsed)
 	}
-	f := &follower{least: slogLevel(level), lines: make(chan []byte, behind),
+	f := &follower{least: slogLevel(level), lines: make(chan []byte, maxLag),
 		ended: make(chan struct{})}
-	f.format = slog.NewJSONHandler(&f.line, &slog.HandlerOptions{Level: slog.Level(-128),
+	f.format = slog.NewJSONHandler(f, &slog.HandlerOptions{Level: slog.Level(-128),
 		ReplaceAttr: asGoLog})
 	f.end = sync.OnceFunc(func() {
 		s.mu.Lock()
@@ -59,36 +55,33 @@ func (s *Stream) Follow(least string) (io.ReadCloser, error) {
 }
 
 // follow passes a line to the followers of the stream.
-func (s *Stream) follow(ctx context.Context, r slog.Record, dress func(slog.Handler) slog.Handler) {
+func (s *Stream) follow(ctx context.Context, r slog.Record,
+	decorate func(slog.Handler) slog.Handler) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for f := range s.followers {
 		if r.Level >= f.least {
-			f.tell(ctx, r, dress)
+			_ = decorate(f.format).Handle(ctx, r) // Write never fails
 		}
 	}
 }
 
-func (f *follower) tell(ctx context.Context, r slog.Record, dress func(slog.Handler) slog.Handler) {
-	f.formatting.Lock()
-	defer f.formatting.Unlock()
-	f.line.Reset()
-	if lost := f.lost.Swap(0); lost > 0 {
-		fmt.Fprintf(&f.line,
-			`{"level":"warn","logger":%q,"msg":"this follower was too slow and has missed lines","lines":%d}`+"\n", Standard, lost)
-		if !f.send() {
-			f.lost.Add(lost)
-		}
-		f.line.Reset()
+// Write receives a line from format, which calls it for one line at a time.
+func (f *follower) Write(line []byte) (int, error) {
+	const notice = `{"level":"warn","logger":%q,"msg":"this follower was too slow and has missed ` +
+		`lines","lines":%d}` + "\n"
+	if f.lost > 0 && f.send(fmt.Appendf(nil, notice, Standard, f.lost)) {
+		f.lost = 0
 	}
-	if dress(f.format).Handle(ctx, r) != nil || !f.send() {
-		f.lost.Add(1)
+	if !f.send(bytes.Clone(line)) {
+		f.lost++
 	}
+	return len(line), nil
 }
 
-func (f *follower) send() bool {
+func (f *follower) send(line []byte) bool {
 	select {
-	case f.lines <- bytes.Clone(f.line.Bytes()):
+	case f.lines <- line:
 		return true
 	default:
 		return false

@@ -25,12 +25,12 @@ type handler struct {
 
 func newHandler(s *Stream, name string) *handler {
 	h := &handler{stream: s, name: name, level: golog.Logger(name).Desugar().Core()}
-	h.out = h.dress(s.out)
+	h.out = h.decorate(s.out)
 	return h
 }
 
-// dress adds the name, attributes and groups of h to a formatting handler.
-func (h *handler) dress(out slog.Handler) slog.Handler {
+// decorate adds the name, attributes and groups of h to a formatting handler.
+func (h *handler) decorate(out slog.Handler) slog.Handler {
 	out = out.WithAttrs([]slog.Attr{slog.String(Name, h.name)})
 	for _, with := range h.with {
 		out = with(out)
@@ -53,7 +53,7 @@ func (h *handler) Handle(ctx context.Context, r slog.Record) error {
 		r = r.Clone()
 		r.AddAttrs(more...)
 	}
-	h.stream.follow(ctx, r, h.dress)
+	h.stream.follow(ctx, r, h.decorate)
 	return h.out.Handle(ctx, r)
 }
 
@@ -78,7 +78,7 @@ func (h *handler) WithGroup(group string) slog.Handler {
 func (h *handler) and(with func(slog.Handler) slog.Handler) *handler {
 	next := *h
 	next.with = append(slices.Clip(h.with), with)
-	next.out = next.dress(h.stream.out)
+	next.out = next.decorate(h.stream.out)
 	return &next
 }
 

@@ -33,14 +33,10 @@ func ours() []string {
 // twice.
 func silent() []string { return []string{"cluster", "config", "p2p-config", "core"} }
 
-// Levels are the minimum levels of this process's loggers. A process has one set of them. Kubo's
-// command "log level" changes them too.
-type Levels struct{}
-
-// Set sets the level of this program's loggers, and the level error for those of the libraries.
-// byName has exceptions for single loggers of either kind. Set undoes earlier changes. If a level
-// is invalid, nothing changes.
-func (Levels) Set(level string, byName map[string]string) error {
+// SetLevels sets the level of this program's loggers, and the level error for those of the
+// libraries. byName has exceptions for single loggers of either kind. It undoes earlier changes,
+// including those of kubo's command "log level". If a level is invalid, nothing changes.
+func SetLevels(level string, byName map[string]string) error {
 	for _, l := range append(slices.Collect(maps.Values(byName)), level) {
 		if _, err := golog.Parse(l); err != nil {
 			return fmt.Errorf("log level %q: %w", l, err)

@@ -1,8 +1,10 @@
 package logging
 
 import (
+	"bytes"
 	"io"
 	"log/slog"
+	"strings"
 	"sync"
 
 	golog "github.com/ipfs/go-log/v2"
@@ -31,8 +33,8 @@ type Stream struct {
 
 // New returns a stream that writes to o.Writer.
 func New(o Options) *Stream {
-	s := &Stream{recent: newRecent(o.Keep), followers: make(map[*follower]struct{})}
-	w := &tee{to: o.Writer, keep: s.recent}
+	s := &Stream{recent: &recent{most: o.Keep}, followers: make(map[*follower]struct{})}
+	w := io.MultiWriter(s.recent, o.Writer)
 	all := &slog.HandlerOptions{Level: slog.Level(-128)} // handler checks levels before
 	if s.out = slog.NewTextHandler(w, all); o.JSON {
 		s.out = slog.NewJSONHandler(w, all)
@@ -58,14 +60,72 @@ func (s *Stream) Recent() []byte { return s.recent.bytes() }
 // Named returns a logger with a name. If it writes to a Stream, the levels of that name apply.
 func Named(l *slog.Logger, name string) *slog.Logger { return l.With(slog.String(Name, name)) }
 
-// tee writes each line to a writer and to recent.
-type tee struct {
-	to   io.Writer
-	keep *recent
+// recent keeps the latest lines, up to most bytes. It does not keep a longer line.
+type recent struct {
+	most int
+
+	mu    sync.Mutex
+	lines [][]byte // oldest first
+	size  int
 }
 
 // Write implements io.Writer. The handlers write whole lines, one at a time.
-func (t *tee) Write(line []byte) (int, error) {
-	t.keep.add(line)
-	return t.to.Write(line)
+func (r *recent) Write(line []byte) (int, error) {
+	if len(line) > r.most {
+		return len(line), nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lines = append(r.lines, bytes.Clone(line))
+	r.size += len(line)
+	drop := 0
+	for ; r.size > r.most; drop++ {
+		r.size -= len(r.lines[drop])
+		r.lines[drop] = nil
+	}
+	r.lines = r.lines[drop:]
+	return len(line), nil
+}
+
+func (r *recent) bytes() []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return bytes.Join(r.lines, nil)
+}
+
+// Members have Ed25519 keys, so their IDs have this prefix and length.
+const (
+	idPrefix = "12D3KooW"
+	idLength = 52
+)
+
+// NameMember makes the stream of l show a member's name beside its ID: a line with peer=ID also
+// gets peer_name=NAME. It does nothing if l writes to no Stream.
+func NameMember(l *slog.Logger, id, name string) {
+	if h, ok := l.Handler().(*handler); ok && name != "" {
+		h.stream.names.Store(id, name)
+	}
+}
+
+// memberNames returns a name for each attribute that is the ID of a member, and for an error that
+// mentions one.
+func (s *Stream) memberNames(r slog.Record) (names []slog.Attr) {
+	r.Attrs(func(a slog.Attr) bool {
+		if kind := a.Value.Kind(); kind != slog.KindString && kind != slog.KindAny {
+			return true
+		}
+		text, suffix := a.Value.String(), "_name"
+		i := strings.Index(text, idPrefix)
+		switch {
+		case i < 0 || len(text) < i+idLength:
+			return true
+		case a.Key == "error":
+			text, suffix = text[i:i+idLength], "_peer_name"
+		}
+		if name, ok := s.names.Load(text); ok {
+			names = append(names, slog.Any(a.Key+suffix, name))
+		}
+		return true
+	})
+	return names
 }

@@ -52,7 +52,7 @@ func (o *output) lines(t *testing.T) (all []map[string]any) {
 func newStream(t *testing.T, level string) (*logging.Stream, *output) {
 	t.Helper()
 	out := &output{}
-	if err := (logging.Levels{}).Set(level, nil); err != nil {
+	if err := logging.SetLevels(level, nil); err != nil {
 		t.Fatal(err)
 	}
 	return logging.New(logging.Options{Writer: out, JSON: true, Keep: 1 << 16}), out
@@ -115,7 +115,7 @@ func TestLevelsChange(t *testing.T) {
 	}
 	set := func(level string, byName map[string]string) {
 		t.Helper()
-		if err := (logging.Levels{}).Set(level, byName); err != nil {
+		if err := logging.SetLevels(level, byName); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -136,7 +136,7 @@ func TestLevelsChange(t *testing.T) {
 	if n := say(); n != 2 {
 		t.Errorf("both at debug: %d lines", n)
 	}
-	if err := (logging.Levels{}).Set("info", map[string]string{"lib/levels": "loud"}); err == nil ||
+	if err := logging.SetLevels("info", map[string]string{"lib/levels": "loud"}); err == nil ||
 		!strings.Contains(err.Error(), "loud") {
 		t.Errorf("a level that has no meaning: %v", err)
 	}
@@ -162,7 +162,7 @@ func TestLinesOfARequestCarryItsIdentity(t *testing.T) {
 func TestRecentLines(t *testing.T) {
 	out := &output{}
 	s := logging.New(logging.Options{Writer: out, Keep: 1000})
-	if err := (logging.Levels{}).Set("info", nil); err != nil {
+	if err := logging.SetLevels("info", nil); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 100 {

@@ -1,5 +1,5 @@
-// Package metrics has common parts for Prometheus metrics: one output of several registries,
-// collectors that read a state on request, and a handler that counts HTTP requests.
+// Package metrics has common parts for Prometheus metrics: a view of a library's registry, and a
+// handler that counts HTTP requests.
 //
 // The values of labels come from tables of this program, never from a client or another peer, so
 // the number of series is bounded.

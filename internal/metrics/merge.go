@@ -13,20 +13,12 @@ import (
 // hostLabel is the label with the library that a series comes from.
 const hostLabel = "host"
 
-// Host is the registry of a library that runs in this process as if it were alone.
+// Host is the registry of a library that runs in this process as if it were alone. Its
+// metrics get the label host and conventional names. Those of the whole process are omitted,
+// because the program's own registry has them.
 type Host struct {
 	Name string
 	From prometheus.Gatherer
-}
-
-// Merge joins own and the registries of several hosts. Metrics of hosts get the label host and
-// conventional names. It omits their metrics of the process, because own has them.
-func Merge(own prometheus.Gatherer, hosts ...Host) prometheus.Gatherer {
-	all := prometheus.Gatherers{own}
-	for _, h := range hosts {
-		all = append(all, h)
-	}
-	return all
 }
 
 // Gather implements prometheus.Gatherer.
@@ -65,4 +57,20 @@ func label(m *dto.Metric, host string) (clash bool) {
 		m.Label = slices.Insert(m.Label, at, &dto.LabelPair{Name: new(hostLabel), Value: new(host)})
 	}
 	return clash
+}
+
+// rename renames a library's metric according to Prometheus's conventions: only counters end in
+// _total, and only histograms and summaries have series that end in _count.
+func rename(f *dto.MetricFamily) {
+	name := f.GetName()
+	switch f.GetType() {
+	case dto.MetricType_COUNTER:
+		name = strings.TrimSuffix(name, "_total") + "_total"
+	default:
+		name = strings.TrimSuffix(strings.TrimSuffix(name, "_total"), "_count")
+	}
+	f.Name = &name
+	if f.GetHelp() == "" {
+		f.Help = new("The library gives no description.")
+	}
 }

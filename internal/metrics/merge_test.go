@@ -48,7 +48,7 @@ func text(t *testing.T, from prometheus.Gatherer) string {
 func TestMergeShowsAllAsOne(t *testing.T) {
 	own := prometheus.NewRegistry()
 	own.MustRegister(collectors.NewGoCollector())
-	got := text(t, Merge(own, Host{"ipfs", hostile(1)}, Host{"cluster", hostile(2)}))
+	got := text(t, prometheus.Gatherers{own, Host{"ipfs", hostile(1)}, Host{"cluster", hostile(2)}})
 	for _, line := range []string{
 		`store_hits_total{host="ipfs"} 1`, `store_hits_total{host="cluster"} 2`,
 		`store_wanted{host="ipfs"} 0`,
@@ -75,7 +75,7 @@ func TestMergeReportsAClash(t *testing.T) {
 	r := prometheus.NewRegistry()
 	r.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "dials",
 		ConstLabels: prometheus.Labels{"host": "example.org"}}))
-	if _, err := Merge(prometheus.NewRegistry(), Host{"ipfs", r}).Gather(); err == nil ||
+	if _, err := (Host{"ipfs", r}).Gather(); err == nil ||
 		!strings.Contains(err.Error(), "metric dials of ipfs has a label host") {
 		t.Errorf("error %v", err)
 	}

@@ -4,7 +4,6 @@ package weburl
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"strings"
 )
@@ -53,14 +52,8 @@ func (u URL) Format(f fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(f, fmt.FormatString(f, verb), u.String())
 }
 
-// MarshalText returns the URL without credentials. encoding/json uses it too.
+// MarshalText returns the URL without credentials. JSON, YAML and slog use it.
 func (u URL) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
-
-// MarshalYAML returns the URL without credentials.
-func (u URL) MarshalYAML() (any, error) { return u.String(), nil }
-
-// LogValue returns the URL without credentials.
-func (u URL) LogValue() slog.Value { return slog.StringValue(u.String()) }
 
 // Credentials returns the parts of the URL that it does not print, in all forms in which other
 // programs may print them.

@@ -5,7 +5,7 @@ import "testing"
 // BenchmarkCommitObserved measures the instruments of one change of the state.
 func BenchmarkCommitObserved(b *testing.B) {
 	m := New("bench")
-	o := m.Consensus()
+	o := m.Consensus
 	b.ReportAllocs()
 	for b.Loop() {
 		o.Commit(.003)

@@ -1,3 +1,8 @@
+// Package meter has the Prometheus metrics of a peer.
+//
+// The components count frequent events themselves, and collectors read these counters at each
+// scrape (series.go). Only durations and requests are observed as they happen.
+// Each Meter has its own registry, so several peers can run in one process. Start at [New].
 package meter
 
 import (
@@ -6,7 +11,6 @@ import (
 	"net/http"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,36 +27,20 @@ import (
 
 // Meter has the metrics of a peer. It is created before the components that it measures.
 type Meter struct {
-	registry *prometheus.Registry
-	boxo     *prometheus.Registry
-	all      prometheus.Gatherer
-	took     durations
-	requests *metrics.Requests
-
+	Registry  *prometheus.Registry // for components with their own metrics
+	Boxo      *prometheus.Registry // for boxo's gateway handler
+	Consensus consensus.Observers  // by which the consensus reports durations
 	// History keeps some metrics for an hour, for the console. Its Serve must run.
 	History *history.History
+
+	requests *metrics.Requests
 }
 
 // New returns a meter for this version of the program.
 func New(version string) *Meter {
-	m := &Meter{registry: prometheus.NewRegistry(), boxo: prometheus.NewRegistry()}
-	// The node uses the global registry.
-	m.all = metrics.Merge(m.registry, ipfsHost(prometheus.DefaultGatherer), ipfsHost(m.boxo))
-	m.took = newDurations(m.registry)
-	m.requests = metrics.NewRequests(m.registry)
-	m.History = history.New(m.registry, remembered()...)
-	m.registry.MustRegister(
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		buildInfo(version), clock())
-	m.requests.Expect(apiREST, "/backup", http.MethodGet) // shows 0 before the first backup
-	return m
-}
-
-func ipfsHost(from prometheus.Gatherer) metrics.Host {
-	return metrics.Host{Name: "ipfs", From: from}
-}
-
-func buildInfo(version string) prometheus.Collector {
+	own := prometheus.NewRegistry()
+	m := &Meter{Registry: own, Boxo: prometheus.NewRegistry(), Consensus: observers(own),
+		History: history.New(own, remembered()...), requests: metrics.NewRequests(own)}
 	revision := "unknown"
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range build.Settings {
@@ -61,70 +49,75 @@ func buildInfo(version string) prometheus.Collector {
 			}
 		}
 	}
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "underlay_build_info", Help: "Always 1, with the version of the program as labels.",
-		ConstLabels: prometheus.Labels{"version": version, "revision": revision,
-			"go_version": runtime.Version()},
-	}, func() float64 { return 1 })
+	own.MustRegister(
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		collector(func(to sink) {
+			to.gauge("underlay_build_info", 1, "Always 1, with the version of the program as labels.",
+				"version", version, "revision", revision, "go_version", runtime.Version())
+			// Prometheus compares it with its own. Expiry of credentials and pins depends on it.
+			to.gauge("underlay_time_seconds", float64(time.Now().UnixMilli())/1000,
+				"This peer's clock, in seconds since 1970.")
+		}))
+	m.requests.Expect(apiREST, "/backup", http.MethodGet) // shows 0 before the first backup
+	return m
 }
 
-// clock lets Prometheus compare the machine's clock with its own. Expiry of credentials and pins
-// depends on it.
-func clock() prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "underlay_time_seconds", Help: "This peer's clock, in seconds since 1970.",
-	}, func() float64 { return float64(time.Now().UnixMilli()) / 1000 })
-}
-
-// Registerer returns the registry for components with their own metrics.
-func (m *Meter) Registerer() prometheus.Registerer { return m.registry }
-
-// BoxoRegisterer returns the registry for boxo's gateway handler.
-func (m *Meter) BoxoRegisterer() prometheus.Registerer { return m.boxo }
-
-// Consensus returns the functions by which the consensus reports durations.
-func (m *Meter) Consensus() consensus.Observers {
+// observers returns the histograms of the consensus, which must be updated at each event.
+func observers(to prometheus.Registerer) consensus.Observers {
+	histogram := func(name, help string, buckets ...float64) func(float64) {
+		h := prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
+		to.MustRegister(h)
+		return h.Observe
+	}
+	quick := []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 20}
 	return consensus.Observers{
-		Commit: m.took.commit.Observe, Batch: m.took.batch.Observe, Log: m.took.log.Observe,
-		Snapshot: m.took.snapshot.Observe,
+		Commit: histogram("underlay_raft_commit_duration_seconds",
+			"Time until a change of the replicated state is committed and applied on the leader, "+
+				"including the time in the queue.", quick...),
+		Batch: histogram("underlay_raft_entry_operations", "Operations in one log entry.",
+			1, 2, 4, 8, 16, 32, 64, 128, 256, 512),
+		Log: histogram("underlay_raft_log_write_duration_seconds",
+			"Time to write entries to the log and sync them.", quick...),
+		Snapshot: histogram("underlay_raft_snapshot_duration_seconds",
+			"Time to write a snapshot, this peer's own or one from the leader.",
+			.01, .1, .5, 1, 5, 15, 60, 300),
 	}
 }
 
 // Watch adds the metrics of a peer. It may be called once.
 func (m *Meter) Watch(p *peer.Peer) {
-	series := slices.Concat(raftSeries(), operationSeries(), pinSeries(), machineSeries())
-	m.registry.MustRegister(metrics.NewState(p.Stats, series...))
+	m.Registry.MustRegister(collector(func(to sink) {
+		s := p.Stats()
+		to.raft(s.Consensus)
+		to.operations(s.Consensus)
+		to.pins(s)
+		to.machine(s)
+	}))
 }
 
 // WatchReady adds the readiness of the gateway and the private APIs. It may be called once.
 func (m *Meter) WatchReady(gateway, api func() bool) {
-	const name, help = "underlay_ready",
-		"1 if load balancers may send requests to this listener, else 0."
-	of := func(ready func() bool) func(struct{}) float64 {
-		return func(struct{}) float64 { return metrics.Truth(ready()) }
-	}
-	m.registry.MustRegister(metrics.NewState(func() struct{} { return struct{}{} },
-		metrics.Gauge(name, help, of(gateway), "listener", "gateway"), metrics.Gauge(name, help, of(api),
-			"listener", "api")))
+	const help = "1 if load balancers may send requests to this listener, else 0."
+	m.Registry.MustRegister(collector(func(to sink) {
+		to.flag("underlay_ready", gateway(), help, "listener", "gateway")
+		to.flag("underlay_ready", api(), help, "listener", "api")
+	}))
 }
 
 // WatchCertificates adds the time that certificates have left. It may be called once.
 func (m *Meter) WatchCertificates(all func() []wire.Certificate) {
-	var series []metrics.Series[[]wire.Certificate]
-	for _, use := range []string{wire.CertAPI, wire.CertClientCA, wire.CertGateway} {
-		series = append(series, metrics.Gauge("underlay_certificate_remaining_seconds", "Time until the "+
-			"first certificate expires, by use; +Inf without one. Those of the gateway count only while "+
-			"their renewal fails.", func(all []wire.Certificate) float64 {
-			left := math.Inf(1)
-			for _, c := range all {
-				if c.Use == use {
-					left = min(left, time.Until(c.End).Seconds())
-				}
-			}
-			return left
-		}, "use", use))
-	}
-	m.registry.MustRegister(metrics.NewState(all, series...))
+	m.Registry.MustRegister(collector(func(to sink) {
+		never := math.Inf(1)
+		left := map[string]float64{wire.CertAPI: never, wire.CertClientCA: never, wire.CertGateway: never}
+		for _, c := range all() {
+			left[c.Use] = min(left[c.Use], time.Until(c.End).Seconds())
+		}
+		for use, seconds := range left {
+			to.gauge("underlay_certificate_remaining_seconds", seconds,
+				"Time until the first certificate expires, by use; +Inf without one. Those of the gateway "+
+					"count only while their renewal fails.", "use", use)
+		}
+	}))
 }
 
 // scrapesAtOnce bounds concurrent scrapes.
@@ -133,9 +126,12 @@ const scrapesAtOnce = 4
 // Handler serves /metrics for Prometheus, and /metrics/history. It refuses requests from other
 // sites.
 func (m *Meter) Handler(logger *slog.Logger) http.Handler {
+	all := prometheus.Gatherers{m.Registry, // the node uses the global registry
+		metrics.Host{Name: "ipfs", From: prometheus.DefaultGatherer},
+		metrics.Host{Name: "ipfs", From: m.Boxo}}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics/history", m.History)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(m.all, promhttp.HandlerOpts{
+	mux.Handle("GET /metrics", promhttp.HandlerFor(all, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 		ErrorHandling:       promhttp.ContinueOnError,
 		MaxRequestsInFlight: scrapesAtOnce,
@@ -148,4 +144,31 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 		}
 		mux.ServeHTTP(w, r)
 	})
+}
+
+// remembered returns the metrics with a history of an hour.
+func remembered() []history.Line {
+	line := func(name string, kind history.Kind, unit, metric string, labels ...string) history.Line {
+		return history.Line{Name: name, Kind: kind, Unit: unit, Metric: metric, Labels: pairs(labels)}
+	}
+	return []history.Line{
+		line("operations", history.PerSecond, "operations/s", "underlay_state_operations_total",
+			"outcome", "committed"),
+		line("commit", history.Mean, "s", "underlay_raft_commit_duration_seconds"),
+		line("log_write", history.Mean, "s", "underlay_raft_log_write_duration_seconds"),
+		line("pins", history.Value, "pins", "underlay_pinset_pins"),
+		line("unsettled", history.Value, "pins", "underlay_pins_unsettled"),
+		line("rpc", history.PerSecond, "requests/s", "underlay_http_requests_total", "api", apiRPC),
+		line("rest", history.PerSecond, "requests/s", "underlay_http_requests_total", "api", apiREST),
+		line("gateway", history.PerSecond, "requests/s", "underlay_http_requests_total", "api",
+			apiGateway),
+		line("gateway_errors", history.PerSecond, "requests/s", "underlay_http_requests_total", "api",
+			apiGateway, "code", "5xx"),
+		line("gateway_bytes", history.PerSecond, "bytes/s", "underlay_http_response_bytes_total", "api",
+			apiGateway),
+		line("blocks", history.Value, "bytes", "underlay_blocks_bytes"),
+		line("disk_free", history.Value, "bytes", "underlay_disk_free_bytes"),
+		line("memory", history.Value, "bytes", "process_resident_memory_bytes"),
+		line("cpu", history.PerSecond, "cores", "process_cpu_seconds_total"),
+	}
 }

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"syscall"
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/memlimit"
+	"github.com/underlay/underlay/internal/tracing"
+	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/members"
+)
+
+const (
+	recentLog     = 1 << 20         // bytes kept for reports
+	tracesTimeout = 2 * time.Second // for the last traces
+)
+
+// process has the state that lasts as long as the command daemon. It outlives a peer that leaves
+// its cluster and starts again.
+type process struct {
+	environment
+	settings *settings
+	logger   *slog.Logger
+	logs     *logging.Stream  // nil in tests
+	tracer   trace.Tracer     // nil: no traces
+	hangups  <-chan os.Signal // reload the settings
+	watch    *watch           // for the machine's end; may be nil
+	stop     func()           // begins a clean stop
+	stays    bool             // the peer may not leave its cluster, even if that is empty
+}
+
+// runProcess runs a peer with a log stream, and with traces as the environment configures them.
+// load reloads the settings.
+func runProcess(ctx context.Context, conf config.Config, load func() (config.Config, error),
+	env environment) error {
+	// Some of kubo's commands find the repository only by this variable.
+	if err := os.Setenv("IPFS_PATH", filepath.Join(conf.DataDir, "ipfs")); err != nil {
+		return fmt.Errorf("set IPFS_PATH: %w", err)
+	}
+	defer tuneMemory(env.lookup)()
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	if err := logging.SetLevels(conf.Log.Level, conf.Log.Levels); err != nil {
+		return err
+	}
+	logs := logging.New(logging.Options{Writer: env.stderr, JSON: conf.Log.Format == "json",
+		Keep: recentLog})
+	logs.Capture()
+	logger := logs.Logger(logging.Main)
+	traces, err := tracing.Start(ctx, conf.Name, version(), logger)
+	if err != nil {
+		return cli.UsageError{Err: err}
+	}
+	defer traces.Close(tracesTimeout)
+	pr := &process{environment: env, settings: newSettings(conf, load, logger), logger: logger,
+		logs: logs, tracer: traces.Tracer, hangups: hangups}
+	ctx, pr.stop = context.WithCancel(ctx)
+	defer pr.stop()
+	if pr.watch, err = openWatch(ctx, conf, logger); err != nil {
+		return fmt.Errorf("watch for the end of the machine: %w", err)
+	}
+	return pr.serveUntilDone(ctx, conf.ShutdownTimeout)
+}
+
+// tuneMemory sets a soft memory limit of four fifths of the control group's limit, unless
+// GOMEMLIMIT is set. The rest is for stacks and for mapped or cached files. Unless GOGC is set, it
+// also paces the garbage collector until stop is called.
+func tuneMemory(lookup func(string) (string, bool)) (stop func()) {
+	limit := memlimit.Of(os.DirFS("/"))
+	if _, set := lookup("GOMEMLIMIT"); !set && limit > 0 {
+		debug.SetMemoryLimit(limit / 5 * 4)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var pacing sync.WaitGroup
+	if _, set := lookup("GOGC"); !set {
+		pacing.Go(func() { memlimit.Pace(ctx, limit) })
+	}
+	return func() { cancel(); pacing.Wait() }
+}
+
+var errStuck = errors.New("the peer did not stop in time; its goroutines are listed above")
+
+// serveUntilDone runs a peer until ctx ends. If the peer does not stop in time, it prints all
+// goroutines and returns errStuck.
+func (pr *process) serveUntilDone(ctx context.Context, timeout time.Duration) error {
+	done := make(chan error, 1)
+	go func() { done <- pr.serveAndRejoin(ctx) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	pr.logger.Info("stopping")
+	delay := pr.settings.drainDelay()
+	if delay > 0 {
+		pr.logger.Info(stopStatus(delay, timeout), "drain_delay", delay)
+	}
+	select {
+	case err := <-done:
+		if err == nil {
+			pr.logger.Info("stopped")
+			if pr.watch != nil {
+				pr.watch.Stopped(ctx)
+			}
+		}
+		return err
+	case <-time.After(delay + timeout):
+		stacks := make([]byte, 16<<20)
+		_, err := pr.stderr.Write(stacks[:runtime.Stack(stacks, true)])
+		return errors.Join(errStuck, err)
+	}
+}
+
+// serveAndRejoin calls serve again after the peer has left an empty cluster to join another one, or
+// has left its own cluster to rejoin it.
+func (pr *process) serveAndRejoin(ctx context.Context) error {
+	for {
+		err := pr.serve(ctx)
+		if errors.Is(err, consensus.ErrForeign) && ctx.Err() == nil {
+			continue
+		}
+		if !errors.Is(err, members.ErrMoves) {
+			return err
+		}
+		if err := peer.Vacate(pr.settings.now.Load().DataDir, pr.logger); err != nil {
+			pr.logger.Warn("could not leave the empty cluster; staying in it", "error", err)
+			pr.stays = true
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+	}
+}
+
+// log returns one of the program's named loggers.
+func (pr *process) log(name string) *slog.Logger { return logging.Named(pr.logger, name) }

@@ -1,0 +1,293 @@
+package config
+
+import "slices"
+
+// table lists every setting with its field in c, in the order of the file. A row has the field, the
+// path, the default as text, the check of the value, and the description. A live setting takes
+// effect in a running peer; a fixed one needs a restart.
+func (c *Config) table() []Setting {
+	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
+		c.Gateway.contentRows(), c.apiRows(), c.clusterRows(), c.localRows())
+}
+
+func (c *Config) processRows() []Setting {
+	return []Setting{
+		fixed(&c.Name, "name", "the host's name", checkName, "Name of this peer in lists and logs."),
+		fixed(&c.DataDir, "data_dir", "$HOME/.underlay", checkDataDir,
+			"Directory for everything that the peer stores."),
+		fixed(&c.PublicNetwork, "public_network", "true", nil, "Join the public IPFS network."),
+		fixed(&c.ShutdownTimeout, "shutdown_timeout", "10s", checkPositive,
+			"Timeout of a clean stop, such as 10s or 1m."),
+		live(&c.DrainDelay, "drain_delay", "0s", checkNotNegative,
+			"How long to keep serving after a stop signal, while /readyz and /health return 503; about 25s "+
+				"behind a load balancer."),
+		fixed(&c.Cloud, "cloud", "", oneOf("", "ec2"),
+			"ec2: stop cleanly before EC2 ends this machine; empty: no cloud."),
+	}
+}
+
+func (g *Gateway) addressRows() []Setting {
+	return []Setting{
+		fixed(&g.Listen, "gateway.listen", "127.0.0.1:8080", nil,
+			"Address of the gateway, host:port; 0.0.0.0:8080 opens it to the network. See "+
+				"docs/reference/access.md."),
+		live(&g.Hosts, "gateway.hosts", "", checkHosts,
+			"Kind of gateway for each host name: deserialised, subdomain, trustless, website or none. See "+
+				"docs/reference/gateway.md."),
+		live(&g.RootRedirect, "gateway.root_redirect", "", optional(redirectProblem),
+			"Redirect of the path /, to a path or URL; empty: a page about the gateway."),
+		live(&g.CodecConversion, "gateway.codec_conversion", "false", nil,
+			"Convert data into the requested codec, such as UnixFS into dag-json."),
+		live(&g.RoutingAPI, "gateway.routing_api", "false", nil,
+			"Serve the delegated routing API to everybody, under /routing/v1."),
+	}
+}
+
+func (g *Gateway) limitRows() []Setting {
+	return []Setting{
+		live(&g.TrustedProxies, "gateway.trusted_proxies", "", each(prefixProblem),
+			"Addresses and prefixes of load balancers whose headers name the client, such as 10.0.0.0/16; "+
+				"empty: none."),
+		live(&g.TrustedHeaders, "gateway.trusted_headers",
+			"X-Forwarded-For,X-Forwarded-Host,X-Forwarded-Proto", each(headerProblem),
+			"Headers that these balancers set themselves, of the three here and Forwarded. Clients can "+
+				"write headers that a balancer only passes on. See docs/reference/limits.md."),
+		live(&g.UnlimitedClients, "gateway.unlimited_clients",
+			"127.0.0.0/8,::1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7", each(prefixProblem),
+			"Addresses and prefixes without the limits client_rate, client_requests and "+
+				"client_connections."),
+		live(&g.ClientRate, "gateway.client_rate", "100", atLeast(0),
+			"Maximum average requests a second of one client; an IPv6 client is a /64; 0: no limit."),
+		live(&g.ClientBurst, "gateway.client_burst", "500", atLeast(1),
+			"Maximum requests that one client may send at once."),
+		live(&g.ClientRequests, "gateway.client_requests", "256", atLeast(0),
+			"Maximum running requests of one client; 0: no limit."),
+		fixed(&g.ClientConnections, "gateway.client_connections", "256", atLeast(0),
+			"Maximum connections of one client; 0: no limit."),
+		fixed(&g.MaxConnections, "gateway.max_connections", "8192", atLeast(0),
+			"Maximum connections of all clients; 0: no limit. At the limit, the connection that has been "+
+				"idle longest is closed."),
+		live(&g.MaxConcurrentRequests, "gateway.max_concurrent_requests", "1024", atLeast(0),
+			"Maximum requests that wait for content or send it. At the limit, the one without progress for "+
+				"longest is ended; 0: ipfs.Gateway.MaxConcurrentRequests."),
+		live(&g.RetrievalTimeout, "gateway.retrieval_timeout", "30s", checkRetrievalTimeout,
+			"Time that a request waits for the first byte, and for more content to send; below 1m0s, the "+
+				"timeout of load balancers."),
+		live(&g.MaxRequestDuration, "gateway.max_request_duration", "6h0m0s", checkPositive,
+			"Maximum time for a whole answer."),
+		live(&g.MinSendRate, "gateway.min_send_rate", "4096", atLeast(0),
+			"Minimum average rate at which a client must read, in bytes a second; 0: no limit."),
+		live(&g.MaxReadPause, "gateway.max_read_pause", "1m0s", checkPositive,
+			"Maximum time for which a client may stop reading."),
+		live(&g.MaxPathLength, "gateway.max_path_length", "8192", atLeast(128),
+			"Maximum length of a request's address, in bytes."),
+		live(&g.MaxPathDepth, "gateway.max_path_depth", "256", atLeast(2),
+			"Maximum number of parts in a request's path."),
+		fixed(&g.MaxHeaderBytes, "gateway.max_header_bytes", "16384", atLeast(1024),
+			"Maximum size of a request's header, in bytes."),
+		live(&g.MaxFileSize, "gateway.max_file_size", "0", atLeast(0),
+			"Maximum size of a file or directory, in bytes; 0: no limit."),
+		live(&g.MaxResponseSize, "gateway.max_response_size", "0", atLeast(0),
+			"Maximum size of content in any format, in bytes; 0: no limit."),
+		live(&g.MaxRangeFileSize, "gateway.max_range_file_size", "0", atLeast(0),
+			"Maximum size of a file for range requests, in bytes; 0: ipfs.Gateway.MaxRangeRequestFileSize."),
+		live(&g.MaxDirectoryEntries, "gateway.max_directory_entries", "10000", atLeast(1),
+			"Maximum entries in the listing of a directory."),
+	}
+}
+
+func (g *Gateway) contentRows() []Setting {
+	return []Setting{
+		live(&g.PinnedOnly, "gateway.pinned_only", "false", nil,
+			"Serve only content that the peers hold; return 404 for anything else, without a search."),
+		fixed(&g.PublicURL, "gateway.public_url", "", optional(urlProblem),
+			"URL of the gateway for links; empty: the first host of gateway.hosts, else the peer's host "+
+				"with the gateway's port."),
+		fixed(&g.SitesDomain, "gateway.sites_domain", "", optional(sitesDomainProblem),
+			"Domain whose subdomains lead to published names: with sites.example.org, price-list has "+
+				"price-list.sites.example.org; empty: none."),
+		fixed(&g.DNSServer, "gateway.dns_server", "", optional(resolverProblem),
+			"Resolver for checks of custom domains, IP:port; empty: the system's."),
+		fixed(&g.TLSListen, "gateway.tls_listen", "", nil,
+			"Address for HTTPS with automatic certificates, such as 0.0.0.0:443; empty: off, as behind a "+
+				"load balancer. See docs/operate/domains.md."),
+		fixed(&g.ACMEDirectory, "gateway.acme_directory", "", optional(urlProblem),
+			"URL of the certificate authority's ACME server. Setting it accepts the authority's terms."),
+		fixed(&g.ACMEEmail, "gateway.acme_email", "", optional(emailProblem),
+			"E-mail address for notices of the certificate authority."),
+		fixed(&g.ACMERootsFile, "gateway.acme_roots_file", "", nil,
+			"PEM file with the roots to trust for a private ACME server; empty: the system's."),
+		live(&g.LandingPage, "gateway.landing_page", "", nil,
+			"HTML file for the path /; empty: a page about the gateway."),
+		live(&g.RobotsFile, "gateway.robots_file", "", nil,
+			"File for /robots.txt; empty: ask crawlers to leave content alone."),
+		live(&g.DenylistDir, "gateway.denylist_dir", "", nil,
+			"Directory of denylists, files *.deny, reloaded when they change; empty: denylists in the data "+
+				"directory. See docs/operate/content-policy.md."),
+		live(&g.Denylists, "gateway.denylists", "", checkDenylists,
+			"URLs of denylists to subscribe to, https://. The last good copy of each is kept."),
+		live(&g.DenylistInterval, "gateway.denylist_interval", "1h0m0s", checkPositive,
+			"Time between two checks of these URLs."),
+		live(&g.DeniedStatus, "gateway.denied_status", "410", checkDeniedStatus,
+			"Status for denied content whose rule has none: 410, or 451 for legal reasons."),
+		fixed(&g.PurgeURL, "gateway.purge_url", "", optional(urlProblem),
+			"URL to call when content is denied, so that a CDN purges it; empty: none. The same on all "+
+				"peers."),
+		fixed(&g.PurgeTokenFile, "gateway.purge_token_file", "", nil,
+			"File with the bearer token for that URL, read for each call."),
+		fixed(&g.CacheMiB, "gateway.cache_mib", "0", atLeast(-1),
+			"Memory for popular files, in MiB; 0: a sixteenth of the machine's, -1: none."),
+	}
+}
+
+func (c *Config) apiRows() []Setting {
+	return []Setting{
+		fixed(&c.API.Listen, "api.listen", "127.0.0.1:9095", nil,
+			"Address of the IPFS RPC API, the REST API and the console, host:port."),
+		fixed(&c.API.RESTListen, "api.rest_listen", "127.0.0.1:9094", nil,
+			"Second address for the REST API alone, host:port; empty: none."),
+		live(&c.API.AdminToken, "api.admin_token", "", optional(tokenProblem),
+			"Token with all rights on this peer, at least 32 characters; empty: none. See "+
+				"docs/reference/access.md."),
+		live(&c.API.AdminTokenFile, "api.admin_token_file", "", nil, "File with the admin token."),
+		live(&c.API.MetricsTokenFile, "api.metrics_token_file", "", nil,
+			"File with a token that can only read this peer's metrics, at least 32 characters; empty: "+
+				"none."),
+		live(&c.API.TrustNetwork, "api.trust_network", "false", nil,
+			"Let everybody who reaches the private APIs do everything, also from other hosts, until a "+
+				"credential exists."),
+		fixed(&c.API.RequireToken, "api.require_token", "false", nil,
+			"Require a credential on loopback too, for machines with several users. The peer keeps an "+
+				"admin token for its own user in the file admin-token of the data directory."),
+		fixed(&c.API.DialNetworks, "api.dial_networks", "", each(prefixProblem),
+			"Addresses and prefixes, besides public ones, that the peer may connect to when a client names "+
+				"them. See docs/reference/access.md."),
+		live(&c.API.Hosts, "api.hosts", "", each(wholeHostProblem),
+			"Host names of a proxy on this machine under which browsers reach private APIs on loopback. "+
+				"See docs/reference/access.md."),
+		live(&c.API.TLSCert, "api.tls_cert", "", nil,
+			"Certificate of the private APIs, a PEM file that is reloaded when it changes; empty: no TLS."),
+		live(&c.API.TLSKey, "api.tls_key", "", nil, "Key of that certificate, a PEM file."),
+		live(&c.API.TLSClientCA, "api.tls_client_ca", "", nil,
+			"Authorities of client certificates, a PEM file; every client then needs a certificate."),
+		live(&c.Access.Tenants, "access.tenants", "false", nil,
+			"Show tokens and users without the scope admin only what they own. It applies to the whole "+
+				"cluster while any peer has it. See docs/reference/access.md."),
+		fixed(&c.Access.OIDC.Issuer, "access.oidc.issuer", "", nil,
+			"URL of the OpenID Connect provider at which people sign in to the console; empty: none. See "+
+				"docs/reference/access.md."),
+		fixed(&c.Access.OIDC.ClientID, "access.oidc.client_id", "", nil,
+			"The cluster's client ID at the provider."),
+		fixed(&c.Access.OIDC.ClientSecretFile, "access.oidc.client_secret_file", "", nil,
+			"File with the cluster's client secret."),
+		fixed(&c.Access.OIDC.GroupsClaim, "access.oidc.groups_claim", "groups", nil,
+			"Claim of the provider with the groups of a person."),
+		fixed(&c.Access.OIDC.Groups, "access.oidc.groups", "", nil,
+			"Scopes of each group, separated by spaces, such as staff: add pin. Others cannot sign in."),
+		fixed(&c.PSA.Listen, "psa.listen", "127.0.0.1:9097", nil,
+			"Address of the Pinning Service API, host:port; empty: only api.listen serves it, under /psa/."),
+		fixed(&c.S3.Listen, "s3.listen", "", nil,
+			"Address of the S3 API, host:port, usually port 9098; empty: none. It uses the TLS settings of "+
+				"api."),
+		fixed(&c.S3.Domain, "s3.domain", "", optional(bucketDomainProblem),
+			"Domain whose subdomains are buckets, such as s3.example.org; empty: only paths name buckets."),
+		fixed(&c.S3.Region, "s3.region", "us-east-1", checkRegion,
+			"Region that clients must sign for; the same on all peers."),
+		fixed(&c.S3.PublicURL, "s3.public_url", "", optional(urlProblem),
+			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
+	}
+}
+
+func (c *Config) clusterRows() []Setting {
+	return []Setting{
+		fixed(&c.Cluster.Listen, "cluster.listen", "[::]:9096", nil,
+			"Address for the other peers, host:port; [::] means all addresses, 0.0.0.0 those of IPv4."),
+		fixed(&c.Cluster.Secret, "cluster.secret", "", optional(Secret.problem),
+			"Secret that all peers share, 64 hexadecimal digits; empty: generated at the first start and "+
+				"kept in the data directory."),
+		fixed(&c.Cluster.SecretFile, "cluster.secret_file", "", nil, "File with the secret."),
+		fixed(&c.Cluster.Peers, "cluster.peers", "", checkPeers,
+			"Where to find other peers: host:port, dns:NAME:PORT, srv:NAME, file:PATH, "+
+				"ec2:TAG=VALUE,...:PORT; empty: a cluster of one."),
+		fixed(&c.Cluster.BootstrapExpect, "cluster.bootstrap_expect", "0", checkNotNegative,
+			"Number of first members of a new cluster; 0: one for each of cluster.peers, which then must "+
+				"be host:port."),
+		fixed(&c.Cluster.Genesis, "cluster.genesis", "", optional(genesisProblem),
+			"Shared record of the first members, ssm:NAME for a parameter of AWS Systems Manager; empty: "+
+				"the peers agree among themselves."),
+		fixed(&c.Cluster.Announce, "cluster.announce", "", checkRemotes,
+			"Addresses at which others reach this peer, host:port; empty: the detected ones."),
+		fixed(&c.Cluster.ReplicationMin, "cluster.replication_min", "-1", checkCopies,
+			"Minimum number of peers that hold a pin; -1: every peer."),
+		fixed(&c.Cluster.ReplicationMax, "cluster.replication_max", "-1", checkCopies,
+			"Maximum number of peers that hold a pin; -1: every peer."),
+		live(&c.Cluster.AckReplicas, "cluster.ack_replicas", "2", atLeast(1),
+			"Number of peers that must hold the content before a pin is acknowledged; fewer if it has "+
+				"fewer holders."),
+		live(&c.Cluster.AckTimeout, "cluster.ack_timeout", "1m0s", checkPositive,
+			"How long a request waits for these peers while they make no progress."),
+		fixed(&c.Cluster.Heartbeat, "cluster.heartbeat", "1s", atLeast(minHeartbeat),
+			"Heartbeat and election timeout of the consensus, at least 5ms."),
+		fixed(&c.Cluster.DeadAfter, "cluster.dead_after", "24h0m0s", checkNotNegative,
+			"Absence after which a member is removed, if three voters remain; 0s: never."),
+		live(&c.Cluster.RepinAfter, "cluster.repin_after", "30m0s", checkNotNegative,
+			"Absence of a member after which its pins get other holders, if they have fewer than their "+
+				"minimum; 0s: never."),
+		fixed(&c.Cluster.PinWorkers, "cluster.pin_workers", "8", atLeast(1),
+			"Number of pins that this peer fetches at once."),
+		fixed(&c.Cluster.Slot, "cluster.slot", "", checkPrintable,
+			"Place in the cluster that this peer fills. A new peer of the same slot replaces it when its "+
+				"machine is gone; empty: none does."),
+		fixed(&c.Cluster.Tags, "cluster.tags", "", checkTags,
+			"Tags of this peer, such as zone: eu-1a. The holders of a pin differ in them as far as "+
+				"possible."),
+	}
+}
+
+func (c *Config) localRows() []Setting {
+	return []Setting{
+		live(&c.Storage.Max, "storage.max", "90%", checkSpace,
+			"Space for stored content: a size such as 200GB, or how full the volume may get, such as 90%."),
+		live(&c.Storage.Cache, "storage.cache", "", optional(sizeProblem),
+			"Space for content that is only cached for the gateway, such as 50GB; empty: all that pins and "+
+				"files leave."),
+		live(&c.Storage.VerifyEvery, "storage.verify_every", "720h0m0s", checkNotNegative,
+			"Period in which every stored block is checked once; 0s: only on request."),
+		live(&c.Log.Level, "log.level", "info", oneOf("debug", "info", "warn", "error"),
+			"Minimum level of this program's log lines: debug, info, warn or error. Libraries log only "+
+				"errors."),
+		live(&c.Log.Levels, "log.levels", "", checkLevels,
+			"Levels of single loggers, such as bitswap: debug. ipfs log ls lists the loggers."),
+		fixed(&c.Log.Format, "log.format", "text", oneOf("text", "json"),
+			"Format of the log: text or json."),
+		fixed(&c.IPFS, "ipfs", "", checkIPFS,
+			"Kubo's own settings by kubo's names, such as Pubsub.Enabled: true."),
+	}
+}
+
+// sectionDoc returns the comment above a section of a printed configuration.
+func sectionDoc(path string) string {
+	switch path {
+	case "gateway":
+		return "The public gateway."
+	case "api":
+		return "The private APIs. Without a credential, everybody who reaches them controls the peer."
+	case "access":
+		return "Visibility of pins and keys in the private APIs, and the sign-in to the console."
+	case "access.oidc":
+		return "Sign-in to the console with OpenID Connect. The same on all peers."
+	case "psa":
+		return "The pinning service. The settings of the private APIs also apply to it."
+	case "s3":
+		return "The S3 API. Its requests need an S3 key, unless a bucket is public."
+	case "cluster":
+		return "The cluster: the other peers, and how many of them hold a pin."
+	case "storage":
+		return "The space for content. Pins and files always stay; other content makes room for them."
+	case "log":
+		return "The log, on standard error."
+	case pathIPFS:
+		return "The IPFS node."
+	}
+	return ""
+}
