@@ -11,9 +11,9 @@ import (
 	"github.com/ipfs/kubo/repo"
 	"go.uber.org/fx"
 
-	"github.com/underlay/underlay/internal/deliver"
-
 	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/internal/deliver"
 )
 
 // Keys calls f for each of many CIDs, until f fails.
@@ -94,30 +94,17 @@ func replaceAnnounced(kubos announced) (provider.KeyChanFunc, error) {
 	return own.announcing.whenKnown(keys), nil
 }
 
+// announcedKey marks the context of an announcement. Its value is the selection.
 type announcedKey struct{}
 
-// toAnnounce reports whether ctx belongs to an announcement that reads the pins.
-func toAnnounce(ctx context.Context) (*Announced, bool) {
+// ofMine removes the pins that other members announce, if ctx belongs to an announcement.
+func ofMine(ctx context.Context, all <-chan pin.StreamedPin) <-chan pin.StreamedPin {
 	what, ok := ctx.Value(announcedKey{}).(*Announced)
-	return what, ok
-}
-
-// ofMine removes the pins that other members announce.
-func (what *Announced) ofMine(ctx context.Context,
-	all <-chan pin.StreamedPin) <-chan pin.StreamedPin {
-	out := make(chan pin.StreamedPin)
-	go func() {
-		defer close(out)
-		for s := range all {
-			if s.Err == nil && !what.Mine(s.Pin.Key) {
-				continue
-			}
-			if deliver.To(ctx, out, s) != nil {
-				return
-			}
-		}
-	}()
-	return out
+	if !ok {
+		return all
+	}
+	return filter(ctx, all,
+		func(s pin.StreamedPin) bool { return s.Err != nil || what.Mine(s.Pin.Key) })
 }
 
 // files implements provider.KeyChanFunc.

@@ -13,7 +13,6 @@ import (
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/ipfs/kubo/gc"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/disk"
 )
@@ -30,11 +29,6 @@ func NewConnector(node *core.IpfsNode, pins *Pins, dir string) *Connector {
 	return &Connector{node: node, pins: pins, dir: dir}
 }
 
-// ID returns the node's identity and addresses.
-func (c *Connector) ID(context.Context) (api.IPFSID, error) {
-	return api.IPFSID{ID: c.node.Identity, Addresses: Addrs(c.node)}, nil
-}
-
 // Addrs lists the node's addresses with its identity appended.
 func Addrs(node *core.IpfsNode) []api.Multiaddr {
 	full, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: node.Identity,
@@ -42,12 +36,8 @@ func Addrs(node *core.IpfsNode) []api.Multiaddr {
 	if err != nil {
 		return nil
 	}
-	return apiMultiaddrs(full)
-}
-
-func apiMultiaddrs(addrs []ma.Multiaddr) []api.Multiaddr {
-	out := make([]api.Multiaddr, len(addrs))
-	for i, a := range addrs {
+	out := make([]api.Multiaddr, len(full))
+	for i, a := range full {
 		out[i] = api.NewMultiaddrWithValue(a)
 	}
 	return out

@@ -34,14 +34,14 @@ func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
 	dir := t.TempDir() + "/ipfs"
 	open := func(public bool) *core.IpfsNode {
 		node, err := Open(t.Context(), Options{Dir: dir, Public: public, CloseTimeout: 10 * time.Second,
-			Configure: func(conf *kuboconfig.Config) error {
+			Arrange: arranged(func(conf *kuboconfig.Config) error {
 				leavePublicNetwork(conf) // because the test has its own public network
 				if public {              // unreachable, but without any the node would not reconnect
 					conf.Bootstrap = []string{"/ip4/127.0.0.1/tcp/1/p2p/" + test.RandPeerIDFatal(t).String()}
 				}
 				conf.Internal.BackupBootstrapInterval = kuboconfig.NewOptionalDuration(10 * time.Millisecond)
-				return onLoopback(conf)
-			}})
+				return nil
+			})})
 		if err == nil {
 			err = node.Bootstrap(bootstrap.DefaultBootstrapConfig) // returns after the first round of dials
 		}

@@ -28,18 +28,24 @@ func onLoopback(conf *kuboconfig.Config) error {
 	return nil
 }
 
+// arranged returns an Options.Arrange that keeps the node on loopback, and makes further changes.
+func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config) (map[string]any,
+	error) {
+	return func(conf *kuboconfig.Config) (map[string]any, error) {
+		err := onLoopback(conf)
+		for _, f := range changes {
+			err = errors.Join(err, f(conf))
+		}
+		tree, invalid := kuboconfig.ToMap(conf)
+		return tree, errors.Join(err, invalid)
+	}
+}
+
 // openNode opens a private node on dir. The end of the test closes it, unless closeNode did.
 func openNode(t testing.TB, dir string,
 	configure ...func(*kuboconfig.Config) error) *core.IpfsNode {
 	t.Helper()
-	all := func(conf *kuboconfig.Config) error {
-		err := onLoopback(conf)
-		for _, f := range configure {
-			err = errors.Join(err, f(conf))
-		}
-		return err
-	}
-	node, err := Open(context.Background(), Options{Dir: dir, Configure: all,
+	node, err := Open(context.Background(), Options{Dir: dir, Arrange: arranged(configure...),
 		CloseTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatalf("open node: %v", err)

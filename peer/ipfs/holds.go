@@ -46,15 +46,13 @@ func (h *holds) add(root pin.Pinned) (release func()) {
 		h.roots = make(map[pin.Pinned]int)
 	}
 	h.roots[root]++
-	return sync.OnceFunc(func() { h.remove(root) })
-}
-
-func (h *holds) remove(root pin.Pinned) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.roots[root]--; h.roots[root] == 0 {
-		delete(h.roots, root)
-	}
+	return sync.OnceFunc(func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.roots[root]--; h.roots[root] == 0 {
+			delete(h.roots, root)
+		}
+	})
 }
 
 func (h *holds) list() []pin.Pinned {

@@ -2,6 +2,7 @@ package ipfs
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -136,13 +137,9 @@ func (k *Keeper) every(ctx context.Context, pause time.Duration, now <-chan stru
 		if ctx.Err() != nil {
 			return
 		}
-		text := ""
-		if err != nil {
-			text = err.Error()
-		}
-		if text != last && text != "" {
+		if err != nil && err.Error() != last {
 			k.log.Warn("block store maintenance failed; retrying", "error", err)
 		}
-		last = text
+		last = fmt.Sprint(err)
 	}
 }

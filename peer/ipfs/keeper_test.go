@@ -54,7 +54,7 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	upload := node.Blockstore.PinLock(t.Context())
 	uploaded := addTree(t, node, "uploaded")
 	addTree(t, node, "uploaded again")
-	if _, err := k.Free(t.Context(), 1<<40); err != nil {
+	if _, err := k.free(t.Context(), 1<<40, true); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, node, pinned, true, "pinned")
@@ -63,7 +63,7 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	expect(t, node, unpinned, false, "unpinned")
 
 	upload.Unlock(t.Context()) // without a pin
-	if _, err := k.Free(t.Context(), 1<<40); err != nil {
+	if _, err := k.free(t.Context(), 1<<40, true); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, node, pinned, true, "pinned")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -51,8 +50,8 @@ func newLocalPinner(table *pinTable, dag ipld.DAGService,
 // RecursiveKeys streams the recursive pins. Every collection calls it first, and stops at an error
 // in the stream.
 func (p *localPinner) RecursiveKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
-	if shared, ok := toAnnounce(ctx); ok {
-		return shared.ofMine(ctx, p.View.RecursiveKeys(ctx, detailed))
+	if ctx.Value(announcedKey{}) != nil {
+		return ofMine(ctx, p.View.RecursiveKeys(ctx, detailed))
 	}
 	err := p.table.sync(ctx)
 	if refuse := p.mayCollect.Load(); err == nil && refuse != nil {
@@ -69,38 +68,26 @@ func (p *localPinner) RecursiveKeys(ctx context.Context, detailed bool) <-chan p
 
 // DirectKeys streams the direct pins.
 func (p *localPinner) DirectKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
-	pins := p.View.DirectKeys(ctx, detailed)
-	if shared, ok := toAnnounce(ctx); ok {
-		return shared.ofMine(ctx, pins)
-	}
-	return pins
+	return ofMine(ctx, p.View.DirectKeys(ctx, detailed))
 }
 
-// Pin stores the node and pins it, with everything below it if recursive is set. It ignores the
-// name, because names are part of the pinset.
-func (p *localPinner) Pin(ctx context.Context, node ipld.Node, recursive bool, name string) error {
-	if err := p.DAG.Add(ctx, node); err != nil {
-		return fmt.Errorf("store block %s: %w", node.Cid(), err)
-	}
-	if !recursive {
-		return p.PinWithMode(ctx, node.Cid(), pin.Direct, name)
-	}
-	if err := merkledag.FetchGraph(ctx, node.Cid(), p.DAG); err != nil {
-		return fmt.Errorf("fetch %s: %w", node.Cid(), err)
-	}
-	return p.PinWithMode(ctx, node.Cid(), pin.Recursive, name)
-}
+// errPinsetOnly refuses a change that bypasses the pinset. Kubo's commands get another pinner.
+var errPinsetOnly = errors.New("local pins follow the pinset, and cannot be changed directly")
 
-// PinWithMode pins blocks that are stored here.
+// Pin implements pin.Pinner by refusing.
+func (*localPinner) Pin(context.Context, ipld.Node, bool, string) error { return errPinsetOnly }
+
+// Unpin implements pin.Pinner by refusing.
+func (*localPinner) Unpin(context.Context, cid.Cid, bool) error { return errPinsetOnly }
+
+// Update implements pin.Pinner by refusing.
+func (*localPinner) Update(context.Context, cid.Cid, cid.Cid, bool) error { return errPinsetOnly }
+
+// PinWithMode syncs local blocks and then pins them. It ignores the name, which is in the pinset.
 func (p *localPinner) PinWithMode(ctx context.Context, c cid.Cid, mode pin.Mode, _ string) error {
 	if mode != pin.Recursive && mode != pin.Direct {
 		return fmt.Errorf("pin %s: unrecognized pin mode", c)
 	}
-	return p.put(ctx, c, mode)
-}
-
-// put syncs the blocks and then pins them.
-func (p *localPinner) put(ctx context.Context, c cid.Cid, mode pin.Mode) error {
 	if err := p.syncBlocks(ctx); err != nil {
 		return fmt.Errorf("sync blocks of %s: %w", c, err)
 	}
@@ -113,38 +100,6 @@ func (p *localPinner) syncBlocks(ctx context.Context) error {
 		(*lost)(err)
 	}
 	return err
-}
-
-// Unpin removes a pin. Without recursive it removes only a direct one.
-func (p *localPinner) Unpin(ctx context.Context, c cid.Cid, recursive bool) error {
-	found, err := p.table.Get(ctx, c)
-	switch {
-	case err != nil:
-		return err
-	case found.Mode == pin.NotPinned:
-		return pin.ErrNotPinned
-	case found.Mode == pin.Recursive && !recursive:
-		return fmt.Errorf("%s is pinned recursively", c)
-	}
-	return p.table.remove(ctx, c)
-}
-
-// Update pins to recursively if from is, and then unpins from if unpin is set.
-func (p *localPinner) Update(ctx context.Context, from, to cid.Cid, unpin bool) error {
-	found, err := p.table.Get(ctx, from)
-	switch {
-	case err != nil:
-		return err
-	case found.Mode != pin.Recursive:
-		return fmt.Errorf("update pin of %s: it is not pinned recursively", from)
-	}
-	if err := merkledag.FetchGraph(ctx, to, p.DAG); err != nil {
-		return fmt.Errorf("fetch %s: %w", to, err)
-	}
-	if err := p.put(ctx, to, pin.Recursive); err != nil || !unpin || from == to {
-		return err
-	}
-	return p.table.remove(ctx, from)
 }
 
 // Flush returns when all pins made before are on the disk.

@@ -58,50 +58,36 @@ func TestNothingIsCollectedBeforeTheCheck(t *testing.T) {
 	}
 }
 
-// Methods that this program does not use still fulfil their interface.
-func TestLocalPinnerByItself(t *testing.T) {
-	node := newNode(t)
+// Kubo's ways to change pins would bypass the pinset, so they fail and change nothing.
+func TestLocalPinsCannotBeChangedDirectly(t *testing.T) {
+	node, ctx := newNode(t), t.Context()
 	p := node.Pinning
-	one, two := addTree(t, node, "one"), addTree(t, node, "two")
-	modeOf := func(c cid.Cid) pinner.Mode {
-		t.Helper()
-		got, err := p.CheckIfPinned(t.Context(), c)
-		if err != nil || len(got) != 1 {
-			t.Fatalf("%v, %v", got, err)
-		}
-		return got[0].Mode
+	one, two := addTree(t, node, "one").root, addTree(t, node, "two").root
+	if err := p.PinWithMode(ctx, one.Cid(), pinner.Recursive, ""); err != nil {
+		t.Fatal(err)
 	}
-	check := func(name string, err error, fails bool, wantOne, wantTwo pinner.Mode) {
-		t.Helper()
-		if (err != nil) != fails || modeOf(one.root.Cid()) != wantOne ||
-			modeOf(two.root.Cid()) != wantTwo {
-			t.Errorf("%s: %v; pins are %v and %v", name, err, modeOf(one.root.Cid()), modeOf(two.root.Cid()))
+	for name, err := range map[string]error{
+		"pin":      p.Pin(ctx, two, true, ""),
+		"indirect": p.PinWithMode(ctx, two.Cid(), pinner.Indirect, ""),
+		"update":   p.Update(ctx, one.Cid(), two.Cid(), true),
+		"unpin":    p.Unpin(ctx, one.Cid(), true),
+	} {
+		if err == nil {
+			t.Errorf("%s has succeeded", name)
 		}
 	}
-	check("unpin nothing", p.Unpin(t.Context(), one.root.Cid(), true), true, pinner.NotPinned,
-		pinner.NotPinned)
-	check("direct", p.Pin(t.Context(), one.root, false, ""), false, pinner.Direct, pinner.NotPinned)
-	check("update of a direct pin", p.Update(t.Context(), one.root.Cid(), two.root.Cid(), true), true,
-		pinner.Direct, pinner.NotPinned)
-	check("recursive", p.Pin(t.Context(), one.root, true, ""), false, pinner.Recursive,
-		pinner.NotPinned)
-	check("unpin directly", p.Unpin(t.Context(), one.root.Cid(), false), true, pinner.Recursive,
-		pinner.NotPinned)
-	check("copy", p.Update(t.Context(), one.root.Cid(), two.root.Cid(), false), false,
-		pinner.Recursive, pinner.Recursive)
-	check("update", p.Update(t.Context(), one.root.Cid(), two.root.Cid(), true), false,
-		pinner.NotPinned, pinner.Recursive)
-	check("indirect", p.PinWithMode(t.Context(), one.root.Cid(), pinner.Indirect, ""), true,
-		pinner.NotPinned, pinner.Recursive)
-	check("unpin", p.Unpin(t.Context(), two.root.Cid(), true), false, pinner.NotPinned,
-		pinner.NotPinned)
+	got, err := p.CheckIfPinned(ctx, one.Cid(), two.Cid())
+	if err != nil || got[0].Mode != pinner.Recursive || got[1].Pinned() {
+		t.Errorf("the pins are %v, %v", got, err)
+	}
 }
 
 func TestClosedPinnerSaysSo(t *testing.T) {
 	node := newNode(t)
 	p := node.Pinning
 	for _, name := range []string{"a", "b", "c"} {
-		if err := p.Pin(t.Context(), addTree(t, node, name).root, true, ""); err != nil {
+		root := addTree(t, node, name).root.Cid()
+		if err := p.PinWithMode(t.Context(), root, pinner.Recursive, ""); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,10 +19,8 @@ import (
 
 // Options configure the embedded node.
 type Options struct {
-	Dir    string // the IPFS repository; created if absent
-	Public bool   // join the public IPFS network
-	// Configure changes the default configuration at every start; may be nil.
-	Configure    func(*kuboconfig.Config) error
+	Dir          string        // the IPFS repository; created if absent
+	Public       bool          // join the public IPFS network
 	CloseTimeout time.Duration // bound on the node's Close
 	Space        blocks.Limits // for the blocks
 	Logger       *slog.Logger  // may be nil
@@ -31,7 +29,6 @@ type Options struct {
 	NoteFailure func(context.Context, error) error
 
 	// Arrange returns the content of kubo's configuration file, made from the default configuration.
-	// It replaces Configure.
 	Arrange func(*kuboconfig.Config) (map[string]any, error)
 }
 

@@ -82,12 +82,12 @@ func (r nodeRepo) Datastore() repo.Datastore {
 	if err != nil || conf.Experimental.FilestoreEnabled || conf.Experimental.UrlstoreEnabled {
 		return r.all
 	}
-	return withoutFilestore{r.all}
+	return withoutFilestore{Wrapped{r.all}}
 }
 
 // withoutFilestore is a datastore without references to external files. Kubo would sync these with
 // every add.
-type withoutFilestore struct{ repo.Datastore }
+type withoutFilestore struct{ Wrapped }
 
 // Sync implements datastore.Datastore.
 func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error {
@@ -97,13 +97,17 @@ func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error 
 	return d.Datastore.Sync(ctx, prefix)
 }
 
+// Wrapped is the base of a datastore that wraps another. It keeps the optional methods that kubo
+// looks for.
+type Wrapped struct{ repo.Datastore }
+
 // DiskUsage implements datastore.PersistentDatastore.
-func (d withoutFilestore) DiskUsage(ctx context.Context) (uint64, error) {
+func (d Wrapped) DiskUsage(ctx context.Context) (uint64, error) {
 	return datastore.DiskUsage(ctx, d.Datastore)
 }
 
 // CollectGarbage implements datastore.GCDatastore. Kubo calls it at the end of a collection.
-func (d withoutFilestore) CollectGarbage(ctx context.Context) error {
+func (d Wrapped) CollectGarbage(ctx context.Context) error {
 	if inner, ok := d.Datastore.(datastore.GCDatastore); ok {
 		return inner.CollectGarbage(ctx)
 	}

@@ -5,18 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockservice"
-	"github.com/ipfs/boxo/exchange/offline"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/swap"
@@ -67,8 +69,7 @@ func NewPins(node *core.IpfsNode, named reach.Rule) (*Pins, error) {
 	r, _ := node.Repo.(nodeRepo)
 	return &Pins{
 		node: node, pinner: local, store: r.blocks, named: named,
-		local: merkledag.NewDAGService(blockservice.New(node.Blockstore,
-			offline.Exchange(node.Blockstore))),
+		local: LocalDAG(node.Blockstore),
 	}, nil
 }
 
@@ -104,14 +105,7 @@ func statusOf(mode pin.Mode) api.IPFSPinStatus {
 // Has reports whether the node has a local pin that fulfils the given one.
 func (p *Pins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
 	status, err := p.Status(ctx, wanted.Cid.Cid)
-	return err == nil && status == wantedStatus(wanted), err
-}
-
-func wantedStatus(pin api.Pin) api.IPFSPinStatus {
-	if pin.MaxDepth == 0 {
-		return api.IPFSPinStatusDirect
-	}
-	return api.IPFSPinStatusRecursive
+	return err == nil && status == statusOf(wantedMode(wanted)), err
 }
 
 func wantedMode(wanted api.Pin) pin.Mode {
@@ -150,19 +144,17 @@ func (p *Pins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.Progr
 	defer cancel(nil)
 	ctx = swap.Bulk(ctx)
 
-	dialed := p.dialOrigins(ctx, pin.Origins)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		watchProgress(ctx, cancel, progress, watch)
-	}()
+	var helpers sync.WaitGroup
+	helpers.Go(func() { cancel(watchProgress(ctx, progress, watch)) })
+	for _, origin := range pin.Origins {
+		helpers.Go(func() { p.dial(ctx, origin.Value()) })
+	}
 	err := p.fetch(ctx, pin, progress)
 	if err != nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}
 	cancel(nil)
-	<-watched
-	dialed.Wait()
+	helpers.Wait()
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", pin.Cid, err)
 	}
@@ -183,30 +175,38 @@ func (p *Pins) fetch(ctx context.Context, pin api.Pin, progress *merkledag.Progr
 		how...)
 }
 
-func watchProgress(ctx context.Context, cancel context.CancelCauseFunc,
-	progress *merkledag.ProgressTracker, watch func(time.Duration) error) {
-	seen, since := progress.Value(), time.Now()
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			if now := progress.Value(); now != seen {
-				seen, since = now, time.Now()
-			}
-			if err := watch(time.Since(since)); err != nil {
-				cancel(err)
-				return
-			}
-		}
+// dial connects to an origin of a pin. A failure only costs time.
+func (p *Pins) dial(ctx context.Context, origin ma.Multiaddr) {
+	if _, id := peer.SplitAddr(origin); id == "" { // libp2p needs an ID to dial
+		return
 	}
+	allowed, err := p.named.Resolve(ctx, p.node.DNSResolver, origin)
+	if err != nil {
+		return
+	}
+	// This fails if a name has an address without an ID. Then there are no nodes.
+	nodes, _ := peer.AddrInfosFromP2pAddrs(allowed...)
+	for _, node := range nodes {
+		_ = p.node.PeerHost.Connect(ctx, node)
+	}
+}
+
+// watchProgress calls watch until it fails or ctx ends.
+func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
+	watch func(time.Duration) error) (err error) {
+	seen, since := progress.Value(), time.Now()
+	for err == nil && pause.For(ctx, watchEvery) {
+		if now := progress.Value(); now != seen {
+			seen, since = now, time.Now()
+		}
+		err = watch(time.Since(since))
+	}
+	return err
 }
 
 // PinLocally pins blocks that are here. The caller holds the pin lock and the CID's lock.
 func (p *Pins) PinLocally(ctx context.Context, wanted api.Pin) error {
-	return p.pinner.put(ctx, wanted.Cid.Cid, wantedMode(wanted))
+	return p.pinner.PinWithMode(ctx, wanted.Cid.Cid, wantedMode(wanted), "")
 }
 
 // Unpin removes the local pin if there is one. The caller holds the pin lock and the CID's lock.

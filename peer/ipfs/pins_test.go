@@ -59,7 +59,7 @@ func TestPinChangesMode(t *testing.T) {
 		}
 		for _, pin := range []api.Pin{direct, recursive} {
 			held, err := pins.Has(t.Context(), pin)
-			if want := wantedStatus(pin) == step.want; err != nil || held != want {
+			if want := statusOf(wantedMode(pin)) == step.want; err != nil || held != want {
 				t.Errorf("%s: has the %v pin: %v, %v; want %v", step.name, pin.Mode, held, err, want)
 			}
 		}
@@ -89,7 +89,7 @@ func TestEachListsEveryPinOnce(t *testing.T) {
 		if err := pins.PinLocally(t.Context(), pin); err != nil {
 			t.Fatal(err)
 		}
-		want[tr.root.Cid()] = wantedStatus(pin)
+		want[tr.root.Cid()] = statusOf(wantedMode(pin))
 	}
 	got := make(map[cid.Cid]api.IPFSPinStatus)
 	err := pins.Each(t.Context(), func(c cid.Cid, s api.IPFSPinStatus) error {

@@ -110,23 +110,18 @@ func (t *pinTable) sync(ctx context.Context) error {
 
 // Get implements pinview.Pins.
 func (t *pinTable) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
-	none := pin.Pinned{Key: c, Mode: pin.NotPinned}
-	var value []byte
-	err := t.use(func() (err error) {
-		value, err = t.store.Get(ctx, tableKey(c))
+	found := pin.Pinned{Key: c, Mode: pin.NotPinned}
+	err := t.use(func() error {
+		value, err := t.store.Get(ctx, tableKey(c))
+		if err == nil {
+			found.Mode, err = tableMode(value)
+		}
 		return err
 	})
-	if errors.Is(err, datastore.ErrNotFound) {
-		return none, nil
+	if err != nil && !errors.Is(err, datastore.ErrNotFound) {
+		return found, fmt.Errorf("look up local pin of %s: %w", c, err)
 	}
-	if err != nil {
-		return none, fmt.Errorf("look up local pin of %s: %w", c, err)
-	}
-	mode, err := tableMode(value)
-	if err != nil {
-		return none, fmt.Errorf("look up local pin of %s: %w", c, err)
-	}
-	return pin.Pinned{Key: c, Mode: mode}, nil
+	return found, nil
 }
 
 func tableMode(value []byte) (pin.Mode, error) {
@@ -172,21 +167,19 @@ func (t *pinTable) each(ctx context.Context, f func(pin.Pinned) error) error {
 	}
 }
 
-func tableEntry(entry query.Result) (pin.Pinned, error) {
+func tableEntry(entry query.Result) (found pin.Pinned, err error) {
 	if entry.Error != nil {
-		return pin.Pinned{}, entry.Error
+		return found, entry.Error
 	}
 	raw, err := dshelp.BinaryFromDsKey(datastore.RawKey(entry.Key))
-	if err != nil {
-		return pin.Pinned{}, fmt.Errorf("key %s: %w", entry.Key, err)
+	if err == nil {
+		found.Key, err = cid.Cast(raw)
 	}
-	c, err := cid.Cast(raw)
-	if err != nil {
-		return pin.Pinned{}, fmt.Errorf("key %s: %w", entry.Key, err)
+	if err == nil {
+		found.Mode, err = tableMode(entry.Value)
 	}
-	mode, err := tableMode(entry.Value)
 	if err != nil {
-		return pin.Pinned{}, fmt.Errorf("key %s: %w", entry.Key, err)
+		return found, fmt.Errorf("key %s: %w", entry.Key, err)
 	}
-	return pin.Pinned{Key: c, Mode: mode}, nil
+	return found, nil
 }

@@ -80,14 +80,19 @@ func (p *Pins) Removable(ctx context.Context, all <-chan cid.Cid) <-chan cid.Cid
 	if !paused {
 		return all
 	}
-	out := make(chan cid.Cid)
+	return filter(ctx, all, func(c cid.Cid) bool {
+		used, err := locks.store.LastUsed(c.Hash())
+		return err != nil || used < oldest
+	})
+}
+
+// filter passes on the values for which keep returns true, until ctx ends.
+func filter[T any](ctx context.Context, all <-chan T, keep func(T) bool) <-chan T {
+	out := make(chan T)
 	go func() {
 		defer close(out)
-		for c := range all {
-			if used, err := locks.store.LastUsed(c.Hash()); err == nil && used >= oldest {
-				continue
-			}
-			if deliver.To(ctx, out, c) != nil {
+		for v := range all {
+			if keep(v) && deliver.To(ctx, out, v) != nil {
 				return
 			}
 		}

@@ -42,7 +42,7 @@ func openRepo(o Options) (repo.Repo, error) {
 	if conf.Datastore.StorageMax, err = volumeSize(dir); err != nil {
 		return nil, err
 	}
-	tree, err := o.arrange(conf)
+	tree, err := o.Arrange(conf)
 	if err != nil {
 		return nil, err
 	}

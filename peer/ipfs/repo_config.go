@@ -8,23 +8,10 @@ import (
 	serialize "github.com/ipfs/kubo/config/serialize"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/underlay/underlay/internal/privatefile"
-
 	kuboconfig "github.com/ipfs/kubo/config"
-)
 
-// arrange returns the content of the configuration file, made from the default configuration.
-func (o Options) arrange(conf *kuboconfig.Config) (map[string]any, error) {
-	if o.Arrange != nil {
-		return o.Arrange(conf)
-	}
-	if o.Configure != nil {
-		if err := o.Configure(conf); err != nil {
-			return nil, fmt.Errorf("apply the ipfs settings: %w", err)
-		}
-	}
-	return kuboconfig.ToMap(conf)
-}
+	"github.com/underlay/underlay/internal/privatefile"
+)
 
 // SetConfig replaces the configuration of a running node, whose repository is in dir. Settings that
 // kubo reads once take effect at the next start. The configuration must not change concurrently.

@@ -2,7 +2,6 @@ package ipfs
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +9,8 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo"
 
 	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/internal/privatefile"
 )
 
 // initRepo creates the repository in dir atomically. Kubo does not sync the files that it creates,
@@ -34,7 +35,7 @@ func initRepo(dir string, tree map[string]any) error {
 	if err := os.Rename(draft, dir); err != nil {
 		return err
 	}
-	return syncPath(filepath.Dir(dir))
+	return privatefile.SyncDir(filepath.Dir(dir))
 }
 
 // fillRepo creates and syncs the repository's files, including those of its datastores.
@@ -55,17 +56,6 @@ func syncTree(dir string) error {
 		if err != nil || (!entry.IsDir() && !entry.Type().IsRegular()) {
 			return err
 		}
-		return syncPath(path)
+		return privatefile.SyncDir(path) // it syncs files too
 	})
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("sync %s: %w", path, err)
-	}
-	return nil
 }

@@ -216,9 +216,8 @@ func TestOpenRefusesWhatItCannotUse(t *testing.T) {
 	t.Run("settings that fail make no repository", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "ipfs")
 		fault := errors.New("bad setting")
-		_,
-			err := Open(t.Context(),
-			Options{Dir: dir, Configure: func(*kuboconfig.Config) error { return fault }})
+		_, err := Open(t.Context(),
+			Options{Dir: dir, Arrange: arranged(func(*kuboconfig.Config) error { return fault })})
 		if !errors.Is(err, fault) {
 			t.Errorf("error is %v", err)
 		}
@@ -228,10 +227,11 @@ func TestOpenRefusesWhatItCannotUse(t *testing.T) {
 	})
 	t.Run("unknown routing, mended later", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "ipfs")
-		_, err := Open(t.Context(), Options{Dir: dir, Configure: func(conf *kuboconfig.Config) error {
+		pigeon := func(conf *kuboconfig.Config) error {
 			conf.Routing.Type = kuboconfig.NewOptionalString("pigeon")
-			return onLoopback(conf)
-		}})
+			return nil
+		}
+		_, err := Open(t.Context(), Options{Dir: dir, Arrange: arranged(pigeon)})
 		if err == nil || !strings.Contains(err.Error(), "ipfs.Routing.Type") ||
 			!strings.Contains(err.Error(), "pigeon") {
 			t.Errorf("error is %v", err)
@@ -266,7 +266,7 @@ func TestDamagedRepoFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	open := func() string {
 		t.Helper()
-		r, err := openRepo(Options{Dir: dir})
+		r, err := openRepo(Options{Dir: dir, Arrange: arranged()})
 		if err != nil {
 			t.Fatal(err)
 		}

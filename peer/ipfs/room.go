@@ -87,13 +87,8 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	return nil
 }
 
-// Free removes the oldest blocks that no pin, file or running upload needs, until the given bytes
-// are free. It returns the number of freed bytes. It blocks no uploads.
-func (k *Keeper) Free(ctx context.Context, bytes int64) (freed int64, err error) {
-	return k.free(ctx, bytes, true)
-}
-
-// free is Free. Unless all is true, it spares recent blocks.
+// free removes the oldest unreferenced blocks until the given bytes are free, and returns the
+// number of freed bytes. Unless all is true, it spares recent blocks. It blocks no uploads.
 func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
 	generation, err := k.locks.next()
 	if err != nil {
@@ -154,36 +149,22 @@ func (w *needWalk) block(c cid.Cid) error {
 }
 
 func (w *needWalk) tree(ctx context.Context, root cid.Cid) error {
-	for next := []cid.Cid{root}; len(next) > 0; {
-		c := next[len(next)-1]
-		next = next[:len(next)-1]
-		if c.Prefix().Codec == cid.Raw {
-			if err := w.block(c); err != nil {
-				return err
-			}
-			continue
-		}
-		if !w.seen.Visit(c) {
-			continue
+	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.Visit(c) }
+	return Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+		if c.Type() == cid.Raw {
+			return nil, w.block(c)
 		}
 		node, err := w.readNode(ctx, c)
-		if ctx.Err() != nil {
-			return ctx.Err()
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case err == nil:
+			return Links(node), nil
+		case w.unread == nil:
+			w.unread = fmt.Errorf("read block %s of pin %s: %w", c, root, err)
 		}
-		if err != nil {
-			if w.unread == nil {
-				w.unread = fmt.Errorf("read block %s of pin %s: %w", c, root, err)
-			}
-			if err := w.block(c); err != nil {
-				return err
-			}
-			continue
-		}
-		for _, link := range node.Links() {
-			next = append(next, link.Cid)
-		}
-	}
-	return nil
+		return nil, w.block(c)
+	})
 }
 
 const fetchPatience = 10 * time.Second

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -66,13 +67,9 @@ func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verifica
 		return nil
 	}
 	k.urgent.Store(true)
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for left > 0 && time.Since(since) < repairPatience {
-		select {
-		case <-ctx.Done():
+		if !pause.For(ctx, time.Second) {
 			return ctx.Err()
-		case <-tick.C:
 		}
 		if now := report(); now < left {
 			left, since = now, time.Now()

@@ -97,18 +97,16 @@ func LastAnnounced(ctx context.Context, node *core.IpfsNode, c cid.Cid) (time.Ti
 	return sentTime(value), err
 }
 
-// ForgetAnnounced removes the notes of announcements before a time.
+// ForgetAnnounced removes the records of announcements before a time.
 func ForgetAnnounced(ctx context.Context, node *core.IpfsNode, before time.Time) error {
 	store := node.Repo.Datastore()
-	notes, err := store.Query(ctx, query.Query{Prefix: sentPrefix})
-	if err != nil {
-		return err
-	}
-	defer notes.Close()
-	for note, more := notes.NextSync(); more && err == nil; note, more = notes.NextSync() {
-		if err = errors.Join(note.Error, ctx.Err()); err == nil && sentTime(note.Value).Before(before) {
-			err = store.Delete(ctx, datastore.RawKey(note.Key))
+	for sent, err := range datastore.QueryIter(ctx, store, query.Query{Prefix: sentPrefix}) {
+		if err == nil && sentTime(sent.Value).Before(before) {
+			err = store.Delete(ctx, datastore.RawKey(sent.Key))
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

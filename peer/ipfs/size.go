@@ -15,34 +15,25 @@ import (
 func (p *Pins) Size(ctx context.Context, pin api.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
 	seen := cid.NewSet()
-	for next := []cid.Cid{pin.Cid.Cid}; len(next) > 0; {
-		c := next[len(next)-1]
-		next = next[:len(next)-1]
-		if !seen.Visit(c) {
-			continue
-		}
+	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.Visit(c) }
+	err = Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		size, links, err := p.block(ctx, c)
-		if ipld.IsNotFound(err) {
-			return 0, false, nil
+		if bytes += size; pin.MaxDepth == 0 {
+			return nil, err
 		}
-		if err != nil {
-			return 0, false, fmt.Errorf("measure %s: %w", pin.Cid, err)
-		}
-		if bytes += size; most > 0 && bytes > most {
-			break
-		}
-		if pin.MaxDepth == 0 {
-			break
-		}
-		for _, link := range links {
-			next = append(next, link.Cid)
-		}
+		return links, err
+	})
+	switch {
+	case ipld.IsNotFound(err):
+		return 0, false, nil
+	case err != nil:
+		return 0, false, fmt.Errorf("measure %s: %w", pin.Cid, err)
 	}
 	return bytes, true, nil
 }
 
 // block returns the size and the links of a local block.
-func (p *Pins) block(ctx context.Context, c cid.Cid) (uint64, []*ipld.Link, error) {
+func (p *Pins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, error) {
 	if c.Prefix().Codec == cid.Raw {
 		size, err := p.node.Blockstore.GetSize(ctx, c)
 		return uint64(max(size, 0)), nil, err // not negative
@@ -51,5 +42,5 @@ func (p *Pins) block(ctx context.Context, c cid.Cid) (uint64, []*ipld.Link, erro
 	if err != nil {
 		return 0, nil, err
 	}
-	return uint64(len(node.RawData())), node.Links(), nil
+	return uint64(len(node.RawData())), Links(node), nil
 }

@@ -177,12 +177,12 @@ func newNode(t testing.TB, configure ...func(*kuboconfig.Config)) (node *core.Ip
 	dir = filepath.Join(t.TempDir(), "ipfs")
 	node, err := ipfs.Open(context.Background(), ipfs.Options{
 		Dir: dir, CloseTimeout: 10 * time.Second,
-		Configure: func(conf *kuboconfig.Config) error {
+		Arrange: func(conf *kuboconfig.Config) (map[string]any, error) {
 			conf.Addresses.Swarm = []string{"/ip4/127.0.0.1/tcp/0"}
 			for _, change := range configure {
 				change(conf)
 			}
-			return nil
+			return kuboconfig.ToMap(conf)
 		},
 	})
 	if err != nil {

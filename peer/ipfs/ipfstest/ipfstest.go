@@ -3,7 +3,6 @@ package ipfstest
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
 	"testing"
 	"time"
@@ -26,12 +25,14 @@ func Open(t testing.TB, dir string, configure ...func(*kuboconfig.Config) error)
 	t.Helper()
 	node, err := ipfs.Open(context.Background(), ipfs.Options{
 		Dir: dir, CloseTimeout: 10 * time.Second,
-		Configure: func(conf *kuboconfig.Config) (err error) {
+		Arrange: func(conf *kuboconfig.Config) (map[string]any, error) {
 			conf.Addresses.Swarm = []string{"/ip4/127.0.0.1/tcp/0"}
 			for _, f := range configure {
-				err = errors.Join(err, f(conf))
+				if err := f(conf); err != nil {
+					return nil, err
+				}
 			}
-			return err
+			return kuboconfig.ToMap(conf)
 		},
 	})
 	if err != nil {

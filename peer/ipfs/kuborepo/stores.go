@@ -1,7 +1,6 @@
 package kuborepo
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,20 +73,15 @@ func (sharedLocks) Lock(name string) (io.Closer, error) {
 }
 
 func each(ctx context.Context, db database, q query.Query, f func(query.Entry) error) error {
-	results, err := db.Query(ctx, q)
-	if err != nil {
-		return err
-	}
-	defer results.Close()
-	for {
-		next, more := results.NextSync()
-		if err := cmp.Or(next.Error, ctx.Err()); err != nil || !more {
-			return err
+	for entry, err := range datastore.QueryIter(ctx, db, q) {
+		if err == nil {
+			err = f(entry)
 		}
-		if err := f(next.Entry); err != nil {
+		if err != nil {
 			return err
 		}
 	}
+	return ctx.Err()
 }
 
 // flat is a directory of flatfs. That library writes to every directory that it opens.

@@ -1,0 +1,47 @@
+package ipfs
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange/offline"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+// LocalDAG returns the nodes in a store. It never fetches a block.
+func LocalDAG(store blockstore.Blockstore) ipld.DAGService {
+	return merkledag.NewDAGService(blockservice.New(store, offline.Exchange(store)))
+}
+
+// Links returns the targets of a node's links.
+func Links(node ipld.Node) (targets []cid.Cid) {
+	for _, link := range node.Links() {
+		targets = append(targets, link.Cid)
+	}
+	return targets
+}
+
+// Walk visits the blocks at and below root, depth first. It skips a block and its descendants
+// unless wanted returns true. visit returns the links to follow. Unlike boxo's walk it does not
+// recurse, so no DAG is too deep for it.
+func Walk(ctx context.Context, root cid.Cid, wanted func(cid.Cid) bool,
+	visit func(cid.Cid) ([]cid.Cid, error)) error {
+	for next := []cid.Cid{root}; len(next) > 0 && ctx.Err() == nil; {
+		c := next[len(next)-1]
+		if next = next[:len(next)-1]; !wanted(c) {
+			continue
+		}
+		links, err := visit(c)
+		if err != nil {
+			return err
+		}
+		for _, link := range slices.Backward(links) {
+			next = append(next, link)
+		}
+	}
+	return ctx.Err()
+}
