@@ -49,21 +49,18 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 		if errors.Is(err, io.EOF) {
 			break
 		}
+		var block blocks.Block
 		if err == nil && item.inline {
-			err = verify(item)
+			block, err = verified(item)
 		}
 		if err != nil {
 			return fmt.Errorf("read the list of blocks: %w", err)
 		}
 		cids = append(cids, item.cid)
-		if !item.inline {
-			absent = append(absent, item.cid)
-		} else {
-			block, err := blocks.NewBlockWithCid(item.data, item.cid)
-			if err != nil {
-				return fmt.Errorf("read the list of blocks: %w", err)
-			}
+		if item.inline {
 			inline = append(inline, block)
+		} else {
+			absent = append(absent, item.cid)
 		}
 	}
 	if err := s.storeHeld(ctx, base, cids, inline); err != nil {
@@ -78,16 +75,16 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 	return nil
 }
 
-// verify checks the content against the CID.
-func verify(item holdItem) error {
+// verified returns the block of an item, if its content matches its CID.
+func verified(item holdItem) (blocks.Block, error) {
 	sum, err := item.cid.Prefix().Sum(item.data)
 	if err != nil {
-		return fmt.Errorf("hash block %s: %w", item.cid, err)
+		return nil, fmt.Errorf("hash block %s: %w", item.cid, err)
 	}
 	if !bytes.Equal(sum.Hash(), item.cid.Hash()) {
-		return fmt.Errorf("block %s: %w", item.cid, blockstore.ErrHashMismatch)
+		return nil, fmt.Errorf("block %s: %w", item.cid, blockstore.ErrHashMismatch)
 	}
-	return nil
+	return blocks.NewBlockWithCid(item.data, item.cid)
 }
 
 // storeHeld stores blocks. No collection runs between that and the protection of all blocks of the

@@ -76,20 +76,10 @@ func (f *Files) Begin(ctx context.Context) (root *mfs.Root,
 	return w.root, func() func(context.Context) error {
 		defer s.giveTurn()
 		defer lock.Unlock(ctx)
-		inTime := late.Stop()
-		if !over() || !inTime { // the operation was interrupted; its changes are discarded
-			s.closeRoot(w)
-			err := errors.Join(ctx.Err(), s.ctx.Err())
-			if err == nil {
-				err = errSlow
-			}
-			return func(context.Context) error { return err }
+		if inTime := late.Stop(); !over() || !inTime { // the operation was interrupted
+			return s.discard(w, cmp.Or(errors.Join(ctx.Err(), s.ctx.Err()), errSlow))
 		}
-		if err := s.checkGrowth(ctx, w); err != nil {
-			s.closeRoot(w)
-			return func(context.Context) error { return err }
-		}
-		return s.finish(w)
+		return s.finish(ctx, w)
 	}, nil
 }
 
@@ -141,7 +131,7 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	s.mu.Lock()
 	w := s.writer
 	// An upload cannot be repeated after a conflict, so it must not begin on an obsolete tree.
-	if w != nil && w.failed == nil && w.commit == nil && now.revision > w.base.revision {
+	if w != nil && w.failed == nil && w.commit == nil && now.Revision > w.base.Revision {
 		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
 	}
 	if w != nil && w.failed == nil {
@@ -157,7 +147,7 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w = &writer{base: base, next: base.root}
+	w = &writer{base: base, next: base.Root}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
@@ -167,15 +157,23 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	return w, nil
 }
 
-// finish ends a complete operation.
-func (s *system) finish(w *writer) (commit func(context.Context) error) {
+// discard drops the changes of an operation, and returns a commit that fails with err.
+func (s *system) discard(w *writer, err error) (commit func(context.Context) error) {
+	s.closeRoot(w)
+	return func(context.Context) error { return err }
+}
+
+// finish ends a complete operation. The caller has the turn and the pin lock.
+func (s *system) finish(ctx context.Context, w *writer) (commit func(context.Context) error) {
 	node, err := w.root.GetDirectory().GetNode()
 	s.mu.Lock()
 	err = cmp.Or(w.lost, err)
 	s.mu.Unlock()
 	if err != nil {
-		s.closeRoot(w)
-		return func(context.Context) error { return fmt.Errorf("store the changed files: %w", err) }
+		return s.discard(w, fmt.Errorf("store the changed files: %w", err))
+	}
+	if err := s.checkGrowth(ctx, w.next, node); err != nil {
+		return s.discard(w, err)
 	}
 	s.mu.Lock()
 	w.next = node.Cid()

@@ -87,7 +87,7 @@ func Open(o Options) (*Files, error) {
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
 		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
-		blocks: newStore(o.Node, members)}
+		blocks: &store{o.Node.Blockstore, ipfs.LocalDAG(o.Node.Blockstore), members}}
 	if own, err := o.Node.FilesRoot.GetDirectory().GetNode(); err == nil &&
 		own.Cid() != unixfs.EmptyDirNode().Cid() {
 		f.kuboRoot = own.Cid()

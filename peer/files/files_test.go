@@ -110,7 +110,7 @@ func (r rig) spares(content string) (spared bool) {
 func (r rig) revision() uint64 {
 	now, err := r.system("").applied()
 	must(r.t, err)
-	return now.revision
+	return now.Revision
 }
 
 // A change is protected from collections at once, and visible only after its commit. Waiting

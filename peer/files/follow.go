@@ -69,18 +69,15 @@ func (f *Files) pause(ctx context.Context, d time.Duration) bool {
 // follow fetches the tree that this peer has applied.
 func (s *system) follow(ctx context.Context, now tree) error {
 	before := s.held.now()
-	if now.revision == before.Revision {
+	if now.Revision == before.Revision {
 		return nil
 	}
-	source := s.blocks.members.NewSource()
-	fetching := swap.Bulk(ctx)
-	quorum := len(s.opts.Consensus.Voters())/2 + 1
-	d := &difference{old: s.blocks.links, new: func(_ context.Context, c cid.Cid) ([]cid.Cid, error) {
-		return s.blocks.linksAnywhere(fetching, source, quorum, c)
-	}}
-	added, err := d.find(ctx, before.Root, now.root)
+	added, unsure, err := s.added(swap.Bulk(ctx), before.Root, now.Root)
 	if err != nil {
 		return err
+	}
+	if unsure {
+		return errUnsure
 	}
 	return s.settle(ctx, now, added)
 }
@@ -104,7 +101,7 @@ func (s *system) settle(ctx context.Context, now tree, added []cid.Cid) error {
 	if err := s.opts.Sync(ctx); err != nil {
 		return fmt.Errorf("sync the blocks of the files: %w", err)
 	}
-	return s.held.set(ctx, heldRecord{now.root, now.revision})
+	return s.held.set(ctx, now)
 }
 
 // CatchUp returns when this peer has the trees that it has applied. An earlier collection could
@@ -116,11 +113,16 @@ func (f *Files) CatchUp(ctx context.Context) error {
 }
 
 func (s *system) catchUp(ctx context.Context, now tree) error {
-	for s.held.now().Revision < now.revision {
+	for {
+		grew := s.held.grew.Next()
+		if s.held.now().Revision >= now.Revision {
+			return nil
+		}
 		wake.One(s.wake)
-		if err := s.held.await(ctx, now.revision); err != nil {
+		select {
+		case <-grew:
+		case <-ctx.Done():
 			return fmt.Errorf("hold the files: %w", context.Cause(ctx))
 		}
 	}
-	return nil
 }

@@ -24,10 +24,10 @@ func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (
 	giver, empty := f.system(idOf(from)), unixfs.EmptyDirNode().Cid()
 	for {
 		base, err := giver.tree(ctx)
-		if err != nil || base.root == empty {
+		if err != nil || base.Root == empty {
 			return 0, err
 		}
-		moved, err := f.receive(consensus.WithOwner(ctx, to), base.root)
+		moved, err := f.receive(consensus.WithOwner(ctx, to), base.Root)
 		if err == nil {
 			_, err = giver.publish(ctx, base, empty)
 		}

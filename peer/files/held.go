@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -32,15 +33,9 @@ type held struct {
 	key   datastore.Key
 
 	mu       sync.Mutex
-	tree     heldRecord
+	tree     tree
 	expected []expectation
 	grew     wake.All // when tree changes
-}
-
-// heldRecord is the stored form of a tree.
-type heldRecord struct {
-	Root     cid.Cid `json:"root"`
-	Revision uint64  `json:"revision"`
 }
 
 // expectation is the blocks for a tree that may replace the one of revision base.
@@ -52,17 +47,17 @@ type expectation struct {
 
 func newHeld(store datastore.Datastore, id string) *held {
 	return &held{store: store, key: datastore.NewKey(heldKey + id),
-		tree: heldRecord{Root: unixfs.EmptyDirNode().Cid()}}
+		tree: tree{Root: unixfs.EmptyDirNode().Cid()}}
 }
 
 // loadHeld returns the trees that this peer has, by the IDs of their systems.
-func loadHeld(ctx context.Context, store datastore.Datastore) (map[string]heldRecord, error) {
-	trees := map[string]heldRecord{"": {Root: unixfs.EmptyDirNode().Cid()}}
+func loadHeld(ctx context.Context, store datastore.Datastore) (map[string]tree, error) {
+	trees := map[string]tree{"": {Root: unixfs.EmptyDirNode().Cid()}}
 	for entry, err := range datastore.QueryIter(ctx, store, query.Query{Prefix: "/local"}) {
 		if id, ours := strings.CutPrefix(entry.Key, heldKey); err == nil && ours {
-			var tree heldRecord
-			err = json.Unmarshal(entry.Value, &tree)
-			trees[id] = tree
+			var stored tree
+			err = json.Unmarshal(entry.Value, &stored)
+			trees[id] = stored
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read which files are held: %w", err)
@@ -72,7 +67,7 @@ func loadHeld(ctx context.Context, store datastore.Datastore) (map[string]heldRe
 }
 
 // now returns the latest complete tree.
-func (h *held) now() heldRecord {
+func (h *held) now() tree {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.tree
@@ -87,7 +82,7 @@ func (h *held) expect(base uint64, cids []cid.Cid) {
 
 // set records a complete tree, whose blocks are on the disk. After that the previous one may be
 // collected.
-func (h *held) set(ctx context.Context, t heldRecord) error {
+func (h *held) set(ctx context.Context, t tree) error {
 	before := h.now()
 	if t.Root != before.Root {
 		raw, err := json.Marshal(t)
@@ -105,33 +100,11 @@ func (h *held) set(ctx context.Context, t heldRecord) error {
 	defer h.mu.Unlock()
 	h.tree = t
 	old := time.Now().Add(-expectLimit)
-	var left []expectation
-	for _, e := range h.expected {
-		// Blocks for an earlier revision are part of this tree, or of none.
-		if e.base >= t.Revision && e.since.After(old) {
-			left = append(left, e)
-		}
-	}
-	h.expected = left
+	// Blocks for an earlier revision are part of this tree, or of none.
+	h.expected = slices.DeleteFunc(h.expected,
+		func(e expectation) bool { return e.base < t.Revision || !e.since.After(old) })
 	h.grew.Wake()
 	return nil
-}
-
-// await returns when this peer has the tree of a revision, or a later one.
-func (h *held) await(ctx context.Context, revision uint64) error {
-	for {
-		h.mu.Lock()
-		now, grew := h.tree.Revision, h.grew.Next()
-		h.mu.Unlock()
-		if now >= revision {
-			return nil
-		}
-		select {
-		case <-grew:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 }
 
 // all returns the blocks to protect: the root with everything below it, and single blocks.

@@ -11,7 +11,7 @@ import (
 
 func TestHeldIsRemembered(t *testing.T) {
 	store := datastore.NewMapDatastore()
-	want := map[string]heldRecord{"": {named(t, "root"), 7}, idOf("oidc a/../b"): {named(t, "own"), 9}}
+	want := map[string]tree{"": {named(t, "root"), 7}, idOf("oidc a/../b"): {named(t, "own"), 9}}
 	for id, tree := range want {
 		if err := newHeld(store, id).set(t.Context(), tree); err != nil {
 			t.Fatal(err)
@@ -33,7 +33,7 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 		revision uint64
 		want     []cid.Cid
 	}{{3, []cid.Cid{a, b}}, {5, []cid.Cid{b}}, {6, nil}} {
-		if err := h.set(t.Context(), heldRecord{named(t, "root"), c.revision}); err != nil {
+		if err := h.set(t.Context(), tree{named(t, "root"), c.revision}); err != nil {
 			t.Fatal(err)
 		}
 		if _, got := h.all(); !slices.Equal(got, c.want) {

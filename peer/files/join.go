@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync"
 
 	"github.com/ipfs/boxo/mfs"
 
@@ -39,33 +38,23 @@ func (f *Files) Join(ctx context.Context) (root *mfs.Root, commit func(context.C
 }
 
 func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root) error {
-	done := sync.OnceFunc(func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		w.uses--
-	})
-	defer done()
 	if node, err := root.GetDirectory().GetNode(); err == nil {
 		s.Prepare(ctx, node.Cid())
 	}
-	if err := s.takeTurn(ctx); err != nil {
-		return err
-	}
+	err := s.takeTurn(ctx)
 	s.mu.Lock()
+	w.uses--
 	same := s.writer == w && w.root == root && w.failed == nil
 	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
 	if !same {
 		s.giveTurn()
 		return errReplaced
 	}
-	done()
-	if err := s.checkGrowth(ctx, w); err != nil {
-		s.closeRoot(w)
-		s.giveTurn()
-		return err
-	}
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
-	await := s.finish(w)
+	await := s.finish(ctx, w)
 	lock.Unlock(ctx)
 	s.giveTurn()
 	return await(ctx)

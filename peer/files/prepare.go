@@ -36,7 +36,7 @@ func (s *system) prepare(ctx context.Context, root cid.Cid) error {
 	if err != nil {
 		return err
 	}
-	added, err := s.added(ctx, now.root, root, len(s.opts.Consensus.Voters())/2+1)
+	added, _, err := s.added(ctx, now.Root, root)
 	if err != nil || len(added) < prepareBlocks {
 		return err
 	}

@@ -29,30 +29,27 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 			return err
 		}
 	}
-	return f.walk(ctx, roots, keep)
+	return ipfs.EachStored(ctx, f.blocks.here, roots, keep)
 }
 
 // Each calls visit for every local block of the trees that this peer has applied.
 func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
-	return f.each(func(_ *system, now tree) error { return f.walk(ctx, []cid.Cid{now.root}, visit) })
-}
-
-// walk calls visit for every local block at or below the roots.
-func (f *Files) walk(ctx context.Context, roots []cid.Cid, visit func(cid.Cid) error) error {
-	return ipfs.EachStored(ctx, f.blocks.here, roots, visit)
+	return f.each(func(_ *system, now tree) error {
+		return ipfs.EachStored(ctx, f.blocks.here, []cid.Cid{now.Root}, visit)
+	})
 }
 
 // alive returns the roots of all trees in use, and single blocks received from other peers.
 func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
 	root, single := s.held.all()
-	roots = append(roots, root, now.root)
+	roots = append(roots, root, now.Root)
 	s.mu.Lock()
 	w := s.writer
 	if w == nil {
 		s.mu.Unlock()
 		return roots, single, nil
 	}
-	roots = append(roots, w.base.root, w.next)
+	roots = append(roots, w.base.Root, w.next)
 	if w.commit != nil {
 		roots = append(roots, w.commit.next)
 	}

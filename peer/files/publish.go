@@ -15,7 +15,7 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, er
 	if err := s.reached(ctx, Changed); err != nil {
 		return tree{}, err
 	}
-	if next == base.root {
+	if next == base.Root {
 		return base, s.confirm(ctx, base)
 	}
 	if err := s.spread(ctx, base, next); err != nil {
@@ -28,7 +28,7 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, er
 	if err != nil {
 		return tree{}, err
 	}
-	done, err := s.opts.Consensus.Commit(ctx, op.IfRevision(base.revision))
+	done, err := s.opts.Consensus.Commit(ctx, op.IfRevision(base.Revision))
 	if err == nil {
 		err = done.Errs[0]
 	}
@@ -42,7 +42,7 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, er
 // never returns stale data.
 func (s *system) confirm(ctx context.Context, base tree) error {
 	now, err := s.tree(ctx)
-	if err == nil && now.revision != base.revision {
+	if err == nil && now.Revision != base.Revision {
 		err = fmt.Errorf("the files have changed: %w", consensus.ErrConflict)
 	}
 	return err

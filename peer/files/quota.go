@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -21,17 +24,13 @@ func limited(ctx context.Context) error {
 }
 
 // checkGrowth refuses an operation that has made the files larger than its owner may. A tenant's
-// files must fit into its quota beside its pins. The caller has the turn.
-func (s *system) checkGrowth(ctx context.Context, w *writer) error {
+// files must fit into its quota beside its pins.
+func (s *system) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) error {
 	who := consensus.OwnerOf(ctx)
 	if who.MaxBytes == 0 {
 		return nil
 	}
-	after, err := w.root.GetDirectory().GetNode()
-	if err != nil {
-		return fmt.Errorf("store the root directory of the files: %w", err)
-	}
-	before, err := s.directory(s.ctx, w.next)
+	before, err := s.directory(s.ctx, old)
 	if err != nil {
 		return fmt.Errorf("read the root directory of the files: %w", err)
 	}

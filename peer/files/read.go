@@ -2,7 +2,7 @@ package files
 
 import (
 	"context"
-	"sync"
+	"sync/atomic"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -14,9 +14,8 @@ type view struct {
 	root *mfs.Root
 	end  context.CancelFunc
 
-	mu      sync.Mutex
-	readers int
-	retired bool
+	// users counts the readers, plus one while the system offers the view to new readers.
+	users atomic.Int32
 }
 
 // Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
@@ -36,14 +35,14 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := s.viewOf(ctx, now.root, whole)
+	v, err := s.viewOf(ctx, now.Root, whole)
 	if err != nil {
 		return nil, nil, err
 	}
 	// A cancelled reader may still wait for a block and lock the directory, so later readers get a
 	// new view.
 	gone := context.AfterFunc(ctx, func() {
-		s.forget(v)
+		s.forget(v, whole)
 		v.release()
 	})
 	return v.root, func() {
@@ -56,18 +55,18 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 // Root returns the root of the shared tree for readers on this peer.
 func (f *Files) Root() (cid.Cid, error) {
 	now, err := f.system("").applied()
-	return now.root, err
+	return now.Root, err
 }
 
 // viewOf returns a view and counts one more reader.
-func (s *system) viewOf(ctx context.Context, c cid.Cid, all bool) (*view, error) {
+func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, error) {
 	s.viewing.Lock()
 	defer s.viewing.Unlock()
 	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	if v := s.views[all]; v != nil && v.cid == c {
-		v.acquire()
+	if v := s.views[whole]; v != nil && v.cid == c {
+		v.users.Add(1)
 		return v, nil
 	}
 	rootCtx, cancel := context.WithCancel(s.ctx)
@@ -77,51 +76,28 @@ func (s *system) viewOf(ctx context.Context, c cid.Cid, all bool) (*view, error)
 		cancel()
 		return nil, err
 	}
-	v := &view{cid: c, root: root, end: cancel, readers: 1}
-	if old := s.views[all]; old != nil {
-		old.retire()
+	v := &view{cid: c, root: root, end: cancel}
+	v.users.Store(2)
+	if old := s.views[whole]; old != nil {
+		old.release()
 	}
-	s.views[all] = v
+	s.views[whole] = v
 	return v, nil
 }
 
 // forget makes later readers open a new view.
-func (s *system) forget(v *view) {
+func (s *system) forget(v *view, whole bool) {
 	s.viewing.Lock()
-	for all, current := range s.views {
-		if current == v {
-			delete(s.views, all)
-		}
+	defer s.viewing.Unlock()
+	if s.views[whole] == v {
+		delete(s.views, whole)
+		v.release()
 	}
-	s.viewing.Unlock()
-	v.retire()
 }
 
-func (v *view) acquire() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.readers++
-}
-
+// release closes the view after its last user.
 func (v *view) release() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.readers--
-	v.closeIfUnused()
-}
-
-// retire closes the view after its last reader.
-func (v *view) retire() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if !v.retired {
-		v.retired = true
-		v.closeIfUnused()
-	}
-}
-
-func (v *view) closeIfUnused() {
-	if v.retired && v.readers == 0 {
+	if v.users.Add(-1) == 0 {
 		v.end()
 	}
 }

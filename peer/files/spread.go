@@ -42,10 +42,9 @@ var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
 // It leaves out blocks that no member has.
 func (s *system) spread(ctx context.Context, base tree, next cid.Cid) error {
 	voters := s.opts.Consensus.Voters()
-	quorum := len(voters)/2 + 1
 	synced := make(chan error, 1)
 	s.running.Go(func() { synced <- s.opts.Sync(ctx) })
-	added, err := s.added(ctx, base.root, next, quorum)
+	added, _, err := s.added(ctx, base.Root, next)
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
@@ -53,12 +52,13 @@ func (s *system) spread(ctx context.Context, base tree, next cid.Cid) error {
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
-	s.held.expect(base.revision, added) // on this peer too, even if the change fails
+	s.held.expect(base.Revision, added) // on this peer too, even if the change fails
 	sending, cancel := context.WithCancel(ctx)
+	need := len(voters) / 2 // a majority, with this peer
 	others := slices.DeleteFunc(voters, func(id peer.ID) bool { return id == s.opts.ID })
 	outcomes := make(chan error, len(others))
 	for _, id := range others {
-		s.running.Go(func() { outcomes <- s.sendHold(sending, id, base.revision, list) })
+		s.running.Go(func() { outcomes <- s.sendHold(sending, id, base.Revision, list) })
 	}
 	if err := <-synced; err != nil {
 		cancel()
@@ -68,22 +68,22 @@ func (s *system) spread(ctx context.Context, base tree, next cid.Cid) error {
 		cancel()
 		return err
 	}
-	return s.awaitHeld(cancel, outcomes, quorum-1)
+	return s.awaitHeld(cancel, outcomes, need)
 }
 
-// added lists the blocks of one DAG that another one lacks, as far as this peer or another member
-// has them.
-func (s *system) added(ctx context.Context, base, next cid.Cid, quorum int) ([]cid.Cid, error) {
-	source := s.blocks.members.NewSource()
+// added lists the blocks of one DAG that another one lacks, and fetches them from other members.
+// unsure reports whether a member that did not answer may have more.
+func (s *system) added(ctx context.Context, base, next cid.Cid) (found []cid.Cid, unsure bool,
+	err error) {
+	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
 	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			return s.blocks.linksAnywhere(ctx, source, quorum, c)
 		}}
-	found, err := d.find(ctx, base, next)
-	if err != nil && !errors.Is(err, errUnsure) {
-		return nil, fmt.Errorf("find the blocks of the change: %w", err)
+	if found, err = d.find(ctx, base, next); err != nil && !errors.Is(err, errUnsure) {
+		return nil, false, fmt.Errorf("find the blocks of the change: %w", err)
 	}
-	return found, nil
+	return found, err != nil, nil
 }
 
 // awaitHeld waits for need successful outcomes. The other peers may continue for a while.
@@ -145,18 +145,13 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 // sendHold sends a list to a peer, which stores and protects the blocks. It retries while the peer
 // may be restarting.
 func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
+	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
 	for giveUp := time.Now().Add(reachLimit); ; {
-		err := s.sendHoldOnce(ctx, id, base, list)
+		attempt, cancel := context.WithTimeout(ctx, spreadLimit)
+		_, err := ask.Post(attempt, s.opts.Transport, id, target, list)
+		cancel()
 		if err == nil || time.Now().After(giveUp) || !pause.For(ctx, reachRound) {
 			return err
 		}
 	}
-}
-
-func (s *system) sendHoldOnce(ctx context.Context, id peer.ID, base uint64, list []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, spreadLimit)
-	defer cancel()
-	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
-	_, err := ask.Post(ctx, s.opts.Transport, id, target, list)
-	return err
 }

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/exchange/offline"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
-	"github.com/ipfs/kubo/core"
 
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
@@ -24,14 +21,6 @@ type store struct {
 	blockstore.GCBlockstore
 	here    ipld.DAGService
 	members *swap.Exchange
-}
-
-func newStore(node *core.IpfsNode, members *swap.Exchange) *store {
-	return &store{
-		GCBlockstore: node.Blockstore, members: members,
-		here: merkledag.NewDAGService(blockservice.New(node.Blockstore,
-			offline.Exchange(node.Blockstore))),
-	}
 }
 
 // links returns the links of a local block. A block in an unknown codec has none.
@@ -47,11 +36,7 @@ func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []cid.Cid
-	for _, l := range node.Links() {
-		out = append(out, l.Cid)
-	}
-	return out, nil
+	return ipfs.Links(node), nil
 }
 
 // linksAnywhere is links for a block that may have to be fetched from a member. The error satisfies

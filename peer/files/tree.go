@@ -17,11 +17,11 @@ const treeKeys = space.Files + "/tree"
 // tree is the committed state of the files. A new cluster has kubo's empty directory, with revision
 // 0.
 type tree struct {
-	root     cid.Cid
-	revision uint64
+	Root     cid.Cid `json:"root"`
+	Revision uint64  `json:"revision"`
 }
 
-// treeRecord is the stored form of a tree.
+// treeRecord is the replicated form of a tree. The record supplies the revision.
 type treeRecord struct {
 	Root cid.Cid `json:"root"`
 }
@@ -33,7 +33,7 @@ func (s *system) tree(ctx context.Context) (tree, error) {
 		return tree{}, fmt.Errorf("read the root of the files: %w", err)
 	}
 	if r.Revision == 0 {
-		return tree{root: unixfs.EmptyDirNode().Cid()}, nil
+		return tree{Root: unixfs.EmptyDirNode().Cid()}, nil
 	}
 	return tree{r.Value.Root, r.Revision}, nil
 }
