@@ -8,7 +8,6 @@ import (
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -16,45 +15,37 @@ import (
 // Adopt stores the key of another node, and returns its name here. If another key has the name, the
 // end of the key's ID is appended. A key called self replaces the cluster's own only if that was
 // neither published with nor adopted. A dry run stores nothing.
-func (k *Keys) Adopt(ctx context.Context, name string, key crypto.PrivKey,
+func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
 	dry bool) (called string, known bool, err error) {
-	id, err := peer.IDFromPrivateKey(key)
+	key, err := keyOf(name, private)
 	if err != nil {
 		return "", false, err
 	}
-	text := ipns.NameFromPeer(id).String()
+	text := key.Name.String()
 	for _, called := range []string{name, name + "-" + text[len(text)-6:]} {
-		place := names + called
-		if called == "self" {
-			place = selfPlace
-		}
-		old, revision, err := k.get(ctx, place)
+		r, err := k.get(ctx, placeOf(called))
 		switch {
-		case errors.Is(err, state.ErrNotFound):
-		case err != nil || old.Equals(key):
+		case err != nil || r.Value.Name == key.Name:
 			return called, true, err
-		case place != selfPlace || !k.unused(ctx, old):
+		case r.Revision != 0 && (called != selfName || !k.unused(ctx, r.Value.Name)):
 			continue
+		case dry:
+			return called, false, nil
 		}
-		op, err := k.places.Put(place, key)
-		if err != nil || dry {
-			return called, false, err
+		r.Value = key
+		if !k.unused(ctx, key.Name) { // it is here under another name, and keeps its owner
+			return called, false, k.set(ctx, r)
 		}
-		if !k.unused(ctx, key) { // it is here under another name, and keeps its owner
-			return called, false, k.commit(ctx, op.IfRevision(revision))
-		}
-		return called, false, k.commit(ctx, op.IfRevision(revision), own(ctx, id))
+		return called, false, k.set(ctx, r, own(ctx, key.Name))
 	}
 	return "", false, keystore.ErrKeyExists
 }
 
 // unused reports whether a key is known to have neither an owner nor a record.
-func (k *Keys) unused(ctx context.Context, key crypto.PrivKey) bool {
-	id, err := peer.IDFromPrivateKey(key)
+func (k *Keys) unused(ctx context.Context, name ipns.Name) bool {
 	absent := func(place string) bool {
 		_, err := k.values.Value(ctx, place)
 		return errors.Is(err, state.ErrNotFound)
 	}
-	return err == nil && absent(owners+id.String()) &&
-		absent(space.IPNS+"/"+ipns.NameFromPeer(id).String())
+	return absent(owners+name.Peer().String()) && absent(space.IPNS+"/"+name.String())
 }

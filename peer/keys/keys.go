@@ -2,14 +2,11 @@ package keys
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -26,14 +23,21 @@ const (
 type Keys struct {
 	values records.State
 	// places has the keys by their places among the values.
-	places records.Table[crypto.PrivKey]
+	places records.Table[Key]
 }
 
 // New returns the keys among values. sealer seals and opens them.
 func New(values records.State, sealer records.Sealer) *Keys {
-	form := records.Codec[crypto.PrivKey]{Encode: crypto.MarshalPrivateKey,
-		Decode: crypto.UnmarshalPrivateKey}
-	return &Keys{values, records.Table[crypto.PrivKey]{State: values, Codec: form, Sealer: sealer}}
+	codec := records.Codec[Key]{
+		Encode: func(key Key) ([]byte, error) { return crypto.MarshalPrivateKey(key.Private) },
+		Decode: func(data []byte) (Key, error) {
+			private, err := crypto.UnmarshalPrivateKey(data)
+			if err != nil {
+				return Key{}, err
+			}
+			return keyOf("", private)
+		}}
+	return &Keys{values, records.Table[Key]{State: values, Codec: codec, Sealer: sealer}}
 }
 
 // Keyring is one request's view of the keystore, and the key called self.
@@ -60,41 +64,36 @@ func (k *Keys) Open(ctx context.Context) (Keyring, error) {
 // self returns the key called self in a place. The first call makes it.
 func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 	for {
-		key, _, err := k.get(ctx, place)
-		if !errors.Is(err, state.ErrNotFound) {
-			return key, err
+		r, err := k.get(ctx, place)
+		if err != nil || r.Revision != 0 {
+			return r.Value.Private, err
 		}
-		key, _, err = crypto.GenerateEd25519Key(rand.Reader)
-		if err != nil {
-			return nil, fmt.Errorf("make the key self: %w", err)
-		}
-		op, err := k.places.Put(place, key)
-		if err != nil {
+		if r.Value, err = Generate(selfName); err != nil {
 			return nil, err
 		}
-		id, err := peer.IDFromPrivateKey(key)
-		if err != nil {
-			return nil, err
-		}
-		ops := []consensus.Op{op.IfRevision(0)}
+		var owner []consensus.Op
 		if place != selfPlace { // the cluster's belongs to its first publisher
-			ops = append(ops, own(ctx, id))
+			owner = append(owner, own(ctx, r.Value.Name))
 		}
-		err = k.commit(consensus.WithAction(ctx, nil), ops...) // not the change that was asked for
-		if !errors.Is(err, consensus.ErrConflict) {            // on a conflict another peer has made it
-			return key, err
+		err = k.set(consensus.WithAction(ctx, nil), r, owner...) // not the change that was asked for
+		if !errors.Is(err, consensus.ErrConflict) {              // on a conflict another peer has made it
+			return r.Value.Private, err
 		}
 	}
 }
 
-// get returns the key in a place and its revision, by this peer's applied state. The error is
-// state.ErrNotFound when there is none.
-func (k *Keys) get(ctx context.Context, place string) (crypto.PrivKey, uint64, error) {
-	r, err := k.places.Get(consensus.WithStale(ctx), place)
-	if err == nil && r.Revision == 0 {
-		err = state.ErrNotFound
+// get returns the record in a place, by this peer's applied state.
+func (k *Keys) get(ctx context.Context, place string) (records.Record[Key], error) {
+	return k.places.Get(consensus.WithStale(ctx), place)
+}
+
+// set stores a record unless it has changed, and commits further operations with it.
+func (k *Keys) set(ctx context.Context, r records.Record[Key], more ...consensus.Op) error {
+	op, err := k.places.Set(r)
+	if err != nil {
+		return err
 	}
-	return r.Value, r.Revision, err
+	return k.commit(ctx, append([]consensus.Op{op}, more...)...)
 }
 
 // commit makes all changes or none. It returns the error of the first operation that failed.

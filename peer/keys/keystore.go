@@ -9,9 +9,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // errNoName has the text of kubo's error.
@@ -37,38 +37,32 @@ func (v view) Has(name string) (bool, error) {
 
 // Get implements keystore.Keystore.
 func (v view) Get(name string) (crypto.PrivKey, error) {
-	key, _, err := v.find(name)
-	return key, err
+	r, err := v.find(name)
+	return r.Value.Private, err
 }
 
-func (v view) find(name string) (crypto.PrivKey, uint64, error) {
+// find returns the record of a name. With keystore.ErrNoSuchKey it returns the place for a new key.
+func (v view) find(name string) (records.Record[Key], error) {
 	if name == "" {
-		return nil, 0, errNoName
+		return records.Record[Key]{}, errNoName
 	}
-	key, revision, err := v.keys.get(v.ctx, v.place(name))
-	if err == nil && !v.sees(key) {
-		err = state.ErrNotFound
+	r, err := v.keys.get(v.ctx, v.place(name))
+	if err == nil && !v.sees(r) {
+		return records.Record[Key]{ID: r.ID}, keystore.ErrNoSuchKey // kubo compares with ==
 	}
-	if errors.Is(err, state.ErrNotFound) {
-		return nil, 0, keystore.ErrNoSuchKey // kubo compares with ==
-	}
-	return key, revision, err
+	return r, err
 }
 
 // Put implements keystore.Keystore.
-func (v view) Put(name string, key crypto.PrivKey) error {
+func (v view) Put(name string, private crypto.PrivKey) error {
 	if name == "" {
 		return errNoName
 	}
-	op, err := v.keys.places.Put(v.place(name), key)
+	key, err := keyOf(name, private)
 	if err != nil {
 		return err
 	}
-	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		return err
-	}
-	err = v.keys.commit(v.ctx, op.IfRevision(0), own(v.ctx, id))
+	err = v.keys.set(v.ctx, records.Record[Key]{ID: v.place(name), Value: key}, own(v.ctx, key.Name))
 	if errors.Is(err, consensus.ErrConflict) {
 		return keystore.ErrKeyExists
 	}
@@ -77,25 +71,21 @@ func (v view) Put(name string, key crypto.PrivKey) error {
 
 // Delete implements keystore.Keystore.
 func (v view) Delete(name string) error {
-	if name == "" {
-		return errNoName
-	}
 	for {
-		key, revision, err := v.find(name)
+		r, err := v.find(name)
 		if err != nil {
 			return err
 		}
-		forget, err := v.keys.change(v.ctx, key)
+		forget, err := v.keys.mayChange(v.ctx, r.Value)
 		if err != nil {
 			return err
 		}
-		if others, err := v.others(name, key); err != nil || others {
+		if others, err := v.others(name, r.Value); err != nil || others {
 			forget = nil
-		} else if err := v.keys.checkUnused(v.ctx, key); err != nil {
+		} else if err := v.keys.checkUnused(v.ctx, r.Value); err != nil {
 			return err
 		}
-		err = v.keys.commit(v.ctx,
-			append(forget, consensus.DelValueOp(v.place(name)).IfRevision(revision))...)
+		err = v.keys.commit(v.ctx, append(forget, v.keys.places.Delete(r))...)
 		// On a conflict another peer has changed it, so try again.
 		if !errors.Is(err, consensus.ErrConflict) && !errors.Is(err, state.ErrNotFound) {
 			return err
@@ -104,10 +94,10 @@ func (v view) Delete(name string) error {
 }
 
 // others reports whether the same key has another name.
-func (v view) others(name string, key crypto.PrivKey) (bool, error) {
+func (v view) others(name string, key Key) (bool, error) {
 	called, err := v.List()
 	for _, other := range called {
-		if same, _, err := v.find(other); other != name && err == nil && same.Equals(key) {
+		if r, err := v.find(other); other != name && err == nil && r.Value.Name == key.Name {
 			return true, nil
 		}
 	}

@@ -2,12 +2,11 @@ package keys
 
 import (
 	"context"
-	"errors"
+	"crypto/rand"
 	"fmt"
 	"net/http"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -28,6 +27,20 @@ type Key struct {
 	Private crypto.PrivKey
 }
 
+func keyOf(called string, private crypto.PrivKey) (Key, error) {
+	id, err := peer.IDFromPrivateKey(private)
+	return Key{called, ipns.NameFromPeer(id), private}, err
+}
+
+// Generate returns a new key, which is not stored yet.
+func Generate(called string) (Key, error) {
+	private, _, err := crypto.GenerateEd25519Key(rand.Reader)
+	if err != nil {
+		return Key{}, fmt.Errorf("make the key %s: %w", called, err)
+	}
+	return keyOf(called, private)
+}
+
 func placeOf(called string) string {
 	if called == selfName {
 		return selfPlace
@@ -37,15 +50,14 @@ func placeOf(called string) string {
 
 // Called returns the key with a name in the keystore, or the zero Key.
 func (k *Keys) Called(ctx context.Context, called string) (Key, error) {
-	private, _, err := k.get(ctx, placeOf(called))
-	if errors.Is(err, state.ErrNotFound) {
-		return Key{}, nil
-	}
+	r, err := k.get(ctx, placeOf(called))
 	if err != nil {
 		return Key{}, fmt.Errorf("read key %q: %w", called, err)
 	}
-	id, err := peer.IDFromPrivateKey(private)
-	return Key{called, ipns.NameFromPeer(id), private}, err
+	if r.Revision != 0 {
+		r.Value.Called = called
+	}
+	return r.Value, nil
 }
 
 // Find is Called, but prefers a key among the own ones of a tenant.
@@ -83,13 +95,13 @@ func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 
 // Add returns the operation that stores a new key.
 func (k *Keys) Add(key Key) (consensus.Op, error) {
-	op, err := k.places.Put(placeOf(key.Called), key.Private)
+	op, err := k.places.Put(placeOf(key.Called), key)
 	return op.IfRevision(0), err
 }
 
 // Give returns the operation that makes an account the owner of a name and its key.
 func Give(ctx context.Context, name ipns.Name, to consensus.Owner) consensus.Op {
-	return own(consensus.WithOwner(ctx, to), name.Peer())
+	return own(consensus.WithOwner(ctx, to), name)
 }
 
 // Published returns the table of the names that people have published, by IPNS name.
@@ -99,12 +111,8 @@ func Published(s records.State) records.Table[wire.Name] {
 }
 
 // checkUnused returns an error if a name with pinned versions needs a key.
-func (k *Keys) checkUnused(ctx context.Context, key crypto.PrivKey) error {
-	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		return err
-	}
-	name, err := Published(k.values).Get(consensus.WithStale(ctx), ipns.NameFromPeer(id).String())
+func (k *Keys) checkUnused(ctx context.Context, key Key) error {
+	name, err := Published(k.values).Get(consensus.WithStale(ctx), key.Name.String())
 	if err != nil || name.Revision == 0 || name.Value.Plain {
 		return err
 	}

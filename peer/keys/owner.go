@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/ipfs/boxo/ipns"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -66,7 +66,7 @@ func (k *Keys) MayPublish(ctx context.Context, id peer.ID,
 		return nil, err
 	}
 	if revision == 0 && !published {
-		return []consensus.Op{own(ctx, id).IfRevision(0)}, nil
+		return []consensus.Op{own(ctx, ipns.NameFromPeer(id)).IfRevision(0)}, nil
 	}
 	return nil, check(ctx, owner)
 }
@@ -80,18 +80,15 @@ func check(ctx context.Context, owner string) error {
 }
 
 // own returns the operation that makes the owner of ctx the owner of a name.
-func own(ctx context.Context, id peer.ID) consensus.Op {
+func own(ctx context.Context, name ipns.Name) consensus.Op {
 	owner := cmp.Or(consensus.OwnerOf(ctx).Name, theCluster)
-	return consensus.SetValueOp(owners+id.String(), []byte(owner))
+	return consensus.SetValueOp(owners+name.Peer().String(), []byte(owner))
 }
 
-// change checks that the owner of ctx may remove or rename a key. forget removes the record of the
-// owner.
-func (k *Keys) change(ctx context.Context, key crypto.PrivKey) (forget []consensus.Op, err error) {
-	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		return nil, err
-	}
+// mayChange checks that the owner of ctx may remove or rename a key. forget removes the record of
+// the owner.
+func (k *Keys) mayChange(ctx context.Context, key Key) (forget []consensus.Op, err error) {
+	id := key.Name.Peer()
 	owner, revision, err := k.ownerOf(ctx, id)
 	if revision > 0 {
 		forget = append(forget, consensus.DelValueOp(owners+id.String()).IfRevision(revision))

@@ -58,32 +58,28 @@ func (r *renaming) Put(name string, _ crypto.PrivKey) error {
 
 // rename moves the key called from to its new name.
 func (r *renaming) rename(from string) error {
-	key, revision, err := r.find(from)
+	old, err := r.find(from)
 	if err != nil {
 		return err
 	}
-	if _, err := r.keys.change(r.ctx, key); err != nil {
+	if _, err := r.keys.mayChange(r.ctx, old.Value); err != nil {
 		return err
 	}
-	replaced, there, err := r.find(r.to)
+	next, err := r.find(r.to)
 	switch {
-	case errors.Is(err, keystore.ErrNoSuchKey): // there is none: revision 0
+	case errors.Is(err, keystore.ErrNoSuchKey):
 	case err != nil:
 		return err
 	case r.overwrites != r.to:
 		return keystore.ErrKeyExists
 	default:
-		if _, err := r.keys.change(r.ctx, replaced); err != nil {
+		if _, err := r.keys.mayChange(r.ctx, next.Value); err != nil {
 			return err
 		}
-		if err := r.keys.checkUnused(r.ctx, replaced); err != nil {
+		if err := r.keys.checkUnused(r.ctx, next.Value); err != nil {
 			return err
 		}
 	}
-	op, err := r.keys.places.Put(r.place(r.to), key)
-	if err != nil {
-		return err
-	}
-	return r.keys.commit(r.ctx, op.IfRevision(there),
-		consensus.DelValueOp(r.place(from)).IfRevision(revision))
+	next.Value = old.Value
+	return r.keys.set(r.ctx, next, r.keys.places.Delete(old))
 }

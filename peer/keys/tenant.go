@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // A tenant's key NAME is stored as ACCOUNT/NAME among all others, so administrators can use it, and
@@ -38,15 +38,16 @@ func (v view) place(name string) string {
 
 // seesAt reports whether a place has a key that the owner of the request may see.
 func (v view) seesAt(place string) bool {
-	key, _, err := v.keys.get(v.ctx, place)
-	return err == nil && v.sees(key)
+	r, err := v.keys.get(v.ctx, place)
+	return err == nil && v.sees(r)
 }
 
-func (v view) sees(key crypto.PrivKey) bool {
-	id, invalid := peer.IDFromPrivateKey(key)
-	owner, err := v.keys.Owner(v.ctx, id)
-	return invalid == nil && err == nil &&
-		consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner)
+func (v view) sees(r records.Record[Key]) bool {
+	if r.Revision == 0 {
+		return false
+	}
+	owner, err := v.keys.Owner(v.ctx, r.Value.Name.Peer())
+	return err == nil && consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner)
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
@@ -91,9 +92,9 @@ func (v view) take(place, from string) ([]consensus.Op, error) {
 	if err != nil || r.Revision == 0 {
 		return nil, err
 	}
-	id, err := peer.IDFromPrivateKey(r.Value)
-	if err != nil || place == selfPlace {
-		return []consensus.Op{own(v.ctx, id)}, err
+	ops := []consensus.Op{own(v.ctx, r.Value.Name)}
+	if place == selfPlace {
+		return ops, nil
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(place, names), prefixOf(from))
 	next := v.place(name)
@@ -104,9 +105,9 @@ func (v view) take(place, from string) ([]consensus.Op, error) {
 		}
 		if there.Revision == 0 && next != names+selfName {
 			op, err := v.keys.places.Put(next, r.Value)
-			return []consensus.Op{own(v.ctx, id), op.IfRevision(0), v.keys.places.Delete(r)}, err
+			return append(ops, op.IfRevision(0), v.keys.places.Delete(r)), err
 		}
 		next = v.place(fmt.Sprintf("%s-%d", name, n))
 	}
-	return []consensus.Op{own(v.ctx, id)}, nil
+	return ops, nil
 }
