@@ -11,7 +11,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	table "github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/keys"
@@ -26,28 +26,29 @@ type Address struct {
 }
 
 // Addresses returns the table of all addresses, by label or host name.
-func Addresses(s table.State) table.Table[Address] {
-	return table.Table[Address]{State: s, Prefix: space.Address + "/", Codec: table.JSON[Address](1)}
+func Addresses(s records.State) records.Table[Address] {
+	return records.Table[Address]{State: s, Prefix: space.Address + "/",
+		Codec: records.JSON[Address](1)}
 }
 
 // At returns the published name at a label, a host name or an IPNS name, by this peer's applied
 // state. At the label of a preview, that is the current version. It does not find plain names,
 // which visitors see as in kubo. The caller must not change the slices of the result.
 func (n *Names) At(ctx context.Context, address string) (wire.Name, bool) {
-	name, known, err := n.records.lookUp(consensus.WithStale(ctx), address)
+	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
 	if err != nil || !known {
 		return wire.Name{}, false
 	}
-	found, _, err := n.records.shownAt(ctx, name, address)
+	found, _, err := n.shownAt(ctx, name, address)
 	return found, err == nil && found.Label != "" && !found.Plain
 }
 
 // label returns the label in a host name below the domain for labels, and other addresses
 // unchanged.
-func (r *records) label(address string) string {
+func (n *Names) label(address string) string {
 	address = strings.ToLower(address)
-	label, below := strings.CutSuffix(address, "."+r.sites)
-	if below && r.sites != "" && !strings.Contains(label, ".") {
+	label, below := strings.CutSuffix(address, "."+n.o.Sites)
+	if below && n.o.Sites != "" && !strings.Contains(label, ".") {
 		return label
 	}
 	return address
@@ -62,13 +63,13 @@ var (
 
 // lookUp returns the name behind the first segment of a path: an IPNS name, a label or a host name.
 // Domains that are no address of the cluster have none.
-func (r *records) lookUp(ctx context.Context, segment string) (name ipns.Name, ours bool,
+func (n *Names) lookUp(ctx context.Context, segment string) (name ipns.Name, ours bool,
 	err error) {
 	if name, err := ipns.NameFromString(segment); err == nil {
 		return name, true, nil
 	}
-	segment = r.label(segment)
-	addresses := Addresses(r.values)
+	segment = n.label(segment)
+	addresses := Addresses(n.o.Values)
 	found, err := addresses.Get(consensus.WithStale(ctx), segment)
 	if err == nil && found.Revision == 0 && !strings.Contains(segment, ".") {
 		// It is no domain, so the address may be too new for this peer.
@@ -83,26 +84,26 @@ func (r *records) lookUp(ctx context.Context, segment string) (name ipns.Name, o
 
 // shownAt returns a published name as visitors of one of its addresses see it, by this peer's
 // applied state. preview reports whether the address is that of a preview.
-func (r *records) shownAt(ctx context.Context, name ipns.Name, address string) (n wire.Name,
+func (n *Names) shownAt(ctx context.Context, name ipns.Name, address string) (shown wire.Name,
 	preview bool, err error) {
-	all, id := keys.Published(r.values), name.String()
-	value, err := r.here(ctx, all.Prefix+id)
+	all, id := keys.Published(n.o.Values), name.String()
+	value, err := n.here(ctx, all.Prefix+id)
 	if err != nil || value.Data == nil {
-		return n, false, err
+		return shown, false, err
 	}
-	known, _ := r.decoded.Get(id)
+	known, _ := n.decoded.Get(id)
 	if known.Revision != value.Revision {
 		if known.Value, err = all.Codec.Decode(value.Data); err != nil {
-			return n, false, err
+			return shown, false, err
 		}
 		known.Revision, known.Value.IPNS = value.Revision, id
-		r.decoded.Add(id, known)
+		n.decoded.Add(id, known)
 	}
-	n, label := known.Value, r.label(address)
-	i := slices.IndexFunc(n.Versions, func(v wire.Version) bool { return v.Label == label })
+	shown, label := known.Value, n.label(address)
+	i := slices.IndexFunc(shown.Versions, func(v wire.Version) bool { return v.Label == label })
 	if i >= 0 {
-		n.Label, n.Hosts, n.Versions = label, nil, []wire.Version{n.Versions[i]}
-		n.Versions[0].Preview = false
+		shown.Label, shown.Hosts, shown.Versions = label, nil, []wire.Version{shown.Versions[i]}
+		shown.Versions[0].Preview = false
 	}
-	return n, i >= 0, nil
+	return shown, i >= 0, nil
 }

@@ -33,7 +33,7 @@ func TestRecordsEndByTheClusterClock(t *testing.T) {
 			}
 			wantResolved(t, n, name.AsPath(), value)
 			passed = 2 * time.Hour
-			if rec, _, err := n.records.find(t.Context(), name); err != nil || rec != nil {
+			if rec, _, err := n.find(t.Context(), name); err != nil || rec != nil {
 				t.Errorf("after its end the cluster still has the record (%v)", err)
 			}
 		})

@@ -12,6 +12,8 @@ import (
 	record "github.com/libp2p/go-libp2p-record"
 	pb "github.com/libp2p/go-libp2p-record/pb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // namedRepo is the node's repository with the cluster's records in its datastore. Offline commands
@@ -23,26 +25,25 @@ type namedRepo struct {
 
 // Datastore implements repo.Repo.
 func (r namedRepo) Datastore() repo.Datastore {
-	return &store{r.Repo.Datastore(), r.names.records, r.names}
+	return &store{ipfs.Wrapped{Datastore: r.Repo.Datastore()}, r.names}
 }
 
 // store keeps the records of names in the cluster, and everything else in the node's datastore.
 type store struct {
-	repo.Datastore
-	records *records
-	names   *Names
+	ipfs.Wrapped
+	names *Names
 }
 
 // Get implements datastore.Read.
 func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if name, ok := publisherName(key); ok {
-		return (&slot{records: s.records, name: name}).Get(ctx, key)
+		return (&slot{names: s.names, name: name}).Get(ctx, key)
 	}
 	name, ok := routedName(key)
 	if !ok {
 		return s.Datastore.Get(ctx, key)
 	}
-	rec, _, err := s.records.find(ctx, name)
+	rec, _, err := s.names.find(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -57,10 +58,10 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	if name, ok := publisherName(key); ok {
 		// Offline publishers record no owner, so a plain name without one stays open to them.
 		_, pins := s.names.At(ctx, name.String())
-		if _, err := s.names.keys.MayPublish(ctx, name.Peer(), pins); err != nil {
-			return s.records.note(ctx, err)
+		if _, err := s.names.o.Keys.MayPublish(ctx, name.Peer(), pins); err != nil {
+			return s.names.o.Note(ctx, err)
 		}
-		return s.records.replace(ctx, published, name, value)
+		return s.names.replace(ctx, published, name, value)
 	}
 	name, ok := routedName(key)
 	if !ok {
@@ -70,47 +71,25 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	if err := proto.Unmarshal(value, rec); err != nil {
 		return err
 	}
-	return s.records.put(ctx, name, rec.GetValue())
+	return s.names.put(ctx, name, rec.GetValue())
 }
 
 // publisherName returns the name whose last record kubo's publisher keeps under a key.
 func publisherName(key datastore.Key) (ipns.Name, bool) {
-	text, ok := strings.CutPrefix(key.String(), ipns.NamespacePrefix)
-	if !ok {
-		return ipns.Name{}, false
-	}
-	raw, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(text)
-	if err != nil {
-		return ipns.Name{}, false
-	}
-	return nameOf(ipns.NamespacePrefix + string(raw))
+	return nameOf(ipns.NamespacePrefix + decodeBelow(key, ipns.NamespacePrefix))
 }
 
-// routedPrefix is where the DHT and offline routing keep the records of names.
-var routedPrefix = irouting.DHTDatastoreKey.String() + ipns.NamespacePrefix
-
-// routedName returns the name whose routing record is under a key.
+// routedName returns the name whose record the DHT and offline routing keep under a key.
 func routedName(key datastore.Key) (ipns.Name, bool) {
-	text, ok := strings.CutPrefix(key.String(), routedPrefix)
-	if !ok {
-		return ipns.Name{}, false
-	}
-	raw, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(text)
-	if err != nil {
-		return ipns.Name{}, false
-	}
-	return nameOf(string(raw))
+	return nameOf(decodeBelow(key, irouting.DHTDatastoreKey.String()+ipns.NamespacePrefix))
 }
 
-// DiskUsage implements datastore.PersistentDatastore.
-func (s *store) DiskUsage(ctx context.Context) (uint64, error) {
-	return datastore.DiskUsage(ctx, s.Datastore)
-}
-
-// CollectGarbage implements datastore.GCDatastore. Kubo calls it at the end of a collection.
-func (s *store) CollectGarbage(ctx context.Context) error {
-	if inner, ok := s.Datastore.(datastore.GCDatastore); ok {
-		return inner.CollectGarbage(ctx)
+// decodeBelow decodes the rest of a key with a prefix. It returns "" for other keys.
+func decodeBelow(key datastore.Key, prefix string) string {
+	if text, ok := strings.CutPrefix(key.String(), prefix); ok {
+		if raw, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(text); err == nil {
+			return string(raw)
+		}
 	}
-	return nil
+	return ""
 }

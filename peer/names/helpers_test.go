@@ -12,7 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	table "github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/peer/keys"
@@ -25,7 +25,7 @@ const patience = 20 * time.Second
 
 // shared is the replicated state, and its keys.
 type shared struct {
-	table.State
+	records.State
 	keys *keys.Keys
 	now  func() time.Time // by the clocks of all members
 }

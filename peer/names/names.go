@@ -12,13 +12,12 @@ import (
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/routing"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	table "github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/nodecopy"
 	"github.com/underlay/underlay/peer/keys"
 )
@@ -26,7 +25,7 @@ import (
 // Options configure Names. All are required.
 type Options struct {
 	Node   *core.IpfsNode   // of this peer; New does not change it
-	Values table.State      // contains the records
+	Values records.State    // contains the records
 	Keys   *keys.Keys       // the leader republishes with them
 	Now    func() time.Time // by the clocks of all members
 	// Nodes lists the IDs of the members' nodes.
@@ -44,13 +43,11 @@ type Options struct {
 
 // Names are the names of a cluster, on one peer.
 type Names struct {
-	node     *core.IpfsNode
-	network  routing.ValueStore // the node's own routing, for published records
-	records  *records
-	keys     *keys.Keys
-	nodes    func(context.Context) []peer.ID
-	period   time.Duration // pause between two publications of a record
-	lifetime time.Duration // of a republished record
+	o        Options
+	node     *core.IpfsNode // see Node
+	period   time.Duration  // pause between two publications of a record
+	lifetime time.Duration  // of a republished record
+	decoded  *lru.Cache[string, records.Record[wire.Name]]
 }
 
 // New opens the names. Records expire unless the duty Republishing runs.
@@ -59,16 +56,14 @@ func New(o Options) (*Names, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of names: %w", err)
 	}
-	n := &Names{node: nodecopy.Of(o.Node), network: o.Node.Routing, keys: o.Keys, nodes: o.Nodes}
-	n.records = &records{values: o.Values, validator: o.Node.RecordValidator, now: o.Now,
-		note: o.Note, sites: o.Sites, follow: o.Follow}
-	if n.records.decoded, err = lru.New[string, table.Record[wire.Name]](decodedNames); err != nil {
+	n := &Names{o: o, node: nodecopy.Of(o.Node)}
+	if n.decoded, err = lru.New[string, records.Record[wire.Name]](decodedNames); err != nil {
 		return nil, err
 	}
 	if n.period, n.lifetime, err = schedule(conf); err != nil {
 		return nil, err
 	}
-	n.node.Routing = &router{o.Node.Routing, n.records}
+	n.node.Routing = &router{o.Node.Routing, n}
 	n.node.Repo = namedRepo{o.Node.Repo, n}
 	wider, err := widerNames(conf, n.node)
 	if err != nil {
@@ -86,7 +81,7 @@ func (n *Names) Node() *core.IpfsNode { return n.node }
 // network.
 func (n *Names) PublicNode() *core.IpfsNode {
 	public := nodecopy.Of(n.node)
-	public.Routing = readingRouter{n.node.Routing, n.network}
+	public.Routing = n.readingRouter()
 	return public
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/underlay/underlay/consensus"
-	table "github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // wantResolved checks where a path leads, with and without the cache of the node's name system.
@@ -131,7 +131,7 @@ func TestDomainLeadsToName(t *testing.T) {
 }
 
 // leaderless is a state without a leader.
-type leaderless struct{ table.State }
+type leaderless struct{ records.State }
 
 func (leaderless) Barrier(ctx context.Context) error {
 	if consensus.IsStale(ctx) {

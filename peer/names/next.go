@@ -27,7 +27,7 @@ func (n *Names) Next(ctx context.Context, key crypto.PrivKey, to path.Path) (op 
 		return op, nil, err
 	}
 	place := published + ipns.NameFromPeer(id).String()
-	old, err := n.records.here(ctx, place)
+	old, err := n.here(ctx, place)
 	if err != nil {
 		return op, nil, err
 	}
@@ -37,25 +37,30 @@ func (n *Names) Next(ctx context.Context, key crypto.PrivKey, to path.Path) (op 
 			sequence = last + 1
 		}
 	}
-	rec, err := ipns.NewRecord(key, to, sequence, n.records.now().Add(n.lifetime), siteTTL)
+	raw, announce, err := n.sign(key, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
+	return consensus.SetValueOp(place, raw).IfRevision(old.Revision), announce, err
+}
+
+// sign returns a new record, and the function that sends it to the network.
+func (n *Names) sign(key crypto.PrivKey, to path.Path, sequence uint64, end time.Time,
+	ttl time.Duration) (raw []byte, announce func(context.Context) error, err error) {
+	rec, err := ipns.NewRecord(key, to, sequence, end, ttl)
+	if err == nil {
+		raw, err = ipns.MarshalRecord(rec)
+	}
 	if err != nil {
-		return op, nil, fmt.Errorf("make the record of a name: %w", err)
+		return nil, nil, fmt.Errorf("make the record of a name: %w", err)
 	}
-	raw, err := ipns.MarshalRecord(rec)
-	if err != nil {
-		return op, nil, fmt.Errorf("make the record of a name: %w", err)
-	}
-	announce = func(ctx context.Context) error {
-		return namesys.PublishIPNSRecord(ctx, n.network, key.GetPublic(), rec)
-	}
-	return consensus.SetValueOp(place, raw).IfRevision(old.Revision), announce, nil
+	return raw, func(ctx context.Context) error {
+		return namesys.PublishIPNSRecord(ctx, n.o.Node.Routing, key.GetPublic(), rec)
+	}, nil
 }
 
 // Target returns where the cluster's record of a name leads, by this peer's applied state. The
 // revision is 0 if there is no record.
 func (n *Names) Target(ctx context.Context, name ipns.Name) (to path.Path, revision uint64,
 	err error) {
-	value, err := n.records.here(ctx, published+name.String())
+	value, err := n.here(ctx, published+name.String())
 	if err != nil || value.Data == nil {
 		return nil, 0, err
 	}

@@ -21,17 +21,17 @@ const knownNodes = space.Node + "/"
 
 // isNode reports whether a name is the ID of a current or former member's node.
 func (n *Names) isNode(ctx context.Context, name ipns.Name) bool {
-	known, _ := n.records.here(ctx, knownNodes+name.String()) // on an error the members remain
-	return known.Revision != 0 || slices.Contains(n.nodes(ctx), name.Peer())
+	known, _ := n.here(ctx, knownNodes+name.String()) // on an error the members remain
+	return known.Revision != 0 || slices.Contains(n.o.Nodes(ctx), name.Peer())
 }
 
 // publishedSelf returns the name of the key self, if the cluster has published it.
 func (n *Names) publishedSelf(ctx context.Context) (ipns.Name, bool) {
-	self, err := n.keys.Called(ctx, "self")
+	self, err := n.o.Keys.Called(ctx, "self")
 	if err != nil || self.Private == nil {
 		return ipns.Name{}, false
 	}
-	record, _ := n.records.here(ctx, published+self.Name.String())
+	record, _ := n.here(ctx, published+self.Name.String())
 	return self.Name, record.Data != nil
 }
 
@@ -43,7 +43,7 @@ func (n *Names) MeansSelf(ctx context.Context, key string) bool {
 		!n.isNode(ctx, name) {
 		return false
 	}
-	all, err := n.keys.All(ctx)
+	all, err := n.o.Keys.All(ctx)
 	return err == nil && all[name].Private == nil
 }
 
@@ -55,7 +55,7 @@ func (n *Names) RecordingNodes() duty.Duty {
 			if _, ok := n.publishedSelf(ctx); !ok {
 				return false, nil
 			}
-			for _, id := range n.nodes(ctx) {
+			for _, id := range n.o.Nodes(ctx) {
 				if err := n.recordNode(ctx, id); err != nil {
 					return false, err
 				}
@@ -65,9 +65,9 @@ func (n *Names) RecordingNodes() duty.Duty {
 }
 
 func (n *Names) recordNode(ctx context.Context, id peer.ID) error {
-	known, err := n.records.here(ctx, knownNodes+ipns.NameFromPeer(id).String())
+	known, err := n.here(ctx, knownNodes+ipns.NameFromPeer(id).String())
 	if err != nil || known.Revision != 0 {
 		return err
 	}
-	return n.records.commit(ctx, consensus.SetValueOp(known.Key, nil))
+	return n.commit(ctx, consensus.SetValueOp(known.Key, nil))
 }

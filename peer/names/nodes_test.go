@@ -18,7 +18,7 @@ func TestNodeIDsAreAliasesOfSelf(t *testing.T) {
 	_, node := newKey(t)
 	_, stranger := newKey(t)
 	members := []peer.ID{node.Peer(), imported.Peer()}
-	n.nodes = func(context.Context) []peer.ID { return members }
+	n.o.Nodes = func(context.Context) []peer.ID { return members }
 	ring, err := s.keys.Open(ctx)
 	if err == nil {
 		err = ring.Put("imported", ownKey)

@@ -12,7 +12,6 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/core/routing"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -28,20 +27,20 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 	}
 	name := ipns.NameFromPeer(id)
 	// The caller has set the end by this machine's clock.
-	end := s.records.now().Add(time.Until(namesys.ProcessPublishOptions(options).EOL))
+	end := s.o.Now().Add(time.Until(namesys.ProcessPublishOptions(options).EOL))
 	options = append(slices.Clip(options), namesys.PublishWithEOL(end))
 	for {
-		known, err := s.records.here(ctx, published+name.String())
+		known, err := s.here(ctx, published+name.String())
 		if err != nil {
 			return err
 		}
-		claim, err := s.keys.MayPublish(ctx, id, known.Data != nil)
+		claim, err := s.o.Keys.MayPublish(ctx, id, known.Data != nil)
 		if err != nil {
-			return s.records.note(ctx, err)
+			return s.o.Note(ctx, err)
 		}
 		// The routing also finds records that others have published with the same key.
-		publisher := namesys.NewIPNSPublisher(splitStore{s.node.Routing, s.network},
-			&slot{records: s.records, name: name, claim: claim})
+		publisher := namesys.NewIPNSPublisher(s.readingRouter(),
+			&slot{names: s.Names, name: name, claim: claim})
 		err = publisher.Publish(ctx, key, value, options...)
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
@@ -49,23 +48,11 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 	}
 }
 
-// splitStore reads from one store and writes to another.
-type splitStore struct {
-	routing.ValueStore
-	to routing.ValueStore
-}
-
-// PutValue implements routing.ValueStore.
-func (s splitStore) PutValue(ctx context.Context, key string, value []byte,
-	o ...routing.Option) error {
-	return s.to.PutValue(ctx, key, value, o...)
-}
-
 // slot is the one key in a datastore that kubo's publisher uses for a name. It reads the old record
 // and writes the next one. A write succeeds only if the record has not changed since the read.
 type slot struct {
 	datastore.Datastore // nil: the publisher calls no other method
-	records             *records
+	names               *Names
 	name                ipns.Name
 	revision            uint64         // of the record that was read
 	claim               []consensus.Op // records the owner of the name, with its first record
@@ -74,7 +61,7 @@ type slot struct {
 // Get implements datastore.Read. It reads this peer's applied state without the leader, because a
 // write over an old record fails.
 func (s *slot) Get(ctx context.Context, _ datastore.Key) ([]byte, error) {
-	value, err := s.records.here(ctx, published+s.name.String())
+	value, err := s.names.here(ctx, published+s.name.String())
 	if err != nil {
 		return nil, err
 	}
@@ -88,9 +75,9 @@ func (s *slot) Get(ctx context.Context, _ datastore.Key) ([]byte, error) {
 // Put implements datastore.Write.
 func (s *slot) Put(ctx context.Context, _ datastore.Key, rec []byte) error {
 	if s.revision == 0 {
-		return s.records.publish(ctx, s.name, rec, 0, s.claim...)
+		return s.names.publish(ctx, s.name, rec, 0, s.claim...)
 	}
-	return s.records.publish(ctx, s.name, rec, s.revision)
+	return s.names.publish(ctx, s.name, rec, s.revision)
 }
 
 // Sync implements datastore.Datastore. A committed record is already on a majority of disks.

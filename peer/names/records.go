@@ -8,15 +8,11 @@ import (
 	"net/http"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
-	record "github.com/libp2p/go-libp2p-record"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	table "github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -31,32 +27,21 @@ const (
 // name counts as that of another publisher.
 const strangerPatience = 2 * time.Second
 
-// records are the IPNS records of the cluster.
-type records struct {
-	values    table.State
-	validator record.Validator
-	now       func() time.Time
-	note      func(context.Context, error) error // gets every failure
-	sites     string                             // domain whose subdomains are labels; may be empty
-	follow    func(context.Context, ipns.Name, path.Path, []consensus.Op) error
-	decoded   *lru.Cache[string, table.Record[wire.Name]]
-}
-
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
 // it. The result has everything that was acknowledged before the call, unless ctx is stale.
-func (r *records) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
-	if err := r.catchUp(ctx, name); ctx.Err() != nil {
+func (n *Names) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
+	if err := n.catchUp(ctx, name); ctx.Err() != nil {
 		return nil, false, ctx.Err()
 	} else if err != nil {
-		return nil, false, r.note(ctx, httperr.With(http.StatusServiceUnavailable,
+		return nil, false, n.o.Note(ctx, httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("read record of a name: %w", err)))
 	}
 	for _, place := range []string{published, stored} {
-		value, err := r.here(ctx, place+name.String())
+		value, err := n.here(ctx, place+name.String())
 		if err != nil {
 			return nil, false, err
 		}
-		if value.Data != nil && r.validate(name, value.Data) == nil {
+		if value.Data != nil && n.validate(name, value.Data) == nil {
 			return value.Data, place == published, nil
 		}
 	}
@@ -65,8 +50,8 @@ func (r *records) find(ctx context.Context, name ipns.Name) (rec []byte, ours bo
 
 // validate checks a record. It has expired when the cluster's clock says so, and not this
 // machine's.
-func (r *records) validate(name ipns.Name, raw []byte) error {
-	err := r.validator.Validate(string(name.RoutingKey()), raw)
+func (n *Names) validate(name ipns.Name, raw []byte) error {
+	err := n.node.RecordValidator.Validate(string(name.RoutingKey()), raw)
 	if err != nil && !errors.Is(err, ipns.ErrExpiredRecord) {
 		return err
 	}
@@ -75,7 +60,7 @@ func (r *records) validate(name ipns.Name, raw []byte) error {
 		return err
 	}
 	end, err := rec.Validity()
-	if err == nil && r.now().After(end) {
+	if err == nil && n.o.Now().After(end) {
 		err = ipns.ErrExpiredRecord
 	}
 	return err
@@ -83,25 +68,25 @@ func (r *records) validate(name ipns.Name, raw []byte) error {
 
 // catchUp waits until this peer has applied everything that was acknowledged. For names of other
 // publishers it may fail.
-func (r *records) catchUp(ctx context.Context, name ipns.Name) error {
-	known, err := r.here(ctx, published+name.String())
+func (n *Names) catchUp(ctx context.Context, name ipns.Name) error {
+	known, err := n.here(ctx, published+name.String())
 	if err != nil {
 		return err
 	}
 	if known.Data != nil {
-		return r.values.Barrier(ctx)
+		return n.o.Values.Barrier(ctx)
 	}
 	limited, cancel := context.WithTimeout(ctx, strangerPatience)
 	defer cancel()
-	if r.values.Barrier(limited) != nil {
+	if n.o.Values.Barrier(limited) != nil {
 		return ctx.Err()
 	}
 	return nil
 }
 
 // here returns a value by this peer's applied state. Without data there is none.
-func (r *records) here(ctx context.Context, key string) (consensus.Value, error) {
-	value, err := r.values.Value(consensus.WithStale(ctx), key)
+func (n *Names) here(ctx context.Context, key string) (consensus.Value, error) {
+	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
 	if errors.Is(err, state.ErrNotFound) {
 		return consensus.Value{Key: key}, nil
 	}
@@ -113,23 +98,23 @@ func (r *records) here(ctx context.Context, key string) (consensus.Value, error)
 
 // set stores a record if the revision of the value matches. Otherwise the error is
 // consensus.ErrConflict.
-func (r *records) set(ctx context.Context, key string, rec []byte, revision uint64) error {
-	return r.commit(ctx, consensus.SetValueOp(key, rec).IfRevision(revision))
+func (n *Names) set(ctx context.Context, key string, rec []byte, revision uint64) error {
+	return n.commit(ctx, consensus.SetValueOp(key, rec).IfRevision(revision))
 }
 
 // publish is set for a record that may lead one of the cluster's names elsewhere. claim records the
 // owner of a new name.
-func (r *records) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
+func (n *Names) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
 	claim ...consensus.Op) error {
 	ops := append(claim, consensus.SetValueOp(published+name.String(), rec).IfRevision(revision))
 	to, err := valueOf(rec)
-	if err != nil || r.follow == nil {
-		return r.commit(ctx, ops...)
+	if err != nil || n.o.Follow == nil {
+		return n.commit(ctx, ops...)
 	}
-	if err = r.follow(ctx, name, to, ops); err == nil || errors.Is(err, consensus.ErrConflict) {
+	if err = n.o.Follow(ctx, name, to, ops); err == nil || errors.Is(err, consensus.ErrConflict) {
 		return err
 	}
-	return r.note(ctx, fmt.Errorf("commit record of a name: %w", err))
+	return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
 }
 
 // valueOf returns where a record leads.
@@ -142,10 +127,10 @@ func valueOf(raw []byte) (path.Path, error) {
 }
 
 // commit makes all changes or none.
-func (r *records) commit(ctx context.Context, ops ...consensus.Op) error {
-	done, err := r.values.CommitAtomic(ctx, ops...)
+func (n *Names) commit(ctx context.Context, ops ...consensus.Op) error {
+	done, err := n.o.Values.CommitAtomic(ctx, ops...)
 	if err != nil {
-		return r.note(ctx, fmt.Errorf("commit record of a name: %w", err))
+		return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
 	}
 	return done.Err()
 }
@@ -155,30 +140,30 @@ var errOlder = errors.New("can't replace a newer value with an older value")
 
 // put stores a client's record. It replaces a record that the cluster has published, or is stored
 // in the space for clients.
-func (r *records) put(ctx context.Context, name ipns.Name, rec []byte) error {
-	_, ours, err := r.find(ctx, name)
+func (n *Names) put(ctx context.Context, name ipns.Name, rec []byte) error {
+	_, ours, err := n.find(ctx, name)
 	if err != nil {
 		return err
 	}
 	if ours {
-		return r.replace(ctx, published, name, rec)
+		return n.replace(ctx, published, name, rec)
 	}
-	return r.replace(ctx, stored, name, rec)
+	return n.replace(ctx, stored, name, rec)
 }
 
 // replace stores a record in a place. Like the DHT it refuses invalid records, and records older
 // than the stored one.
-func (r *records) replace(ctx context.Context, place string, name ipns.Name, rec []byte) error {
-	if err := r.validate(name, rec); err != nil {
+func (n *Names) replace(ctx context.Context, place string, name ipns.Name, rec []byte) error {
+	if err := n.validate(name, rec); err != nil {
 		return err
 	}
 	for {
-		old, err := r.here(ctx, place+name.String())
+		old, err := n.here(ctx, place+name.String())
 		if err != nil || bytes.Equal(old.Data, rec) {
 			return err
 		}
-		if old.Data != nil && r.validate(name, old.Data) == nil {
-			best, err := r.validator.Select(string(name.RoutingKey()), [][]byte{rec, old.Data})
+		if old.Data != nil && n.validate(name, old.Data) == nil {
+			best, err := n.node.RecordValidator.Select(string(name.RoutingKey()), [][]byte{rec, old.Data})
 			if err != nil {
 				return err
 			}
@@ -187,9 +172,9 @@ func (r *records) replace(ctx context.Context, place string, name ipns.Name, rec
 			}
 		}
 		if place == published {
-			err = r.publish(ctx, name, rec, old.Revision)
+			err = n.publish(ctx, name, rec, old.Revision)
 		} else {
-			err = r.set(ctx, old.Key, rec, old.Revision)
+			err = n.set(ctx, old.Key, rec, old.Revision)
 		}
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err

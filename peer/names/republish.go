@@ -1,6 +1,7 @@
 package names
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
-	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/namesys/republisher"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
@@ -53,16 +53,16 @@ func (n *Names) Republishing() duty.Duty {
 
 // republish republishes every record of the cluster.
 func (n *Names) republish(ctx context.Context) error {
-	if err := n.records.values.Barrier(ctx); err != nil {
+	if err := n.o.Values.Barrier(ctx); err != nil {
 		return err
 	}
-	keys, err := n.keys.All(ctx)
+	keys, err := n.o.Keys.All(ctx)
 	if err != nil {
 		return err
 	}
 	var errs []error
 	for _, place := range []string{published, stored} {
-		values, err := n.records.values.Values(ctx, place)
+		values, err := n.o.Values.Values(ctx, place)
 		if err != nil {
 			return fmt.Errorf("list names: %w", err)
 		}
@@ -91,30 +91,25 @@ func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value consensus.V
 	if err != nil {
 		return err
 	}
-	rec, err := later(old, key, n.records.now().Add(n.lifetime))
+	raw, announce, err := n.extend(old, key)
 	if err != nil {
 		return err
 	}
-	raw, err := ipns.MarshalRecord(rec)
-	if err != nil {
+	if err := n.set(ctx, value.Key, raw, value.Revision); err != nil {
 		return err
 	}
-	if err := n.records.set(ctx, value.Key, raw, value.Revision); err != nil {
-		return err
-	}
-	return namesys.PublishIPNSRecord(ctx, n.network, key.GetPublic(), rec)
+	return announce(ctx)
 }
 
-// later returns the same record with a later end.
-func later(old *ipns.Record, key crypto.PrivKey, end time.Time) (*ipns.Record, error) {
-	target, err := old.Value()
-	if err != nil {
-		return nil, err
-	}
+// extend is sign for a copy of a record that expires no earlier than one lifetime from now.
+func (n *Names) extend(old *ipns.Record, key crypto.PrivKey) (raw []byte,
+	announce func(context.Context) error, err error) {
+	target, badTarget := old.Value()
 	sequence, err := old.Sequence()
-	if err != nil {
-		return nil, err
+	if err = cmp.Or(badTarget, err); err != nil {
+		return nil, nil, err
 	}
+	end := n.o.Now().Add(n.lifetime)
 	if was, err := old.Validity(); err == nil && was.After(end) {
 		end = was
 	}
@@ -122,7 +117,7 @@ func later(old *ipns.Record, key crypto.PrivKey, end time.Time) (*ipns.Record, e
 	if err != nil {
 		ttl = ipns.DefaultRecordTTL
 	}
-	return ipns.NewRecord(key, target, sequence, end, ttl)
+	return n.sign(key, target, sequence, end, ttl)
 }
 
 // release removes an expired record without a key in the cluster. Before its end the record moves
@@ -132,14 +127,14 @@ func (n *Names) release(ctx context.Context, value consensus.Value) error {
 	gone := consensus.DelValueOp(value.Key).IfRevision(value.Revision)
 	rec, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
-		return n.records.commit(ctx, gone)
+		return n.commit(ctx, gone)
 	}
 	end, err := rec.Validity()
 	switch {
-	case err != nil || n.records.now().After(end):
-		return n.records.commit(ctx, gone)
+	case err != nil || n.o.Now().After(end):
+		return n.commit(ctx, gone)
 	case ours:
-		return n.records.commit(ctx, gone, consensus.SetValueOp(stored+name, value.Data))
+		return n.commit(ctx, gone, consensus.SetValueOp(stored+name, value.Data))
 	}
 	return nil
 }

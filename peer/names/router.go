@@ -14,7 +14,7 @@ import (
 // router is the node's routing together with the cluster's records.
 type router struct {
 	irouting.ProvideManyRouter
-	records *records
+	names *Names
 }
 
 // nameOf returns the name in a key of a value store.
@@ -32,7 +32,7 @@ func (r *router) GetValue(ctx context.Context, key string, o ...routing.Option) 
 	if !ok {
 		return r.ProvideManyRouter.GetValue(ctx, key, o...)
 	}
-	rec, ours, err := r.records.find(ctx, name)
+	rec, ours, err := r.names.find(ctx, name)
 	if err != nil || ours {
 		return rec, err
 	}
@@ -53,7 +53,7 @@ func (r *router) SearchValue(ctx context.Context, key string,
 	if !ok {
 		return r.ProvideManyRouter.SearchValue(ctx, key, o...)
 	}
-	rec, ours, err := r.records.find(ctx, name)
+	rec, ours, err := r.names.find(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func (r *router) improve(ctx context.Context, key string, best []byte, from <-ch
 
 // better returns the better of two records, or the first if they are equal.
 func (r *router) better(key string, a, b []byte) []byte {
-	if i, err := r.records.validator.Select(key, [][]byte{a, b}); err == nil && i == 1 {
+	if i, err := r.names.node.RecordValidator.Select(key, [][]byte{a, b}); err == nil && i == 1 {
 		return b
 	}
 	return a
@@ -106,18 +106,22 @@ func (r *router) better(key string, a, b []byte) []byte {
 // PutValue implements routing.ValueStore. The cluster stores a valid record if it is the newest.
 // The network gets it in any case, and its error is returned.
 func (r *router) PutValue(ctx context.Context, key string, rec []byte, o ...routing.Option) error {
-	if name, ok := nameOf(key); ok && r.records.validate(name, rec) == nil {
-		if err := r.records.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
+	if name, ok := nameOf(key); ok && r.names.validate(name, rec) == nil {
+		if err := r.names.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
 			return err
 		}
 	}
 	return r.ProvideManyRouter.PutValue(ctx, key, rec, o...)
 }
 
-// readingRouter finds the cluster's records and stores none.
+// readingRouter finds the cluster's records, but sends new ones only to the network.
 type readingRouter struct {
 	irouting.ProvideManyRouter
 	network routing.ValueStore
+}
+
+func (n *Names) readingRouter() readingRouter {
+	return readingRouter{n.node.Routing, n.o.Node.Routing}
 }
 
 // PutValue implements routing.ValueStore.

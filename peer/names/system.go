@@ -3,6 +3,7 @@ package names
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
@@ -63,7 +64,7 @@ func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOpti
 	defer cancel() // stops a step that is left early
 	for found := range s.step(ctx, p, o) {
 		switch {
-		case found.Err != nil:
+		case found.Err != nil && !errors.Is(found.Err, namesys.ErrResolveRecursion):
 			_ = deliver.To(ctx, out, found)
 			return
 		case !found.Path.Mutable():
@@ -81,28 +82,19 @@ func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOpti
 	}
 }
 
-// step resolves one name.
+// step resolves one name. For a result that is a name again, the error may be
+// namesys.ErrResolveRecursion.
 func (s *system) step(ctx context.Context, p path.Path,
 	o namesys.ResolveOptions) <-chan namesys.AsyncResult {
-	out := make(chan namesys.AsyncResult, 1)
 	found, ours := s.ours(ctx, p)
-	if ours {
-		out <- found
-		close(out)
-		return out
-	}
-	go func() {
-		defer close(out)
-		for found := range s.wider.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
+	if !ours {
+		return s.wider.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
 			namesys.ResolveWithDhtRecordCount(o.DhtRecordCount),
-			namesys.ResolveWithDhtTimeout(o.DhtTimeout)) {
-			// The next step is resolved here too.
-			if errors.Is(found.Err, namesys.ErrResolveRecursion) {
-				found.Err = nil
-			}
-			_ = deliver.To(ctx, out, found)
-		}
-	}()
+			namesys.ResolveWithDhtTimeout(o.DhtTimeout))
+	}
+	out := make(chan namesys.AsyncResult, 1)
+	out <- found
+	close(out)
 	return out
 }
 
@@ -111,11 +103,11 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 	if !p.Mutable() {
 		return result, false
 	}
-	name, known, err := s.records.lookUp(ctx, p.Segments()[1])
+	name, known, err := s.lookUp(ctx, p.Segments()[1])
 	if err != nil || !known {
 		return namesys.AsyncResult{Err: err}, err != nil // a domain
 	}
-	raw, ours, err := s.records.find(ctx, name)
+	raw, ours, err := s.find(ctx, name)
 	if err != nil {
 		return namesys.AsyncResult{Err: err}, true
 	}
@@ -126,14 +118,14 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 			return result, true
 		}
 	}
-	shown, preview, err := s.records.shownAt(ctx, name, p.Segments()[1])
+	shown, preview, err := s.shownAt(ctx, name, p.Segments()[1])
 	switch {
 	case err != nil:
 		result.Err = err
 	case shown.Gone != nil:
 		result.Err = errGone
 	case ours && !preview:
-		result.Path, result.TTL, result.Err = target(raw, p, s.records.now())
+		result.Path, result.TTL, result.Err = target(raw, p, s.o.Now())
 	case shown.Label == "" || shown.Plain:
 		return result, false
 	default: // a preview, or the record has expired while the cluster was off
@@ -170,13 +162,11 @@ func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, e
 // join replaces the name in p by base.
 func join(base, p path.Path) (path.Path, error) {
 	below := p.Segments()[2:]
-	if len(below) == 0 && !trailingSlash(p) {
-		return base, nil
-	}
-	if trailingSlash(p) {
+	if strings.HasSuffix(p.String(), "/") {
 		below = append(below, "")
+	}
+	if len(below) == 0 {
+		return base, nil
 	}
 	return path.Join(base, below...)
 }
-
-func trailingSlash(p path.Path) bool { text := p.String(); return text[len(text)-1] == '/' }
