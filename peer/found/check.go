@@ -26,6 +26,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -34,17 +35,13 @@ import (
 // stepLimit bounds each step of a check.
 const stepLimit = 20 * time.Second
 
-type badTarget struct{ error }
-
-// HTTPStatus returns the status of the API response.
-func (badTarget) HTTPStatus() int { return http.StatusBadRequest }
-
 // Check looks for a CID or name with a new node, which knows only some public nodes. That node runs
 // on this machine, so it may pass a firewall that stops others.
 func (f *Found) Check(ctx context.Context, target string) (wire.Check, error) {
 	p, err := f.pathOf(ctx, target)
 	if err != nil {
-		return wire.Check{}, badTarget{fmt.Errorf("%q is neither a CID nor a name", target)}
+		return wire.Check{}, httperr.With(http.StatusBadRequest,
+			fmt.Errorf("%q is neither a CID nor a name", target))
 	}
 	if !f.o.Public {
 		return wire.Check{Steps: []wire.CheckStep{failed(wire.StepNetwork,

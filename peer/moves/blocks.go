@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -19,25 +18,17 @@ import (
 	"github.com/ipld/go-ipld-prime/multicodec"
 	"github.com/ipld/go-ipld-prime/traversal"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
 func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, error)) error {
-	seen := cid.NewSet()
-	for next := []cid.Cid{pin.Cid.Cid}; len(next) > 0 && ctx.Err() == nil; {
-		c := next[len(next)-1]
-		if next = next[:len(next)-1]; !seen.Visit(c) {
-			continue
-		}
-		links, err := visit(c)
-		if err != nil || pin.MaxDepth == 0 {
-			return err
-		}
-		for _, link := range slices.Backward(links) {
-			next = append(next, link)
-		}
+	if pin.MaxDepth == 0 {
+		_, err := visit(pin.Cid.Cid)
+		return err
 	}
-	return ctx.Err()
+	return ipfs.Walk(ctx, pin.Cid.Cid, cid.NewSet().Visit, visit)
 }
 
 func linksOf(b blocks.Block) (links []cid.Cid, err error) {
@@ -49,10 +40,7 @@ func linksOf(b blocks.Block) (links []cid.Cid, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, link := range node.Links() {
-			links = append(links, link.Cid)
-		}
-		return links, nil
+		return ipfs.Links(node), nil
 	}
 	decoder, err := multicodec.LookupDecoder(b.Cid().Type())
 	if err != nil {

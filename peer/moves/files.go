@@ -9,16 +9,14 @@ import (
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/exchange/offline"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/boxo/mfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
@@ -37,8 +35,7 @@ func (s withRepo) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 
 // takeFiles links the entries of a repository's top folder into the cluster's.
 func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
-	store := withRepo{r.o.Node.Blockstore, r}
-	dag := merkledag.NewDAGService(blockservice.New(store, offline.Exchange(store)))
+	dag := ipfs.LocalDAG(withRepo{r.o.Node.Blockstore, r})
 	entries, err := topFolder(ctx, dag, state)
 	if err != nil {
 		return r.report(ctx, "the files", "", err)

@@ -37,6 +37,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/files"
@@ -110,15 +111,6 @@ func New(o Options) *Moves {
 		Codec: records.JSON[move](1), Sealer: o.Sealer}}
 }
 
-// refusal is an error with an HTTP status.
-type refusal struct {
-	error
-	status int
-}
-
-// HTTPStatus returns the status of the response.
-func (r refusal) HTTPStatus() int { return r.status }
-
 // Start begins a move on this peer, for the owner of ctx. If the same request still runs, Start
 // returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
 func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
@@ -127,7 +119,7 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 		return wire.MoveStatus{}, err
 	}
 	if err := m.complete(&r); err != nil {
-		return wire.MoveStatus{}, refusal{err, http.StatusBadRequest}
+		return wire.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
 	}
 	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
 	next := move{Request: r, Owner: who, Anywhere: anywhere, MoveStatus: wire.MoveStatus{
@@ -198,7 +190,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 }
 
 func noMove(id string) error {
-	return refusal{fmt.Errorf("there is no move %.40q", id), http.StatusNotFound}
+	return httperr.With(http.StatusNotFound, fmt.Errorf("there is no move %.40q", id))
 }
 
 // Get returns a move of any member.

@@ -11,6 +11,7 @@ import (
 
 	ma "github.com/multiformats/go-multiaddr"
 
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -68,7 +69,7 @@ func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadC
 			return nil
 		}
 		defer body.Close()
-		return refusal{fmt.Errorf("%s answers %s", shown(url), resp.Status), resp.StatusCode}
+		return httperr.With(resp.StatusCode, fmt.Errorf("%s answers %s", shown(url), resp.Status))
 	})
 	return body, err
 }

@@ -9,13 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/ipfs/go-datastore"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -85,14 +85,11 @@ func (o Options) meetAgain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	all, err := o.recall(ctx)
-	var dialing errgroup.Group
+	var dialing sync.WaitGroup
 	for _, info := range all {
-		dialing.Go(func() error {
-			_ = o.Node.PeerHost.Connect(ctx, info) // the node may be gone
-			return nil
-		})
+		dialing.Go(func() { _ = o.Node.PeerHost.Connect(ctx, info) }) // the node may be gone
 	}
-	_ = dialing.Wait() // the functions return no errors
+	dialing.Wait()
 	return err
 }
 

@@ -3,15 +3,12 @@ package published
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
-	"github.com/libp2p/go-libp2p/core/crypto"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -90,16 +87,13 @@ func (p *Published) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	if err != nil {
 		return err
 	}
-	c, tried := change{of: n, record: ops}, false
+	c := change{of: n, record: ops}
 	if c.account = n.Account; len(ops) > 1 { // they also make the caller the owner
 		c.account = consensus.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)
 	v.At, v.By = p.now(), consensus.OwnerOf(ctx).Name
 	c.edit = func(ctx context.Context, n *wire.Name) error {
-		if tried {
-			return consensus.ErrConflict
-		}
 		if to.String() != target(*n) {
 			if addVersion(n, v); !n.Plain {
 				n.Warnings = p.inspect(ctx, v)
@@ -107,7 +101,6 @@ func (p *Published) Follow(ctx context.Context, id ipns.Name, to path.Path,
 		}
 		return nil
 	}
-	c.decided = func() { tried = true }
 	_, err = p.commit(ctx, c)
 	return err
 }
@@ -119,7 +112,10 @@ func (p *Published) begin(ctx context.Context, address string, create bool) (c c
 	}
 	n := &c.of
 	if create && !n.exists() && n.key.Private == nil {
-		if n.key, err = newKey(address); err != nil {
+		if err := checkLabel(address); err != nil {
+			return c, err
+		}
+		if n.key, err = keys.Generate(address); err != nil {
 			return c, err
 		}
 		n.Label, n.Account, c.newKey = address, consensus.OwnerOf(ctx).Name, true
@@ -134,18 +130,6 @@ func (p *Published) begin(ctx context.Context, address string, create bool) (c c
 			address, cmp.Or(n.Account, operator))
 	}
 	return c, nil
-}
-
-func newKey(label string) (keys.Key, error) {
-	if err := checkLabel(label); err != nil {
-		return keys.Key{}, err
-	}
-	private, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		return keys.Key{}, fmt.Errorf("make the key of %s: %w", label, err)
-	}
-	id, err := peer.IDFromPrivateKey(private)
-	return keys.Key{Called: label, Name: ipns.NameFromPeer(id), Private: private}, err
 }
 
 // admit refuses the parts of a request that need more than the right to change the name.

@@ -28,8 +28,6 @@ type change struct {
 	record  []consensus.Op // store an IPNS record that the caller has made
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *wire.Name) error
-	// decided, if not nil, is called before each attempt to commit.
-	decided func()
 }
 
 // step is one attempt to commit a change.
@@ -47,7 +45,11 @@ func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
 		return wire.Name{}, err
 	}
 	var s step
+	var tried bool
 	decide := func(ctx context.Context) (_ []pins.Use, ops []consensus.Op, err error) {
+		if tried && c.record != nil { // only the caller can make a newer record
+			return nil, nil, consensus.ErrConflict
+		}
 		if s, err = p.attempt(ctx, c, owner.Name); err != nil {
 			return nil, nil, err
 		}
@@ -60,9 +62,7 @@ func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
 			}
 			ops = append(ops, more...)
 		}
-		if c.decided != nil {
-			c.decided()
-		}
+		tried = true
 		return s.uses(), ops, nil
 	}
 	await, err := p.exchange(consensus.WithPayer(ctx, owner), c, decide)

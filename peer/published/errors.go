@@ -7,34 +7,23 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
-// failure is an error with an HTTP status.
-type failure struct {
-	status int
-	text   string
-}
-
-// Error implements error.
-func (f failure) Error() string { return f.text }
-
-// HTTPStatus returns the status of the API response.
-func (f failure) HTTPStatus() int { return f.status }
-
 func notFound(address string) error {
-	return failure{http.StatusNotFound, fmt.Sprintf("there is no published name %q", address)}
+	return httperr.With(http.StatusNotFound, fmt.Errorf("there is no published name %q", address))
 }
 
 func invalid(format string, args ...any) error {
-	return failure{http.StatusBadRequest, fmt.Sprintf(format, args...)}
+	return httperr.With(http.StatusBadRequest, fmt.Errorf(format, args...))
 }
 
 func forbidden(format string, args ...any) error {
-	return failure{http.StatusForbidden, fmt.Sprintf(format, args...)}
+	return httperr.With(http.StatusForbidden, fmt.Errorf(format, args...))
 }
 
 func conflict(format string, args ...any) error {
-	return failure{http.StatusConflict, fmt.Sprintf(format, args...)}
+	return httperr.With(http.StatusConflict, fmt.Errorf(format, args...))
 }
 
 func taken(address string) error { return conflict("%s is taken; choose another one", address) }

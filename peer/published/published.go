@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -19,14 +18,6 @@ import (
 	"github.com/underlay/underlay/peer/names"
 	"github.com/underlay/underlay/peer/pins"
 )
-
-// Pins changes the pins of the versions, see [pins.Pinset].
-type Pins interface {
-	Exchange(ctx context.Context, owner string, gained []api.Cid,
-		pause func(context.Context) (resume func()),
-		decide func(context.Context) ([]pins.Use, []consensus.Op, error)) (
-		await func(context.Context) error, err error)
-}
 
 // Outside connects names to parts of the program outside the peer.
 type Outside struct {
@@ -43,7 +34,7 @@ type Options struct {
 	Names   *names.Names
 	Keys    *keys.Keys
 	Domains *domains.Domains
-	Pins    Pins
+	Pins    *pins.Pinset
 	DAG     ipld.DAGService     // of this peer's node
 	Locker  blockstore.GCLocker // of this peer's node
 	Now     func() time.Time    // by the clocks of all members

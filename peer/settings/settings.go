@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -34,28 +35,17 @@ type Options struct {
 type Settings struct {
 	o     Options
 	local *Local
-	turn  chan struct{} // the lock of local; has a token while it is taken
+	lock  *semaphore.Weighted // guards local
 	// revision is the last change that is in the configuration, with all before it.
 	revision atomic.Uint64
 }
 
 // New returns the settings of a peer whose node has started with the result of Local.Arrange.
 func New(o Options) *Settings {
-	s := &Settings{o: o, local: o.Local, turn: make(chan struct{}, 1)}
+	s := &Settings{o: o, local: o.Local, lock: semaphore.NewWeighted(1)}
 	s.revision.Store(o.Local.over.revision)
 	return s
 }
-
-func (s *Settings) lock(ctx context.Context) error {
-	select {
-	case s.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (s *Settings) unlock() { <-s.turn }
 
 // Sync returns when the configuration of this peer's node has every change that was acknowledged
 // before the call. With a stale context it returns at once.
@@ -70,10 +60,10 @@ func (s *Settings) Sync(ctx context.Context) error {
 	if latest.Revision == s.revision.Load() {
 		return nil
 	}
-	if err := s.lock(ctx); err != nil {
+	if err := s.lock.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer s.unlock()
+	defer s.lock.Release(1)
 	return s.refresh(ctx)
 }
 
@@ -132,10 +122,10 @@ var errBusy = fmt.Errorf("%w: the settings keep changing", consensus.ErrOverload
 // those of consensus.CommitAtomic.
 func (s *Settings) Change(ctx context.Context,
 	run func(repo string) (done bool)) (changed bool, err error) {
-	if err := s.lock(ctx); err != nil {
+	if err := s.lock.Acquire(ctx, 1); err != nil {
 		return false, err
 	}
-	defer s.unlock()
+	defer s.lock.Release(1)
 	for range attempts {
 		changed, err := s.attempt(ctx, run)
 		if !errors.Is(err, consensus.ErrConflict) {
