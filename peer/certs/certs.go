@@ -36,9 +36,9 @@ import (
 )
 
 const (
-	// firstVisit is how long a handshake waits for a new certificate. The server ends it after 10 s.
-	firstVisit = 9 * time.Second
-	look       = 100 * time.Millisecond
+	// handshakeWait is the wait for a new certificate. The server ends a handshake after 10 s.
+	handshakeWait = 9 * time.Second
+	pollEvery     = 100 * time.Millisecond
 	// challengeProtocol is the protocol name of the TLS-ALPN challenge (RFC 8737).
 	challengeProtocol = "acme-tls/1"
 )
@@ -141,7 +141,7 @@ func (c *Certs) TLS() *tls.Config {
 }
 
 func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	ctx, cancel := context.WithTimeout(hello.Context(), firstVisit)
+	ctx, cancel := context.WithTimeout(hello.Context(), handshakeWait)
 	defer cancel()
 	host := strings.ToLower(hello.ServerName)
 	if !c.o.Serves(ctx, host) {
@@ -157,7 +157,7 @@ func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		if err := c.Order(ctx, host); err != nil && !errors.Is(err, errOrdered) {
 			return nil, err
 		}
-		if !pause.For(ctx, look) {
+		if !pause.For(ctx, pollEvery) {
 			return nil, errOrdered
 		}
 	}
@@ -193,7 +193,7 @@ func (c *Certs) Has(ctx context.Context, host string) bool { return c.valid(ctx,
 var errOrdered = errors.New("the certificate is ordered; it usually comes within a minute")
 
 // Order asks the leader for a certificate, and does not wait. It returns nil if the host has one,
-// and else the state of the order.
+// and otherwise the state of the order.
 func (c *Certs) Order(ctx context.Context, host string) error {
 	if c.Has(ctx, host) {
 		return nil

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	ordersAtOnce = 4
-	orderLimit   = 3 * time.Minute
+	maxOrders  = 4
+	orderLimit = 3 * time.Minute
 	// firstRetry is the pause after a failed order. Each further one is four times as long, up to
 	// about an hour, because authorities limit failures.
 	firstRetry = 15 * time.Second
@@ -36,7 +36,7 @@ const (
 // Duties returns the leader's work: one duty reacts to new requests, the other to time.
 func (c *Certs) Duties() []duty.Duty {
 	return []duty.Duty{
-		{Name: "order certificates", Every: look, Space: space.Cert, Do: c.orderDue},
+		{Name: "order certificates", Every: pollEvery, Space: space.Cert, Do: c.orderDue},
 		{Name: "renew certificates", Every: 5 * time.Second, Do: c.orderDue},
 	}
 }
@@ -50,7 +50,7 @@ func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
 		if c.ordering[r.ID] || c.o.Now().Before(r.Value.Due) {
 			continue
 		}
-		if len(c.ordering) == ordersAtOnce {
+		if len(c.ordering) == maxOrders {
 			return true, nil
 		}
 		c.ordering[r.ID] = true
@@ -141,7 +141,7 @@ func newRequest(host string) (request *x509.CertificateRequest, keyPEM []byte, e
 	return request, keyPEM, err
 }
 
-// Issuers returns the names of the certificate authority in CAA records, if it states them.
+// Issuers returns the names of the certificate authority in CAA records, if it publishes them.
 func (c *Certs) Issuers(ctx context.Context) ([]string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.o.Directory, nil)
 	if err != nil {

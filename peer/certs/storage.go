@@ -94,7 +94,7 @@ func (s *storage) List(ctx context.Context, dir string, recursive bool) (keys []
 
 // Lock implements certmagic.Locker.
 func (s *storage) Lock(ctx context.Context, name string) error {
-	for waits := true; waits; waits = pause.For(ctx, look) {
+	for waits := true; waits; waits = pause.For(ctx, pollEvery) {
 		held, err := s.locks.Get(ctx, name)
 		if err != nil {
 			return err

@@ -43,12 +43,12 @@ func (d *Domains) Check(ctx context.Context, host, name string) wire.Domain {
 		err = c.checkCertificate(ctx)
 	}
 	if err != nil {
-		c.say(wire.DomainUnknown, "The check failed: %s.", err)
+		c.report(wire.DomainUnknown, "The check failed: %s.", err)
 	}
 	return c.result
 }
 
-func (c *check) say(state, format string, args ...any) {
+func (c *check) report(state, format string, args ...any) {
 	c.result.State, c.result.Text = state, fmt.Sprintf(format, args...)
 }
 
@@ -69,12 +69,13 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 	case c.isRight(seen):
 		c.checkGateway(ctx, seen)
 	case c.isRight(c.uncached(ctx, server, host)):
-		c.say(wire.DomainCached, "The record is right, but DNS resolvers still have the old answer. "+
-			"Wait up to %.0f minutes.", cmp.Or(seen.ttl, time.Hour).Minutes()+1)
+		c.report(wire.DomainCached, "The record is right, but DNS resolvers still have the old "+
+			"answer. Wait up to %.0f minutes.", cmp.Or(seen.ttl, time.Hour).Minutes()+1)
 	case len(seen.addrs)+len(seen.aliases) == 0:
-		c.say(wire.DomainNoRecord, "%s has no DNS record yet. Enter it at the domain's provider.", host)
+		c.report(wire.DomainNoRecord, "%s has no DNS record yet. Enter it at the domain's provider.",
+			host)
 	default:
-		c.checkDetour(ctx, seen)
+		c.checkForeignRoute(ctx, seen)
 	}
 	return nil
 }
@@ -107,45 +108,45 @@ func typeOf(ip netip.Addr) string {
 
 func (c *check) isGateway(ip netip.Addr) bool { return slices.Contains(c.want.addrs, ip) }
 
-// strangers returns the addresses of a route that are not the gateway's.
-func (c *check) strangers(r route) []netip.Addr {
+// foreignAddrs returns the addresses of a route that are not the gateway's.
+func (c *check) foreignAddrs(r route) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(r.addrs), c.isGateway)
 }
 
 func (c *check) isRight(r route) bool {
 	return slices.Contains(r.aliases, c.gateway.Hostname()) ||
-		len(r.addrs) > 0 && len(c.strangers(r)) == 0
+		len(r.addrs) > 0 && len(c.foreignAddrs(r)) == 0
 }
 
 // checkGateway checks that the gateway answers behind a correct record.
 func (c *check) checkGateway(ctx context.Context, seen route) {
 	host := c.result.Host
-	c.say(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
+	c.report(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
 		"the operator to check the gateway's address and firewall.", c.probeOrigin())
 	for _, ip := range seen.addrs[:min(len(seen.addrs), maxProbes)] {
 		switch got := c.probe(ctx, ip); {
 		case got.ours:
-			c.say(wire.DomainWorks, "%s works.", host)
+			c.report(wire.DomainWorks, "%s works.", host)
 			return
 		case got.badCertificate:
-			c.say(wire.DomainCertificate, "The record is right, but the load balancer has no "+
+			c.report(wire.DomainCertificate, "The record is right, but the load balancer has no "+
 				"certificate for %s. Ask the operator to add one.", host)
 		case got.status != 0:
-			c.say(wire.DomainProxy, "The record is right, but a proxy before the gateway answers with "+
+			c.report(wire.DomainProxy, "The record is right, but a proxy before the gateway answers with "+
 				"status %d. Ask the operator to pass on requests for %s with their Host header.",
 				got.status, host)
 		}
 	}
 }
 
-// checkDetour checks a host that leads elsewhere. That is fine for a CDN in front of the gateway.
-func (c *check) checkDetour(ctx context.Context, seen route) {
-	host, others := c.result.Host, c.strangers(seen)
+// checkForeignRoute checks a host that leads elsewhere. A CDN in front of the gateway is fine.
+func (c *check) checkForeignRoute(ctx context.Context, seen route) {
+	host, others := c.result.Host, c.foreignAddrs(seen)
 	wrong := func(kind string, to any) {
 		if len(seen.aliases) > 0 {
 			kind, to = "CNAME", seen.aliases[0]
 		}
-		c.say(wire.DomainWrongRecord, "The %s record of %s leads to %s, which is not this cluster. "+
+		c.report(wire.DomainWrongRecord, "The %s record of %s leads to %s, which is not this cluster. "+
 			"Remove it, and keep only the records shown.", kind, host, to)
 	}
 	if len(others) == 0 { // an alias that leads nowhere
@@ -154,9 +155,9 @@ func (c *check) checkDetour(ctx context.Context, seen route) {
 	for _, ip := range others[:min(len(others), maxProbes)] {
 		switch got := c.probe(ctx, ip); {
 		case got.ours:
-			c.say(wire.DomainWorks, "%s works, through %s.", host, ip)
+			c.report(wire.DomainWorks, "%s works, through %s.", host, ip)
 		case got.proxy:
-			c.say(wire.DomainProxy, "%s leads to a proxy or CDN at %s, which answers with status %d in "+
+			c.report(wire.DomainProxy, "%s leads to a proxy or CDN at %s, which answers with status %d in "+
 				"the place of the gateway. Turn the proxy off (\"DNS only\"), or let it pass on all "+
 				"requests with their Host header.", host, ip, got.status)
 			return
@@ -219,10 +220,10 @@ func (c *check) checkCertificate(ctx context.Context) error {
 		!slices.ContainsFunc(ours, func(ca string) bool { return slices.Contains(allowed, ca) }) {
 		c.result.Records = append(c.result.Records,
 			wire.DNSRecord{Name: at, Type: "CAA", Value: fmt.Sprintf("0 issue %q", ours[0])})
-		c.say(wire.DomainCAA, "The CAA records of %s forbid certificates from %s. Add the CAA record "+
+		c.report(wire.DomainCAA, "The CAA records of %s forbid certificates from %s. Add the CAA record "+
 			"shown.", at, ours[0])
 	} else if err := c.o.Certs.Order(ctx, c.result.Host); err != nil {
-		c.say(wire.DomainCertificate, "The record is right, and %s.", err)
+		c.report(wire.DomainCertificate, "The record is right, and %s.", err)
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/miekg/dns"
 )
 
-// ask returns the records of a type from a DNS server; empty: the resolver. A name that does not
-// exist has none.
-func (d *Domains) ask(ctx context.Context, server, name string, kind uint16) ([]dns.RR, error) {
+// query returns the records of a type from a DNS server, by default the resolver. A name that does
+// not exist has none.
+func (d *Domains) query(ctx context.Context, server, name string, kind uint16) ([]dns.RR, error) {
 	servers := []string{cmp.Or(server, d.o.Resolver)}
 	if servers[0] == "" {
 		if isReserved(name) {
@@ -66,7 +66,7 @@ func only[T dns.RR](records []dns.RR) (found []T) {
 	return found
 }
 
-func plain(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+func normalize(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
 
 // route is where a host name leads.
 type route struct {
@@ -84,14 +84,14 @@ func (d *Domains) routeOf(ctx context.Context, server, host string) (r route, er
 		return route{addrs: []netip.Addr{ip}}, nil
 	}
 	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		records, err := d.ask(ctx, server, host, kind)
+		records, err := d.query(ctx, server, host, kind)
 		if err != nil {
 			return r, err
 		}
 		for _, record := range records {
 			r.ttl = max(r.ttl, time.Duration(record.Header().Ttl)*time.Second)
 			if alias, ok := record.(*dns.CNAME); ok {
-				r.aliases = append(r.aliases, plain(alias.Target))
+				r.aliases = append(r.aliases, normalize(alias.Target))
 			} else if record.Header().Rrtype == kind {
 				if ip, err := netip.ParseAddr(dns.Field(record, 1)); err == nil {
 					r.addrs = append(r.addrs, ip.Unmap())
@@ -102,8 +102,8 @@ func (d *Domains) routeOf(ctx context.Context, server, host string) (r route, er
 	return r, nil
 }
 
-// upwards returns a host name and its parents, without the top-level domain.
-func upwards(host string) (names []string) {
+// withParents returns a host name and its parents, without the top-level domain.
+func withParents(host string) (names []string) {
 	for ; strings.Contains(host, "."); _, host, _ = strings.Cut(host, ".") {
 		names = append(names, host)
 	}
@@ -112,11 +112,11 @@ func upwards(host string) (names []string) {
 
 // zoneOf returns the zone of a host and one of its name servers, or empty names.
 func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string) {
-	for _, zone := range upwards(host) {
-		records, _ := d.ask(ctx, "", zone, dns.TypeNS) // the check reports a failing resolver
+	for _, zone := range withParents(host) {
+		records, _ := d.query(ctx, "", zone, dns.TypeNS) // the check reports a failing resolver
 		for _, ns := range only[*dns.NS](records) {
-			if plain(ns.Hdr.Name) == zone { // not an alias's zone
-				return zone, plain(ns.Ns)
+			if normalize(ns.Hdr.Name) == zone { // not an alias's zone
+				return zone, normalize(ns.Ns)
 			}
 		}
 	}
@@ -139,14 +139,14 @@ func (d *Domains) uncached(ctx context.Context, server, host string) (r route) {
 // name that has the records (RFC 8659). No issuers means that all are allowed.
 func (d *Domains) allowedIssuers(ctx context.Context, host string) (issuers []string, at string,
 	err error) {
-	for _, at := range upwards(host) {
-		records, err := d.ask(ctx, "", at, dns.TypeCAA)
+	for _, at := range withParents(host) {
+		records, err := d.query(ctx, "", at, dns.TypeCAA)
 		rules := only[*dns.CAA](records)
 		for _, rule := range rules {
 			if issuer, _, _ := strings.Cut(rule.Value, ";"); strings.EqualFold(rule.Tag, "issue") {
-				issuers = append(issuers, plain(strings.TrimSpace(issuer)))
+				issuers = append(issuers, normalize(strings.TrimSpace(issuer)))
 			}
-			at = plain(rule.Hdr.Name)
+			at = normalize(rule.Hdr.Name)
 		}
 		if err != nil || len(rules) > 0 {
 			return issuers, at, err

@@ -1,4 +1,4 @@
-// Package domains knows the host names of the gateway, and checks the own domains of published
+// Package domains knows the host names of the gateway, and checks the custom domains of published
 // names: whether they lead to the cluster, and why not.
 //
 // Promise: a check connects only to the resolver, to the gateway, and to addresses that
@@ -28,7 +28,7 @@ import (
 // Settings describe how visitors reach the gateway.
 type Settings struct {
 	Gateway string // its URL
-	// Hosts returns its further host names, which may begin with "*."; nil: there are none.
+	// Hosts returns its other host names, which may begin with "*."; nil: there are none.
 	Hosts    func() []string
 	Sites    string // domain whose subdomains are labels; empty: there is none
 	Resolver string // host:port; empty: the system's
@@ -112,7 +112,7 @@ func (d *Domains) own() []string {
 	return append(d.o.Hosts(), d.gateway.Hostname())
 }
 
-// Serves reports whether a domain belongs to the gateway or a name, or is an own domain's twin.
+// Serves reports whether a domain belongs to the gateway or a name, or is a custom domain's twin.
 func (d *Domains) Serves(ctx context.Context, host string) bool {
 	if valid, ok := label.Host(host); !ok || valid != host {
 		return false
@@ -126,8 +126,8 @@ func (d *Domains) Serves(ctx context.Context, host string) bool {
 
 func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
 
-// Admit returns why the owner of ctx cannot give a domain to the name with an IPNS name. A name
-// must not capture the visitors of the gateway, of other names, or of a DNSLink website.
+// Admit returns an error if the owner of ctx cannot give a domain to the name with an IPNS name. A
+// name must not capture the visitors of the gateway, of other names, or of a DNSLink website.
 func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	if within(host, d.o.Sites) {
 		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
@@ -146,7 +146,7 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	links, _ := d.ask(ctx, "", "_dnslink."+host, dns.TypeTXT) // without an answer there is no website
+	links, _ := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT) // no answer means no website
 	for _, txt := range only[*dns.TXT](links) {
 		to, ok := strings.CutPrefix(strings.Join(txt.Txt, ""), "dnslink=")
 		if ok && strings.TrimSuffix(to, "/") != "/ipns/"+name {

@@ -47,7 +47,7 @@ func (s *system) closeRoot(w *writer) {
 	w.root = nil
 	s.mu.Unlock()
 	if root != nil {
-		_ = root.Close() // publish stores what it would flush
+		_ = root.Close() // publish stores the nodes that Close would flush
 		w.end()
 	}
 }

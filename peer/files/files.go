@@ -49,7 +49,7 @@ const (
 )
 
 // Files is one peer's part in the cluster's files. Its methods may be called from any goroutine.
-// Those that read or change files use the tree of their context's owner.
+// Reads and changes use the tree of their context's owner.
 type Files struct {
 	opts   Options
 	blocks *store

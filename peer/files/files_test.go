@@ -202,6 +202,53 @@ func TestUploadJoinsOtherChanges(t *testing.T) {
 	r.expect(ctx, "between uploaded")
 }
 
+// An upload cannot be repeated, so it fails if another peer has replaced the tree below it.
+func TestUploadIntoAReplacedTreeFails(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	root, commit, err := r.Join(ctx)
+	must(t, err)
+	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
+	must(t, r.another().put(ctx, "other", "two"))
+	must(t, r.put(ctx, "own", "three"))
+	if err := commit(ctx); !errors.Is(err, errReplaced) {
+		t.Errorf("got %v, want %v", err, errReplaced)
+	}
+	r.expect(ctx, "other own")
+}
+
+func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
+	r := newRig(t)
+	tenant := consensus.WithOwner(t.Context(),
+		consensus.Owner{Name: "ann", Confined: true, Apart: true, MaxBytes: 1000})
+	root, commit, err := r.Join(tenant)
+	must(t, err)
+	must(t, mfs.PutNode(root, "/large", leaf(strings.Repeat("x", 1000))))
+	if err := commit(tenant); !errors.Is(err, consensus.ErrOverBytes) {
+		t.Errorf("got %v, want %v", err, consensus.ErrOverBytes)
+	}
+	must(t, r.put(tenant, "small", "fits"))
+	r.expect(tenant, "small")
+}
+
+// CatchUp wakes the follower, and returns when that has fetched the tree.
+func TestCatchUpWaitsForTheFollower(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	follower := r.another()
+	must(t, r.put(ctx, "a", "one"))
+	caughtUp := make(chan error, 1)
+	go func() { caughtUp <- follower.CatchUp(ctx) }()
+	select {
+	case <-follower.wake:
+	case err := <-caughtUp:
+		t.Fatalf("CatchUp has returned %v before the tree was fetched", err)
+	}
+	must(t, follower.fetchAll(ctx))
+	must(t, <-caughtUp)
+	if has, err := follower.blocks.Has(ctx, leaf("one").Cid()); !has {
+		t.Errorf("the follower lacks a block, %v", err)
+	}
+}
+
 func TestTenantsAndQuotas(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
 	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,

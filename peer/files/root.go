@@ -43,7 +43,7 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 	if !ok {
 		return nil, fmt.Errorf("read the root directory %s of the files: %w", c, merkledag.ErrNotProtobuf)
 	}
-	root, err := mfs.NewRoot(ctx, lastingDAG{f.opts.Node.DAG, noteFailure}, directory, publish,
+	root, err := mfs.NewRoot(ctx, detachedDAG{f.opts.Node.DAG, noteFailure}, directory, publish,
 		f.provider(conf), options...)
 	if err != nil {
 		return nil, fmt.Errorf("open the root directory %s of the files: %w", c, err)
@@ -60,10 +60,10 @@ func (f *Files) directory(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 }
 
 // publishNothing replaces kubo's publisher of roots, which would retry for ever without an error.
-// The package publishes by itself.
+// This package commits roots itself.
 func publishNothing(context.Context, cid.Cid) error { return nil }
 
-// provider announces new parts of the tree, if the node's configuration says so.
+// provider announces new parts of the tree, if the node's strategy includes them.
 func (f *Files) provider(conf *kuboconfig.Config) provider.MultihashProvider {
 	strategy := conf.Provide.Strategy.WithDefault(kuboconfig.DefaultProvideStrategy)
 	if kuboconfig.MustParseProvideStrategy(strategy)&kuboconfig.ProvideStrategyMFS == 0 {
@@ -72,24 +72,24 @@ func (f *Files) provider(conf *kuboconfig.Config) provider.MultihashProvider {
 	return f.opts.Node.Provider
 }
 
-// lastingDAG also stores nodes after the end of a root's context, because closing a root stores
+// detachedDAG also stores nodes after the end of a root's context, because closing a root stores
 // nodes.
-type lastingDAG struct {
+type detachedDAG struct {
 	ipld.DAGService
 	noteFailure func(error)
 }
 
 // Add implements ipld.DAGService.
-func (d lastingDAG) Add(ctx context.Context, node ipld.Node) error {
+func (d detachedDAG) Add(ctx context.Context, node ipld.Node) error {
 	return d.noted(d.DAGService.Add(context.WithoutCancel(ctx), node))
 }
 
 // AddMany implements ipld.DAGService.
-func (d lastingDAG) AddMany(ctx context.Context, nodes []ipld.Node) error {
+func (d detachedDAG) AddMany(ctx context.Context, nodes []ipld.Node) error {
 	return d.noted(d.DAGService.AddMany(context.WithoutCancel(ctx), nodes))
 }
 
-func (d lastingDAG) noted(err error) error {
+func (d detachedDAG) noted(err error) error {
 	if err != nil {
 		d.noteFailure(err)
 	}

@@ -29,7 +29,7 @@ const (
 	// spreadLimit bounds how long a peer may take to fetch the blocks.
 	spreadLimit = 10 * time.Minute
 	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is for
-	// how many changes at once. Later they fetch the blocks by themselves.
+	// how many changes at once. After that they fetch the blocks themselves.
 	lateLimit = 5 * time.Second
 	maxLate   = 16
 )

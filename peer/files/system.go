@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// system is one file system: the shared one, or that of a tenant. Systems change independently.
+// system is one file system: the shared one, or a tenant's. Systems change independently.
 type system struct {
 	*Files
 	id string // of its record; empty: the shared one

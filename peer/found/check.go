@@ -36,7 +36,7 @@ import (
 const stepLimit = 20 * time.Second
 
 // Check looks for a CID or name with a new node, which knows only some public nodes. That node runs
-// on this machine, so it may pass a firewall that stops others.
+// on this machine, so it may pass a firewall that blocks others.
 func (f *Found) Check(ctx context.Context, target string) (wire.Check, error) {
 	p, err := f.pathOf(ctx, target)
 	if err != nil {
@@ -48,8 +48,8 @@ func (f *Found) Check(ctx context.Context, target string) (wire.Check, error) {
 			"public_network is false, so the cluster announces nothing")}}, nil
 	}
 	select {
-	case f.strangers <- struct{}{}:
-		defer func() { <-f.strangers }()
+	case f.checks <- struct{}{}:
+		defer func() { <-f.checks }()
 	case <-ctx.Done():
 		return wire.Check{}, ctx.Err()
 	}
@@ -58,7 +58,7 @@ func (f *Found) Check(ctx context.Context, target string) (wire.Check, error) {
 		return wire.Check{}, err
 	}
 	defer h.Close()
-	s := &stranger{Found: f, target: p}
+	s := &probe{Found: f, target: p}
 	if s.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
 		dht.QueryFilter(dht.PublicQueryFilter), dht.AddressFilter(public)); err != nil {
 		return wire.Check{}, err
@@ -71,7 +71,7 @@ func (f *Found) pathOf(ctx context.Context, target string) (path.Path, error) {
 	if n, err := f.o.Name(ctx, target); err == nil && !strings.Contains(target, ".") {
 		target = "/ipns/" + n.IPNS
 	} else if strings.Contains(target, ".") && !strings.Contains(target, "/") {
-		target = "/ipns/" + target // strangers ask DNS
+		target = "/ipns/" + target // outside nodes ask DNS
 	}
 	return pasted.Path(target)
 }
@@ -92,8 +92,8 @@ func passed(step, format string, args ...any) wire.CheckStep {
 	return wire.CheckStep{Step: step, OK: true, Text: fmt.Sprintf(format, args...)}
 }
 
-// stranger is a running check.
-type stranger struct {
+// probe is a running check.
+type probe struct {
 	*Found
 	dht       *dht.IpfsDHT
 	target    path.Path
@@ -101,7 +101,7 @@ type stranger struct {
 	providers []peer.AddrInfo // the ones that are members
 }
 
-func (s *stranger) search(ctx context.Context) (c wire.Check) {
+func (s *probe) search(ctx context.Context) (c wire.Check) {
 	take := func(step func(context.Context) wire.CheckStep) bool {
 		ctx, cancel := context.WithTimeout(ctx, stepLimit)
 		defer cancel()
@@ -129,12 +129,12 @@ func (s *stranger) search(ctx context.Context) (c wire.Check) {
 	return c
 }
 
-func (s *stranger) isMember(id peer.ID) bool {
+func (s *probe) isMember(id peer.ID) bool {
 	members, err := ipfs.Members(s.o.Node)
 	return id == s.o.Node.Identity || err == nil && members.Admitted(id)
 }
 
-func (s *stranger) join(ctx context.Context) wire.CheckStep {
+func (s *probe) join(ctx context.Context) wire.CheckStep {
 	_, known := ipfs.PublicPeers(s.o.Node, 20)
 	known = slices.DeleteFunc(known, func(n peer.AddrInfo) bool { return s.isMember(n.ID) })
 	var dialing sync.WaitGroup
@@ -154,7 +154,7 @@ func (s *stranger) join(ctx context.Context) wire.CheckStep {
 		"peer may connect to others")
 }
 
-func (s *stranger) resolve(ctx context.Context) wire.CheckStep {
+func (s *probe) resolve(ctx context.Context) wire.CheckStep {
 	var to namesys.Result
 	names, err := namesys.NewNameSystem(s.dht, namesys.WithDNSResolver(s.o.Node.DNSResolver))
 	if err == nil {
@@ -167,7 +167,7 @@ func (s *stranger) resolve(ctx context.Context) wire.CheckStep {
 	return passed(wire.StepName, "the name leads to %s", to.Path)
 }
 
-func (s *stranger) findProviders(ctx context.Context) wire.CheckStep {
+func (s *probe) findProviders(ctx context.Context) wire.CheckStep {
 	all := make(map[peer.ID]peer.AddrInfo)
 	for provider := range s.dht.FindProvidersAsync(ctx, s.root, 0) {
 		all[provider.ID] = provider // it comes again if the first had no addresses

@@ -4,7 +4,7 @@
 // provider has missed are announced again. Not promised: that the receivers keep a record. Check
 // tests that.
 //
-// Start reading at found.go; check.go is the stranger.
+// Start reading at found.go; check.go searches as an outside node would.
 package found
 
 import (
@@ -48,7 +48,7 @@ type Options struct {
 // Found is one member's part. Any goroutine may use it.
 type Found struct {
 	o         Options
-	strangers chan struct{} // has a token for each running check
+	checks    chan struct{} // has a token for each running check
 	overdue   atomic.Int64
 	announced *ask.Question[aboutPin, *wire.Announcement]
 }
@@ -59,7 +59,7 @@ type aboutPin struct {
 
 // New returns a Found, whose reviews run in Serve.
 func New(o Options) *Found {
-	f := &Found{o: o, strangers: make(chan struct{}, 2)}
+	f := &Found{o: o, checks: make(chan struct{}, 2)}
 	f.announced = ask.New(o.Members, "/node/announced", ask.Timeout, f.announcement)
 	return f
 }

@@ -27,14 +27,16 @@ type Announced struct {
 
 // announcing is the node's selection.
 type announcing struct {
-	once  sync.Once
-	known chan struct{} // closed when what is set
-	what  *Announced    // nil: the node has closed before
+	once      sync.Once
+	known     chan struct{} // closed when selection is set
+	selection *Announced    // nil: the node has closed before
 }
 
 func newAnnouncing() *announcing { return &announcing{known: make(chan struct{})} }
 
-func (a *announcing) set(what *Announced) { a.once.Do(func() { a.what = what; close(a.known) }) }
+func (a *announcing) set(selection *Announced) {
+	a.once.Do(func() { a.selection = selection; close(a.known) })
+}
 
 // whenKnown makes keys wait for the selection. Kubo asks at its start and then once a day, and each
 // answer replaces all keys that it has stored.
@@ -42,8 +44,8 @@ func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 	return func(ctx context.Context) (<-chan cid.Cid, error) {
 		select {
 		case <-a.known:
-			if a.what != nil {
-				return keys(context.WithValue(ctx, announcedKey{}, a.what))
+			if a.selection != nil {
+				return keys(context.WithValue(ctx, announcedKey{}, a.selection))
 			}
 		case <-ctx.Done():
 		}
@@ -51,11 +53,10 @@ func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 	}
 }
 
-// Announce sets the selection of a node, once. Until then the node announces what it did before its
-// start.
-func Announce(node *core.IpfsNode, what Announced) {
+// Announce sets the selection of a node, once. Until then the node repeats its last run.
+func Announce(node *core.IpfsNode, selection Announced) {
 	if own, ok := node.Repo.(nodeRepo); ok {
-		own.announcing.set(&what)
+		own.announcing.set(&selection)
 	}
 }
 
@@ -99,12 +100,12 @@ type announcedKey struct{}
 
 // ofMine removes the pins that other members announce, if ctx belongs to an announcement.
 func ofMine(ctx context.Context, all <-chan pin.StreamedPin) <-chan pin.StreamedPin {
-	what, ok := ctx.Value(announcedKey{}).(*Announced)
+	selection, ok := ctx.Value(announcedKey{}).(*Announced)
 	if !ok {
 		return all
 	}
 	return filter(ctx, all,
-		func(s pin.StreamedPin) bool { return s.Err != nil || what.Mine(s.Pin.Key) })
+		func(s pin.StreamedPin) bool { return s.Err != nil || selection.Mine(s.Pin.Key) })
 }
 
 // files implements provider.KeyChanFunc.
@@ -113,8 +114,8 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 	go func() {
 		defer close(out)
 		// Unreadable ones are announced in the next round.
-		_ = a.what.Files(ctx, func(c cid.Cid) error {
-			if !a.what.Mine(c) {
+		_ = a.selection.Files(ctx, func(c cid.Cid) error {
+			if !a.selection.Mine(c) {
 				return nil
 			}
 			return deliver.To(ctx, out, c)

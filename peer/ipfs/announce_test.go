@@ -42,7 +42,7 @@ func TestFilesAreAnnounced(t *testing.T) {
 	for strategy, want := range map[string][]cid.Cid{"mfs": {pinned, file},
 		"pinned+mfs": {pinned, file}, "pinned": {pinned}, "all": {pinned}} {
 		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announcing: newAnnouncing(),
-			alone: new(atomic.Bool)}
+			hideBootstrap: new(atomic.Bool)}
 		all, err := replaceAnnounced(announced{Keys: kubos, Repo: own})
 		if err != nil {
 			t.Fatal(err)

@@ -49,7 +49,7 @@ func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 }
 
 // connectByTCP connects to a node, whatever earlier dials have found. If another transport wins
-// against TCP in a private network, it dials once more, because the connection stays for good. That
+// against TCP in a private network, it dials once more, because the connection is permanent. That
 // happens when the machine is busy, or both nodes dial at the same moment.
 func connectByTCP(ctx context.Context, h host.Host, other peer.AddrInfo) error {
 	connect := func() error {

@@ -7,20 +7,20 @@ import (
 )
 
 const (
-	// growthEvery is the interval at which the size of pins and files is recorded, for growthFor.
-	growthEvery = time.Hour
-	growthFor   = 7 * 24 * time.Hour
-	// growthLeast is the shortest time for an estimate.
-	growthLeast = 6 * time.Hour
+	// growthEvery is the interval at which the size of pins and files is recorded, for growthWindow.
+	growthEvery  = time.Hour
+	growthWindow = 7 * 24 * time.Hour
+	// minGrowthWindow is the shortest time for an estimate.
+	minGrowthWindow = 6 * time.Hour
 )
 
 // growth records the size of pins and files since the process started.
 type growth struct {
-	mu    sync.Mutex
-	notes []sizeNote
+	mu      sync.Mutex
+	samples []sizeSample
 }
 
-type sizeNote struct {
+type sizeSample struct {
 	at    time.Time
 	bytes int64
 }
@@ -28,23 +28,24 @@ type sizeNote struct {
 func (g *growth) note(now time.Time, bytes int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if n := len(g.notes); n > 0 && now.Sub(g.notes[n-1].at) < growthEvery {
+	if n := len(g.samples); n > 0 && now.Sub(g.samples[n-1].at) < growthEvery {
 		return
 	}
-	g.notes = append(g.notes, sizeNote{now, bytes})
-	g.notes = slices.DeleteFunc(g.notes, func(n sizeNote) bool { return now.Sub(n.at) > growthFor })
+	g.samples = append(g.samples, sizeSample{now, bytes})
+	g.samples = slices.DeleteFunc(g.samples,
+		func(s sizeSample) bool { return now.Sub(s.at) > growthWindow })
 }
 
 // fullIn estimates when the room is used up at the recorded growth; 0: unknown, or no growth.
 func (g *growth) fullIn(now time.Time, bytes, room int64) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.notes) == 0 {
+	if len(g.samples) == 0 {
 		return 0
 	}
-	first := g.notes[0]
+	first := g.samples[0]
 	past, grown := now.Sub(first.at), bytes-first.bytes
-	if past < growthLeast || grown <= 0 {
+	if past < minGrowthWindow || grown <= 0 {
 		return 0
 	}
 	const longest = 10 * 365 * 24 * time.Hour

@@ -24,9 +24,9 @@ type Keeper struct {
 
 	emptySearch emptySearch
 	ages        ages
-	mending     mending
-	urgent      atomic.Bool // mend runs without a pause
-	checking    patience
+	repairs     repairs
+	urgent      atomic.Bool // repair runs without a pause
+	checking    backoff
 	growth      growth
 }
 
@@ -80,8 +80,8 @@ func (k *Keeper) Crowded() (bool, error) {
 }
 
 const (
-	// lookEvery is the interval of the checks of the space and for damaged blocks.
-	lookEvery = 5 * time.Second
+	// checkEvery is the interval of the checks of the space and for damaged blocks.
+	checkEvery = 5 * time.Second
 	// findLostEvery is the interval of the check for lost packs, which lists all packs.
 	findLostEvery = time.Minute
 	// generationEvery bounds how long an upload protects blocks that were last used before it.
@@ -104,12 +104,12 @@ func (k *Keeper) Serve(ctx context.Context, dropUnwanted func(context.Context) e
 		now   <-chan struct{} // ends the pause early; may be nil
 		do    func() error
 	}{
-		{lookEvery, full, func() error { return relief.Work(makeRoom) }},
-		{lookEvery, nil, func() error { return k.checkPins(ctx, dropUnwanted) }},
-		{lookEvery, nil, func() error { return k.mend(ctx) }},
-		{lookEvery, nil, func() error { return k.store.Merge(ctx) }},
+		{checkEvery, full, func() error { return relief.Work(makeRoom) }},
+		{checkEvery, nil, func() error { return k.checkPins(ctx, dropUnwanted) }},
+		{checkEvery, nil, func() error { return k.repair(ctx) }},
+		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
 		{findLostEvery, nil, k.store.FindLost},
-		{lookEvery, nil, func() error { return k.scrub(ctx, verifyEvery()) }},
+		{checkEvery, nil, func() error { return k.scrub(ctx, verifyEvery()) }},
 		{generationEvery, nil, func() error { _, err := k.locks.next(); return err }},
 	}
 	var running sync.WaitGroup

@@ -206,7 +206,7 @@ func TestDamagedBlocksAreMended(t *testing.T) {
 	connect(t, has, node)
 	k, _ := newKeeper(t, node)
 	expect(t, node, tr, false, "lost")
-	if err := k.mend(within(t, time.Minute)); err != nil {
+	if err := k.repair(within(t, time.Minute)); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, node, tr, true, "mended")
@@ -229,7 +229,7 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 	mend := func(want int64, when string) {
 		t.Helper()
 		k.urgent.Store(true)
-		if err := k.mend(t.Context()); err != nil {
+		if err := k.repair(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if missing := k.store.Stats().Missing; missing != want {
@@ -254,13 +254,13 @@ func TestInlinedBlockIsNotMissed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := k.needAll(t.Context()); err != nil || k.store.Stats().Missing != 0 {
+	if err := k.markNeeded(t.Context()); err != nil || k.store.Stats().Missing != 0 {
 		t.Errorf("%d blocks are missing, %v", k.store.Stats().Missing, err)
 	}
 	// An earlier build may count it as missing. It can be fetched, but not stored.
 	node.Exchange = offline.Exchange(node.Blockstore)
 	if err := errors.Join(k.store.Miss(cid.Raw, multihash.Multihash{multihash.IDENTITY, 0}),
-		k.mend(t.Context())); err != nil {
+		k.repair(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	if missing := k.store.Stats().Missing; missing != 0 {
@@ -290,7 +290,7 @@ func TestLostStoreIsMended(t *testing.T) {
 	expect(t, node, tr, false, "lost")
 	inOrder := func(context.Context) error { return nil }
 	if err := errors.Join(k.checkPins(within(t, time.Minute), inOrder),
-		k.mend(within(t, time.Minute))); err != nil {
+		k.repair(within(t, time.Minute))); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, node, tr, true, "mended")

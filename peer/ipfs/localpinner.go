@@ -28,7 +28,7 @@ type localPinner struct {
 	pinview.View
 	table *pinTable
 	holds holds
-	// sync brings all stored blocks to the disk.
+	// sync flushes all stored blocks to the disk.
 	sync func(context.Context) error
 	// mayCollect refuses collections with its error.
 	mayCollect atomic.Pointer[func() error]

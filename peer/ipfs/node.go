@@ -40,7 +40,7 @@ func (o Options) logger() *slog.Logger {
 }
 
 // Open starts a node on its repository, which it creates if absent. The caller must pass the node
-// to Close. ctx must outlive all requests. If a signal cancelled it, the node would stop during the
+// to Close. ctx must outlive all requests: if a signal cancelled it, the node would stop during the
 // drain.
 func Open(ctx context.Context, o Options) (*core.IpfsNode, error) {
 	if err := loadPlugins(); err != nil {
@@ -87,9 +87,9 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		},
 		ShutdownTimeout: o.CloseTimeout,
 	}
-	var strangers privateGater
+	var gater privateGater
 	if !o.Public {
-		build.Host = strangers.host
+		build.Host = gater.host
 		if err := r.Datastore().Delete(ctx, core.TempBootstrapPeersKey); err != nil {
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
@@ -100,9 +100,9 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		return nil, fmt.Errorf("start IPFS node: %w", err)
 	}
 	if own, ok := r.(nodeRepo); ok {
-		own.alone.Store(false)
+		own.hideBootstrap.Store(false)
 	}
-	strangers.node.Store(node)
+	gater.node.Store(node)
 	node.IsDaemon = true
 	dropEarlyConnections(node)
 	return node, nil
@@ -132,15 +132,15 @@ func Join(ctx context.Context, node *core.IpfsNode, other peer.AddrInfo) error {
 func routingOption(conf *kuboconfig.Config) (libp2p.RoutingOption, error) {
 	switch kind := conf.Routing.Type.WithDefault(kuboconfig.DefaultRoutingType); kind {
 	case "auto", "default", "":
-		return libp2p.ConstructDefaultRouting(conf, notingSent(libp2p.DHTOption)), nil
+		return libp2p.ConstructDefaultRouting(conf, recordingSent(libp2p.DHTOption)), nil
 	case "autoclient":
-		return libp2p.ConstructDefaultRouting(conf, notingSent(libp2p.DHTClientOption)), nil
+		return libp2p.ConstructDefaultRouting(conf, recordingSent(libp2p.DHTClientOption)), nil
 	case "dhtclient":
-		return notingSent(libp2p.DHTClientOption), nil
+		return recordingSent(libp2p.DHTClientOption), nil
 	case "dht":
-		return notingSent(libp2p.DHTOption), nil
+		return recordingSent(libp2p.DHTOption), nil
 	case "dhtserver":
-		return notingSent(libp2p.DHTServerOption), nil
+		return recordingSent(libp2p.DHTServerOption), nil
 	case "none":
 		return libp2p.NilRouterOption, nil
 	case "delegated":

@@ -32,8 +32,8 @@ type nodeRepo struct {
 	blocks *blocks.Store  // nil if the node uses another block store
 	all    repo.Datastore // the blocks, and kubo's own datastore
 
-	announcing *announcing
-	alone      *atomic.Bool // hides the bootstrappers, see Config
+	announcing    *announcing
+	hideBootstrap *atomic.Bool // hides the bootstrappers, see Config
 }
 
 func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nodeRepo {
@@ -51,7 +51,7 @@ func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nod
 // Otherwise the node waits up to 10 s for them if they are gone.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
-	if err != nil || !r.alone.Load() {
+	if err != nil || !r.hideBootstrap.Load() {
 		return conf, err
 	}
 	without := *conf
@@ -132,7 +132,7 @@ func replacePinner(old pin.Pinner, life fx.Lifecycle, r repo.Repo, dag ipld.DAGS
 		return own.Datastore().Sync(ctx, blockstore.BlockPrefix)
 	})
 	// Stop hooks run in reverse order, so this one runs before the repository closes.
-	life.Append(fx.StartStopHook(func() { own.alone.Store(true) }, p.Close))
+	life.Append(fx.StartStopHook(func() { own.hideBootstrap.Store(true) }, p.Close))
 	return p
 }
 

@@ -44,18 +44,18 @@ func GiveUpWhenStalled(idle time.Duration) error {
 	return nil
 }
 
-// Pins are the pins of the embedded node, which garbage collection spares. The pinset decides what
-// they should be. The reconciler and the API's pinner change them accordingly.
+// Pins are the pins of the embedded node, which garbage collection spares. The reconciler and the
+// API's pinner keep them in line with the pinset.
 //
 // Lock order: the node's pin lock first, then a CID's lock.
 type Pins struct {
-	node   *core.IpfsNode
-	local  ipld.DAGService // the local blocks only
-	pinner *localPinner
-	store  *blocks.Store // nil if the node uses another store
-	spares Keys          // may be nil
-	named  reach.Rule    // the origins to which the node connects
-	locks  cidLocks
+	node      *core.IpfsNode
+	local     ipld.DAGService // the local blocks only
+	pinner    *localPinner
+	store     *blocks.Store // nil if the node uses another store
+	protected Keys          // may be nil
+	named     reach.Rule    // the origins to which the node connects
+	locks     cidLocks
 }
 
 // NewPins returns the local pins of a node that Open has opened. named selects the origins of pins
@@ -115,7 +115,7 @@ func wantedMode(wanted api.Pin) pin.Mode {
 	return pin.Recursive
 }
 
-// Whole reports whether all blocks of the pin are here, from a single read. False may be wrong.
+// Whole reports whether all blocks of the pin are here, from a single read. Only true is certain.
 func (p *Pins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 	if c := wanted.Cid.Cid; p.store != nil && c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {

@@ -131,7 +131,7 @@ func tableMode(value []byte) (pin.Mode, error) {
 	case string(rune(tableDirect)):
 		return pin.Direct, nil
 	}
-	return pin.NotPinned, fmt.Errorf("%q is no mode", value)
+	return pin.NotPinned, fmt.Errorf("%q is not a pin mode", value)
 }
 
 // Each implements pinview.Pins. It lists a snapshot of the pins.

@@ -14,7 +14,7 @@ import (
 )
 
 // ProtectAlso protects further blocks from collections.
-func (p *Pins) ProtectAlso(more Keys) { p.spares = more }
+func (p *Pins) ProtectAlso(more Keys) { p.protected = more }
 
 // ProtectNew protects the blocks that are stored or used from now on, until release is called.
 // Unlike the pin lock, it lets collections run.
@@ -39,14 +39,14 @@ func (p *Pins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlock
 
 // Collecting returns the node's pinner for a collection. Further protected blocks appear in it as
 // direct pins.
-func (p *Pins) Collecting() pin.Pinner { return collectingPinner{p.pinner, p.spare} }
+func (p *Pins) Collecting() pin.Pinner { return collectingPinner{p.pinner, p.eachProtected} }
 
-// spare calls f for each block that collections spare without a pin of its own.
-func (p *Pins) spare(ctx context.Context, f func(cid.Cid) error) error {
-	if err := EachStored(ctx, p.local, p.pinner.holds.parts(), f); err != nil || p.spares == nil {
+// eachProtected calls f for each block that collections spare without a pin of its own.
+func (p *Pins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {
+	if err := EachStored(ctx, p.local, p.pinner.holds.parts(), f); err != nil || p.protected == nil {
 		return err
 	}
-	return p.spares(ctx, f)
+	return p.protected(ctx, f)
 }
 
 // EachStored calls visit for every block at or below the roots that local has. Others may be
@@ -69,8 +69,8 @@ func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	return seen.ForEach(visit)
 }
 
-// Removable returns the blocks of all that a collection may remove. It leaves out those that were
-// used under a paused pin lock. The collection holds its own lock, so no other pin lock is held.
+// Removable returns the blocks of all that a collection may remove. It omits blocks used under a
+// paused pin lock. The collection holds its own lock, so no other pin lock is held.
 func (p *Pins) Removable(ctx context.Context, all <-chan cid.Cid) <-chan cid.Cid {
 	locks, ok := p.node.Blockstore.(*generationLocks)
 	if !ok {
@@ -102,7 +102,7 @@ func filter[T any](ctx context.Context, all <-chan T, keep func(T) bool) <-chan 
 
 type collectingPinner struct {
 	*localPinner
-	spares Keys
+	protected Keys
 }
 
 // DirectKeys implements pin.Pinner.
@@ -116,7 +116,7 @@ func (p collectingPinner) DirectKeys(ctx context.Context, detailed bool) <-chan 
 				return
 			}
 		}
-		err := p.spares(ctx, func(c cid.Cid) error {
+		err := p.protected(ctx, func(c cid.Cid) error {
 			return send(pin.StreamedPin{Pin: pin.Pinned{Key: c, Mode: pin.Direct}})
 		})
 		if err != nil {

@@ -69,7 +69,7 @@ func otherStoreConfig(spec map[string]any) (fsrepo.DatastoreConfig, error) {
 	return otherStore{cmp.Or(path, datastoreDir)}, nil
 }
 
-// DiskSpec implements fsrepo.DatastoreConfig. It is that of kubo's own, which has the same files.
+// DiskSpec implements fsrepo.DatastoreConfig. It matches kubo's, which has the same files.
 func (otherStore) DiskSpec() fsrepo.DiskSpec {
 	return map[string]any{"type": "pebbleds", "path": datastoreDir}
 }
@@ -81,8 +81,8 @@ func (s otherStore) Create(dir string) (repo.Datastore, error) {
 	return pebbleds.NewDatastore(filepath.Join(dir, s.path), pebbleds.WithPebbleOpts(options))
 }
 
-// flipped reports whether damaged is a damaged copy of text: only few bytes differ.
-func flipped(damaged, text []byte) bool {
+// isDamagedCopy reports whether damaged is a damaged copy of text: only a few bytes differ.
+func isDamagedCopy(damaged, text []byte) bool {
 	if len(damaged) != len(text) {
 		return false
 	}
@@ -123,7 +123,7 @@ func upgradeSpec(dir string, settings map[string]any) (packed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if strings.TrimSpace(string(old)) != firstSpec && !flipped(old, spec) {
+	if strings.TrimSpace(string(old)) != firstSpec && !isDamagedCopy(old, spec) {
 		return true, nil // kubo compares the specification
 	}
 	if err := privatefile.Write(file, spec); err != nil {

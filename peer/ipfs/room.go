@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// emptySearch records a search that found almost no unneeded blocks. The search is repeated when
-// the store or the pins have changed, and otherwise at growing intervals, because it reads every
-// pinned directory. Blocks of unfinished uploads or pins are found only by a later search.
+// emptySearch records a search that found almost no unreferenced blocks. The search is repeated
+// when the store or the pins have changed, and otherwise at growing intervals, because it reads
+// every pinned directory. Blocks of unfinished uploads or pins are found only by a later search.
 type emptySearch struct {
 	at   time.Time
 	kept int64
@@ -28,10 +28,10 @@ type emptySearch struct {
 }
 
 const (
-	searchLeast = 10 * time.Second
-	searchMost  = time.Hour
-	// keepFor is how long unneeded blocks stay at least, unless there is no room at all. A client may
-	// add content first and pin it afterwards.
+	minSearchPause = 10 * time.Second
+	maxSearchPause = time.Hour
+	// keepFor is the minimum lifetime of unreferenced blocks, unless there is no room at all. A client
+	// may add content first and pin it afterwards.
 	keepFor = time.Hour
 )
 
@@ -50,8 +50,8 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 	return a.old
 }
 
-// makeRoom removes unneeded blocks when pins and files have nearly filled the space. Cached blocks
-// count as free, because the store removes them by itself.
+// makeRoom removes unreferenced blocks when pins and files have nearly filled the space. Cached
+// blocks count as free, because the store removes them by itself.
 func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
 	lack, err := k.store.Short()
@@ -61,13 +61,13 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	}
 	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
 		pins: k.pins.pinner.table.removed.Load(),
-		all:  lack.Full || k.store.Relief.Wanted(), wait: searchLeast}
+		all:  lack.Full || k.store.Relief.Wanted(), wait: minSearchPause}
 	if f := k.emptySearch; f.wait > 0 && now.pins == f.pins && now.kept < f.kept+short/2 &&
 		(f.all || !now.all) {
 		if now.at.Sub(f.at) < f.wait {
 			return nil
 		}
-		now.wait = min(2*f.wait, searchMost)
+		now.wait = min(2*f.wait, maxSearchPause)
 	}
 	if err := dropUnwanted(ctx); err != nil {
 		return fmt.Errorf("compare the pins: %w", err)
@@ -94,7 +94,7 @@ func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, 
 	if err != nil {
 		return 0, err
 	}
-	if err := k.needAll(ctx); err != nil {
+	if err := k.markNeeded(ctx); err != nil {
 		return 0, fmt.Errorf("find out which blocks are needed: %w", err)
 	}
 	if old := k.ages.note(time.Now(), generation); !all {
@@ -103,10 +103,10 @@ func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, 
 	return k.store.Sweep(ctx, generation, bytes)
 }
 
-// needAll marks all blocks of pins and files as needed in this generation, and absent ones as
+// markNeeded marks all blocks of pins and files as needed in this generation, and absent ones as
 // missing. If it cannot read some directories, it marks the rest and returns an error.
-func (k *Keeper) needAll(ctx context.Context) error {
-	w := needWalk{Keeper: k, seen: cid.NewSet()}
+func (k *Keeper) markNeeded(ctx context.Context) error {
+	w := markWalk{Keeper: k, seen: cid.NewSet()}
 	pinner := k.pins.Collecting()
 	for s := range pinner.RecursiveKeys(ctx, false) {
 		if s.Err != nil {
@@ -131,13 +131,13 @@ func (k *Keeper) needAll(ctx context.Context) error {
 	return errors.Join(err, w.unread, ctx.Err())
 }
 
-type needWalk struct {
+type markWalk struct {
 	*Keeper
 	seen   *cid.Set // blocks with links
 	unread error    // the error of the first unreadable directory
 }
 
-func (w *needWalk) block(c cid.Cid) error {
+func (w *markWalk) block(c cid.Cid) error {
 	if c.Prefix().MhType == multihash.IDENTITY { // the CID contains the content
 		return nil
 	}
@@ -148,7 +148,7 @@ func (w *needWalk) block(c cid.Cid) error {
 	return err
 }
 
-func (w *needWalk) tree(ctx context.Context, root cid.Cid) error {
+func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
 	wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || w.seen.Visit(c) }
 	return Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		if c.Type() == cid.Raw {
@@ -167,7 +167,7 @@ func (w *needWalk) tree(ctx context.Context, root cid.Cid) error {
 	})
 }
 
-const fetchPatience = 10 * time.Second
+const fetchTimeout = 10 * time.Second
 
 // readNode reads a block with links, from here or another node.
 func (k *Keeper) readNode(ctx context.Context, c cid.Cid) (ipld.Node, error) {
@@ -175,7 +175,7 @@ func (k *Keeper) readNode(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	if !ipld.IsNotFound(err) {
 		return node, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, fetchPatience)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	return k.node.DAG.Get(ctx, c)
 }
@@ -189,7 +189,7 @@ func (k *Keeper) checkPins(ctx context.Context, dropUnwanted func(context.Contex
 	if err = dropUnwanted(ctx); errors.Is(err, consensus.ErrNotMember) {
 		return nil // a new peer waits for its cluster
 	} else if err == nil {
-		err = k.needAll(ctx)
+		err = k.markNeeded(ctx)
 	}
 	if err != nil {
 		k.checking.failed()

@@ -14,8 +14,8 @@ import (
 const (
 	// scrubPace bounds the bytes per second of the regular check.
 	scrubPace = 8 << 20
-	// repairPatience is how long Verify waits for the next repaired block.
-	repairPatience = 2 * mendPatience
+	// repairStall is how long Verify waits for the next repaired block.
+	repairStall = 2 * repairTimeout
 )
 
 // ErrNoStore reports a node that uses another store for its blocks.
@@ -67,7 +67,7 @@ func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verifica
 		return nil
 	}
 	k.urgent.Store(true)
-	for left > 0 && time.Since(since) < repairPatience {
+	for left > 0 && time.Since(since) < repairStall {
 		if !pause.For(ctx, time.Second) {
 			return ctx.Err()
 		}

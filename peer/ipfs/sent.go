@@ -37,42 +37,42 @@ func sentTime(value []byte) time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-// notingSent makes a DHT note the provider records that it sends to public nodes. Kubo's provider
-// reports only totals, and takes no other message sender.
-func notingSent(dht libp2p.RoutingOption) libp2p.RoutingOption {
+// recordingSent makes a DHT record the time of the provider records that it sends to public nodes.
+// Kubo's provider reports only totals, and takes no other message sender.
+func recordingSent(dht libp2p.RoutingOption) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
 		recent, err := lru.New[string, int64](1 << 14)
 		if err != nil {
 			return nil, err
 		}
-		args.Host = &notingHost{args.Host, args.Datastore, recent}
+		args.Host = &recordingHost{args.Host, args.Datastore, recent}
 		return dht(args)
 	}
 }
 
-type notingHost struct {
+type recordingHost struct {
 	host.Host
 	store  datastore.Datastore
 	recent *lru.Cache[string, int64] // saves writes, because each record goes to 20 nodes
 }
 
 // NewStream implements host.Host.
-func (h *notingHost) NewStream(ctx context.Context, to peer.ID,
+func (h *recordingHost) NewStream(ctx context.Context, to peer.ID,
 	protocols ...protocol.ID) (network.Stream, error) {
 	s, err := h.Host.NewStream(ctx, to, protocols...)
 	if err != nil || !slices.Contains(protocols, amino.ProtocolID) {
 		return s, err
 	}
-	return notingStream{s, h}, nil
+	return recordingStream{s, h}, nil
 }
 
-type notingStream struct {
+type recordingStream struct {
 	network.Stream
-	of *notingHost
+	of *recordingHost
 }
 
 // Write gets a whole message with its length, unless that exceeds the DHT's buffer of 4 KiB.
-func (s notingStream) Write(p []byte) (int, error) {
+func (s recordingStream) Write(p []byte) (int, error) {
 	n, err := s.Stream.Write(p)
 	var m dhtpb.Message
 	if _, skip := binary.Uvarint(p); err != nil || skip <= 0 || proto.Unmarshal(p[skip:], &m) != nil ||
@@ -88,7 +88,7 @@ func (s notingStream) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// LastAnnounced returns when the node has last announced a block to a public node, or zero.
+// LastAnnounced returns when the node last announced a block to a public node, or zero.
 func LastAnnounced(ctx context.Context, node *core.IpfsNode, c cid.Cid) (time.Time, error) {
 	value, err := node.Repo.Datastore().Get(ctx, sentKey(c.Hash()))
 	if errors.Is(err, datastore.ErrNotFound) {

@@ -60,7 +60,7 @@ func (k *Keys) Called(ctx context.Context, called string) (Key, error) {
 	return r.Value, nil
 }
 
-// Find is Called, but prefers a key among the own ones of a tenant.
+// Find is Called, but prefers a tenant's own keys.
 func (k *Keys) Find(ctx context.Context, called string) (Key, error) {
 	key, err := k.Called(ctx, prefixOf(consensus.OwnerOf(ctx).Name)+called)
 	if err != nil || key.Private != nil {

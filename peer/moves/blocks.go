@@ -74,7 +74,7 @@ func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 
 // links returns the links of a block that this peer has, or would have after a dry run.
 func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	if links, ok := r.sketch.Load(string(c.Hash())); ok {
+	if links, ok := r.dryLinks.Load(string(c.Hash())); ok {
 		return links.([]cid.Cid), nil
 	}
 	if c.Type() == cid.Raw {
@@ -89,8 +89,8 @@ func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	return linksOf(b)
 }
 
-// whole returns nil if this peer has all blocks of a pin.
-func (r *run) whole(ctx context.Context, pin api.Pin) error {
+// checkComplete returns nil if this peer has all blocks of a pin.
+func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
 	if held, err := r.o.Local.Has(ctx, pin); held || err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (r *run) store(ctx context.Context, b blocks.Block) error {
 	}
 	if r.dry {
 		links, err := linksOf(b)
-		if _, again := r.sketch.LoadOrStore(string(b.Cid().Hash()), links); again || err != nil {
+		if _, again := r.dryLinks.LoadOrStore(string(b.Cid().Hash()), links); again || err != nil {
 			return err
 		}
 	} else if err := r.o.Node.Blocks.AddBlock(ctx, b); err != nil {
@@ -145,7 +145,7 @@ func eachBlock(ctx context.Context, in *car.BlockReader, f func(blocks.Block) er
 // download fetches a pin from the gateways, unless a member holds it. It reports whether this peer
 // has all blocks.
 func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
-	if r.whole(ctx, pin) == nil {
+	if r.checkComplete(ctx, pin) == nil {
 		return true, nil
 	}
 	if old, err := r.o.State.Local().Get(ctx, pin.Cid); err == nil && old.Mode == pin.Mode {
@@ -183,7 +183,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 	expect = func(cids ...cid.Cid) {
 		for _, c := range cids {
 			if linked[string(c.Hash())] = true; isInline(c) { // gateways leave these out
-				below, _ := r.links(ctx, c) // whole reports the error
+				below, _ := r.links(ctx, c) // checkComplete reports the error
 				expect(below...)
 			}
 		}
@@ -199,5 +199,5 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 	}); err != nil {
 		return err
 	}
-	return r.whole(ctx, pin)
+	return r.checkComplete(ctx, pin)
 }

@@ -49,7 +49,7 @@ func (r *run) export(ctx context.Context) error {
 		}
 		byFile[name] = append(byFile[name], e)
 	}
-	if err := r.together(ctx, func(ctx context.Context) error {
+	if err := r.withWorkers(ctx, func(ctx context.Context) error {
 		for name, users := range byFile {
 			_, known := slices.BinarySearch(had, name)
 			r.work.Go(func() error { return r.exportFile(ctx, to, name, known, users) })

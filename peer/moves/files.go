@@ -20,8 +20,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// filesTogether is the number of entries in one change of the files.
-const filesTogether = 256
+// filesPerChange is the number of entries in one change of the files.
+const filesPerChange = 256
 
 // withRepo is a blockstore that reads with run.block.
 type withRepo struct {
@@ -40,7 +40,7 @@ func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
 	if err != nil {
 		return r.report(ctx, "the files", "", err)
 	}
-	for some := range slices.Chunk(entries, filesTogether) {
+	for some := range slices.Chunk(entries, filesPerChange) {
 		var results []error
 		if err := r.retry(ctx, func() (err error) {
 			results, err = r.link(ctx, dag, some)
@@ -52,7 +52,7 @@ func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
 			err := results[i]
 			if known := errors.Is(err, os.ErrExist); known || err == nil {
 				r.count(&r.now.Files, known)
-				err = r.whole(ctx, api.PinCid(api.NewCid(e.Cid)))
+				err = r.checkComplete(ctx, api.PinCid(api.NewCid(e.Cid)))
 			}
 			if err := r.report(ctx, e.Cid.String(), "/"+e.Name, err); err != nil {
 				return err

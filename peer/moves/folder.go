@@ -156,7 +156,7 @@ func (b *bucket) create(ctx context.Context, name string, write func(io.Writer) 
 	if err != nil && u.id != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectLimit)
 		defer cancel()
-		_, _ = b.s3.AbortMultipartUpload(ctx, // the first error says more
+		_, _ = b.s3.AbortMultipartUpload(ctx, // the first error matters more
 			&s3.AbortMultipartUploadInput{Bucket: b.name, Key: u.object, UploadId: u.id})
 	}
 	return err

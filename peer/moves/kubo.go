@@ -57,7 +57,7 @@ func (r *run) adoptRepo(ctx context.Context) (err error) {
 		}
 	}
 	r.note("the blocks stay in %s; keep it until you have released it", dir)
-	return r.secure(ctx)
+	return r.awaitHolders(ctx)
 }
 
 // serveRepo hands the repository to the store, except in a dry run.
@@ -190,8 +190,8 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 	})
 }
 
-// portable lists the settings of a configuration that do not describe one machine or its way into
-// the network.
+// portable lists the settings of a configuration that do not describe one machine or its network
+// access.
 func portable(conf map[string]any) []string {
 	all := []string{"Ipns.RecordLifetime", "Ipns.RepublishPeriod", "Ipns.MaxCacheTTL",
 		"Peering.Peers", "Pinning.RemoteServices"}

@@ -47,8 +47,8 @@ func (r *run) readFile(ctx context.Context) error {
 	})
 }
 
-// open opens a path or URL, which may be relative to the source. So a list from the web cannot name
-// local files.
+// open opens a path or URL, which may be relative to the source. A list from the web therefore
+// cannot name local files.
 func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	from := r.request.From
 	switch {
@@ -96,7 +96,7 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 				defer file.Close()
 				err = r.readCAR(ctx, bufio.NewReader(file), e)
 			}
-			return r.report(ctx, shown(e.CAR), e.Name, err)
+			return r.report(ctx, redacted(e.CAR), e.Name, err)
 		})
 	}
 	return ctx.Err()
@@ -115,9 +115,9 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 	if c, err := pasted.CID(e.Cid); err == nil {
 		roots = []cid.Cid{c}
 	} else {
-		e.Name = cmp.Or(e.Name, strings.TrimSuffix(path.Base(shown(e.CAR)), ".car"))
+		e.Name = cmp.Or(e.Name, strings.TrimSuffix(path.Base(redacted(e.CAR)), ".car"))
 	}
-	partial := func(c cid.Cid) bool { return r.whole(ctx, pinOf(c, e)) != nil }
+	partial := func(c cid.Cid) bool { return r.checkComplete(ctx, pinOf(c, e)) != nil }
 	if len(roots) == 0 || slices.ContainsFunc(roots, partial) {
 		err = eachBlock(ctx, in, func(b blocks.Block) error { return r.store(ctx, b) })
 	}
@@ -125,7 +125,7 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 		return err
 	}
 	if len(roots) == 0 {
-		r.note("%s has no root; its blocks stay only as parts of other pins", shown(e.CAR))
+		r.note("%s has no root; its blocks stay only as parts of other pins", redacted(e.CAR))
 	}
 	for _, c := range roots {
 		pin := func(ctx context.Context) error {
@@ -145,7 +145,7 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 
 // storeObject puts an exported object into its bucket. It counts as a pin.
 func (r *run) storeObject(ctx context.Context, c cid.Cid, as api.PinOptions) error {
-	if err := r.whole(ctx, api.PinCid(api.NewCid(c))); err != nil {
+	if err := r.checkComplete(ctx, api.PinCid(api.NewCid(c))); err != nil {
 		return err
 	}
 	return r.retry(ctx, func() error {

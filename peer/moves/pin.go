@@ -24,9 +24,9 @@ const (
 	batchPins  = 512
 	batchBytes = 1 << 20
 	pinBytes   = 70 << 10
-	// askPins is the number of pins in one question to the holders.
-	askPins     = 4096
-	askTogether = 2 // questions at a time
+	// askPins is the number of pins in one status request to the holders.
+	askPins    = 4096
+	askWorkers = 2 // concurrent requests
 )
 
 // pinLocal pins content whose blocks are on this peer, and makes it a holder.
@@ -36,7 +36,7 @@ func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	if err != nil || !added || !r.dry {
 		return err
 	}
-	return r.report(ctx, pin.Cid.String(), pin.Name, r.whole(ctx, pin))
+	return r.report(ctx, pin.Cid.String(), pin.Name, r.checkComplete(ctx, pin))
 }
 
 // pinRemote is fetchAndPin, in the background if it may take long.
@@ -60,7 +60,7 @@ func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
 		}
 	}
 	added, err := r.pin(ctx, pin)
-	if added && r.dry && r.whole(ctx, pin) != nil {
+	if added && r.dry && r.checkComplete(ctx, pin) != nil {
 		r.count(&r.now.Pending, false)
 	}
 	return err
@@ -116,17 +116,17 @@ func (r *run) flush(ctx context.Context) error {
 	return nil
 }
 
-// secure waits until the holders have all pins. After r.patience without progress, it reports the
-// rest as incomplete. They stay pinned, so the holders keep trying.
-func (r *run) secure(ctx context.Context) error {
+// awaitHolders waits until the holders have all pins. After r.patience without progress, it reports
+// the rest as incomplete. They stay pinned, so the holders keep trying.
+func (r *run) awaitHolders(ctx context.Context) error {
 	best := make(map[api.Cid]uint64) // a new attempt counts from zero, which is no progress
-	woken := make(map[api.Cid]bool)
+	retried := make(map[api.Cid]bool)
 	for advanced := time.Now(); !r.dry && len(r.pending) > 0; {
 		r.update(func(m *move) { m.State, m.Pending = wire.MoveSecuring, len(r.pending) })
 		began, before := time.Now(), len(r.pending)
 		if err := r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
-			if s.Any(api.TrackerStatusPinError) && !woken[c] { // its backoff may be long
-				woken[c] = true
+			if s.Any(api.TrackerStatusPinError) && !retried[c] { // its backoff may be long
+				retried[c] = true
 				_, _ = r.o.Recover(ctx, c) // the next round shows the result
 			}
 			reached := uint64(s.Held()) << 48
@@ -161,7 +161,7 @@ func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary)
 	var left []api.Cid
 	var mu sync.Mutex
 	var asking errgroup.Group
-	asking.SetLimit(askTogether)
+	asking.SetLimit(askWorkers)
 	for some := range slices.Chunk(r.pending, askPins) {
 		asking.Go(func() error {
 			summaries, err := r.o.Pinset.Summaries(ctx, some)

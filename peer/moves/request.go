@@ -33,15 +33,15 @@ func isBucket(place string) bool {
 	return ok && name != "" && name[0] != '/'
 }
 
-// shown returns a path or URL without credentials.
-func shown(place string) string {
+// redacted returns a path or URL without credentials.
+func redacted(place string) string {
 	if strings.Contains(place, "://") {
 		return weburl.URL(place).Bare()
 	}
 	return place
 }
 
-func placeOf(r wire.MoveRequest) string { return shown(cmp.Or(r.From, r.To, "a list")) }
+func placeOf(r wire.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }
 
 func patienceOf(r wire.MoveRequest) (time.Duration, error) {
 	return human.ParseDuration(cmp.Or(r.Patience, "2m"))
@@ -78,7 +78,7 @@ func check(r wire.MoveRequest) error {
 	}
 	for _, gateway := range r.Gateways {
 		if !isWeb(gateway) {
-			return fmt.Errorf("gateways: %q is not a URL such as https://example.org", shown(gateway))
+			return fmt.Errorf("gateways: %q is not a URL such as https://example.org", redacted(gateway))
 		}
 	}
 	for _, node := range r.Nodes {
@@ -124,7 +124,7 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 	service, ok := conf.Pinning.RemoteServices[r.From]
 	if !ok {
 		return nil, fmt.Errorf("%s is not an absolute path, a URL, a bucket, or a service of \"ipfs pin "+
-			"remote\"", shown(r.From))
+			"remote\"", redacted(r.From))
 	}
 	r.From, r.Token = service.API.Endpoint, service.API.Key
 	return []string{wire.MoveService}, nil

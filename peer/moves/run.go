@@ -23,7 +23,7 @@ import (
 const (
 	workers = 8 // files or requests at a time
 	// The record of a move has this many problems and notes, with texts of at most textBytes.
-	listed    = 10
+	maxListed = 10
 	textBytes = 250
 )
 
@@ -37,9 +37,9 @@ type run struct {
 	anywhere bool
 	patience time.Duration
 	web      *http.Client
-	work     *errgroup.Group // during together
+	work     *errgroup.Group // during withWorkers
 	repo     *kuborepo.Repo  // the source, if it is one
-	sketch   sync.Map        // a dry run keeps the links of blocks here, by hash
+	dryLinks sync.Map        // a dry run keeps the links of blocks here, by hash
 
 	mu       sync.Mutex
 	now      move
@@ -78,7 +78,7 @@ func (r *run) do(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.unlisted, file.Close()) }()
 	r.problems = json.NewEncoder(file)
 	for _, node := range r.request.Nodes {
-		if err := r.meet(ctx, node); err != nil {
+		if err := r.addNode(ctx, node); err != nil {
 			return err
 		}
 	}
@@ -99,12 +99,12 @@ func (r *run) do(ctx context.Context) (err error) {
 	if err := r.pinAll(ctx, source); err != nil {
 		return err
 	}
-	return r.secure(ctx)
+	return r.awaitHolders(ctx)
 }
 
 // pinAll reads a source and commits its pins, even if reading fails midway.
 func (r *run) pinAll(ctx context.Context, source func(context.Context) error) error {
-	err := r.together(ctx, source)
+	err := r.withWorkers(ctx, source)
 	for i := 0; err == nil && i < len(r.late); i++ {
 		err = r.late[i](ctx)
 	}
@@ -117,8 +117,8 @@ func (r *run) catchUp(ctx context.Context) error {
 	return r.retry(ctx, func() error { return r.o.State.Barrier(ctx) })
 }
 
-// together calls f, and waits for the work that it has started in r.work.
-func (r *run) together(ctx context.Context, f func(context.Context) error) error {
+// withWorkers calls f, and waits for the work that it has started in r.work.
+func (r *run) withWorkers(ctx context.Context, f func(context.Context) error) error {
 	r.work, ctx = errgroup.WithContext(ctx)
 	r.work.SetLimit(workers + 1)
 	r.work.Go(func() error { return f(ctx) })
@@ -149,7 +149,7 @@ func (r *run) copied(bytes int) { r.update(func(m *move) { m.Bytes += uint64(byt
 
 func (r *run) note(format string, args ...any) {
 	r.update(func(m *move) {
-		if len(m.Notes) < listed {
+		if len(m.Notes) < maxListed {
 			m.Notes = append(m.Notes, cut(fmt.Sprintf(format, args...), 2*textBytes))
 		}
 	})
@@ -175,7 +175,7 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 		} else {
 			m.Refused++
 		}
-		if len(m.Problems) < listed {
+		if len(m.Problems) < maxListed {
 			p.What, p.Name = cut(what, textBytes), cut(name, textBytes/2)
 			p.Reason = cut(p.Reason, textBytes)
 			m.Problems = append(m.Problems, p)

@@ -119,13 +119,13 @@ func (r *run) retry(ctx context.Context, f func() error) error {
 		if first.IsZero() {
 			first = time.Now()
 		}
-		if !passing(err) || time.Since(first) > r.patience || !pause.For(ctx, wait) {
+		if !transient(err) || time.Since(first) > r.patience || !pause.For(ctx, wait) {
 			return err
 		}
 	}
 }
 
-func passing(err error) bool {
+func transient(err error) bool {
 	var answer interface{ HTTPStatus() int }
 	if errors.As(err, &answer) {
 		return answer.HTTPStatus() == http.StatusServiceUnavailable ||

@@ -27,7 +27,7 @@ func (r *run) ask(ctx context.Context, path string) (io.ReadCloser, error) {
 // readCluster reads the pins of an IPFS Cluster. A member that has adopted the repository of an old
 // holder is preferred as a new one.
 func (r *run) readCluster(ctx context.Context) error {
-	heirs, err := r.meetCluster(ctx)
+	successors, err := r.connectCluster(ctx)
 	if err != nil {
 		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
 	}
@@ -43,17 +43,17 @@ func (r *run) readCluster(ctx context.Context) error {
 		}
 		pin := pinOf(c, e)
 		for _, old := range e.Allocations {
-			if heir := heirs[old]; heir != "" {
-				pin.Allocations = append(pin.Allocations, heir)
+			if successor := successors[old]; successor != "" {
+				pin.Allocations = append(pin.Allocations, successor)
 			}
 		}
 		return r.pinRemote(ctx, pin)
 	})
 }
 
-// meetCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
+// connectCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
 // has adopted its repository.
-func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
+func (r *run) connectCluster(ctx context.Context) (map[string]peer.ID, error) {
 	earlier, err := r.all(ctx)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
 		return nil, err
 	}
 	defer body.Close()
-	heirs := make(map[string]peer.ID)
+	successors := make(map[string]peer.ID)
 	for peers := json.NewDecoder(body); peers.More(); {
 		var old struct {
 			ID, Peername string
@@ -77,13 +77,13 @@ func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
 		}
 		for _, m := range earlier {
 			if old.IPFS.ID != "" && m.Value.Identity == old.IPFS.ID {
-				heirs[old.ID], _ = peer.Decode(m.Value.Peer) // this program has written it
+				successors[old.ID], _ = peer.Decode(m.Value.Peer) // this program has written it
 			}
 		}
 		met, why := false, errors.New("it has no TCP address")
 		for _, addr := range old.IPFS.Addresses {
 			if strings.Contains(addr, "/tcp/") { // a node has dozens of others
-				why = r.meet(ctx, addr)
+				why = r.addNode(ctx, addr)
 				met = met || why == nil
 			}
 		}
@@ -91,7 +91,7 @@ func (r *run) meetCluster(ctx context.Context) (map[string]peer.ID, error) {
 			r.note("no blocks come from the node of %s: %v", cmp.Or(old.Peername, old.ID), why)
 		}
 	}
-	return heirs, nil
+	return successors, nil
 }
 
 // servicePage is a response of a pinning service to GET /pins, latest first.
@@ -119,7 +119,7 @@ func (r *run) readService(ctx context.Context) error {
 		for _, addr := range s.Delegates {
 			if !met[addr] {
 				met[addr] = true
-				_ = r.meet(ctx, addr) // services name their private addresses too
+				_ = r.addNode(ctx, addr) // services name their private addresses too
 			}
 		}
 		c, err := cid.Decode(s.Pin.Cid)
@@ -154,14 +154,14 @@ func (r *run) askPage(ctx context.Context, before time.Time) (page servicePage, 
 		return page, fmt.Errorf("read the answer of the pinning service: %w", err)
 	}
 	if page.Count == nil {
-		err = fmt.Errorf("%s does not answer like a pinning service", shown(r.request.From))
+		err = fmt.Errorf("%s does not answer like a pinning service", redacted(r.request.From))
 	}
 	return page, err
 }
 
 // eachRequest calls f once for each request of a service. Pages are selected by time alone, and
-// requests with one time may lie on both sides of an edge. So each page repeats the last time of
-// the one before. If more than a page have one time, the others are counted in unseen.
+// requests with one time may lie on both sides of an edge. Each page therefore repeats the last
+// time of the previous one. If requests with one time overflow a page, unseen counts the rest.
 func eachRequest(ask func(before time.Time) (servicePage, error),
 	f func(serviceRequest) error) (unseen int, err error) {
 	seen, total := make(map[string]bool), 0

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// mostNodes bounds the addresses of nodes in the record of a move.
-const mostNodes = 64
+// maxNodes bounds the addresses of nodes in the record of a move.
+const maxNodes = 64
 
 // newClient returns a client that connects only to allowed addresses, also after a redirect. It
 // times out on idle connections.
@@ -31,22 +31,22 @@ func (r *run) newClient() *http.Client {
 			if err != nil {
 				return nil, err
 			}
-			return impatient{conn, max(r.patience, connectLimit)}, nil
+			return idleTimeoutConn{conn, max(r.patience, connectLimit)}, nil
 		}}}
 }
 
-// impatient is a connection that fails when no byte moves in either direction.
-type impatient struct {
+// idleTimeoutConn is a connection that fails when no byte moves in either direction.
+type idleTimeoutConn struct {
 	net.Conn
 	patience time.Duration
 }
 
-func (c impatient) Read(p []byte) (int, error) {
+func (c idleTimeoutConn) Read(p []byte) (int, error) {
 	_ = c.SetDeadline(time.Now().Add(c.patience)) // Read reports a closed connection
 	return c.Conn.Read(p)
 }
 
-func (c impatient) Write(p []byte) (int, error) {
+func (c idleTimeoutConn) Write(p []byte) (int, error) {
 	_ = c.SetDeadline(time.Now().Add(c.patience)) // so does Write
 	return c.Conn.Write(p)
 }
@@ -65,22 +65,22 @@ func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadC
 		if err != nil {
 			return weburl.Hide(err)
 		}
-		if body = (trailed{resp.Body, resp}); resp.StatusCode < http.StatusMultipleChoices {
+		if body = (checkedBody{resp.Body, resp}); resp.StatusCode < http.StatusMultipleChoices {
 			return nil
 		}
 		defer body.Close()
-		return httperr.With(resp.StatusCode, fmt.Errorf("%s answers %s", shown(url), resp.Status))
+		return httperr.With(resp.StatusCode, fmt.Errorf("%s answers %s", redacted(url), resp.Status))
 	})
 	return body, err
 }
 
-// trailed is a body that fails if IPFS Cluster reports an error after it.
-type trailed struct {
+// checkedBody is a body that fails if IPFS Cluster reports an error after it.
+type checkedBody struct {
 	io.ReadCloser
 	of *http.Response
 }
 
-func (b trailed) Read(p []byte) (int, error) {
+func (b checkedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err == io.EOF {
 		if text := b.of.Trailer.Get("X-Stream-Error"); text != "" {
@@ -90,8 +90,8 @@ func (b trailed) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// meet lets all members connect to a node, if its address is allowed.
-func (r *run) meet(ctx context.Context, address string) error {
+// addNode lets all members connect to a node, if its address is allowed.
+func (r *run) addNode(ctx context.Context, address string) error {
 	addr, err := ma.NewMultiaddr(address)
 	allowed := []ma.Multiaddr{addr}
 	if err == nil && !r.anywhere {
@@ -103,7 +103,7 @@ func (r *run) meet(ctx context.Context, address string) error {
 	r.update(func(m *move) {
 		for _, a := range allowed {
 			text := a.String()
-			if len(m.Nodes) < mostNodes && len(text) < textBytes && !slices.Contains(m.Nodes, text) {
+			if len(m.Nodes) < maxNodes && len(text) < textBytes && !slices.Contains(m.Nodes, text) {
 				m.Nodes = append(m.Nodes, text)
 			}
 		}

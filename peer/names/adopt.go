@@ -7,7 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 )
 
-// Adopt publishes the record of another node, with its sequence number and a new end. The caller
+// Adopt publishes the record of another node, with its sequence number and a new expiry. The caller
 // sends it to the network with announce. That is nil if the cluster has this version or a later
 // one. A dry run commits nothing.
 func (n *Names) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey, old *ipns.Record,
@@ -16,7 +16,7 @@ func (n *Names) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey, o
 	if err != nil {
 		return nil, err
 	}
-	here, err := n.here(ctx, published+name.String())
+	here, err := n.applied(ctx, published+name.String())
 	if err != nil {
 		return nil, err
 	}

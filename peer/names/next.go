@@ -27,7 +27,7 @@ func (n *Names) Next(ctx context.Context, key crypto.PrivKey, to path.Path) (op 
 		return op, nil, err
 	}
 	place := published + ipns.NameFromPeer(id).String()
-	old, err := n.here(ctx, place)
+	old, err := n.applied(ctx, place)
 	if err != nil {
 		return op, nil, err
 	}
@@ -60,7 +60,7 @@ func (n *Names) sign(key crypto.PrivKey, to path.Path, sequence uint64, end time
 // revision is 0 if there is no record.
 func (n *Names) Target(ctx context.Context, name ipns.Name) (to path.Path, revision uint64,
 	err error) {
-	value, err := n.here(ctx, published+name.String())
+	value, err := n.applied(ctx, published+name.String())
 	if err != nil || value.Data == nil {
 		return nil, 0, err
 	}

@@ -21,7 +21,7 @@ const knownNodes = space.Node + "/"
 
 // isNode reports whether a name is the ID of a current or former member's node.
 func (n *Names) isNode(ctx context.Context, name ipns.Name) bool {
-	known, _ := n.here(ctx, knownNodes+name.String()) // on an error the members remain
+	known, _ := n.applied(ctx, knownNodes+name.String()) // after an error only current members count
 	return known.Revision != 0 || slices.Contains(n.o.Nodes(ctx), name.Peer())
 }
 
@@ -31,7 +31,7 @@ func (n *Names) publishedSelf(ctx context.Context) (ipns.Name, bool) {
 	if err != nil || self.Private == nil {
 		return ipns.Name{}, false
 	}
-	record, _ := n.here(ctx, published+self.Name.String())
+	record, _ := n.applied(ctx, published+self.Name.String())
 	return self.Name, record.Data != nil
 }
 
@@ -65,7 +65,7 @@ func (n *Names) RecordingNodes() duty.Duty {
 }
 
 func (n *Names) recordNode(ctx context.Context, id peer.ID) error {
-	known, err := n.here(ctx, knownNodes+ipns.NameFromPeer(id).String())
+	known, err := n.applied(ctx, knownNodes+ipns.NameFromPeer(id).String())
 	if err != nil || known.Revision != 0 {
 		return err
 	}

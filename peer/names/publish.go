@@ -26,11 +26,11 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 		return err
 	}
 	name := ipns.NameFromPeer(id)
-	// The caller has set the end by this machine's clock.
+	// The caller has set the expiry by this machine's clock.
 	end := s.o.Now().Add(time.Until(namesys.ProcessPublishOptions(options).EOL))
 	options = append(slices.Clip(options), namesys.PublishWithEOL(end))
 	for {
-		known, err := s.here(ctx, published+name.String())
+		known, err := s.applied(ctx, published+name.String())
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ type slot struct {
 // Get implements datastore.Read. It reads this peer's applied state without the leader, because a
 // write over an old record fails.
 func (s *slot) Get(ctx context.Context, _ datastore.Key) ([]byte, error) {
-	value, err := s.names.here(ctx, published+s.name.String())
+	value, err := s.names.applied(ctx, published+s.name.String())
 	if err != nil {
 		return nil, err
 	}

@@ -23,9 +23,9 @@ const (
 	stored    = space.Record + "/" // stored by a client; the network may have a newer one
 )
 
-// strangerPatience bounds the wait for the leader when this peer does not know a name. Then the
-// name counts as that of another publisher.
-const strangerPatience = 2 * time.Second
+// unknownNameTimeout bounds the wait for the leader when this peer does not know a name. Then the
+// name counts as foreign.
+const unknownNameTimeout = 2 * time.Second
 
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
 // it. The result has everything that was acknowledged before the call, unless ctx is stale.
@@ -37,7 +37,7 @@ func (n *Names) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool
 			fmt.Errorf("read record of a name: %w", err)))
 	}
 	for _, place := range []string{published, stored} {
-		value, err := n.here(ctx, place+name.String())
+		value, err := n.applied(ctx, place+name.String())
 		if err != nil {
 			return nil, false, err
 		}
@@ -48,8 +48,7 @@ func (n *Names) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool
 	return nil, false, nil
 }
 
-// validate checks a record. It has expired when the cluster's clock says so, and not this
-// machine's.
+// validate checks a record. Expiry follows the cluster's clock, not this machine's.
 func (n *Names) validate(name ipns.Name, raw []byte) error {
 	err := n.node.RecordValidator.Validate(string(name.RoutingKey()), raw)
 	if err != nil && !errors.Is(err, ipns.ErrExpiredRecord) {
@@ -69,14 +68,14 @@ func (n *Names) validate(name ipns.Name, raw []byte) error {
 // catchUp waits until this peer has applied everything that was acknowledged. For names of other
 // publishers it may fail.
 func (n *Names) catchUp(ctx context.Context, name ipns.Name) error {
-	known, err := n.here(ctx, published+name.String())
+	known, err := n.applied(ctx, published+name.String())
 	if err != nil {
 		return err
 	}
 	if known.Data != nil {
 		return n.o.Values.Barrier(ctx)
 	}
-	limited, cancel := context.WithTimeout(ctx, strangerPatience)
+	limited, cancel := context.WithTimeout(ctx, unknownNameTimeout)
 	defer cancel()
 	if n.o.Values.Barrier(limited) != nil {
 		return ctx.Err()
@@ -84,8 +83,8 @@ func (n *Names) catchUp(ctx context.Context, name ipns.Name) error {
 	return nil
 }
 
-// here returns a value by this peer's applied state. Without data there is none.
-func (n *Names) here(ctx context.Context, key string) (consensus.Value, error) {
+// applied returns a value by this peer's applied state. A missing value has no data.
+func (n *Names) applied(ctx context.Context, key string) (consensus.Value, error) {
 	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
 	if errors.Is(err, state.ErrNotFound) {
 		return consensus.Value{Key: key}, nil
@@ -158,7 +157,7 @@ func (n *Names) replace(ctx context.Context, place string, name ipns.Name, rec [
 		return err
 	}
 	for {
-		old, err := n.here(ctx, place+name.String())
+		old, err := n.applied(ctx, place+name.String())
 		if err != nil || bytes.Equal(old.Data, rec) {
 			return err
 		}

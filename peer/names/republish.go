@@ -85,7 +85,7 @@ func (n *Names) republish(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// renew commits and publishes a record with the same value and sequence number and a later end.
+// renew commits and publishes a record with the same value and sequence number and a later expiry.
 func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value consensus.Value) error {
 	old, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
@@ -120,8 +120,8 @@ func (n *Names) extend(old *ipns.Record, key crypto.PrivKey) (raw []byte,
 	return n.sign(key, target, sequence, end, ttl)
 }
 
-// release removes an expired record without a key in the cluster. Before its end the record moves
-// to the space for clients, because others may have a newer one.
+// release removes an expired record without a key in the cluster. Until it expires, the record
+// moves to the space for clients, because others may have a newer one.
 func (n *Names) release(ctx context.Context, value consensus.Value) error {
 	name, ours := strings.CutPrefix(value.Key, published)
 	gone := consensus.DelValueOp(value.Key).IfRevision(value.Revision)

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// few is the number of known public nodes below which a member dials remembered ones.
-	few = 4
+	// minNodes is the number of known public nodes below which a member dials remembered ones.
+	minNodes = 4
 	// remembered is the number of public nodes that each member stores.
 	remembered  = 20
 	dialTimeout = 10 * time.Second
@@ -50,8 +50,8 @@ func Serve(ctx context.Context, o Options) error {
 		known, some := ipfs.PublicPeers(o.Node, remembered)
 		var err error
 		switch {
-		case known < few:
-			err = o.meetAgain(ctx)
+		case known < minNodes:
+			err = o.reconnect(ctx)
 		case time.Now().After(due):
 			if err = o.remember(ctx, some); err == nil {
 				due = time.Now().Add(o.Remember)
@@ -80,11 +80,11 @@ func (o Options) remember(ctx context.Context, some []peer.AddrInfo) error {
 	return records.Commit(ctx, o.Values, op)
 }
 
-// meetAgain connects the node with public nodes that the members have stored.
-func (o Options) meetAgain(ctx context.Context) error {
+// reconnect connects the node with public nodes that the members have stored.
+func (o Options) reconnect(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	all, err := o.recall(ctx)
+	all, err := o.storedNodes(ctx)
 	var dialing sync.WaitGroup
 	for _, info := range all {
 		dialing.Go(func() { _ = o.Node.PeerHost.Connect(ctx, info) }) // the node may be gone
@@ -93,9 +93,9 @@ func (o Options) meetAgain(ctx context.Context) error {
 	return err
 }
 
-// recall returns the stored public nodes of all members, and the ones in kubo's own file. It reads
-// this peer's applied state, so it works without a leader.
-func (o Options) recall(ctx context.Context) ([]peer.AddrInfo, error) {
+// storedNodes returns the stored public nodes of all members, and the ones in kubo's own file. It
+// reads this peer's applied state, so it works without a leader.
+func (o Options) storedNodes(ctx context.Context) ([]peer.AddrInfo, error) {
 	stored, faults, err := o.table().All(consensus.WithStale(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("recall public nodes: %w", err)

@@ -13,12 +13,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	kuboconfig "github.com/ipfs/kubo/config"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/test/testkit"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 )
 
 // memory is the stored public nodes.
@@ -77,7 +77,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 		t.Error(err)
 	}
 	damaged := memory{values: []consensus.Value{{Key: "public/damaged", Data: []byte("{")}}}
-	_, err := Options{Node: node, Values: damaged}.recall(t.Context())
+	_, err := Options{Node: node, Values: damaged}.storedNodes(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "damaged") {
 		t.Errorf("a value that cannot be read: %v", err)
 	}

@@ -61,7 +61,7 @@ func (p *Published) Change(ctx context.Context, address string, b wire.NameReque
 	if v.Preview {
 		after.Warnings = warnings
 	}
-	return p.shown(after), err
+	return p.withURLs(after), err
 }
 
 // Remove deletes a name with its versions and addresses. Its key stays, so that no other account

@@ -54,7 +54,7 @@ func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
 			return nil, nil, err
 		}
 		for _, part := range []func(context.Context, *step) ([]consensus.Op, error){
-			p.moveAddresses, p.storeKey, p.store, p.lead, p.deny, p.note,
+			p.moveAddresses, p.storeKey, p.store, p.updateRecord, p.deny, p.logChange,
 		} {
 			more, err := part(ctx, &s)
 			if err != nil {
@@ -176,8 +176,8 @@ func (p *Published) store(_ context.Context, s *step) ([]consensus.Op, error) {
 	}
 }
 
-// lead makes the IPNS record follow the current version.
-func (p *Published) lead(ctx context.Context, s *step) ([]consensus.Op, error) {
+// updateRecord makes the IPNS record follow the current version.
+func (p *Published) updateRecord(ctx context.Context, s *step) ([]consensus.Op, error) {
 	is := target(s.after)
 	switch {
 	case s.record != nil, is == target(s.before.Name):

@@ -18,7 +18,7 @@ func (p *Published) deny(ctx context.Context, s *step) (ops []consensus.Op, err 
 	who := consensus.OwnerOf(ctx)
 	for i, v := range s.after.Versions {
 		denied := denies(s.after, v)
-		if denied == denies(s.before.Name, v) || slices.IndexFunc(s.after.Versions, like(v)) < i {
+		if denied == denies(s.before.Name, v) || slices.IndexFunc(s.after.Versions, sameContent(v)) < i {
 			continue
 		}
 		var more []consensus.Op
@@ -54,13 +54,14 @@ func (p *Published) allow(ctx context.Context, id string, v wire.Version) ([]con
 	return denylist.BringBack(ctx, p.o.State, v.Target())
 }
 
-// like selects the versions with the content of v.
-func like(v wire.Version) func(wire.Version) bool {
+// sameContent selects the versions with the content of v.
+func sameContent(v wire.Version) func(wire.Version) bool {
 	key := denylist.Key(v.Target())
 	return func(other wire.Version) bool { return denylist.Key(other.Target()) == key }
 }
 
 // denies reports whether a name has taken down the content of v.
 func denies(n wire.Name, v wire.Version) bool {
-	return slices.ContainsFunc(n.Versions, func(o wire.Version) bool { return o.Denied && like(v)(o) })
+	return slices.ContainsFunc(n.Versions,
+		func(o wire.Version) bool { return o.Denied && sameContent(v)(o) })
 }

@@ -43,8 +43,8 @@ func (p *Published) History(ctx context.Context, address string, limit int) ([]w
 	return changes, nil
 }
 
-// note stores the entry in the history, and the purge of the CDN.
-func (p *Published) note(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+// logChange stores the history entry and the pending CDN purge.
+func (p *Published) logChange(ctx context.Context, s *step) (ops []consensus.Op, err error) {
 	if s.unchanged() {
 		return nil, nil
 	}

@@ -18,7 +18,7 @@ import (
 const (
 	// inspectLimit bounds the wait for blocks that this peer lacks.
 	inspectLimit = 3 * time.Second
-	// maxWarnings bounds the reported mistakes of each file.
+	// maxWarnings bounds the warnings for each file.
 	maxWarnings = 20
 )
 

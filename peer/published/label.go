@@ -15,14 +15,14 @@ import (
 // maxText is the length of a title or file name.
 const maxText = 255
 
-// checkLabel returns why a name cannot have a label.
+// checkLabel returns an error if a label is invalid.
 func checkLabel(label string) error {
 	if label == "" || label != text.Of(label) {
 		if better := text.Of(label); better != "" {
-			return invalid("%q is no label: use small letters, digits and single hyphens, such as %s",
+			return invalid("%q is not a label: use small letters, digits and single hyphens, such as %s",
 				label, better)
 		}
-		return invalid("%q is no label: use small letters, digits and single hyphens", label)
+		return invalid("%q is not a label: use small letters, digits and single hyphens", label)
 	}
 	_, notCID := cid.Decode(label)
 	_, notName := ipns.NameFromString(label)
@@ -32,7 +32,7 @@ func checkLabel(label string) error {
 	return nil
 }
 
-// checkText returns why a text cannot be a title or file name.
+// checkText returns an error if a title or file name is invalid.
 func checkText(field, s string) error {
 	if len(s) > maxText || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
 		return invalid("%s: must be one line of %d bytes at most", field, maxText)
@@ -40,7 +40,7 @@ func checkText(field, s string) error {
 	return nil
 }
 
-// parseHosts returns own domains in DNS form, without duplicates.
+// parseHosts returns custom domains in DNS form, without duplicates.
 func parseHosts(given []string) (*[]string, error) {
 	if len(given) > maxHosts {
 		return nil, invalid("hosts: a name can have %d at most", maxHosts)
@@ -49,7 +49,7 @@ func parseHosts(given []string) (*[]string, error) {
 	for _, pasted := range given {
 		host, ok := text.Host(pasted)
 		if !ok {
-			return nil, invalid("%q is no host name: write it as www.example.org", pasted)
+			return nil, invalid("%q is not a host name: write it as www.example.org", pasted)
 		}
 		if !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)

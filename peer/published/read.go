@@ -49,7 +49,7 @@ func (p *Published) List(ctx context.Context) (list []wire.Name, err error) {
 	all, err := p.all(ctx)
 	for _, n := range all {
 		if n.exists() && n.may(ctx, consensus.See) {
-			list = append(list, p.shown(n.Name))
+			list = append(list, p.withURLs(n.Name))
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Name) int { return strings.Compare(a.Label, b.Label) })
@@ -91,10 +91,10 @@ func (p *Published) Get(ctx context.Context, address string) (wire.Name, error) 
 	if err != nil {
 		return wire.Name{}, err
 	}
-	return p.shown(n.Name), nil
+	return p.withURLs(n.Name), nil
 }
 
-// Domains checks the own domains of a name, which takes a few seconds at most.
+// Domains checks the custom domains of a name, which takes a few seconds at most.
 func (p *Published) Domains(ctx context.Context, address string) ([]wire.Domain, error) {
 	n, err := p.Get(ctx, address)
 	checked := make([]wire.Domain, len(n.Hosts))
@@ -200,8 +200,8 @@ func clone(n wire.Name) wire.Name {
 	return n
 }
 
-// shown adds the URLs, which depend on this peer's settings.
-func (p *Published) shown(n wire.Name) wire.Name {
+// withURLs adds the URLs, which depend on this peer's settings.
+func (p *Published) withURLs(n wire.Name) wire.Name {
 	if n.Gateway = p.o.Domains.Gateway(); !n.Plain {
 		n.URL = p.o.Domains.URL(p.o.Domains.HostOf(n.Label))
 	}

@@ -57,7 +57,7 @@ func parse(b wire.NameRequest) (r request, err error) {
 	}
 	if b.KeepFor != nil && *b.KeepFor != "0" {
 		if r.keepFor, err = human.ParseDuration(*b.KeepFor); err != nil || r.keepFor < 0 {
-			return r, invalid("keep_for: %q is no time such as 90d, or 0 for ever", *b.KeepFor)
+			return r, invalid("keep_for: %q is not a time such as 90d, or 0 for ever", *b.KeepFor)
 		}
 	}
 	if b.Hosts != nil {

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	lookEvery    = 5 * time.Second
+	checkEvery   = 5 * time.Second
 	serviceLimit = 30 * time.Second
 	// confirmEvery is how often an unchanged root is looked up, in case its pin has failed.
 	confirmEvery = time.Hour
@@ -45,7 +45,7 @@ type pinned struct {
 // Duty returns the leader's duty. root returns the root of the files.
 func Duty(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error)) duty.Duty {
 	p := &policies{node, keys, root, make(map[kuboconfig.RemotePinningService]pinned)}
-	return duty.Duty{Name: "pin the files at remote services", Every: lookEvery,
+	return duty.Duty{Name: "pin the files at remote services", Every: checkEvery,
 		Begin: func() { clear(p.last) },
 		Do: func(ctx context.Context) (bool, error) {
 			conf, err := node.Repo.Config()
@@ -109,9 +109,9 @@ func (p *policies) pin(ctx context.Context, at kuboconfig.RemotePinningServiceAP
 	if err != nil {
 		return err
 	}
-	const mostOrigins = 20 // by the API's specification
+	const maxOrigins = 20 // by the API's specification
 	options := []remote.AddOption{remote.PinOpts.WithName(name),
-		remote.PinOpts.WithOrigins(origins[:min(len(origins), mostOrigins)]...)}
+		remote.PinOpts.WithOrigins(origins[:min(len(origins), maxOrigins)]...)}
 	if len(old) == 0 {
 		_, err = service.Add(ctx, root, options...)
 	} else {

@@ -46,8 +46,8 @@ func (l layers) locked() []Path {
 }
 
 // effective returns the configuration of the node: the default, then the replicated settings, the
-// peer's own settings and the operator's own configuration, each over the one before. The error
-// says why a node could not start with it.
+// peer's own settings and the operator's own configuration, each over the one before. It fails if a
+// node could not start with the result.
 func (l layers) effective(over overlay) (Tree, error) {
 	tree := Apply(l.base, over.changes)
 	tree = Apply(tree, carry(tree, l.base, l.locked()))
@@ -116,7 +116,7 @@ func (l layers) ownChanges(tree Tree) ([]Change, error) {
 // refusal marks a forbidden change, which has changed nothing.
 func refusal(err error) error { return httperr.With(http.StatusForbidden, err) }
 
-// refuse returns why a change is not allowed, or nil. asked is the requested configuration, and
+// refuse returns an error if a change is not allowed. asked is the requested configuration, and
 // next the one that the node would get.
 func (l layers) refuse(changes []Change, asked, next Tree) error {
 	for _, c := range changes {

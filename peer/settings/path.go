@@ -22,7 +22,7 @@ func (p Path) within(other Path) bool {
 	return len(p) >= len(other) && slices.Equal(p[:len(other)], other)
 }
 
-// prefix is that of the settings among the replicated values.
+// prefix begins the keys of the settings among the replicated values.
 const prefix = space.Setting + "/"
 
 // versionKey is the key of a value that every change sets. No path has this key, because there a

@@ -20,10 +20,10 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 )
 
-// standIns replace settings in a scratch repository: a store in memory, and a fixed identity. Kubo
-// needs an ID and a key that match.
-func standIns() []Change {
-	id, key := nobody()
+// placeholders replace settings in a scratch repository: a store in memory, and a fixed identity.
+// Kubo needs an ID and a key that match.
+func placeholders() []Change {
+	id, key := dummyIdentity()
 	return []Change{
 		{Path: Path{"Datastore", "Spec"}, Value: map[string]any{"type": "mem"}},
 		{Path: Path{"Identity", "PeerID"}, Value: id},
@@ -31,8 +31,8 @@ func standIns() []Change {
 	}
 }
 
-// nobody is an identity with a publicly known key.
-var nobody = sync.OnceValues(func() (id, key string) {
+// dummyIdentity is an identity with a publicly known key.
+var dummyIdentity = sync.OnceValues(func() (id, key string) {
 	// It fails only when the reader does.
 	private, _, _ := crypto.GenerateEd25519Key(bytes.NewReader(make([]byte, ed25519.SeedSize)))
 	// Never fails.
@@ -50,7 +50,7 @@ func try(dir string, before Tree, run func(repo string)) (after Tree, err error)
 		return nil, fmt.Errorf("clear scratch repository: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	scratch := Apply(before, standIns())
+	scratch := Apply(before, placeholders())
 	spec := map[string]any{"type": "mem"}
 	if err := fsrepo.Init(dir,
 		&kuboconfig.Config{Datastore: kuboconfig.Datastore{Spec: spec}}); err != nil {
@@ -70,7 +70,7 @@ func try(dir string, before Tree, run func(repo string)) (after Tree, err error)
 		return nil, err
 	}
 	var kept []Path
-	for _, c := range standIns() {
+	for _, c := range placeholders() {
 		if value, _ := lookup(after, c.Path); reflect.DeepEqual(value, c.Value) {
 			kept = append(kept, c.Path)
 		}

@@ -54,7 +54,7 @@ func (c *change) release(content Content) { c.use(content, records.Use{Less: tru
 // may be called several times.
 func (b *Bucket) exchange(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
-	return b.s.o.Pins.Keep(b.acting(ctx), consensus.ForBucket+b.ID, store,
+	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
 		func(ctx context.Context) ([]records.Use, []consensus.Op, error) {
 			c := &change{Bucket: b}
 			err := decide(ctx, c)
@@ -68,7 +68,7 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
 	var noted bool
 	err := b.exchange(ctx, store, func(ctx context.Context, c *change) (err error) {
-		if c.Bucket, err = b.again(ctx); err != nil {
+		if c.Bucket, err = b.reload(ctx); err != nil {
 			return err
 		}
 		err = decide(ctx, c)
@@ -80,7 +80,7 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 	if err != nil {
 		return err
 	}
-	now, err := b.again(ctx)
+	now, err := b.reload(ctx)
 	if err == nil && now.Closing { // any change of the settings cancels the removal
 		err = now.Change(ctx, func(*Settings) error { return nil })
 	}

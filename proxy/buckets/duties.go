@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// A note signals to the leader that a bucket has changed. Its key ends with the bucket's name.
+// A note tells the leader that a bucket has changed. Its key ends with the bucket's name.
 const (
 	siteNotes = space.Bucket + "/publish/"
 	ruleNotes = space.Bucket + "/expire/"
@@ -20,8 +20,8 @@ const (
 const (
 	// quiet is the pause in writes after which a note is due, so that one sync makes one version.
 	quiet = 2 * time.Second
-	// mostDelay is the time after which it is due without a pause.
-	mostDelay = 5 * time.Minute
+	// maxDelay is the time after which it is due without a pause.
+	maxDelay = 5 * time.Minute
 )
 
 // errLater keeps a note, which is due again after the next pause.
@@ -56,7 +56,7 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 			if was.revision != note.Revision {
 				was.revision, was.moved = note.Revision, now
 			}
-			if now.Sub(was.moved) < quiet && now.Sub(was.first) < mostDelay {
+			if now.Sub(was.moved) < quiet && now.Sub(was.first) < maxDelay {
 				waiting[note.Key] = was
 				continue
 			}
@@ -92,7 +92,7 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
 		name, _, _ := strings.Cut(id, "~")
 		left := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
-		b, err := left.again(ctx)
+		b, err := left.reload(ctx)
 		if err == nil && len(b.Rules) > 0 {
 			err = b.ExpireSoon(ctx)
 		}

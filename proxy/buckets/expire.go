@@ -40,7 +40,7 @@ func (r Rule) selects(o Object) bool {
 		(r.Below == nil || o.Size < *r.Below)
 }
 
-func over(days int, since, now time.Time) bool {
+func elapsed(days int, since, now time.Time) bool {
 	return days > 0 && !now.Before(since.AddDate(0, 0, days))
 }
 
@@ -70,7 +70,7 @@ func (b *Bucket) expire(ctx context.Context) error {
 	uploads, err := b.Uploads(ctx)
 	for _, u := range uploads {
 		if slices.ContainsFunc(b.Rules, func(r Rule) bool {
-			return strings.HasPrefix(u.Key, r.Prefix) && over(r.UploadDays, u.Began, now)
+			return strings.HasPrefix(u.Key, r.Prefix) && elapsed(r.UploadDays, u.Began, now)
 		}) {
 			err = errors.Join(err, b.Abort(ctx, u))
 		}
@@ -79,7 +79,7 @@ func (b *Bucket) expire(ctx context.Context) error {
 }
 
 func (b *Bucket) deleteExpired(ctx context.Context, due []*Deletion) error {
-	now, err := b.again(ctx)
+	now, err := b.reload(ctx)
 	if err == nil && !reflect.DeepEqual(now.Rules, b.Rules) {
 		err = consensus.ErrConflict
 	}
@@ -103,7 +103,7 @@ func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object
 		}
 	}
 	old := func(r Rule) bool {
-		return over(r.Days, head.Modified(), now) || !r.Date.IsZero() && !now.Before(r.Date)
+		return elapsed(r.Days, head.Modified(), now) || !r.Date.IsZero() && !now.Before(r.Date)
 	}
 	if head.Exists() {
 		expires(head, "", old)
@@ -114,7 +114,7 @@ func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object
 			return nil, err
 		}
 		expires(o, o.Version(), func(r Rule) bool {
-			return newer >= r.EarlierKept && over(r.EarlierDays, replaced, now) && now.After(o.Lock.Until)
+			return newer >= r.EarlierKept && elapsed(r.EarlierDays, replaced, now) && now.After(o.Lock.Until)
 		})
 		replaced, newer = o.Modified(), newer+1
 	}

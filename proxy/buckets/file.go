@@ -92,15 +92,15 @@ func (t *tree) finish(ctx context.Context) (_ Content, err error) {
 	return Content{}, err
 }
 
-// strict remembers the first error of a reader. The chunker drops an error that comes with the last
-// bytes of a leaf, and mistakes io.ErrUnexpectedEOF for the end.
-type strict struct {
+// stickyReader remembers the first error of a reader. The chunker drops an error that comes with
+// the last bytes of a leaf, and mistakes io.ErrUnexpectedEOF for the end.
+type stickyReader struct {
 	io.Reader
 	err error
 }
 
 // Read implements io.Reader.
-func (s *strict) Read(p []byte) (n int, _ error) {
+func (s *stickyReader) Read(p []byte) (n int, _ error) {
 	if s.err == nil {
 		n, s.err = s.Reader.Read(p)
 	}
@@ -110,7 +110,7 @@ func (s *strict) Read(p []byte) (n int, _ error) {
 // FromReader is the source of the bytes of r. Their MD5 is the ETag.
 func FromReader(r io.Reader) Source {
 	return func(ctx context.Context, to ipld.DAGService) (Content, error) {
-		in, sum, t := &strict{Reader: r}, md5.New(), &tree{batch: ipld.NewBatch(ctx, to)}
+		in, sum, t := &stickyReader{Reader: r}, md5.New(), &tree{batch: ipld.NewBatch(ctx, to)}
 		var storing errgroup.Group // hashes each leaf while the next one is read
 		for leaves := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
 			data, err := leaves.NextBytes()

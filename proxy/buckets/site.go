@@ -23,14 +23,14 @@ type Site struct {
 
 // Website returns the name that the bucket was published under.
 func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
-	return b.s.o.Names.Get(b.acting(ctx), cmp.Or(b.Site.IPNS, label.Of(b.Name)))
+	return b.s.o.Names.Get(b.asOwner(ctx), cmp.Or(b.Site.IPNS, label.Of(b.Name)))
 }
 
 // Publish publishes the bucket as a name of its account. The leader publishes later changes.
 func (b *Bucket) Publish(ctx context.Context) error {
 	name, err := b.Website(ctx)
 	if err != nil && fault.Status(err) == http.StatusNotFound {
-		name, err = b.s.o.Names.Get(b.acting(ctx), label.Of(b.Name))
+		name, err = b.s.o.Names.Get(b.asOwner(ctx), label.Of(b.Name))
 	}
 	if err != nil && fault.Status(err) != http.StatusNotFound {
 		return err
@@ -49,7 +49,7 @@ func (b *Bucket) Publish(ctx context.Context) error {
 
 // checkFree refuses a name that shows other content, or follows another bucket.
 func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
-	all, err := b.s.List(b.acting(ctx))
+	all, err := b.s.List(b.asOwner(ctx))
 	taken := name.IPNS != "" && name.IPNS != b.Site.IPNS && name.Gone == nil
 	for _, other := range all {
 		taken = taken || other.ID != b.ID && other.Site.On && other.Site.IPNS == name.IPNS
@@ -76,7 +76,7 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 	if address == "" {
 		address, change.Over = label.Of(b.Name), wire.OverNothing
 	}
-	name, err := b.s.o.Names.Change(b.acting(ctx), address, change)
+	name, err := b.s.o.Names.Change(b.asOwner(ctx), address, change)
 	if err != nil {
 		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
 	}
@@ -95,15 +95,15 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
-	_, err := b.s.o.Names.Change(b.acting(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
-	if lasting(err) { // the name was removed or given away
+	_, err := b.s.o.Names.Change(b.asOwner(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
+	if permanent(err) { // the name was removed or given away
 		return nil
 	}
 	return err
 }
 
-// lasting reports whether err is a refusal that a retry does not change.
-func lasting(err error) bool {
+// permanent reports whether err is a refusal that a retry does not change.
+func permanent(err error) bool {
 	return err != nil && (fault.Status(err) < 500 ||
 		fault.Status(err) == http.StatusInsufficientStorage)
 }
@@ -117,12 +117,12 @@ func (b *Bucket) republish(ctx context.Context) error {
 	var problem string
 	var later error
 	switch {
-	case lasting(err):
+	case permanent(err):
 		problem, err = "its name was removed, or handed over to another account", nil
 	case name.Gone != nil:
 		problem, later = "its name was taken down", errLater
 	case err == nil:
-		if _, err = b.publish(ctx, name); lasting(err) {
+		if _, err = b.publish(ctx, name); permanent(err) {
 			problem, err = err.Error(), nil
 		}
 	}

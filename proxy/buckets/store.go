@@ -164,8 +164,8 @@ func validName(name string) bool {
 		name != "healthz" && name != "readyz" // the paths of the health checks
 }
 
-// again returns the bucket as this peer knows it now.
-func (b *Bucket) again(ctx context.Context) (*Bucket, error) {
+// reload returns the bucket as this peer knows it now.
+func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 	now, err := b.s.Bucket(consensus.WithStale(ctx), b.Name)
 	if err == nil && now.ID != b.ID {
 		err = fmt.Errorf("%s: %w", b.Name, ErrNoBucket)
@@ -177,7 +177,7 @@ func (b *Bucket) again(ctx context.Context) (*Bucket, error) {
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []consensus.Op, err error) {
-		if now, err = b.again(ctx); err != nil {
+		if now, err = b.reload(ctx); err != nil {
 			return nil, err
 		}
 		now.Closing = false
@@ -235,8 +235,8 @@ func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (
 	return len(all), err
 }
 
-// acting returns a context for work on behalf of the bucket's account, charged to its quota.
-func (b *Bucket) acting(ctx context.Context) context.Context {
+// asOwner returns a context for work on behalf of the bucket's account, charged to its quota.
+func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }
 

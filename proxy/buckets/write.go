@@ -19,7 +19,7 @@ func Same(c Content) Source {
 	return func(context.Context, ipld.DAGService) (Content, error) { return c, nil }
 }
 
-// Condition returns why a version must not be replaced or deleted. nil allows everything.
+// Condition returns an error if a version must not be replaced or deleted. nil allows everything.
 type Condition func(Object) error
 
 func (c Condition) check(o Object) error {
@@ -78,7 +78,7 @@ func (b *Bucket) storing(from Source, c *Content, isCAR bool) storing {
 	}
 }
 
-// Fits returns an error if so many bytes exceed the whole quota of the bucket's account.
+// Fits returns an error if the given size exceeds the whole quota of the bucket's account.
 func (b *Bucket) Fits(bytes int64) error {
 	if who := b.s.o.Owner(b.Account); who.MaxBytes > 0 && uint64(max(bytes, 0)) > who.MaxBytes {
 		return b.s.o.State.OverBytes(who, uint64(bytes))
@@ -144,7 +144,7 @@ func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) er
 	})
 }
 
-// Deletion deletes a version for good. Without a version it deletes the key, which only adds a
+// Deletion deletes a version permanently. Without a version it deletes the key, which only adds a
 // delete marker if the bucket has versions. A missing key or version is not an error.
 type Deletion struct {
 	Key, Version string
@@ -202,7 +202,7 @@ func (c *change) delete(ctx context.Context, d *Deletion) error {
 	return nil
 }
 
-// remove deletes a version for good. If it is the latest, the one before takes its place.
+// remove deletes a version permanently. If it is the latest, the one before takes its place.
 func (c *change) remove(ctx context.Context, head, o Object) error {
 	if err := c.discard(ctx, o); err != nil {
 		return err

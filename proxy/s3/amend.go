@@ -63,18 +63,19 @@ func (c *call) amendment() controllers.Controller {
 		if failedWith(s3err.ErrNotImplemented) && c.acl().Owner != "" {
 			return c.lifecycle
 		}
-	case metrics.ActionCreateBucket: // an ACL turns ACLs on, unless the request says otherwise
+	case metrics.ActionCreateBucket: // an ACL turns ACLs on, unless the request turns them off
 		if failedWith(s3err.ErrInvalidBucketAclWithObjectOwnership) && c.r.Header.Get(ownership) == "" {
 			c.fast.Request.Header.Set(ownership, string(types.ObjectOwnershipBucketOwnerPreferred))
 			return c.controllers.CreateBucket
 		}
 	case metrics.ActionGetBucketPolicy: // without the owner's statement
 		if c.failed == nil {
-			return replyWith(getDocument(&c.fast, c.looked.Name, docPolicy, s3err.ErrNoSuchBucketPolicy))
+			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docPolicy,
+				s3err.ErrNoSuchBucketPolicy))
 		}
 	case metrics.ActionDeleteObjects:
 		if c.failed == nil {
-			return c.quieten()
+			return c.dropSuccesses()
 		}
 	}
 	if c.reply != nil && c.failed == nil {

@@ -151,7 +151,7 @@ func (store) PutBucketOwnershipControls(ctx context.Context, name string,
 	})
 }
 
-// GetBucketOwnershipControls also tells the library whether to accept an ACL. Until the owner
+// GetBucketOwnershipControls also decides whether the library accepts an ACL. Until the owner
 // chooses, ACLs are off, and setting one turns them on.
 func (store) GetBucketOwnershipControls(ctx context.Context, name string) (types.ObjectOwnership,
 	error) {

@@ -29,11 +29,11 @@ type call struct {
 	body   body
 	fast   fasthttp.RequestCtx
 
-	key    access.S3Key    // zero: the request is anonymous
-	looked *buckets.Bucket // the first one
-	reply  any             // replaces the library's document in a successful answer
-	action string          // the operation, once the library has answered
-	failed error           // the error of that answer
+	key         access.S3Key    // zero: the request is anonymous
+	firstBucket *buckets.Bucket // later lookups of it cost nothing
+	reply       any             // replaces the library's document in a successful answer
+	action      string          // the operation, once the library has answered
+	failed      error           // the error of that answer
 }
 
 type callKey struct{}
@@ -76,12 +76,12 @@ func (c *call) admit(bucket string) (err error) {
 func (c *call) bucket(name string) (b *buckets.Bucket, err error) {
 	switch err = c.admit(name); {
 	case err != nil:
-	case c.looked == nil:
+	case c.firstBucket == nil:
 		if b, err = c.o.Buckets.Bucket(c.ctx, name); err == nil {
-			c.looked = b
+			c.firstBucket = b
 		}
-	case c.looked.Name == name:
-		b = c.looked
+	case c.firstBucket.Name == name:
+		b = c.firstBucket
 	default:
 		b, err = c.o.Buckets.Bucket(consensus.WithStale(c.ctx), name)
 	}

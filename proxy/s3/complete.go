@@ -106,7 +106,7 @@ func pick(u buckets.Upload, stored []buckets.Part, in *s3.CompleteMultipartUploa
 	return parts, nil
 }
 
-// checkPart compares the checksum that a client repeats at the end with that of the part.
+// checkPart compares the checksum that a client repeats at the end with the part's.
 func checkPart(u buckets.Upload, p buckets.Part, given []buckets.Checksum) error {
 	switch chosen := u.Object.Checksum; {
 	case len(given) == 0 && chosen.Composite:

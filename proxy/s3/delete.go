@@ -70,8 +70,8 @@ func (store) DeleteObjects(ctx context.Context, in *s3.DeleteObjectsInput) (s3re
 	})
 }
 
-// quieten removes the successes from the response to a quiet DeleteObjects.
-func (c *call) quieten() controllers.Controller {
+// dropSuccesses removes the successes from the response to a quiet DeleteObjects.
+func (c *call) dropSuccesses() controllers.Controller {
 	var asked struct{ Quiet bool }
 	if xml.Unmarshal(c.fast.Request.Body(), &asked) != nil || !asked.Quiet {
 		return nil

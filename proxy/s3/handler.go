@@ -57,8 +57,8 @@ type Handler struct {
 // New returns the handler.
 func New(o Options) (*Handler, error) {
 	h := &Handler{o: o}
-	nobody := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}
-	server, err := s3api.New(store{}, nobody, o.Region, accounts{keys: o.Keys}, outcomes{}, nil, nil,
+	noRoot := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}
+	server, err := s3api.New(store{}, noRoot, o.Region, accounts{keys: o.Keys}, outcomes{}, nil, nil,
 		nil, s3api.WithQuiet(), s3api.WithHostStyle(o.Domain), s3api.WithMiddleware("/", around),
 		s3api.WithConcurrencyLimiter(maxRequests, maxRequests))
 	if err != nil {
@@ -103,7 +103,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c := &call{Handler: h, ctx: r.Context(), r: r, header: w.Header(),
 		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
-	err := c.upgrade()
+	err := c.upgradeSignature()
 	if err == nil {
 		err = c.convert()
 	}

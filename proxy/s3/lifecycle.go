@@ -20,7 +20,7 @@ import (
 
 // lifecycle reads, replaces or deletes the rules by which objects expire.
 func (c *call) lifecycle(ctx fiber.Ctx) (*controllers.Response, error) {
-	b, out := c.looked, &controllers.Response{}
+	b, out := c.firstBucket, &controllers.Response{}
 	action := auth.PutLifecycleConfigurationAction
 	if c.r.Method == http.MethodGet {
 		action = auth.GetLifecycleConfigurationAction

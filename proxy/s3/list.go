@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/proxy/buckets"
 )
 
-// maxPage is the most entries of a list.
+// maxPage is the maximum number of entries in a list.
 const maxPage = 1000
 
 // encoding is the form of keys in a list. XML cannot carry all characters.

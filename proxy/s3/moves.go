@@ -61,7 +61,7 @@ func headersOf(o buckets.Object) map[string]string {
 // objectOf is the inverse of headersOf.
 func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets.Object, error) {
 	get := func(name string) *string { return new(headers[name]) }
-	o, err := described{key: &key, kind: get("content-type"), encoding: get("content-encoding"),
+	o, err := objectFields{key: &key, kind: get("content-type"), encoding: get("content-encoding"),
 		disposition: get("content-disposition"), language: get("content-language"),
 		cache: get("cache-control"), expires: get("expires"), redirect: get(redirectHeader)}.object(b)
 	o.Meta, o.Tags = make(map[string]string), make(map[string]string)
@@ -114,7 +114,7 @@ func (m Mover) AdoptObject(ctx context.Context, as api.PinOptions, content io.Re
 	default:
 		_, err = b.Put(ctx, o, func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
 			c, err := summed{Reader: content}.source("", -1)(ctx, to)
-			c.ETag = etag // that of a multipart upload is not the MD5
+			c.ETag = etag // the ETag of a multipart upload is not the MD5
 			return c, err
 		}, absent)
 	}

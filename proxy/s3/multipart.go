@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/proxy/buckets"
 )
 
-// uploading is do for an operation on an unfinished upload.
-func uploading(ctx context.Context, name, key, id *string,
+// withUpload is do for an operation on an unfinished upload.
+func withUpload(ctx context.Context, name, key, id *string,
 	f func(*call, *buckets.Bucket, buckets.Upload) error) error {
 	return do(ctx, *name, func(c *call, b *buckets.Bucket) error {
 		u, err := b.Upload(c.ctx, *key, *id)
@@ -40,7 +40,7 @@ func shownChecksum(u buckets.Upload, p buckets.Part) buckets.Checksum {
 func (store) CreateMultipartUpload(ctx context.Context, in s3response.CreateMultipartUploadInput) (
 	out s3response.InitiateMultipartUploadResult, err error) {
 	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		o, err := described{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
+		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)
@@ -58,7 +58,7 @@ func (store) CreateMultipartUpload(ctx context.Context, in s3response.CreateMult
 
 func (store) UploadPart(ctx context.Context, in *s3.UploadPartInput) (*s3.UploadPartOutput, error) {
 	out := &s3.UploadPartOutput{}
-	return out, uploading(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
+	return out, withUpload(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
 		u buckets.Upload) error {
 		size, tooLarge := c.expect(b, *in.ContentLength)
 		content, err := sent(in, in.Body)
@@ -82,9 +82,9 @@ func (store) UploadPart(ctx context.Context, in *s3.UploadPartInput) (*s3.Upload
 
 func (store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (
 	out s3response.CopyPartResult, err error) {
-	err = uploading(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
+	err = withUpload(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
 		u buckets.Upload) error {
-		home, was, err := c.original(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
+		home, was, err := c.copySource(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
 			IfMatch: in.CopySourceIfMatch, IfNoneMatch: in.CopySourceIfNoneMatch,
 			IfModSince: in.CopySourceIfModifiedSince, IfUnmodeSince: in.CopySourceIfUnmodifiedSince})
 		from, length, badRange := backend.ParseCopySourceRange(was.Size, text(in.CopySourceRange))
@@ -101,7 +101,7 @@ func (store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (
 }
 
 func (store) AbortMultipartUpload(ctx context.Context, in *s3.AbortMultipartUploadInput) error {
-	return uploading(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
+	return withUpload(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
 		u buckets.Upload) error {
 		if began := in.IfMatchInitiatedTime; began != nil && began.Unix() != u.Began.Unix() {
 			return s3err.GetPreconditionFailedErr(s3err.ConditionIfMatchInitiatedTime)
@@ -120,7 +120,7 @@ func describeUpload(u buckets.Upload) s3response.Upload {
 
 func (store) ListParts(ctx context.Context, in *s3.ListPartsInput) (out s3response.ListPartsResult,
 	err error) {
-	err = uploading(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
+	err = withUpload(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
 		u buckets.Upload) error {
 		d := describeUpload(u)
 		out = s3response.ListPartsResult{Bucket: b.Name, Key: u.Key, UploadID: u.ID, Owner: d.Owner,

@@ -27,8 +27,8 @@ const (
 	cidMeta        = "cid" // the metadata with the CID of an object
 )
 
-// described has the fields that all requests for a new object share.
-type described struct {
+// objectFields has the fields that all requests for a new object share.
+type objectFields struct {
 	key, kind, encoding, disposition, language, cache, expires, redirect, tags *string
 
 	meta  map[string]string
@@ -37,7 +37,7 @@ type described struct {
 	legal types.ObjectLockLegalHoldStatus
 }
 
-func (d described) object(b *buckets.Bucket) (o buckets.Object, err error) {
+func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 	encodings := slices.DeleteFunc(strings.Split(text(d.encoding), ","),
 		func(e string) bool { return strings.TrimSpace(e) == "aws-chunked" }) // only of the upload
 	o = buckets.Object{Key: *d.key, Meta: d.meta, Headers: map[string]string{
@@ -100,7 +100,7 @@ func (c *call) stored(o buckets.Object) {
 func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 	out s3response.PutObjectOutput, err error) {
 	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		o, err := described{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
+		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)
@@ -120,8 +120,8 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 	return out, err
 }
 
-// original returns the version that a copy reads, and its bucket.
-func (c *call) original(source, owner *string, when backend.PreConditions) (b *buckets.Bucket,
+// copySource returns the version that a copy reads, and its bucket.
+func (c *call) copySource(source, owner *string, when backend.PreConditions) (b *buckets.Bucket,
 	o buckets.Object, err error) {
 	name, key, version, err := backend.ParseCopySource(text(source))
 	if err == nil {
@@ -164,10 +164,10 @@ func reread(b *buckets.Bucket, c buckets.Content, from, length int64,
 func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 	out s3response.CopyObjectOutput, err error) {
 	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		home, was, err := c.original(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
+		home, was, err := c.copySource(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
 			IfMatch: in.CopySourceIfMatch, IfNoneMatch: in.CopySourceIfNoneMatch,
 			IfModSince: in.CopySourceIfModifiedSince, IfUnmodeSince: in.CopySourceIfUnmodifiedSince})
-		o, invalid := described{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
+		o, invalid := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)

@@ -35,8 +35,9 @@ const (
 	maxSkew = 15 * time.Minute
 )
 
-// upgrade replaces a valid signature of version 2. The library refuses all others of that version.
-func (c *call) upgrade() s3err.S3Error {
+// upgradeSignature replaces a valid signature of version 2. The library refuses all others of that
+// version.
+func (c *call) upgradeSignature() s3err.S3Error {
 	credential, inHeader := strings.CutPrefix(c.r.Header.Get("Authorization"), "AWS ")
 	if !inHeader &&
 		(!strings.Contains(c.r.URL.RawQuery, "AWSAccessKeyId=") || c.Target(c.r) != "object") {

@@ -1,0 +1,33 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"testing"
+)
+
+// With five voters a change needs two other peers. It fails as soon as they are out of reach, and
+// lets late peers continue after a success.
+func TestChangeWaitsForAMajority(t *testing.T) {
+	s, down := newRig(t).system(""), errors.New("peer is down")
+	for name, c := range map[string]struct {
+		outcomes  []error // the other peers have not answered yet
+		want      error
+		cancelled bool
+	}{
+		"two hold, two are late": {[]error{nil, nil}, nil, false},
+		"the last two hold":      {[]error{down, down, nil, nil}, nil, true},
+		"one holds":              {[]error{nil, down, down, down}, ErrTooFew, true},
+		"three fail":             {[]error{down, down, down}, ErrTooFew, true},
+	} {
+		outcomes := make(chan error, 4)
+		for _, err := range c.outcomes {
+			outcomes <- err
+		}
+		sending, cancel := context.WithCancel(t.Context())
+		err := s.awaitHeld(cancel, outcomes, 2)
+		if !errors.Is(err, c.want) || (sending.Err() != nil) != c.cancelled {
+			t.Errorf("%s: got %v, sending ended with %v", name, err, sending.Err())
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package ipfs
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	// repairWorkers is the number of damaged blocks that are fetched concurrently.
+	repairWorkers = 16
+	// repairTimeout bounds the wait for one block.
+	repairTimeout = 20 * time.Second
+)
+
+// repairBatch bounds the blocks of one run.
+const repairBatch = 4096
+
+// backoff doubles the pause after each failure, up to an hour.
+type backoff struct {
+	pause time.Duration
+	again time.Time
+}
+
+func (p *backoff) due() bool { return !time.Now().Before(p.again) }
+
+func (p *backoff) failed() {
+	p.pause = min(max(2*p.pause, checkEvery), time.Hour)
+	p.again = time.Now().Add(p.pause)
+}
+
+// repairs is the result of the last attempt.
+type repairs struct {
+	backoff
+	left int64 // blocks that no peer has sent
+}
+
+// repair fetches damaged and lost blocks again, from members first. If no peer sends a block,
+// repair forgets it unless a pin needs it. An add may have left it, for example. The pauses between
+// attempts grow until there is new damage.
+func (k *Keeper) repair(ctx context.Context) error {
+	last, missing := &k.repairs, k.store.Stats().Missing
+	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
+		return nil
+	}
+	err := k.fetchMissing(ctx)
+	last.left = k.store.Stats().Missing
+	if repaired := missing - last.left; repaired > 0 {
+		k.log.Info("fetched damaged blocks again", "blocks", repaired, "left", last.left)
+		last.backoff = backoff{}
+		return err
+	}
+	first := last.pause == 0
+	last.failed()
+	if err != nil {
+		return err
+	}
+	err = k.forgetUnreferenced(ctx)
+	last.left = k.store.Stats().Missing
+	if err == nil && first && last.left > 0 {
+		k.log.Error("pinned blocks are damaged here and no other peer sends them", "blocks", last.left)
+	}
+	return err
+}
+
+// fetchMissing fetches the missing blocks from other nodes.
+func (k *Keeper) fetchMissing(ctx context.Context) error {
+	wanted, err := k.store.Missing(repairBatch)
+	if err != nil {
+		return err
+	}
+	g, fetching := errgroup.WithContext(ctx)
+	g.SetLimit(repairWorkers)
+	for _, b := range wanted {
+		g.Go(func() error {
+			ctx, cancel := context.WithTimeout(fetching, repairTimeout)
+			defer cancel()
+			block, err := k.node.Exchange.GetBlock(ctx, cid.NewCidV1(b.Codec, b.Hash))
+			if err != nil {
+				return fetching.Err()
+			}
+			return k.node.Blockstore.Put(fetching, block)
+		})
+	}
+	return g.Wait()
+}
+
+// forgetUnreferenced forgets the missing blocks unless a pin, file or running upload needs them.
+func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
+	generation, err := k.locks.next()
+	if err != nil {
+		return err
+	}
+	if err := k.markNeeded(ctx); err != nil {
+		return fmt.Errorf("find out which missing blocks are needed: %w", err)
+	}
+	return k.store.ForgetMissing(generation)
+}

@@ -1,0 +1,41 @@
+package keys
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/underlay/underlay/test/testkit/lone"
+)
+
+// Adopting is idempotent, and never replaces a key that is in use.
+func TestAdopt(t *testing.T) {
+	k := newKeys(t, lone.Open(t, t.TempDir()))
+	blog, self := put(t, k.open(t), "blog"), newKey(t)
+	if called, known, err := k.Adopt(t.Context(), "blog", blog, false); called != "blog" || !known {
+		t.Errorf("the same key: got %q, known %t, %v", called, known, err)
+	}
+	if _, known, err := k.Adopt(t.Context(), "dry", newKey(t), true); known || err != nil {
+		t.Errorf("dry run: known %t, %v", known, err)
+	}
+	wantNames(t, k.open(t), "blog")
+
+	if _, _, err := k.Adopt(t.Context(), "self", self, false); err != nil {
+		t.Fatal(err)
+	}
+	for _, taken := range []string{"blog", "self"} {
+		other := newKey(t)
+		called, known, err := k.Adopt(t.Context(), taken, other, false)
+		if err != nil || known || !strings.HasPrefix(called, taken+"-") {
+			t.Fatalf("another key called %s: got %q, known %t, %v", taken, called, known, err)
+		}
+		if got, err := k.open(t).Get(called); err != nil || !got.Equals(other) {
+			t.Errorf("%s is not the adopted key, %v", called, err)
+		}
+	}
+	if got, err := k.open(t).Get("blog"); err != nil || !got.Equals(blog) {
+		t.Errorf("blog was replaced, %v", err)
+	}
+	if !k.open(t).Self.Equals(self) {
+		t.Error("self is not the first adopted one")
+	}
+}
