@@ -130,6 +130,29 @@ func TestDomainLeadsToName(t *testing.T) {
 	}
 }
 
+// A chain of names is cached for its shortest TTL. A TTL of 0 is unknown, and does not count.
+func TestChainHasItsShortestTTL(t *testing.T) {
+	names := newNames(t, newState(t)).Node().Namesys
+	for name, ttls := range map[string][]time.Duration{ // from the content to the first name
+		"first step":  {time.Hour, time.Hour, time.Minute},
+		"middle step": {time.Hour, time.Minute, time.Hour},
+		"last step":   {time.Minute, time.Hour, time.Hour},
+		"unknown":     {0, time.Minute, 0},
+	} {
+		p := newPath(t, "content")
+		for _, ttl := range ttls {
+			key, next := newKey(t)
+			if err := names.Publish(t.Context(), key, p, namesys.PublishWithTTL(ttl)); err != nil {
+				t.Fatal(err)
+			}
+			p = next.AsPath()
+		}
+		if got, err := names.Resolve(t.Context(), p); err != nil || got.TTL != time.Minute {
+			t.Errorf("%s: the TTL is %s, %v; want 1m", name, got.TTL, err)
+		}
+	}
+}
+
 // leaderless is a state without a leader.
 type leaderless struct{ records.State }
 

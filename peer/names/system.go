@@ -48,7 +48,7 @@ func (s *system) ResolveAsync(ctx context.Context, p path.Path,
 	go func() {
 		defer close(out)
 		if err := request.Run(ctx, func() error {
-			s.resolve(ctx, p, namesys.ProcessResolveOptions(options), out)
+			s.resolve(ctx, p, namesys.ProcessResolveOptions(options), 0, out)
 			return nil
 		}); err != nil {
 			_ = deliver.To(ctx, out, namesys.AsyncResult{Err: err})
@@ -57,12 +57,14 @@ func (s *system) ResolveAsync(ctx context.Context, p path.Path,
 	return out
 }
 
-// resolve sends the results for p, each better than the one before.
+// resolve sends the results for p, each better than the one before. ttl is the shortest TTL of the
+// steps that led to p, and limits the TTL of the results.
 func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOptions,
-	out chan<- namesys.AsyncResult) {
+	ttl time.Duration, out chan<- namesys.AsyncResult) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops a step that is left early
 	for found := range s.step(ctx, p, o) {
+		found.TTL = shorterTTL(ttl, found.TTL)
 		switch {
 		case found.Err != nil && !errors.Is(found.Err, namesys.ErrResolveRecursion):
 			_ = deliver.To(ctx, out, found)
@@ -77,9 +79,17 @@ func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOpti
 			if below.Depth > 1 {
 				below.Depth--
 			}
-			s.resolve(ctx, found.Path, below, out)
+			s.resolve(ctx, found.Path, below, found.TTL, out)
 		}
 	}
+}
+
+// shorterTTL returns the shorter of two TTLs. Like boxo, it treats 0 as unknown and ignores it.
+func shorterTTL(a, b time.Duration) time.Duration {
+	if a <= 0 || b <= 0 {
+		return max(a, b, 0)
+	}
+	return min(a, b)
 }
 
 // step resolves one name. For a result that is a name again, the error may be
