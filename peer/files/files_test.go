@@ -230,7 +230,7 @@ func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 	r.expect(tenant, "small")
 }
 
-// CatchUp wakes the follower, and returns when that has fetched the tree.
+// CatchUp wakes the follower, and returns once the follower has fetched the tree.
 func TestCatchUpWaitsForTheFollower(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
 	follower := r.another()

@@ -6,12 +6,12 @@ import (
 	"testing"
 )
 
-// With five voters a change needs two other peers. It fails as soon as they are out of reach, and
+// With five voters a change needs two other peers. It fails as soon as too many have failed, and
 // lets late peers continue after a success.
 func TestChangeWaitsForAMajority(t *testing.T) {
 	s, down := newRig(t).system(""), errors.New("peer is down")
 	for name, c := range map[string]struct {
-		outcomes  []error // the other peers have not answered yet
+		outcomes  []error // so far; the remaining peers have not responded
 		want      error
 		cancelled bool
 	}{

@@ -53,7 +53,8 @@ func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 	}
 }
 
-// Announce sets the selection of a node, once. Until then the node repeats its last run.
+// Announce sets the selection of a node, once. Until then the node announces the keys that it
+// stored before its restart.
 func Announce(node *core.IpfsNode, selection Announced) {
 	if own, ok := node.Repo.(nodeRepo); ok {
 		own.announcing.set(&selection)

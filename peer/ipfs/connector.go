@@ -72,8 +72,7 @@ func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	return api.IPFSRepoStat{RepoSize: used, StorageMax: min(size.StorageMax, used+room)}, nil
 }
 
-// Collect removes the unpinned blocks from a view of the node's store, and lists
-// them.
+// Collect removes the unpinned blocks from a view of the node's store, and lists them.
 func (c *Connector) Collect(ctx context.Context,
 	store blockstore.GCBlockstore) (api.RepoGC, error) {
 	result := api.RepoGC{Keys: []api.IPFSRepoGC{}}

@@ -21,7 +21,7 @@ func TestGrowthTellsWhenTheSpaceEnds(t *testing.T) {
 		}
 	}
 	if len(g.samples) > int(growthWindow/growthEvery)+1 {
-		t.Errorf("%d notes are kept", len(g.samples))
+		t.Errorf("%d samples are kept", len(g.samples))
 	}
 	if left := g.fullIn(start.Add(10*24*time.Hour), 0, gib); left != 0 {
 		t.Errorf("what shrinks is full in %s", left)
