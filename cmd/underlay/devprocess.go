@@ -25,9 +25,9 @@ type devProcess struct {
 }
 
 // startDevProcess starts a peer, without the environment variables that would override its settings
-// file. When ctx ends the peer is asked to stop, and it is killed after patience.
+// file. When ctx ends the peer is asked to stop, and it is killed after the timeout.
 func startDevProcess(ctx context.Context, exe string, place devPeer,
-	patience time.Duration) (*devProcess, error) {
+	timeout time.Duration) (*devProcess, error) {
 	log, err := os.OpenFile(place.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open log of %s: %w", place.Name, err)
@@ -35,8 +35,12 @@ func startDevProcess(ctx context.Context, exe string, place devPeer,
 	defer log.Close() // the child has its own descriptor
 	p := &devProcess{devPeer: place, ended: make(chan struct{})}
 	p.cmd = exec.CommandContext(ctx, exe, "daemon", "--config", place.configFile())
-	p.cmd.Cancel = func() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
-	p.cmd.WaitDelay = patience
+	var deadline time.Time // zero until the peer is asked to stop
+	p.cmd.Cancel = func() error {
+		deadline = time.Now().Add(timeout)
+		return p.cmd.Process.Signal(syscall.SIGTERM)
+	}
+	p.cmd.WaitDelay = timeout
 	p.cmd.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return slices.ContainsFunc(config.Settings(),
 			func(s config.Setting) bool { return strings.HasPrefix(variable, s.Env+"=") })
@@ -51,7 +55,8 @@ func startDevProcess(ctx context.Context, exe string, place devPeer,
 		defer close(p.ended)
 		_ = p.cmd.Wait() // ProcessState has the result
 		status := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
-		p.killed = ctx.Err() != nil && status.Signal() == syscall.SIGKILL
+		p.killed = status.Signal() == syscall.SIGKILL && !deadline.IsZero() &&
+			!time.Now().Before(deadline)
 	}()
 	return p, nil
 }
