@@ -24,7 +24,7 @@ const (
 	balancerTimeout = time.Minute
 )
 
-// check adds the faults of one setting's value. The table has one for each setting.
+// check adds the faults of one setting's value. A row of the table may have one.
 type check[T any] func(fs *faults, path string, value T)
 
 // optional returns a check that accepts an empty value. problemOf returns "" for a valid one.

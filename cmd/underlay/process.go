@@ -31,8 +31,8 @@ const (
 	tracesTimeout = 2 * time.Second // for the last traces
 )
 
-// process has the state that lasts as long as the command daemon. It outlives a peer that leaves
-// its cluster and starts again.
+// process has the state of one run of "underlay daemon". It outlives a peer that leaves its cluster
+// and starts again.
 type process struct {
 	environment
 	settings *settings

@@ -61,8 +61,8 @@ func Start(ctx context.Context, name, version string, logger *slog.Logger) (*Tra
 	return &Traces{Tracer: provider.Tracer(request.Scope), provider: provider}, nil
 }
 
-// Close exports the remaining spans. Lost spans are no reason to fail a stop, so it only logs a
-// failure.
+// Close exports the remaining spans. It only logs a failure, because lost spans must not fail a
+// clean stop.
 func (t *Traces) Close(timeout time.Duration) {
 	if t.provider == nil {
 		return

@@ -29,7 +29,7 @@ import (
 type Meter struct {
 	Registry  *prometheus.Registry // for components with their own metrics
 	Boxo      *prometheus.Registry // for boxo's gateway handler
-	Consensus consensus.Observers  // by which the consensus reports durations
+	Consensus consensus.Observers  // receive the durations of the consensus
 	// History keeps some metrics for an hour, for the console. Its Serve must run.
 	History *history.History
 
@@ -54,7 +54,7 @@ func New(version string) *Meter {
 		collector(func(to sink) {
 			to.gauge("underlay_build_info", 1, "Always 1, with the version of the program as labels.",
 				"version", version, "revision", revision, "go_version", runtime.Version())
-			// Prometheus compares it with its own. Expiry of credentials and pins depends on it.
+			// Lets Prometheus detect clock skew, which affects the expiry of credentials and pins.
 			to.gauge("underlay_time_seconds", float64(time.Now().UnixMilli())/1000,
 				"This peer's clock, in seconds since 1970.")
 		}))
