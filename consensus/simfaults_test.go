@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/underlay/underlay/consensus/internal/sim"
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // simFault is one fault of a schedule.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/underlay/underlay/consensus/internal/sim"
+	"github.com/underlay/underlay/test/testkit/sim"
 )
 
 // TestSimulatedRestore takes the disks of one peer, of several or of all back to earlier moments,

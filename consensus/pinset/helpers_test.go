@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus/internal/pintest"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 func TestMain(m *testing.M) { pintest.VerifyNoLeaks(m) }

@@ -8,8 +8,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // The stream stores blocks up to the first one with a wrong CID, and never blocks its sender.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 

@@ -13,8 +13,8 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 func TestVisitNamesTheFailedStep(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 func newNode(t testing.TB) *core.IpfsNode {

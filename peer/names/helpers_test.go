@@ -14,9 +14,9 @@ import (
 
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/peer/placement"
 	"github.com/underlay/underlay/peer/reconcile"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 

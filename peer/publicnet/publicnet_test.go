@@ -17,8 +17,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 // memory is the stored public nodes.

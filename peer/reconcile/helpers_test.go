@@ -26,8 +26,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/ipfstest"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
 const (
