@@ -48,7 +48,7 @@ func (p *Peer) openQuestions(ctx context.Context) error {
 			return compat.RecoverAll(ctx, p.host, id, out)
 		})
 	}
-	end, err := compat.Serve(p.host, a, p.node,
+	end, err := compat.Serve(p.host, a,
 		func(id peer.ID) bool { return p.consensus.IsTrustedPeer(ctx, id) })
 	if err == nil {
 		p.onClose("calls of earlier releases", end)

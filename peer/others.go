@@ -110,8 +110,8 @@ func (p *Peer) setWaiting(err error) {
 }
 
 // capacity returns this peer's part of the greetings that decides how many pins it gets.
-func (p *Peer) capacity(ctx context.Context) *members.Capacity {
-	s := &members.Capacity{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
+func (p *Peer) capacity(ctx context.Context) members.Capacity {
+	s := members.Capacity{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
 		Tags: p.opts.Tags}
 	if len(s.Tags) == 0 {
 		s.Tags = map[string]string{"group": "default"} // as IPFS Cluster has it

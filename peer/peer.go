@@ -21,7 +21,6 @@ import (
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/peer/ahead"
 	"github.com/underlay/underlay/peer/certs"
-	"github.com/underlay/underlay/peer/compat"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/files"
@@ -106,7 +105,6 @@ type closer struct {
 func (p *Peer) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.others.Serve(ctx) })
-	g.Go(func() error { return compat.Gossip(ctx, p.host, p.others, p.logger) })
 	g.Go(func() error { return p.awaitForeign(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })

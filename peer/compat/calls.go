@@ -6,7 +6,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/version"
-	"github.com/ipfs/kubo/core"
 	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -25,17 +24,15 @@ type Self interface {
 // Service answers the RPC calls of members. The RPC library needs it exported.
 type Service struct {
 	self Self
-	node *core.IpfsNode
 	gate *link.Gate
 }
 
 // Serve answers the peers that isMember accepts. end stops that, and waits for running calls.
-func Serve(h host.Host, self Self, node *core.IpfsNode,
-	isMember func(peer.ID) bool) (end func() error, err error) {
-	s := &Service{self, node, link.NewGate()}
+func Serve(h host.Host, self Self, isMember func(peer.ID) bool) (end func() error, err error) {
+	s := &Service{self, link.NewGate()}
 	server := rpc.NewServer(h, version.RPCProtocol,
 		rpc.WithAuthorizeFunc(func(id peer.ID, _, _ string) bool { return isMember(id) }))
-	for _, name := range []string{"Cluster", "PinTracker", "IPFSConnector"} {
+	for _, name := range []string{"Cluster", "PinTracker"} {
 		if err := server.RegisterName(name, s); err != nil {
 			return nil, fmt.Errorf("register service %s: %w", name, err)
 		}

@@ -5,8 +5,6 @@
 //
 //	part         needed for                                 of releases      can go
 //	calls.go     RPC calls in the form of IPFS Cluster      up to 9726211    after the next release
-//	upload.go    uploads that stream their blocks to us     before 68e77c9   now, with gossip.go
-//	gossip.go    members that learn our room by gossip      before 68e77c9   now, with upload.go
 //	blockfiles   blocks of format 1, see docs/concepts.md   before 68e77c9   with that format
 //
 // Some readers of old data need the private state of their package, and stay there:

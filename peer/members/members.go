@@ -46,7 +46,7 @@ type Options struct {
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
 
-	Capacity func(context.Context) *Capacity // of this peer
+	Capacity func(context.Context) Capacity // of this peer
 	// Inherit gives the pins of one member to another.
 	Inherit func(ctx context.Context, from, to peer.ID) error
 	// Waiting receives the reason why this peer is in no cluster yet, nil when there is none.

@@ -82,7 +82,7 @@ func (p *Others) memberGreetings(ctx context.Context) (ids []peer.ID, greetings 
 // Fetching reports whether a new member is still fetching its pins.
 func (p *Others) Fetching(id peer.ID) bool {
 	s, _ := p.roster.latest(id)
-	return s.Capacity != nil && s.Capacity.Fetching
+	return s.Capacity.Fetching
 }
 
 // Alive lists the members with a recent greeting.
@@ -101,11 +101,7 @@ func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 	var all []placement.Candidate
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
-		capacity := s.Capacity
-		if capacity == nil { // earlier versions do not report it; such a member counts like this one
-			capacity = p.o.Capacity(ctx)
-		}
-		if capacity.Room > 0 && p.Connected(ids[i]) {
+		if capacity := s.Capacity; capacity.Room > 0 && p.Connected(ids[i]) {
 			all = append(all, placement.Candidate{
 				ID: ids[i], Group: fmt.Sprint(capacity.Tags), // sorted by name
 				Share: placement.Share(capacity.Room, capacity.Queue),
@@ -115,14 +111,12 @@ func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 	return all
 }
 
-// Room returns the free bytes of each member that reports them.
+// Room returns the free bytes of each member, by its latest greeting.
 func (p *Others) Room(ctx context.Context) map[peer.ID]int64 {
 	free := make(map[peer.ID]int64)
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
-		if s.Capacity != nil {
-			free[ids[i]] = int64(s.Capacity.Room) // no disk overflows it
-		}
+		free[ids[i]] = int64(s.Capacity.Room) // no disk overflows it
 	}
 	return free
 }
@@ -166,27 +160,20 @@ func (p *Others) LatestMetrics(ctx context.Context, name string) []api.Metric {
 	return found
 }
 
-// OwnMetrics returns the metrics of this peer.
-func (p *Others) OwnMetrics(ctx context.Context) []api.Metric {
-	return greeting{p.hello(ctx), time.Now()}.metrics(p.o.Host.ID())
-}
-
 // pingMetric shows that a member is alive, and names its node.
 const pingMetric = "ping"
 
 // metrics converts a greeting to the metrics of IPFS Cluster.
 func (s greeting) metrics(id peer.ID) []api.Metric {
-	all := []api.Metric{{Name: pingMetric, Value: s.pingValue()}}
-	if s.Capacity != nil {
-		all = append(all,
-			// The conversion cannot overflow with real disks.
-			api.Metric{Name: "freespace", Value: strconv.FormatUint(s.Capacity.Room, 10),
-				Weight: int64(s.Capacity.Room)},
-			api.Metric{Name: "pinqueue", Value: strconv.Itoa(s.Capacity.Queue),
-				Weight: -int64(s.Capacity.Queue)})
-		for tag, value := range s.Capacity.Tags {
-			all = append(all, api.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
-		}
+	c := s.Capacity
+	all := []api.Metric{
+		{Name: pingMetric, Value: s.pingValue()},
+		// The conversion cannot overflow with real disks.
+		{Name: "freespace", Value: strconv.FormatUint(c.Room, 10), Weight: int64(c.Room)},
+		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
+	}
+	for tag, value := range c.Tags {
+		all = append(all, api.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
 	}
 	for i := range all {
 		all[i].Peer, all[i].Valid = id, true

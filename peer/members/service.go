@@ -28,9 +28,9 @@ type Hello struct {
 	Members   []peer.ID       // of that cluster
 	Genesis   []peer.ID       // its vote for the first members, see package genesis
 
-	// Members of the first release leave out the following fields.
+	// Members of earlier releases may omit the following fields.
 
-	Capacity *Capacity `codec:"Standing"`
+	Capacity Capacity  `codec:"Standing"`
 	Time     time.Time // by the clock of its machine
 	Pins     uint64    // in that cluster
 	Vacant   bool      // that cluster is empty, and has no other member
