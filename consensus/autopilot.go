@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -10,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/ask"
 )
 
 const (
@@ -131,26 +135,18 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	stats := make(map[raft.ServerID]*autopilot.ServerStats)
-	for id := range servers {
-		asking.Go(func() {
-			s, err := d.c.statsOf(ctx, id)
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			stats[id] = s
-		})
-	}
-	asking.Wait()
+	ids := slices.Collect(maps.Keys(servers))
+	answers := ask.Each(ids, func(id raft.ServerID) *autopilot.ServerStats {
+		return d.c.statsOf(ctx, id)
+	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.asked = time.Now()
-	for id := range stats {
-		d.heard[id] = d.asked
+	stats := make(map[raft.ServerID]*autopilot.ServerStats)
+	for i, id := range ids {
+		if answers[i] != nil {
+			stats[id], d.heard[id] = answers[i], d.asked
+		}
 	}
 	return stats
 }
@@ -209,28 +205,22 @@ type statsReply = struct {
 	TakesRequests bool
 }
 
-// statsOf asks a member for its log position.
-func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) (*autopilot.ServerStats, error) {
+// statsOf asks a member for its log position. It returns nil if there is no answer.
+func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.ServerStats {
 	var r statsReply
-	member, err := peer.Decode(string(id))
-	switch {
-	case err != nil:
-		return nil, err
-	case member == c.id:
+	member, err := c.peerOf(id)
+	if member == c.id {
 		r = c.statsHere()
-	default:
-		if err := c.forward.client.CallContext(ctx, member, forwardService, "Stats", struct{}{},
-			&r); err != nil {
-			return nil, err
-		}
+	} else if err == nil {
+		err = c.forward.client.CallContext(ctx, member, forwardService, "Stats", struct{}{}, &r)
 	}
-	if r.Code != codeOK {
-		return nil, ErrClosed
+	if err != nil || r.Code != codeOK {
+		return nil
 	}
 	return &autopilot.ServerStats{
 		LastContact: time.Duration(r.LastContactMs) * time.Millisecond, LastTerm: r.LastTerm,
 		LastIndex: r.LastIndex,
-	}, nil
+	}
 }
 
 // statsHere returns this peer's log position.

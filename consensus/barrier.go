@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -111,38 +110,11 @@ func (c *Consensus) runRounds() {
 
 // readIndex asks the current leader for the read index and retries until ctx ends.
 func (c *Consensus) readIndex(ctx context.Context) (indexReply, error) {
-	for {
-		leader, changed, err := c.leaders.wait(ctx, c.closing)
-		if err != nil {
-			return indexReply{}, c.noLeader(err)
-		}
-		var r indexReply
-		if leader == c.id {
-			r = c.readIndexHere()
-			r.Term = 0 // a leader agrees with itself
-		} else {
-			out := new(indexReply)
-			if _, err := c.forward.call(ctx, leader, changed, "ReadIndex", struct{}{}, out); err != nil {
-				r.Code = codeUnknown
-			} else {
-				r = *out
-			}
-		}
-		if r.Code == codeOK {
-			return r, nil
-		}
-		if err := c.pause(ctx, changed); err != nil {
-			return indexReply{}, c.noLeader(err)
-		}
-	}
-}
-
-// noLeader returns the reason why waiting for a leader ended.
-func (c *Consensus) noLeader(err error) error {
-	if c.isClosing() {
-		return ErrClosed
-	}
-	return fmt.Errorf("%w: %w", ErrNoLeader, err)
+	return askLeader(ctx, c, "ReadIndex", struct{}{}, func() indexReply {
+		r := c.readIndexHere()
+		r.Term = 0 // a leader agrees with itself
+		return r
+	}, func(r indexReply) bool { return r.Code == codeOK })
 }
 
 // readIndexHere returns the applied index if it covers every acknowledged operation. A leader
@@ -176,4 +148,18 @@ func (c *Consensus) readIndexHere() indexReply {
 			return indexReply{Code: codeOK, Index: index, Term: term}
 		}
 	}
+}
+
+type staleKey struct{}
+
+// WithStale returns a context for reads without a request to the leader. Barrier and Pins
+// then return at once, and the state may lag behind the cluster.
+func WithStale(ctx context.Context) context.Context {
+	return context.WithValue(ctx, staleKey{}, true)
+}
+
+// IsStale reports whether ctx comes from WithStale.
+func IsStale(ctx context.Context) bool {
+	stale, _ := ctx.Value(staleKey{}).(bool)
+	return stale
 }

@@ -82,7 +82,7 @@ func BenchmarkRead(b *testing.B) {
 			return err
 		},
 		"linearizable": func() error {
-			st, err := follower.State(b.Context())
+			st, err := follower.Pins(b.Context())
 			if err == nil {
 				_, err = st.Get(b.Context(), pin.Cid)
 			}

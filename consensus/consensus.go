@@ -173,7 +173,7 @@ func (c *Consensus) newRaft(conf *raft.Config, t raft.Transport) (r *raft.Raft, 
 func (c *Consensus) awaitReady() {
 	for {
 		err := c.Barrier(c.ctx)
-		if err == nil && c.isMember(c.id) {
+		if err == nil && c.IsMember(c.id) {
 			close(c.ready)
 			return
 		}
@@ -186,6 +186,10 @@ func (c *Consensus) awaitReady() {
 // Ready returns a channel that closes when this peer is a member and has caught up with a leader.
 // It never closes if Close comes first.
 func (c *Consensus) Ready(context.Context) <-chan struct{} { return c.ready }
+
+// CaughtUp reports whether the channel of Ready is closed. Before that, the state may lack entries
+// of this peer's own log.
+func (c *Consensus) CaughtUp() bool { return isClosed(c.ready) }
 
 // HasState reports whether this peer belongs to a cluster, or once did. A term alone does not
 // count.
@@ -219,9 +223,11 @@ func (c *Consensus) close() error {
 		c.stores.close())
 }
 
-func (c *Consensus) isClosing() bool {
+func (c *Consensus) isClosing() bool { return isClosed(c.closing) }
+
+func isClosed(signal <-chan struct{}) bool {
 	select {
-	case <-c.closing:
+	case <-signal:
 		return true
 	default:
 		return false

@@ -45,7 +45,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 	for i := range 30 {
 		p := plainPin(i)
 		mustCommit(t, tc.peers[i%3], PinOp(p))
-		st, err := tc.peers[(i+1)%3].State(limit(t))
+		st, err := tc.peers[(i+1)%3].Pins(limit(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -195,7 +195,7 @@ func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 // statePins reads all pins after a barrier.
 func statePins(t *testing.T, m *member) map[api.Cid]api.Pin {
 	t.Helper()
-	st, err := m.State(limit(t))
+	st, err := m.Pins(limit(t))
 	if err != nil {
 		t.Fatal(err)
 	}

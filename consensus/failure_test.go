@@ -259,7 +259,7 @@ func TestMembers(t *testing.T) {
 		t.Errorf("peers of a stranger: %v", err)
 	}
 	mustCommit(t, tc.peers[1], PinOp(plainPin(1)))
-	if tc.peers[0].IsTrustedPeer(t.Context(), joiner.id) {
+	if tc.peers[0].IsMember(joiner.id) {
 		t.Error("a stranger is trusted")
 	}
 	for range 2 {
@@ -272,7 +272,7 @@ func TestMembers(t *testing.T) {
 	if err != nil || !sameIDs(ids, tc.ids()) {
 		t.Errorf("peers %v, %v, want %v", ids, err, tc.ids())
 	}
-	if !joiner.IsTrustedPeer(t.Context(), tc.peers[0].id) || len(listPins(t, joiner.Local())) != 1 {
+	if !joiner.IsMember(tc.peers[0].id) || len(listPins(t, joiner.Local())) != 1 {
 		t.Error("the new member has not caught up")
 	}
 	tc.check()

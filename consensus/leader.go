@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -112,4 +113,36 @@ func (w *leaderWatch) wait(ctx context.Context,
 			return "", nil, ctx.Err()
 		}
 	}
+}
+
+// askLeader calls an idempotent method of the current leader, or here if this peer leads. It
+// retries until a reply is final or ctx ends.
+func askLeader[R any](ctx context.Context, c *Consensus, method string, args any, here func() R,
+	final func(R) bool) (none R, _ error) {
+	for {
+		leader, changed, err := c.leaders.wait(ctx, c.closing)
+		if err != nil {
+			return none, c.noLeader(err)
+		}
+		reply := new(R) // the client may still write to it after an error
+		if leader == c.id {
+			*reply = here()
+		} else {
+			_, err = c.forward.call(ctx, leader, changed, method, args, reply)
+		}
+		if err == nil && final(*reply) {
+			return *reply, nil
+		}
+		if err := c.pause(ctx, changed); err != nil {
+			return none, c.noLeader(err)
+		}
+	}
+}
+
+// noLeader returns the reason why waiting for a leader ended.
+func (c *Consensus) noLeader(err error) error {
+	if c.isClosing() {
+		return ErrClosed
+	}
+	return fmt.Errorf("%w: %w", ErrNoLeader, err)
 }

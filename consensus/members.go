@@ -11,11 +11,12 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-type memberChange int
+// memberChange is a change of the members, by the name of its method in service.
+type memberChange string
 
 const (
-	memberAdd memberChange = iota
-	memberRemove
+	memberAdd    memberChange = "AddPeer"
+	memberRemove memberChange = "RmPeer"
 )
 
 // servers returns raft's latest configuration, which may not be committed yet.
@@ -40,7 +41,8 @@ func (c *Consensus) peerOf(server raft.ServerID) (peer.ID, error) {
 	return id, err
 }
 
-func (c *Consensus) isMember(id peer.ID) bool {
+// IsMember reports whether a peer is a member, by raft's latest configuration.
+func (c *Consensus) IsMember(id peer.ID) bool {
 	return slices.ContainsFunc(c.servers(), func(s raft.Server) bool {
 		member, err := c.peerOf(s.ID)
 		return err == nil && member == id
@@ -90,12 +92,6 @@ func (c *Consensus) checkInCluster() error {
 		return why
 	}
 	return fmt.Errorf("%w: %w", ErrNotMember, why)
-}
-
-// IsTrustedPeer reports whether a peer is a member. Only holders of the cluster's secret can
-// connect in the first place.
-func (c *Consensus) IsTrustedPeer(_ context.Context, id peer.ID) bool {
-	return id == c.id || c.isMember(id)
 }
 
 // AddPeer makes a peer a member. It gets a vote when it has caught up and been stable for
@@ -152,36 +148,13 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange, id pe
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
 	defer cancel()
-	for {
-		leader, changed, err := c.leaders.wait(ctx, c.closing)
-		if err != nil {
-			return c.noLeader(err)
-		}
-		var r memberReply
-		if leader == c.id {
-			r = c.changeMemberHere(change, id.String())
-		} else {
-			out := new(memberReply)
-			method := "AddPeer"
-			if change == memberRemove {
-				method = "RmPeer"
-			}
-			if _, err := c.forward.call(ctx, leader, changed, method, id.String(), out); err != nil {
-				r = memberReply{Code: codeUnknown}
-			} else {
-				r = *out
-			}
-		}
-		switch r.Code {
-		case codeOK:
-			return nil
-		case codeInvalid:
-			return fmt.Errorf("%w: %s", ErrInvalid, r.Message)
-		}
-		if err := c.pause(ctx, changed); err != nil {
-			return c.noLeader(err)
-		}
+	r, err := askLeader(ctx, c, string(change), id.String(),
+		func() memberReply { return c.changeMemberHere(change, id.String()) },
+		func(r memberReply) bool { return r.Code == codeOK || r.Code == codeInvalid })
+	if r.Code == codeInvalid {
+		return fmt.Errorf("%w: %s", ErrInvalid, r.Message)
 	}
+	return err
 }
 
 // changeMemberHere changes the configuration if this peer leads. A new member votes only when it

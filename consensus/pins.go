@@ -16,7 +16,7 @@ import (
 type (
 	// Op is one operation, for Commit.
 	Op = pinset.Op
-	// Changes lists the CIDs and members that changed in the state.
+	// Changes lists the CIDs that changed in the state.
 	Changes = pinset.Changes
 	// MemberRecord is the cluster's record of a peer.
 	MemberRecord = pinset.MemberRecord
@@ -58,19 +58,14 @@ func PinOp(p api.Pin) Op { return pinset.PinOp(p) }
 func UnpinOp(c api.Cid) Op { return pinset.UnpinOp(c) }
 
 // SetMemberOp returns the operation that sets the record of a peer.
-// Setting an equal record changes nothing and causes no Changes.
 func SetMemberOp(id peer.ID, record []byte) Op { return pinset.SetMemberOp(id, record) }
 
 // DelMemberOp returns the operation that deletes the record of a peer, if there is one.
 func DelMemberOp(id peer.ID) Op { return pinset.DelMemberOp(id) }
 
-// Pins reads the pinset. State returns one too, but ipfs-cluster's interface exposes only a part of
-// it.
+// Pins reads the pinset.
 type Pins interface {
 	state.ReadOnly
-	// GetRevision is Get with the revision of the pin, for Op.IfRevision. The
-	// revision of an absent pin is 0, the error state.ErrNotFound.
-	GetRevision(context.Context, api.Cid) (api.Pin, uint64, error)
 	// Entry returns a pin with its claims; without a pin there are none.
 	Entry(context.Context, api.Cid) (Entry, error)
 	// Scan calls a function with each pin that matches a query.
@@ -115,6 +110,8 @@ type appliedState interface {
 	WaitApplied(ctx context.Context, index uint64) error
 	Len(context.Context) (uint64, error)
 	Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
+	Counted(api.Cid) ([]Counted, error)
+	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)
 	Members(context.Context) ([]MemberRecord, error)
 	Next(context.Context) (Changes, error)
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
@@ -129,12 +126,7 @@ type appliedState interface {
 // with ErrClosed.
 func (c *Consensus) Local() Pins { return c.machine.Store }
 
-// State returns the pinset for linearizable reads: Local after a Barrier.
-func (c *Consensus) State(ctx context.Context) (state.ReadOnly, error) {
-	return c.Pins(ctx)
-}
-
-// Pins is State with the full interface.
+// Pins returns the pinset for linearizable reads: Local after a Barrier.
 func (c *Consensus) Pins(ctx context.Context) (Pins, error) {
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)

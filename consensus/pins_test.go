@@ -20,7 +20,8 @@ func TestUpdatesAreAtomic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, revision, err := pins.GetRevision(t.Context(), from.Cid)
+		entry, err := pins.Entry(t.Context(), from.Cid)
+		revision := entry.Revision
 		if err != nil || revision == 0 {
 			t.Fatalf("revision %d, %v", revision, err)
 		}
@@ -71,9 +72,6 @@ func TestMemberRecordsReachEveryPeer(t *testing.T) {
 			string(records[0].Record) != "one" {
 			t.Errorf("peer %d: got %v, %v", i, records, err)
 		}
-		if ch, err := m.Next(limit(t)); err != nil || !ch.Members || len(ch.CIDs) > 0 {
-			t.Errorf("peer %d: got changes %+v, %v", i, ch, err)
-		}
 	}
 }
 
@@ -92,15 +90,12 @@ func TestStaleReadsNeedNoLeader(t *testing.T) {
 		t.Error("a plain context is stale")
 	}
 	ctx := WithStale(limit(t))
-	st, err := m.State(ctx)
+	st, err := m.Pins(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if has, err := st.Has(ctx, testCid(1)); !has || err != nil {
 		t.Errorf("got %v, %v", has, err)
-	}
-	if _, ok := st.(Pins); !ok {
-		t.Error("the state cannot be asked for revisions")
 	}
 	if _, err := m.Local().Get(ctx, testCid(2)); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("an absent pin: %v", err)

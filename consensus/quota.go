@@ -68,9 +68,6 @@ func (c *Consensus) Usage(ctx context.Context, account string) (Usage, error) {
 	return c.machine.Account(account)
 }
 
-// Counted returns the accounts for which a pin counts, by this peer's applied state.
-func (c *Consensus) Counted(cid api.Cid) ([]Counted, error) { return c.machine.Counted(cid) }
-
 type upkeepKey struct{}
 
 // ByCluster is the account in events of changes made WithUpkeep.
@@ -122,12 +119,6 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []Op) error {
 		}
 	}
 	return c.protect(ctx, cids...)
-}
-
-// Unsettled returns the first CIDs after one whose pins count for an account with an unknown size,
-// by this peer's applied state.
-func (c *Consensus) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error) {
-	return c.machine.Unsettled(ctx, after, limit)
 }
 
 // charge makes the pins among the operations count for an account.

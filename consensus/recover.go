@@ -19,9 +19,7 @@ var ErrNoState = errors.New("there is no consensus state to recover")
 //
 // A crash during Recover leaves the old membership or the new one.
 func Recover(dir string, id peer.ID, log *slog.Logger) error {
-	o := Options{Dir: dir, Logger: log, Fatal: func(err error) { panic(err) }}
-	o = o.defaults()
-	s, err := openStores(o, onDisk(), make(chan struct{}), func() bool { return true })
+	s, err := openStopped(dir, log)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}

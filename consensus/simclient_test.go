@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/internal/request"
 )
@@ -190,8 +189,9 @@ func (c *simClient) get(l *life, limit time.Duration, group, slot int) bool {
 	if pins == nil {
 		return false
 	}
-	p, revision, err := pins.GetRevision(context.Background(), testCid(n))
-	if err != nil && !errors.Is(err, state.ErrNotFound) {
+	entry, err := pins.Entry(context.Background(), testCid(n))
+	p, revision := entry.Pin, entry.Revision
+	if err != nil {
 		c.expect("read", err)
 		return false
 	}

@@ -312,7 +312,7 @@ func (r *restoring) awaitHealth() {
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
-		if leader := r.leader(); leader != nil && leader.up() != nil && !leader.up().isMember(p.id) {
+		if leader := r.leader(); leader != nil && leader.up() != nil && !leader.up().IsMember(p.id) {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			_ = leader.up().AddPeer(ctx, p.id) // as package peer does; the next round tries again
 			cancel()

@@ -98,6 +98,12 @@ func openStores(o Options, on medium, closing <-chan struct{},
 	return s, s.trimLog()
 }
 
+// openStopped opens the stores of a peer that is not running.
+func openStopped(dir string, log *slog.Logger) (*stores, error) {
+	return openStores(Options{Dir: dir, Logger: log}.defaults(), onDisk(), nil,
+		func() bool { return true })
+}
+
 // checkWhole reads the snapshot and the log and compares their checksums.
 func (s *stores) checkWhole(dir string) error {
 	first, last, snapshot, err := s.extent()

@@ -32,9 +32,7 @@ func (c *Consensus) Vacant(ctx context.Context) error {
 // Vacated is Vacant for the consensus in dir of a peer that is not running. A log entry that the
 // state lacks counts as a loss.
 func Vacated(dir string, id peer.ID, log *slog.Logger) error {
-	o := Options{Dir: dir, Logger: log, Fatal: func(err error) { panic(err) }}
-	o = o.defaults()
-	s, err := openStores(o, onDisk(), make(chan struct{}), func() bool { return true })
+	s, err := openStopped(dir, log)
 	if err != nil {
 		return fmt.Errorf("inspect consensus in %s: %w", dir, err)
 	}

@@ -26,7 +26,7 @@ type questions struct {
 	recoverAll *ask.Question[struct{}, []api.PinInfo]
 }
 
-func (p *Peer) openQuestions(ctx context.Context) error {
+func (p *Peer) openQuestions(context.Context) error {
 	a := p.API()
 	p.ask = questions{
 		ask.New(p, "/node/cluster/id", memberTimeout,
@@ -48,8 +48,7 @@ func (p *Peer) openQuestions(ctx context.Context) error {
 			return compat.RecoverAll(ctx, p.host, id, out)
 		})
 	}
-	end, err := compat.Serve(p.host, a,
-		func(id peer.ID) bool { return p.consensus.IsTrustedPeer(ctx, id) })
+	end, err := compat.Serve(p.host, a, p.consensus.IsMember)
 	if err == nil {
 		p.onClose("calls of earlier releases", end)
 	}

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
@@ -151,7 +150,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 		return found, err
 	}
 	for id := range names {
-		if id != p.ID() && p.host.Network().Connectedness(id) == network.Connected {
+		if id != p.ID() && p.others.Connected(id) {
 			found.Peers = append(found.Peers, id.String())
 		}
 	}

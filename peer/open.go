@@ -101,7 +101,7 @@ func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 		return nil, err
 	}
 	return secrets.Open(secrets.Options{File: dir.Secrets(), SecretFile: dir.SecretFile(),
-		Write: privatefile.Write, Logger: o.Logger}, secret)
+		Logger: o.Logger}, secret)
 }
 
 // openLocalSettings reads the settings for the node's start.

@@ -45,7 +45,8 @@ func (p *Peer) openOthers(context.Context) error {
 		Host: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network, Node: p.node,
 		Consensus: p.consensus, Dir: p.dir.Cluster(),
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
-		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity, Waiting: p.setWaiting,
+		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
+		Waiting: func(why error) { p.waiting.Store(&why) },
 		Inherit: func(ctx context.Context, from, to peer.ID) error {
 			return p.placement.Inherit(ctx, from, to)
 		},
@@ -90,23 +91,11 @@ func (o office) Leads() bool { return o.State.Leads() && o.others.KnowsTime() }
 // outside returns the reason why this peer has not joined a cluster since its start, or nil if it
 // has.
 func (p *Peer) outside() error {
-	p.waitingMu.Lock()
-	defer p.waitingMu.Unlock()
-	if p.waiting == nil { // while the consensus is being opened
+	why := p.waiting.Load()
+	if why == nil || p.consensus.CaughtUp() { // nil while the consensus is being opened
 		return nil
 	}
-	select {
-	case <-p.consensus.Ready(context.Background()):
-		return nil
-	default:
-		return p.waiting
-	}
-}
-
-func (p *Peer) setWaiting(err error) {
-	p.waitingMu.Lock()
-	defer p.waitingMu.Unlock()
-	p.waiting = err
+	return *why
 }
 
 // capacity returns this peer's part of the greetings that decides how many pins it gets.

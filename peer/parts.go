@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net/http"
+	"path/filepath"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/keystore"
@@ -18,6 +19,7 @@ import (
 	"github.com/underlay/underlay/peer/events"
 	"github.com/underlay/underlay/peer/files"
 	"github.com/underlay/underlay/peer/found"
+	"github.com/underlay/underlay/peer/moves"
 	"github.com/underlay/underlay/peer/names"
 	"github.com/underlay/underlay/peer/published"
 	"github.com/underlay/underlay/peer/settings"
@@ -120,4 +122,15 @@ func (p *Peer) Events() *events.Feed {
 func (p *Peer) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
 	limit int) (cids []api.Cid, scanning bool) {
 	return p.reconciler.UnfinishedPins(filter, from, backward, limit)
+}
+
+// NewMoves returns this peer's adoptions and exports. Its one caller serves them beside Serve.
+func (p *Peer) NewMoves(buckets moves.Buckets) *moves.Moves {
+	return moves.New(moves.Options{
+		ID: p.ID(), Name: p.opts.Name, Dir: filepath.Join(p.opts.Dir, "moves"), Public: p.opts.Public,
+		Dials: p.opts.Dials, State: p.consensus, Sealer: p.secrets, Node: p.node, Local: p.pins,
+		Pinset: p.pinset, Keys: p.keys, Names: p.names, Published: p.published, Files: p.files,
+		Settings: p.settings, Logger: p.logger, Recover: p.API().Recover,
+		Account: p.opts.Sites.Account, Buckets: buckets,
+	})
 }

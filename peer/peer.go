@@ -1,11 +1,13 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,8 +87,7 @@ type Peer struct {
 	startedEmpty bool       // without the data of a cluster
 	foreign      chan error // gets a consensus.ErrForeign
 
-	waitingMu sync.Mutex
-	waiting   error // why this peer is in no cluster yet
+	waiting atomic.Pointer[error] // why this peer is in no cluster yet
 
 	closers   []closer // in the order of opening
 	closeOnce sync.Once
@@ -139,9 +140,9 @@ func (p *Peer) Duties() []duty.Duty {
 func (p *Peer) Close() error {
 	p.closeOnce.Do(func() {
 		var errs []error
-		for i := len(p.closers) - 1; i >= 0; i-- {
-			if err := p.closers[i].close(); err != nil {
-				errs = append(errs, fmt.Errorf("close %s: %w", p.closers[i].name, err))
+		for _, part := range slices.Backward(p.closers) {
+			if err := part.close(); err != nil {
+				errs = append(errs, fmt.Errorf("close %s: %w", part.name, err))
 			}
 		}
 		p.closeErr = errors.Join(errs...)
@@ -161,17 +162,9 @@ func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 // Ready returns nil when this peer is a caught-up member of a cluster with a leader, and otherwise
 // the reason.
 func (p *Peer) Ready() error {
-	waiting := p.outside()
-	status := p.consensus.Status()
-	select {
-	case <-p.consensus.Ready(context.Background()):
-	default:
-		if waiting != nil {
-			return waiting
-		}
-		return errors.New("catching up with the cluster")
-	}
-	switch {
+	switch status := p.consensus.Status(); {
+	case !p.consensus.CaughtUp():
+		return cmp.Or(p.outside(), errors.New("catching up with the cluster"))
 	case status.Hangs:
 		return errors.New("the disk does not answer; check the volume")
 	case status.Leader == "":

@@ -30,7 +30,7 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	replies := make([]any, len(logs))
 	a := application{Machine: m, batch: m.db.NewBatch(), slots: make(map[string]*slot),
-		index: m.applied.get()}
+		index: m.Applied()}
 	defer a.batch.Close()
 	for i, l := range logs {
 		// Leaders of earlier releases append entries without data, to announce a commit. Those up to
@@ -211,17 +211,9 @@ func (op *entryOp) storeKey() []byte {
 }
 
 func (a *application) applyMember(op *entryOp) error {
-	s, err := a.slot(append([]byte{keyMember}, op.member.ID...))
-	if err != nil {
-		return err
-	}
-	v := version{touched: true}
+	var record []byte
 	if op.kind == OpSetMember {
-		// Never nil, because an empty record is a record.
-		v.value = append([]byte{}, op.member.Record...)
+		record = append([]byte{}, op.member.Record...) // never nil, because an empty record is a record
 	}
-	if !v.equal(s.version) {
-		a.change(s, v)
-	}
-	return nil
+	return a.set(append([]byte{keyMember}, op.member.ID...), record)
 }

@@ -1,13 +1,11 @@
 package pinset
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
@@ -88,7 +86,7 @@ func (a *application) admit(want *Charge, before Counted, known bool) (byte, err
 
 // becomesRecursive reports whether a direct pin becomes recursive.
 func becomesRecursive(stored []byte, pin api.Pin) (bool, error) {
-	old, _, err := decodeStored(stored)
+	old, err := decodeStored(stored)
 	return old.Mode == api.PinModeDirect && pin.Mode != api.PinModeDirect, err
 }
 
@@ -207,22 +205,6 @@ func (s *Store) Counted(c api.Cid) ([]Counted, error) {
 	return decodeCounted(stored)
 }
 
-// lookUp returns the value of a key, nil if there is none.
-func (s *Store) lookUp(key []byte) ([]byte, error) {
-	if err := s.enter(); err != nil {
-		return nil, err
-	}
-	defer s.mu.RUnlock()
-	stored, err := s.value(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("look up key %x: %w", key, err)
-	}
-	return stored, nil
-}
-
 // Unsettled returns the first limit CIDs after one, in byte order, whose pins count for an account
 // with an unknown size. api.CidUndef starts from the beginning.
 func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error) {
@@ -230,31 +212,5 @@ func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.
 	if after.Defined() {
 		from = append(unsettledKey(after), 0)
 	}
-	return s.firstIn(ctx, from, []byte{keyUnsettled + 1}, 1, limit)
-}
-
-// firstIn returns the CIDs of the first limit keys in a range of an index. The CID follows the
-// first before bytes of a key.
-func (s *Store) firstIn(ctx context.Context, from, to []byte, before,
-	limit int) (cids []api.Cid, err error) {
-	if err := s.enter(); err != nil {
-		return nil, err
-	}
-	defer s.mu.RUnlock()
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
-	if err != nil {
-		return nil, fmt.Errorf("list pins by an index: %w", err)
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for it.First(); it.Valid() && len(cids) < limit; it.Next() {
-		if err := s.interrupted(ctx); err != nil {
-			return nil, err
-		}
-		c, err := api.CastCid(bytes.Clone(it.Key()[before:]))
-		if err != nil {
-			return nil, fmt.Errorf("%w: key %x: %w", ErrCorrupt, it.Key(), err)
-		}
-		cids = append(cids, c)
-	}
-	return cids, it.Error()
+	return s.firstIn(ctx, between(from, []byte{keyUnsettled + 1}), 1, limit)
 }

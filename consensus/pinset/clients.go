@@ -2,6 +2,7 @@ package pinset
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -77,6 +78,14 @@ func (t *clientTable) add(id ClientID, seq uint64, o outcome) *client {
 	c.newest = max(c.newest, seq)
 	c.last = max(c.last, o.index)
 	return c
+}
+
+// load is add for a stored key and value.
+func (t *clientTable) load(key, value []byte) error {
+	id, seq, err := decodeOutcomeKey(key)
+	o, valueErr := decodeOutcome(value)
+	t.add(id, seq, o)
+	return errors.Join(err, valueErr)
 }
 
 // record stores the outcome of a newly applied entry and drops expired ones, in memory and in b.

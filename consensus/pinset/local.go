@@ -81,7 +81,7 @@ func claimsOf(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) 
 // Ended returns the CIDs of the first limit pins on which a claim has expired by now.
 func (s *Store) Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error) {
 	until := timeKey(keyEnd, now)
-	return s.firstIn(ctx, []byte{keyEnd}, until, len(until), limit)
+	return s.firstIn(ctx, between([]byte{keyEnd}, until), len(until), limit)
 }
 
 // isLocal reports whether a key is this peer's own. Such keys are not in snapshots.
@@ -127,30 +127,28 @@ func (s *Store) buildIndexes() error {
 
 // indexAll adds every pin to the local indexes.
 func (s *Store) indexAll() (err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyPin},
-		UpperBound: []byte{keyPin + 1}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
 	batch := s.db.NewBatch()
 	defer func() { err = errors.Join(err, batch.Close()) }()
-	for it.First(); it.Valid(); it.Next() {
+	err = s.walk(keysOf(keyPin), func(it *pebble.Iterator) (bool, error) {
 		e, err := decodeStoredEntry(it.Value())
 		if err != nil {
-			return err
+			return false, err
 		}
 		for _, key := range append(timeKeys(e.Pin, e.Claims), claimKeys(e.Claims)...) {
 			if err := batch.Set(key, nil, nil); err != nil {
-				return err
+				return false, err
 			}
 		}
 		if batch.Len() > indexBatch {
 			if err := batch.Commit(pebble.NoSync); err != nil {
-				return err
+				return false, err
 			}
 			batch.Reset()
 		}
+		return true, nil
+	})
+	if err != nil {
+		return err
 	}
-	return errors.Join(it.Error(), batch.Commit(pebble.NoSync))
+	return batch.Commit(pebble.NoSync)
 }

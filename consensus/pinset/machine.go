@@ -1,12 +1,17 @@
 package pinset
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // Options configure Open. All but FS and CacheBytes are required.
@@ -39,7 +44,8 @@ type Machine struct {
 	fatal   func(error)
 	done    <-chan struct{}
 
-	applied appliedIndex
+	applied atomic.Uint64 // see Applied
+	grown   wake.All      // when applied changes
 	dirty   *dirtySet
 	spaces  *spaces
 
@@ -88,14 +94,20 @@ func (m *Machine) load() error {
 	if m.count, err = m.number(metaCount); err != nil {
 		return err
 	}
-	if m.clients, err = m.loadClients(); err != nil {
+	m.clients, m.kept = newClientTable(), 0
+	if err := m.walk(keysOf(keyOutcome), func(it *pebble.Iterator) (bool, error) {
+		return true, m.clients.load(it.Key(), it.Value())
+	}); err != nil {
 		return err
 	}
-	if m.kept, err = m.countEvents(); err != nil {
+	if err := m.walk(keysOf(keyEvent), func(*pebble.Iterator) (bool, error) {
+		m.kept++
+		return true, nil
+	}); err != nil {
 		return err
 	}
 	m.spaces.changedAll(index)
-	m.applied.set(index)
+	m.setApplied(index)
 	return nil
 }
 
@@ -104,4 +116,35 @@ func (m *Machine) load() error {
 func (m *Machine) fail(err error) {
 	m.broken = err
 	m.fatal(err)
+}
+
+// Applied returns the index of the last applied entry that holds operations.
+func (m *Machine) Applied() uint64 { return m.applied.Load() }
+
+func (m *Machine) setApplied(index uint64) {
+	if m.applied.Swap(index) != index {
+		m.grown.Wake()
+	}
+}
+
+// WaitApplied waits until Applied reaches index. It fails with ErrClosed or ctx's error.
+func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
+	for grown := m.grown.Next(); m.Applied() < index; grown = m.grown.Next() {
+		if err := m.await(ctx, grown); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// await waits for a signal. It fails with ErrClosed or ctx's error.
+func (m *Machine) await(ctx context.Context, signal <-chan struct{}) error {
+	select {
+	case <-signal:
+		return nil
+	case <-m.done:
+		return ErrClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -81,7 +81,7 @@ func TestApplySeesItsOwnWrites(t *testing.T) {
 			if got := listPins(t, m); len(got) != 1 || got[0].Cid != b {
 				t.Errorf("got pins %v", got)
 			}
-			if got := m.applied.get(); got != 5 {
+			if got := m.Applied(); got != 5 {
 				t.Errorf("applied %d, want 5", got)
 			}
 		})
@@ -94,8 +94,8 @@ func TestEmptyEntriesDoNotCountAsApplied(t *testing.T) {
 	before := dump(t, m.Store)
 	m.ApplyBatch([]*raft.Log{{Index: 2, Type: raft.LogCommand},
 		{Index: 3, Type: raft.LogConfiguration}})
-	if m.applied.get() != 1 || !maps.Equal(before, dump(t, m.Store)) {
-		t.Errorf("an empty entry changed the state, applied %d", m.applied.get())
+	if m.Applied() != 1 || !maps.Equal(before, dump(t, m.Store)) {
+		t.Errorf("an empty entry changed the state, applied %d", m.Applied())
 	}
 }
 
@@ -153,8 +153,8 @@ func TestRepeatedEntryIsAppliedOnce(t *testing.T) {
 	if has, err := m.Has(t.Context(), testCid(1)); !has || err != nil {
 		t.Errorf("the repeated unpin was applied: %v, %v", has, err)
 	}
-	if m.applied.get() != 5 {
-		t.Errorf("applied %d, want 5", m.applied.get())
+	if m.Applied() != 5 {
+		t.Errorf("applied %d, want 5", m.Applied())
 	}
 	// Outcomes and the applied index survive a restart.
 	if err := m.Close(); err != nil {
@@ -254,7 +254,7 @@ func TestUnreadableEntryStopsTheMachine(t *testing.T) {
 			t.Errorf("entry %d was acknowledged: %+v", i, r)
 		}
 	}
-	if !maps.Equal(before, dump(t, m.Store)) || m.applied.get() != 1 {
+	if !maps.Equal(before, dump(t, m.Store)) || m.Applied() != 1 {
 		t.Error("part of the batch was applied")
 	}
 	if r := m.Apply(command(t, 5, 1, 4, PinOp(plainPin(5)))).(Reply); r.Err == nil {
@@ -341,7 +341,7 @@ func TestChanges(t *testing.T) {
 	for i := range many {
 		many[i] = testCid(i)
 	}
-	m.dirty.add(many, false)
+	m.dirty.add(many)
 	if ch, err := m.Next(t.Context()); err != nil || !ch.All || len(ch.CIDs) != 0 {
 		t.Errorf("overflow: got All=%v, %d CIDs, %v", ch.All, len(ch.CIDs), err)
 	}
@@ -353,28 +353,5 @@ func TestChanges(t *testing.T) {
 	close(done)
 	if _, err := m.Next(t.Context()); !errors.Is(err, ErrClosed) {
 		t.Errorf("closed: %v", err)
-	}
-}
-
-func TestMemberChangesAreAnnounced(t *testing.T) {
-	m := testMachine(t, t.TempDir())
-	for i, c := range []struct {
-		op   Op
-		news bool
-	}{
-		{SetMemberOp(testPeer(1), []byte("a")), true},
-		{SetMemberOp(testPeer(1), []byte("a")), false},
-		{SetMemberOp(testPeer(1), nil), true},
-		{SetMemberOp(testPeer(1), []byte{}), false},
-		{DelMemberOp(testPeer(1)), true},
-		{DelMemberOp(testPeer(1)), false},
-	} {
-		r := m.Apply(command(t, uint64(i+1), 1, uint64(i+1), c.op))
-		if errs := results(t, r, 1); errs[0] != nil {
-			t.Errorf("operation %d: %v", i, errs[0])
-		}
-		if ch, ok := m.dirty.take(); ok != c.news || ch.Members != c.news || ch.All || len(ch.CIDs) > 0 {
-			t.Errorf("operation %d: got changes %+v, want %v", i, ch, c.news)
-		}
 	}
 }

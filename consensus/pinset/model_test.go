@@ -151,8 +151,8 @@ func (m *model) compare(t *testing.T, got *Machine) {
 	pins := map[api.Cid]api.Pin{}
 	for _, p := range listPins(t, got) {
 		pins[p.Cid] = p
-		if _, rev, err := got.GetRevision(t.Context(), p.Cid); err != nil || rev != m.revisions[p.Cid] {
-			t.Errorf("pin %s: revision %d, %v, want %d", p.Cid, rev, err, m.revisions[p.Cid])
+		if e, err := got.Entry(t.Context(), p.Cid); err != nil || e.Revision != m.revisions[p.Cid] {
+			t.Errorf("pin %s: revision %d, %v, want %d", p.Cid, e.Revision, err, m.revisions[p.Cid])
 		}
 	}
 	want := maps.Clone(m.pins)

@@ -18,7 +18,7 @@ const (
 	OpPin OpKind = 1
 	// OpUnpin removes the pin of a CID. Its result is state.ErrNotFound if there is none.
 	OpUnpin OpKind = 2
-	// OpSetMember sets the record of a peer. Setting an equal record changes nothing.
+	// OpSetMember sets the record of a peer.
 	OpSetMember OpKind = 3
 	// OpDelMember deletes the record of a peer, if there is one.
 	OpDelMember OpKind = 4

@@ -121,11 +121,11 @@ func splitStored(b []byte) (revision uint64, data []byte, err error) {
 	return revision, r.buf, r.err
 }
 
-func decodeStored(b []byte) (p api.Pin, revision uint64, err error) {
-	revision, data, err := splitStored(b)
+// decodeStored decodes a stored pin without its claims.
+func decodeStored(b []byte) (api.Pin, error) {
+	_, data, err := splitStored(b)
 	if err != nil {
-		return api.Pin{}, 0, fmt.Errorf("decode pin: %w", err)
+		return api.Pin{}, fmt.Errorf("decode pin: %w", err)
 	}
-	p, err = decodePin(data)
-	return p, revision, err
+	return decodePin(data)
 }

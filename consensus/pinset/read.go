@@ -2,9 +2,10 @@ package pinset
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -21,22 +22,18 @@ func pinKey(c api.Cid) []byte {
 // List implements state.ReadOnly. It sends all pins of one moment, ordered by the bytes of their
 // CIDs, and closes out. It stops when ctx ends.
 func (s *Store) List(ctx context.Context, out chan<- api.Pin) error {
-	return list(ctx, s, s.closing, out)
+	return s.list(ctx, nil, out)
 }
 
-type scanner interface {
-	Scan(context.Context, Query, func(api.Pin) error) (string, error)
-}
-
-func list(ctx context.Context, s scanner, closing <-chan struct{}, out chan<- api.Pin) error {
+func (s *Store) list(ctx context.Context, as *Shown, out chan<- api.Pin) error {
 	defer close(out)
-	_, err := s.Scan(ctx, Query{}, func(p api.Pin) error {
+	_, err := s.scan(ctx, Query{}, as, func(p api.Pin) error {
 		select {
 		case out <- p:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-closing:
+		case <-s.closing:
 			return ErrClosed
 		}
 	})
@@ -45,78 +42,87 @@ func list(ctx context.Context, s scanner, closing <-chan struct{}, out chan<- ap
 
 // Has implements state.ReadOnly.
 func (s *Store) Has(_ context.Context, c api.Cid) (bool, error) {
-	if err := s.enter(); err != nil {
-		return false, err
-	}
-	defer s.mu.RUnlock()
-	_, closer, err := s.db.Get(pinKey(c))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("look up pin %s: %w", c, err)
-	}
-	return true, closer.Close()
+	stored, err := s.lookUp(pinKey(c))
+	return stored != nil, err
 }
 
 // Get implements state.ReadOnly. If c is not pinned, the error is state.ErrNotFound itself, because
 // callers in ipfs-cluster compare it.
-func (s *Store) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
-	p, _, err := s.GetRevision(ctx, c)
-	return p, err
-}
-
-// GetRevision is Get with the revision of the pin, for Op.IfRevision. With state.ErrNotFound the
-// revision is 0.
-func (s *Store) GetRevision(_ context.Context, c api.Cid) (api.Pin, uint64, error) {
-	if err := s.enter(); err != nil {
-		return api.Pin{}, 0, err
+func (s *Store) Get(_ context.Context, c api.Cid) (api.Pin, error) {
+	stored, err := s.lookUp(pinKey(c))
+	if stored == nil {
+		return api.Pin{}, cmp.Or(err, state.ErrNotFound)
 	}
-	defer s.mu.RUnlock()
-	v, err := s.value(pinKey(c))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return api.Pin{}, 0, state.ErrNotFound
-	}
+	p, err := decodeStored(stored)
 	if err != nil {
-		return api.Pin{}, 0, fmt.Errorf("read pin %s: %w", c, err)
+		return api.Pin{}, fmt.Errorf("read pin %s: %w", c, err)
 	}
-	p, revision, err := decodeStored(v)
-	if err != nil {
-		return api.Pin{}, 0, fmt.Errorf("read pin %s: %w", c, err)
-	}
-	return p, revision, nil
+	return p, nil
 }
 
 // Len returns the number of pins, from a counter.
-func (s *Store) Len(context.Context) (uint64, error) {
-	if err := s.enter(); err != nil {
-		return 0, err
-	}
-	defer s.mu.RUnlock()
-	return s.number(metaCount)
-}
+func (s *Store) Len(context.Context) (uint64, error) { return s.counter(metaCount) }
 
 // Members returns all member records, ordered by the bytes of their IDs.
-func (s *Store) Members(context.Context) ([]MemberRecord, error) {
+func (s *Store) Members(ctx context.Context) ([]MemberRecord, error) {
+	return collect(context.WithoutCancel(ctx), s, keysOf(keyMember), math.MaxInt, // they are few
+		func(key, value []byte) (MemberRecord, error) {
+			id, err := peer.IDFromBytes(key[1:])
+			if err != nil {
+				return MemberRecord{}, fmt.Errorf("read member records: %w: %w", ErrCorrupt, err)
+			}
+			return MemberRecord{ID: id, Record: bytes.Clone(value)}, nil
+		})
+}
+
+// lookUp is value for readers outside the state machine.
+func (s *Store) lookUp(key []byte) ([]byte, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
 	defer s.mu.RUnlock()
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyMember},
-		UpperBound: []byte{keyMember + 1}})
-	if err != nil {
-		return nil, fmt.Errorf("read member records: %w", err)
+	return s.value(key)
+}
+
+// counter is number for readers outside the state machine.
+func (s *Store) counter(key string) (uint64, error) {
+	if err := s.enter(); err != nil {
+		return 0, err
 	}
-	var records []MemberRecord
-	for it.First(); it.Valid(); it.Next() {
-		id, err := peer.IDFromBytes(it.Key()[1:])
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("read member records: %w: %w", ErrCorrupt, err), it.Close())
+	defer s.mu.RUnlock()
+	return s.number(key)
+}
+
+// collect decodes the first limit records within the bounds, in the state of one moment. decode
+// must copy the bytes that it keeps.
+func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, limit int,
+	decode func(key, value []byte) (T, error)) (all []T, err error) {
+	if err := s.enter(); err != nil {
+		return nil, err
+	}
+	defer s.mu.RUnlock()
+	if err := s.walk(bounds, func(it *pebble.Iterator) (bool, error) {
+		if len(all) >= limit {
+			return false, nil
 		}
-		records = append(records, MemberRecord{ID: id, Record: bytes.Clone(it.Value())})
+		item, err := decode(it.Key(), it.Value())
+		all = append(all, item)
+		return true, cmp.Or(err, s.interrupted(ctx))
+	}); err != nil {
+		return nil, err
 	}
-	if err := it.Close(); err != nil {
-		return nil, fmt.Errorf("read member records: %w", err)
-	}
-	return records, nil
+	return all, nil
+}
+
+// firstIn returns the CIDs of the first limit keys in a range of an index. The CID follows the
+// first skip bytes of a key.
+func (s *Store) firstIn(ctx context.Context, bounds *pebble.IterOptions, skip,
+	limit int) ([]api.Cid, error) {
+	return collect(ctx, s, bounds, limit, func(key, _ []byte) (api.Cid, error) {
+		c, err := api.CastCid(bytes.Clone(key[skip:]))
+		if err != nil {
+			return c, fmt.Errorf("%w: key %x: %w", ErrCorrupt, key, err)
+		}
+		return c, nil
+	})
 }

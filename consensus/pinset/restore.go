@@ -65,10 +65,8 @@ func (m *Machine) writeTables(source io.Reader) (files []string, err error) {
 	}
 	t := newTables(m.Store, m.scratch)
 	for {
-		select {
-		case <-m.closing:
-			return nil, errors.Join(ErrClosed, t.finish())
-		default:
+		if err := m.interrupted(context.Background()); err != nil {
+			return nil, errors.Join(err, t.finish())
 		}
 		key, value, err := s.next()
 		if errors.Is(err, io.EOF) {
@@ -127,5 +125,5 @@ func (m *Machine) behind(snaps raft.SnapshotStore, id string) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("snapshot %s: %w", id, err)
 	}
-	return m.applied.get() < s.applied, nil
+	return m.Applied() < s.applied, nil
 }

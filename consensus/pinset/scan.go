@@ -101,7 +101,7 @@ func (q Query) bounds() (*pebble.IterOptions, error) {
 			lower = append(after, 0) // the next possible key
 		}
 	}
-	return &pebble.IterOptions{LowerBound: lower, UpperBound: upper}, nil
+	return between(lower, upper), nil
 }
 
 // Scan calls f with each pin that q selects, in the state of one moment. It holds one pin in memory
@@ -160,16 +160,15 @@ func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 // openIndex opens the other ranges that an index scan reads: the pins and the viewer's claims.
 func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
 	// Clones read the same moment.
-	clone := func(lower, upper []byte) (*pebble.Iterator, error) {
-		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{
-			LowerBound: lower, UpperBound: upper,
-		}})
+	clone := func(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
+		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: bounds})
 	}
-	if c.pins, err = clone([]byte{keyPin}, []byte{keyPin + 1}); err != nil || c.as == nil {
+	if c.pins, err = clone(keysOf(keyPin)); err != nil || c.as == nil {
 		return err
 	}
 	own := claimsOf(c.as.Owner)
-	it, err := clone(slices.Concat(own, bounds.LowerBound), slices.Concat(own, bounds.UpperBound))
+	it, err := clone(between(slices.Concat(own, bounds.LowerBound),
+		slices.Concat(own, bounds.UpperBound)))
 	if err == nil {
 		c.ranges = append(c.ranges, keyRange{it, len(own)})
 	}
@@ -268,7 +267,7 @@ func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 		}
 	}
 	if c.as == nil {
-		p, _, err = decodeStored(stored.Value())
+		p, err = decodeStored(stored.Value())
 		return p, true, err
 	}
 	e, err := decodeStoredEntry(stored.Value())

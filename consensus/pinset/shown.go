@@ -22,22 +22,16 @@ var _ state.ReadOnly = Shown{}
 
 // Get implements state.ReadOnly as Store does.
 func (s Shown) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
-	p, _, err := s.GetRevision(ctx, c)
-	return p, err
-}
-
-// GetRevision is Get with the revision of the pin.
-func (s Shown) GetRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error) {
 	e, err := s.Entry(ctx, c)
 	if err == nil && (!e.Pin.Defined() || !s.Sees(e)) {
-		return api.Pin{}, 0, state.ErrNotFound
+		return api.Pin{}, state.ErrNotFound
 	}
-	return s.of(e), e.Revision, err
+	return s.of(e), err
 }
 
 // Has implements state.ReadOnly.
 func (s Shown) Has(ctx context.Context, c api.Cid) (bool, error) {
-	_, _, err := s.GetRevision(ctx, c)
+	_, err := s.Get(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
 	}
@@ -46,7 +40,7 @@ func (s Shown) Has(ctx context.Context, c api.Cid) (bool, error) {
 
 // List implements state.ReadOnly as Store does.
 func (s Shown) List(ctx context.Context, out chan<- api.Pin) error {
-	return list(ctx, s, s.closing, out)
+	return s.list(ctx, &s, out)
 }
 
 // Scan selects pins as Store does, by the names, metadata and dates that the owner sees.

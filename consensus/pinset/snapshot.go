@@ -1,6 +1,7 @@
 package pinset
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -86,10 +87,8 @@ func (v *view) stream(w io.Writer) error {
 		return err
 	}
 	for v.it.First(); v.it.Valid(); v.it.Next() {
-		select {
-		case <-v.store.closing:
-			return ErrClosed
-		default:
+		if err := v.store.interrupted(context.Background()); err != nil {
+			return err
 		}
 		if isLocal(v.it.Key()) {
 			continue

@@ -86,8 +86,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		t.Errorf("the running read saw %d keys, want %d (%v)", n, 4*51+4, err)
 	}
 	want := dump(t, source.Store)
-	if !maps.Equal(dump(t, m.Store), want) || m.applied.get() != 1000 {
-		t.Errorf("the restored state differs, applied %d", m.applied.get())
+	if !maps.Equal(dump(t, m.Store), want) || m.Applied() != 1000 {
+		t.Errorf("the restored state differs, applied %d", m.Applied())
 	}
 	if ch, ok := m.dirty.take(); !ok || !ch.All {
 		t.Errorf("got changes %+v", ch)
@@ -122,8 +122,8 @@ func TestSnapshotGolden(t *testing.T) {
 	if err := restoreBytes(m, data); err != nil {
 		t.Fatal(err)
 	}
-	if pins := listPins(t, m); len(pins) != 3 || m.applied.get() != 3 {
-		t.Errorf("got %d pins, applied %d", len(pins), m.applied.get())
+	if pins := listPins(t, m); len(pins) != 3 || m.Applied() != 3 {
+		t.Errorf("got %d pins, applied %d", len(pins), m.Applied())
 	}
 }
 
@@ -158,7 +158,7 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 	refused("byte after the end", len(snap), append(bytes.Clone(snap), 0))
 	lying := binary.AppendUvarint(append(bytes.Clone(snap[:streamHeader]), 8), 0)
 	refused("key of zeros", 0, append(lying, snap...))
-	if !maps.Equal(before, dump(t, m.Store)) || m.applied.get() != 7 {
+	if !maps.Equal(before, dump(t, m.Store)) || m.Applied() != 7 {
 		t.Error("a refused snapshot changed the state")
 	}
 }
@@ -221,7 +221,7 @@ func TestSnapshotIsOneMoment(t *testing.T) {
 	if err := restoreBytes(other, sink.Bytes()); err != nil {
 		t.Fatal(err)
 	}
-	if !maps.Equal(dump(t, other.Store), want) || other.applied.get() != 10 {
+	if !maps.Equal(dump(t, other.Store), want) || other.Applied() != 10 {
 		t.Error("the snapshot is not the state at its moment")
 	}
 }
@@ -306,8 +306,8 @@ func TestStateBehindItsSnapshotIsRestored(t *testing.T) {
 	if err := m.RestoreIfBehind(snaps); err != nil {
 		t.Fatal(err)
 	}
-	if m.applied.get() != 26 {
-		t.Errorf("applied %d, want 26", m.applied.get())
+	if m.Applied() != 26 {
+		t.Errorf("applied %d, want 26", m.Applied())
 	}
 }
 

@@ -53,12 +53,8 @@ func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (ui
 		if now > seen {
 			return now, nil
 		}
-		select {
-		case <-grew:
-		case <-m.done:
-			return 0, ErrClosed
-		case <-ctx.Done():
-			return 0, ctx.Err()
+		if err := m.await(ctx, grew); err != nil {
+			return 0, err
 		}
 	}
 }

@@ -3,7 +3,6 @@ package pinset
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -28,10 +27,6 @@ type version struct {
 	touched  bool // an operation of the batch has changed it
 }
 
-func (v version) equal(o version) bool {
-	return bytes.Equal(v.value, o.value) && (v.value == nil) == (o.value == nil)
-}
-
 type undo struct {
 	slot   *slot
 	before version
@@ -42,20 +37,14 @@ func (a *application) slot(key []byte) (*slot, error) {
 	if s := a.slots[string(key)]; s != nil {
 		return s, nil
 	}
-	s := &slot{key: key}
 	v, err := a.value(key)
-	switch {
-	case errors.Is(err, pebble.ErrNotFound):
-	case err != nil:
-		return nil, fmt.Errorf("read state in %s: %w", a.dir, err)
-	default:
-		// Never nil, because an empty value is a value.
-		s.before = append([]byte{}, v...)
-		s.value = s.before
-		if key[0] == keyPin || key[0] == keyValue {
-			if s.revision, _, err = splitStored(v); err != nil {
-				return nil, err
-			}
+	if err != nil {
+		return nil, err
+	}
+	s := &slot{key: key, before: v, version: version{value: v}}
+	if v != nil && (key[0] == keyPin || key[0] == keyValue) {
+		if s.revision, _, err = splitStored(v); err != nil {
+			return nil, err
 		}
 	}
 	a.slots[string(key)] = s
@@ -71,25 +60,22 @@ func (a *application) change(s *slot, v version) {
 // commit makes the entries visible. It does not sync, because after a crash raft replays its log,
 // which is synced.
 func (a *application) commit() error {
-	if a.index == a.applied.get() {
+	if a.index == a.Applied() {
 		return nil
 	}
 	count := a.count
 	var cids []api.Cid
 	var values []string
-	members := false
 	for _, s := range a.slots {
 		if !s.touched {
 			continue
 		}
 		switch s.key[0] {
-		case keyMember:
-			members = true
 		case keyValue:
 			if key := string(s.key[1:]); key != ByKey { // no consumer follows these
 				values = append(values, key)
 			}
-		case keyAccount, keyCharge, keyUnsettled:
+		case keyMember, keyAccount, keyCharge, keyUnsettled:
 		default:
 			c, err := api.CastCid(s.key[1:])
 			if err != nil {
@@ -124,9 +110,9 @@ func (a *application) commit() error {
 	}
 	a.count = count
 	// The index comes last, so that callers that wait for it find the changes.
-	a.dirty.add(cids, members)
+	a.dirty.add(cids)
 	a.spaces.changed(a.index, values)
-	a.applied.set(a.index)
+	a.setApplied(a.index)
 	return nil
 }
 

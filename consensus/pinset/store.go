@@ -1,7 +1,6 @@
 package pinset
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
@@ -49,7 +48,7 @@ const (
 type Store struct {
 	fs      vfs.FS
 	dir     string
-	opened  *atomic.Bool // the start has read everything it needs
+	opened  *atomic.Bool // Open has succeeded
 	db      *pebble.DB
 	lock    *pebble.Lock
 	closing chan struct{} // closed to cancel long reads
@@ -111,14 +110,14 @@ func openStore(o Options) (*Store, error) {
 // checkVersion refuses a state of another layout, and sets the version of a new one.
 func (s *Store) checkVersion() error {
 	v, err := s.value([]byte(metaVersion))
-	if errors.Is(err, pebble.ErrNotFound) {
+	if err != nil {
+		return err
+	}
+	if v == nil {
 		if err := s.db.Set([]byte(metaVersion), []byte{storeVersion}, pebble.NoSync); err != nil {
 			return fmt.Errorf("mark state in %s: %w", s.dir, err)
 		}
 		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("read version of state in %s: %w", s.dir, err)
 	}
 	if len(v) != 1 || v[0] != storeVersion {
 		return fmt.Errorf("state in %s: version %x is unknown to this program", s.dir, v)
@@ -167,53 +166,49 @@ func (s *Store) flush() error {
 	return nil
 }
 
-// value returns a copy of the value of key, or pebble.ErrNotFound.
+// value returns a copy of the value of key. It is nil only if there is none.
 func (s *Store) value(key []byte) ([]byte, error) {
 	v, closer, err := s.db.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read state in %s: %w", s.dir, err)
 	}
 	defer closer.Close()
-	return append([]byte(nil), v...), nil
+	return append([]byte{}, v...), nil
 }
 
 // number returns a counter, 0 if it was never set.
 func (s *Store) number(key string) (uint64, error) {
 	v, err := s.value([]byte(key))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, fmt.Errorf("read %s of state in %s: %w", key, s.dir, err)
-	}
-	if len(v) != 8 {
+	if v != nil && len(v) != 8 {
 		return 0, fmt.Errorf("read %s of state in %s: %w: %d bytes", key, s.dir, ErrCorrupt, len(v))
 	}
-	return binary.BigEndian.Uint64(v), nil
+	return bigEndian(v), err
 }
 
-// loadClients reads the client table.
-func (s *Store) loadClients() (*clientTable, error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{keyOutcome}, UpperBound: []byte{keyOutcome + 1},
-	})
+// keysOf returns the bounds of a key space.
+func keysOf(space byte) *pebble.IterOptions { return between([]byte{space}, []byte{space + 1}) }
+
+// between returns the bounds of the keys with from <= key < to.
+func between(from, to []byte) *pebble.IterOptions {
+	return &pebble.IterOptions{LowerBound: from, UpperBound: to}
+}
+
+// walk calls f at each key within the bounds, in order, until f returns false or an error.
+func (s *Store) walk(bounds *pebble.IterOptions, f func(*pebble.Iterator) (bool, error)) error {
+	it, err := s.db.NewIter(bounds)
 	if err != nil {
-		return nil, fmt.Errorf("read client table: %w", err)
+		return fmt.Errorf("read state in %s: %w", s.dir, err)
 	}
-	t := newClientTable()
 	for it.First(); it.Valid(); it.Next() {
-		id, seq, err := decodeOutcomeKey(it.Key())
-		if err != nil {
-			return nil, errors.Join(err, it.Close())
+		if more, err := f(it); err != nil || !more {
+			return errors.Join(err, it.Close())
 		}
-		o, err := decodeOutcome(it.Value())
-		if err != nil {
-			return nil, errors.Join(err, it.Close())
-		}
-		t.add(id, seq, o)
 	}
-	if err := it.Close(); err != nil {
-		return nil, fmt.Errorf("read client table: %w", err)
+	if err := it.Close(); err != nil { // it returns the error that ended the loop
+		return fmt.Errorf("read state in %s: %w", s.dir, err)
 	}
-	return t, nil
+	return nil
 }

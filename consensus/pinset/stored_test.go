@@ -46,8 +46,8 @@ func FuzzDecode(f *testing.F) {
 		same("key of an outcome", err, func() []byte {
 			return append(raw[:1:1], outcomeKey(id, seq)[1:]...)
 		})
-		_, revision, err := decodeStored(raw)
-		same("pin", err, func() []byte { return appendStored(nil, revision, v.Data) })
+		pin, err := decodeStoredEntry(raw)
+		same("pin", err, func() []byte { return appendStored(nil, pin.Revision, v.Data) })
 		if errs, err := UnpackResults(raw, 4); err == nil && len(errs) != 4 {
 			t.Errorf("%d results of 4", len(errs))
 		}

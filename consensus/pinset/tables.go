@@ -3,7 +3,6 @@ package pinset
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -105,10 +104,7 @@ func (t *tables) inspect(key, value []byte) error {
 	case keyAccount, keyCharge, keyUnsettled:
 		return t.counted.add(key, value)
 	case keyOutcome:
-		id, seq, err := decodeOutcomeKey(key)
-		o, valueErr := decodeOutcome(value)
-		t.clients.add(id, seq, o)
-		return errors.Join(err, valueErr)
+		return t.clients.load(key, value)
 	default:
 		return fmt.Errorf("%w: unknown key space %x", ErrCorrupt, key[0])
 	}

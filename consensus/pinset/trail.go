@@ -89,16 +89,11 @@ func (a *application) storeEvents(events []Event) error {
 	if a.kept += uint64(len(events)); a.kept <= trailLen+trailSlack {
 		return nil
 	}
-	it, err := a.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyEvent},
-		UpperBound: []byte{keyEvent + 1}})
-	if err != nil {
-		return err
-	}
 	var last []byte
-	for it.First(); it.Valid() && a.kept > trailLen; it.Next() {
+	if err := a.walk(keysOf(keyEvent), func(it *pebble.Iterator) (bool, error) {
 		last, a.kept = append(last[:0], it.Key()...), a.kept-1
-	}
-	if err := it.Close(); err != nil || last == nil {
+		return a.kept > trailLen, nil
+	}); err != nil || last == nil {
 		return err
 	}
 	if err := a.batch.Set([]byte(metaFloor), last[1:9], nil); err != nil {
@@ -107,56 +102,22 @@ func (a *application) storeEvents(events []Event) error {
 	return a.batch.DeleteRange([]byte{keyEvent}, append(last, 0), nil)
 }
 
-// countEvents returns the number of stored events.
-func (s *Store) countEvents() (n uint64, err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyEvent},
-		UpperBound: []byte{keyEvent + 1}})
-	if err != nil {
-		return 0, fmt.Errorf("count events: %w", err)
-	}
-	for it.First(); it.Valid(); it.Next() {
-		n++
-	}
-	return n, it.Close()
-}
-
 // EventsAfter returns up to limit stored events after a position, or ErrForgotten.
-func (s *Store) EventsAfter(ctx context.Context, p Position,
-	limit int) (events []Event, err error) {
-	if err := s.enter(); err != nil {
-		return nil, err
-	}
-	defer s.mu.RUnlock()
-	floor, err := s.number(metaFloor)
+func (s *Store) EventsAfter(ctx context.Context, p Position, limit int) ([]Event, error) {
+	oldest, err := s.OldestEvent()
 	if err != nil {
 		return nil, err
 	}
-	if p.Index < floor {
+	if p.Index < oldest.Index {
 		return nil, ErrForgotten
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: append(eventKey(p), 0),
-		UpperBound: []byte{keyEvent + 1}})
-	if err != nil {
-		return nil, fmt.Errorf("read events: %w", err)
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for it.First(); it.Valid() && len(events) < limit; it.Next() {
-		if err := s.interrupted(ctx); err != nil {
-			return nil, err
-		}
-		e, err := decodeEvent(it.Key(), it.Value())
-		if err != nil {
-			return nil, err
-		}
-		events = append(events, e)
-	}
-	return events, it.Error()
+	return collect(ctx, s, between(append(eventKey(p), 0), []byte{keyEvent + 1}), limit, decodeEvent)
 }
 
 // OldestEvent returns the position after which this peer has all events.
 func (s *Store) OldestEvent() (Position, error) {
-	floor, err := s.lookUp([]byte(metaFloor))
-	return Behind(bigEndian(floor)), err
+	floor, err := s.counter(metaFloor)
+	return Behind(floor), err
 }
 
 // EventsBefore calls f with the stored events from before a time, latest first, until f returns
@@ -167,8 +128,7 @@ func (s *Store) EventsBefore(ctx context.Context, until time.Time,
 		return err
 	}
 	defer s.mu.RUnlock()
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyEvent},
-		UpperBound: []byte{keyEvent + 1}})
+	it, err := s.db.NewIter(keysOf(keyEvent))
 	if err != nil {
 		return fmt.Errorf("read events: %w", err)
 	}

@@ -2,13 +2,13 @@ package pinset
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"unicode/utf8"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 )
 
@@ -49,16 +49,9 @@ func valueKey(key string) []byte { return append([]byte{keyValue}, key...) }
 // Value returns the value of a key. If there is none, the error is state.ErrNotFound itself, and
 // the revision for a condition is 0.
 func (s *Store) Value(_ context.Context, key string) (Value, error) {
-	if err := s.enter(); err != nil {
-		return Value{}, err
-	}
-	defer s.mu.RUnlock()
-	stored, err := s.value(valueKey(key))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return Value{}, state.ErrNotFound
-	}
-	if err != nil {
-		return Value{}, fmt.Errorf("read value of %s: %w", key, err)
+	stored, err := s.lookUp(valueKey(key))
+	if stored == nil {
+		return Value{}, cmp.Or(err, state.ErrNotFound)
 	}
 	return decodeValue(key, stored)
 }
@@ -66,47 +59,21 @@ func (s *Store) Value(_ context.Context, key string) (Value, error) {
 // Values returns the values whose key begins with prefix, ordered by key, in the state of one
 // moment.
 func (s *Store) Values(ctx context.Context, prefix string) ([]Value, error) {
-	values, err := s.values(ctx, prefix, prefix+"\xff", math.MaxInt) // keys are UTF-8
-	if err != nil {
-		return nil, fmt.Errorf("read values of %s: %w", prefix, err)
-	}
-	return values, nil
+	return s.ValuesBetween(ctx, prefix, prefix+"\xff", math.MaxInt) // keys are UTF-8
 }
 
 // ValuesBetween returns the first limit values with from <= key < to, ordered by key, in the state
 // of one moment.
 func (s *Store) ValuesBetween(ctx context.Context, from, to string, limit int) ([]Value, error) {
-	values, err := s.values(ctx, from, to, limit)
+	// The upper bound keeps the iterator out of deleted values after the range.
+	values, err := collect(ctx, s, between(valueKey(from), valueKey(max(from, to))), limit,
+		func(key, stored []byte) (Value, error) {
+			return decodeValue(string(key[1:]), bytes.Clone(stored))
+		})
 	if err != nil {
-		return nil, fmt.Errorf("read values from %s to %s: %w", from, to, err)
+		return nil, fmt.Errorf("read values from %q: %w", from, err)
 	}
 	return values, nil
-}
-
-// values reads a range. The upper bound keeps the iterator out of deleted values after it.
-func (s *Store) values(ctx context.Context, from, to string,
-	limit int) (values []Value, err error) {
-	if err := s.enter(); err != nil {
-		return nil, err
-	}
-	defer s.mu.RUnlock()
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: valueKey(from),
-		UpperBound: valueKey(max(from, to))})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	for it.First(); it.Valid() && len(values) < limit; it.Next() {
-		if err := s.interrupted(ctx); err != nil {
-			return nil, err
-		}
-		v, err := decodeValue(string(it.Key()[1:]), bytes.Clone(it.Value()))
-		if err != nil {
-			return nil, err
-		}
-		values = append(values, v)
-	}
-	return values, it.Error()
 }
 
 func decodeValue(key string, stored []byte) (Value, error) {

@@ -92,7 +92,7 @@ func OpenLog(o Options) (*Log, error) {
 }
 
 func (l *Log) open() (*wal.WAL, error) {
-	if err := l.meta.removeUnborn(); err != nil {
+	if err := l.meta.removeUnallocated(); err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
 	vfs := l.opts.vfs

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"sync/atomic"
 )
@@ -32,20 +31,18 @@ func openMark(path string) (*mark, error) {
 		return nil, fmt.Errorf("open end of raft log: %w", err)
 	}
 	m, b := &mark{file: f}, make([]byte, markLen)
-	if n, _ := f.ReadAt(b, 0); n == markLen && markSum(b) == binary.BigEndian.Uint32(b[8:]) {
+	if n, _ := f.ReadAt(b, 0); n == markLen && crc32c(b[:8]) == binary.BigEndian.Uint32(b[8:]) {
 		m.at.Store(binary.BigEndian.Uint64(b))
 	}
 	return m, nil
 }
-
-func markSum(b []byte) uint32 { return crc32.Checksum(b[:8], crc32.MakeTable(crc32.Castagnoli)) }
 
 func (m *mark) set(last uint64) error {
 	if last == m.at.Load() {
 		return nil
 	}
 	b := binary.BigEndian.AppendUint64(nil, last)
-	b = binary.BigEndian.AppendUint32(b, markSum(b))
+	b = binary.BigEndian.AppendUint32(b, crc32c(b))
 	if _, err := m.file.WriteAt(b, 0); err != nil {
 		return fmt.Errorf("write the mark: %w", err)
 	}

@@ -1,12 +1,11 @@
 package raftstore
 
 import (
-	"encoding/binary"
-	"encoding/json"
+	"bytes"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,26 +15,21 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/privatefile"
 )
 
 // The meta file holds raft's term and vote, which must never be lost, and the list of the log's
-// files:
-//
-//	4 bytes "ULRM", version byte, length (4 bytes, big endian), JSON
-//	CRC-32C of everything before it (4 bytes, big endian)
+// files. It is one frame, see files.go.
 //
 // Zeros fill it up to metaBytes. It is replaced as a whole: the new content goes to a spare file
 // that already has its space on the disk, then the two files are exchanged. An election thus needs
 // no free space. There is always one whole file, and damage cannot make it look like an older one.
 const (
-	metaName    = "meta"
-	spareName   = "meta.spare"
-	walSuffix   = ".wal" // of raft-wal's files
-	metaMagic   = "ULRM"
-	metaVersion = 1
-	metaHeader  = len(metaMagic) + 1 + 4
-	metaBytes   = 64 << 10
+	metaName  = "meta"
+	spareName = "meta.spare"
+	walSuffix = ".wal" // of raft-wal's files
+	metaMagic = "ULRM"
+	metaBytes = 64 << 10
 )
 
 // meta implements raft-wal's types.MetaStore.
@@ -75,8 +69,7 @@ func (m *meta) Load(string) (types.PersistentState, error) {
 			return types.PersistentState{}, fmt.Errorf("%w: %s is missing, but not the log's other files",
 				ErrCorrupt, m.path)
 		}
-		m.content = metaContent{Stable: make(map[string][]byte)}
-		if err := m.save(m.content); err != nil {
+		if err := m.save(metaContent{Stable: make(map[string][]byte)}); err != nil {
 			return types.PersistentState{}, err
 		}
 	case err != nil:
@@ -94,7 +87,7 @@ func (m *meta) Load(string) (types.PersistentState, error) {
 func (m *meta) CommitState(s types.PersistentState) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.replace(metaContent{Log: s, Stable: m.content.Stable})
+	return m.save(metaContent{Log: s, Stable: m.content.Stable})
 }
 
 // GetStable implements types.MetaStore.
@@ -109,41 +102,32 @@ func (m *meta) SetStable(key, value []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next := metaContent{Log: m.content.Log, Stable: make(map[string][]byte)}
-	for k, v := range m.content.Stable {
-		next.Stable[k] = v
-	}
+	maps.Copy(next.Stable, m.content.Stable)
 	next.Stable[string(key)] = slices.Clone(value)
-	return m.replace(next)
+	return m.save(next)
 }
 
 // Close implements types.MetaStore. It does nothing: files are open only while in use, and meta
 // outlives a repair of the log.
 func (m *meta) Close() error { return nil }
 
-func (m *meta) replace(c metaContent) error {
-	if err := m.save(c); err != nil {
-		return err
-	}
-	m.content = c
-	return nil
-}
-
-// save writes the spare file and exchanges it with the meta file.
+// save replaces the content: it writes the spare file and exchanges it with the meta file.
 func (m *meta) save(c metaContent) error {
+	spare := filepath.Join(m.dir, spareName)
 	data, err := encodeMeta(c)
+	if err == nil {
+		err = writeSynced(spare, data)
+	}
+	if err == nil {
+		err = swap(spare, m.path)
+	}
+	if err == nil {
+		err = privatefile.SyncDir(m.dir)
+	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", m.path, err)
 	}
-	spare := filepath.Join(m.dir, spareName)
-	if err := writeSynced(spare, data); err != nil {
-		return fmt.Errorf("write %s: %w", m.path, err)
-	}
-	if err := swap(spare, m.path); err != nil {
-		return fmt.Errorf("write %s: %w", m.path, err)
-	}
-	if err := syncDir(m.dir); err != nil {
-		return fmt.Errorf("write %s: %w", m.path, err)
-	}
+	m.content = c
 	return nil
 }
 
@@ -159,9 +143,9 @@ func (m *meta) prepareSpare() error {
 	return nil
 }
 
-// removeUnborn deletes the last file of the log if the disk had no space for it when it was
+// removeUnallocated deletes the last file of the log if the disk had no space for it when it was
 // created. Such a file is too small and blank; others are created at full size.
-func (m *meta) removeUnborn() error {
+func (m *meta) removeUnallocated() error {
 	state, err := m.Load(m.dir)
 	if err != nil || len(state.Segments) == 0 {
 		return err
@@ -182,41 +166,14 @@ func isBlank(path string) bool {
 }
 
 func encodeMeta(c metaContent) ([]byte, error) {
-	text, err := json.Marshal(c)
-	if err != nil {
-		return nil, err
-	}
-	b := append([]byte(metaMagic), metaVersion)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(text)))
-	b = append(b, text...)
-	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
-	if len(b) < metaBytes {
-		b = append(b, make([]byte, metaBytes-len(b))...)
-	}
-	return b, nil
+	b, err := encodeFrame(metaMagic, c)
+	return append(b, make([]byte, max(0, metaBytes-len(b)))...), err
 }
 
-func decodeMeta(b []byte) (metaContent, error) {
-	var c metaContent
-	if len(b) < metaHeader || string(b[:len(metaMagic)]) != metaMagic {
-		return c, fmt.Errorf("%w: no header", ErrCorrupt)
-	}
-	n := uint64(binary.BigEndian.Uint32(b[len(metaMagic)+1:]))
-	if uint64(len(b)) < uint64(metaHeader)+n+4 {
-		return c, fmt.Errorf("%w: cut off", ErrCorrupt)
-	}
-	end := uint64(metaHeader) + n
-	if crc32.Checksum(b[:end], crc32.MakeTable(crc32.Castagnoli)) != binary.BigEndian.Uint32(b[end:]) {
-		return c, fmt.Errorf("%w: wrong checksum", ErrCorrupt)
-	}
-	if v := b[len(metaMagic)]; v != metaVersion {
-		return c, fmt.Errorf("version %d: %w", v, corrupt.ErrVersion)
-	}
-	if err := json.Unmarshal(b[metaHeader:end], &c); err != nil {
-		return c, fmt.Errorf("%w: %w", ErrCorrupt, err)
-	}
+func decodeMeta(b []byte) (c metaContent, err error) {
+	_, err = readFrame(bytes.NewReader(b), metaMagic, &c)
 	if c.Stable == nil {
 		c.Stable = make(map[string][]byte)
 	}
-	return c, nil
+	return c, err
 }

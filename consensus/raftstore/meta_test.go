@@ -10,7 +10,7 @@ import (
 
 // framed returns a meta file with the given content and a valid checksum.
 func framed(text []byte) []byte {
-	b := append([]byte(metaMagic), metaVersion)
+	b := append([]byte(metaMagic), frameVersion)
 	b = append(binary.BigEndian.AppendUint32(b, uint32(len(text))), text...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
@@ -24,7 +24,7 @@ func FuzzMeta(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(good)
-	f.Add(good[metaHeader:bytes.IndexByte(good[metaHeader:], 0)])
+	f.Add(good[frameHeader:bytes.IndexByte(good[frameHeader:], 0)])
 	f.Add(
 		[]byte(
 			`{"Log":{"NextSegmentID":2,"Segments":[{"ID":1,"BaseIndex":1,"CreateTime":"2026-01-02T03:04:05Z"}]},"Stable":null}`))

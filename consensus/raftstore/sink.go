@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash"
 	"os"
+
+	"github.com/underlay/underlay/internal/privatefile"
 )
 
 // sink writes one snapshot to a temporary file and renames it when it is complete and synced.
@@ -56,10 +58,13 @@ func (k *sink) Close() error {
 	if err := os.Rename(k.file.Name(), k.store.path(k.id)); err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
-	if err := syncDir(k.store.dir); err != nil {
+	if err := privatefile.SyncDir(k.store.dir); err != nil {
 		return fmt.Errorf("write snapshot %s: %w", k.store.path(k.id), err)
 	}
-	return k.store.deleteOthers(k.id)
+	if err := removeAll(k.store.dir, snapSuffix, k.store.path(k.id)); err != nil {
+		return fmt.Errorf("delete old snapshots: %w", err)
+	}
+	return nil
 }
 
 func (k *sink) finish() error {
@@ -73,21 +78,4 @@ func (k *sink) finish() error {
 		return err
 	}
 	return k.file.Close()
-}
-
-// deleteOthers deletes all snapshots but one.
-func (s *Snapshots) deleteOthers(id string) error {
-	files, err := list(s.dir, snapSuffix)
-	if err != nil {
-		return fmt.Errorf("delete old snapshots in %s: %w", s.dir, err)
-	}
-	for _, f := range files {
-		if f == s.path(id) {
-			continue
-		}
-		if err := os.Remove(f); err != nil {
-			return fmt.Errorf("delete old snapshot: %w", err)
-		}
-	}
-	return nil
 }

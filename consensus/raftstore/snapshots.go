@@ -4,11 +4,9 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash"
-	"hash/crc32"
 	"hash/crc64"
 	"io"
 	"os"
@@ -19,23 +17,17 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/underlay/underlay/internal/corrupt"
 )
 
 // A snapshot is one file:
 //
-//	4 bytes "ULSN", version byte, length (4 bytes, big endian), JSON of the header
-//	CRC-32C of everything before it (4 bytes, big endian)
+//	a frame with the header, see files.go
 //	the state machine's content
 //	CRC-64 of that content (8 bytes, big endian)
 const (
-	snapMagic   = "ULSN"
-	snapVersion = 1
-	snapPrefix  = len(snapMagic) + 1 + 4
-	snapSuffix  = ".snap"
-	tempSuffix  = ".tmp"
-	maxHeader   = 16 << 20
+	snapMagic  = "ULSN"
+	snapSuffix = ".snap"
+	tempSuffix = ".tmp"
 )
 
 // snapHeader is the metadata that raft needs of a snapshot.
@@ -59,14 +51,8 @@ func OpenSnapshots(dir string) (*Snapshots, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create snapshot directory: %w", err)
 	}
-	left, err := list(dir, tempSuffix)
-	if err != nil {
-		return nil, fmt.Errorf("open snapshots in %s: %w", dir, err)
-	}
-	for _, f := range left {
-		if err := os.Remove(f); err != nil {
-			return nil, fmt.Errorf("delete unfinished snapshot: %w", err)
-		}
+	if err := removeAll(dir, tempSuffix, ""); err != nil {
+		return nil, fmt.Errorf("delete unfinished snapshots: %w", err)
 	}
 	return &Snapshots{dir: dir}, nil
 }
@@ -129,30 +115,12 @@ func readHeader(f *os.File) (*raft.SnapshotMeta, error) {
 	if err != nil {
 		return nil, err
 	}
-	head := make([]byte, snapPrefix)
-	if _, err := io.ReadFull(f, head); err != nil {
-		return nil, fmt.Errorf("%w: header: %w", ErrCorrupt, err)
-	}
-	n := binary.BigEndian.Uint32(head[len(snapMagic)+1:])
-	if string(head[:len(snapMagic)]) != snapMagic || n > maxHeader {
-		return nil, fmt.Errorf("%w: header %x", ErrCorrupt, head)
-	}
-	rest := make([]byte, int(n)+4)
-	if _, err := io.ReadFull(f, rest); err != nil {
-		return nil, fmt.Errorf("%w: header: %w", ErrCorrupt, err)
-	}
-	text, sum := rest[:n], binary.BigEndian.Uint32(rest[n:])
-	if crc32.Checksum(append(head, text...), crc32.MakeTable(crc32.Castagnoli)) != sum {
-		return nil, fmt.Errorf("%w: wrong checksum of the header", ErrCorrupt)
-	}
-	if v := head[len(snapMagic)]; v != snapVersion {
-		return nil, fmt.Errorf("version %d: %w", v, corrupt.ErrVersion)
-	}
 	var h snapHeader
-	if err := json.Unmarshal(text, &h); err != nil {
-		return nil, fmt.Errorf("%w: header: %w", ErrCorrupt, err)
+	head, err := readFrame(f, snapMagic, &h)
+	if err != nil {
+		return nil, err
 	}
-	size := info.Size() - int64(snapPrefix) - int64(n) - 4 - 8
+	size := info.Size() - head - crc64.Size
 	if size < 0 {
 		return nil, fmt.Errorf("%w: cut off", ErrCorrupt)
 	}
@@ -212,9 +180,8 @@ func (r *snapReader) Close() error { return r.file.Close() }
 
 // Create implements raft.SnapshotStore.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
-	conf raft.Configuration,
-	confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	text, err := json.Marshal(snapHeader{
+	conf raft.Configuration, confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+	head, err := encodeFrame(snapMagic, snapHeader{
 		Version: version, Index: index, Term: term, Configuration: conf, ConfigurationIndex: confIndex,
 	})
 	if err != nil {
@@ -226,10 +193,6 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
 		return nil, fmt.Errorf("create snapshot: %w", err)
 	}
 	k.buf = bufio.NewWriterSize(k.file, 64<<10)
-	head := append([]byte(snapMagic), snapVersion)
-	head = binary.BigEndian.AppendUint32(head, uint32(len(text)))
-	head = append(head, text...)
-	head = binary.BigEndian.AppendUint32(head, crc32.Checksum(head, crc32.MakeTable(crc32.Castagnoli)))
 	if _, err := k.buf.Write(head); err != nil {
 		return nil, errors.Join(fmt.Errorf("create snapshot: %w", err), k.Cancel())
 	}

@@ -136,14 +136,14 @@ func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answ
 		return cmp.Or(cmp.Compare(names[a], names[b]), cmp.Compare(a, b))
 	})
 	return Each(ids, func(id peer.ID) Answer[A] {
-		said, err := q.Ask(ctx, id, in)
-		return Answer[A]{id, names[id], said, err}
+		value, err := q.Ask(ctx, id, in)
+		return Answer[A]{id, names[id], value, err}
 	}), nil
 }
 
 // Each calls f for all peers at once and returns the results in their order. It panics if a call
 // does, so that the server of the request recovers.
-func Each[T any](ids []peer.ID, f func(peer.ID) T) []T {
+func Each[ID, T any](ids []ID, f func(ID) T) []T {
 	results, panics := make([]T, len(ids)), make(chan string, len(ids))
 	var running sync.WaitGroup
 	for i, id := range ids {

@@ -23,6 +23,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/reconcile"
@@ -70,14 +71,7 @@ func (f *Feed) FollowEvents(ctx context.Context, after *consensus.Position,
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	events := make(chan wire.Event)
-	send := func(e wire.Event) error {
-		select {
-		case events <- e:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	send := func(e wire.Event) error { return deliver.To(ctx, events, e) }
 	run := func(f func() error) { g.Go(func() error { return request.Run(ctx, f) }) }
 	run(func() error { return f.followPinset(ctx, *after, send) })
 	run(func() error { return f.followMembers(ctx, run, send) })
@@ -204,8 +198,6 @@ func eventID(p consensus.Position) string {
 // changes of each member, in goroutines that run starts.
 func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 	send func(wire.Event) error) error {
-	tick := time.NewTicker(memberInterval)
-	defer tick.Stop()
 	following := make(map[peer.ID]context.CancelFunc)
 	defer func() {
 		for _, stop := range following {
@@ -245,9 +237,7 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 				return err
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !pause.For(ctx, memberInterval) {
 			return ctx.Err()
 		}
 	}

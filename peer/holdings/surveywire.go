@@ -56,7 +56,7 @@ func appendSurvey(to []byte, s reconcile.Survey) []byte {
 	to = binary.AppendUvarint(to, s.Index)
 	to = binary.AppendUvarint(to, uint64(len(s.Cids)))
 	for _, c := range s.Cids {
-		to = append(binary.AppendUvarint(to, uint64(c.ByteLen())), c.KeyString()...)
+		to = appendText(to, c.KeyString())
 	}
 	return to
 }
@@ -91,15 +91,15 @@ func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("describe this peer: %w", err)
 	}
-	return append(binary.AppendUvarint(to, uint64(len(text))), text...), nil
+	return appendText(to, string(text)), nil
 }
 
 func readSelf(r *bufio.Reader) (self api.PinInfoShort, err error) {
 	text, err := readBytes(r, maxSurveySelf)
-	if err != nil {
-		return self, fmt.Errorf("read description of the peer: %w", err)
+	if err == nil {
+		err = json.Unmarshal(text, &self)
 	}
-	if err := json.Unmarshal(text, &self); err != nil {
+	if err != nil {
 		return self, fmt.Errorf("read description of the peer: %w", err)
 	}
 	return self, nil
@@ -108,7 +108,7 @@ func readSelf(r *bufio.Reader) (self api.PinInfoShort, err error) {
 func (s surveyRecord) append(to []byte) []byte {
 	to = append(to, s.kind)
 	if s.kind == surveyDiffers || s.kind == surveyPassed {
-		to = append(binary.AppendUvarint(to, uint64(len(s.key))), s.key...)
+		to = appendText(to, s.key)
 	}
 	if s.kind == surveyDiffers {
 		to = binary.AppendUvarint(to, uint64(s.Status))
@@ -118,8 +118,7 @@ func (s surveyRecord) append(to []byte) []byte {
 		to = binary.AppendUvarint(to, s.fetched.Bytes)
 	}
 	if s.kind == surveyDiffers || s.kind == surveyFailed {
-		text := s.Error[:min(len(s.Error), maxSurveyError)]
-		to = append(binary.AppendUvarint(to, uint64(len(text))), text...)
+		to = appendText(to, s.Error[:min(len(s.Error), maxSurveyError)])
 	}
 	return to
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/gate"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -35,17 +35,14 @@ type Calls struct {
 	incoming  chan net.Conn
 	transport *http.Transport
 
-	ending  context.Context // ends when the listener closes
-	end     context.CancelFunc
-	running gate.Gate // incoming streams before Accept
+	gate *Gate // for incoming streams before Accept; it closes with the listener
 }
 
 var _ net.Listener = (*Calls)(nil)
 
 // NewCalls accepts requests of the peers that members lists. Close must be called.
 func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Calls {
-	c := &Calls{host: h, members: members, incoming: make(chan net.Conn)}
-	c.ending, c.end = context.WithCancel(context.Background())
+	c := &Calls{host: h, members: members, incoming: make(chan net.Conn), gate: NewGate()}
 	c.transport = &http.Transport{
 		DialContext: c.dial,
 		// A new stream is cheap, and never leads to an earlier process of the peer.
@@ -58,17 +55,13 @@ func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Ca
 
 // handle waits until the stream is accepted. It resets streams of peers that are not members.
 func (c *Calls) handle(s network.Stream) {
-	if !c.running.Enter() {
-		_ = s.Reset()
-		return
-	}
-	defer c.running.Leave()
-	members, err := c.members(c.ending)
-	if err != nil || !slices.Contains(members, s.Conn().RemotePeer()) {
-		_ = s.Reset()
-		return
-	}
-	if c.deliver(c.ending, &callConn{Stream: s, close: s.Close}) != nil {
+	if c.gate.Run(context.Background(), func(ctx context.Context) error {
+		members, err := c.members(ctx)
+		if err != nil || !slices.Contains(members, s.Conn().RemotePeer()) {
+			return consensus.ErrNotMember
+		}
+		return c.deliver(ctx, &callConn{Stream: s, close: s.Close})
+	}) != nil {
 		_ = s.Reset()
 	}
 }
@@ -78,7 +71,7 @@ func (c *Calls) deliver(ctx context.Context, conn net.Conn) error {
 	select {
 	case c.incoming <- conn:
 		return nil
-	case <-c.ending.Done():
+	case <-c.gate.ending.Done():
 		return ErrClosed
 	case <-ctx.Done():
 		return ctx.Err()
@@ -120,7 +113,7 @@ func (c *Calls) Accept() (net.Conn, error) {
 	select {
 	case conn := <-c.incoming:
 		return conn, nil
-	case <-c.ending.Done():
+	case <-c.gate.ending.Done():
 		return nil, net.ErrClosed
 	}
 }
@@ -128,10 +121,8 @@ func (c *Calls) Accept() (net.Conn, error) {
 // Close implements net.Listener. It refuses new requests and ends those before Accept. It may be
 // called twice.
 func (c *Calls) Close() error {
-	c.running.Shut()
 	c.host.RemoveStreamHandler(callProtocol)
-	c.end()
-	c.running.Close()
+	c.gate.Close()
 	return nil
 }
 

@@ -103,7 +103,7 @@ func (c *guarded) recognise() {
 	secret := all[0]
 	for i, s := range all {
 		first := make([]byte, len(greeting))
-		conn, err := pnet.NewProtectedConn(s, &begun{unread: bytes.Clone(head)})
+		conn, err := pnet.NewProtectedConn(s, &replayed{unread: bytes.Clone(head)})
 		if err == nil {
 			_, err = io.ReadFull(conn, first)
 		}
@@ -112,16 +112,16 @@ func (c *guarded) recognise() {
 			break
 		}
 	}
-	c.inner, c.err = pnet.NewProtectedConn(secret, &begun{c.Conn, head})
+	c.inner, c.err = pnet.NewProtectedConn(secret, &replayed{c.Conn, head})
 }
 
-// begun is a connection whose first bytes were read before.
-type begun struct {
+// replayed is a connection that returns its first, already consumed bytes again.
+type replayed struct {
 	net.Conn
 	unread []byte
 }
 
-func (c *begun) Read(b []byte) (int, error) {
+func (c *replayed) Read(b []byte) (int, error) {
 	if len(c.unread) > 0 {
 		n := copy(b, c.unread)
 		c.unread = c.unread[n:]

@@ -69,10 +69,9 @@ const greeting = "\x13/multistream/1.0.0\n"
 // random data. Their first bytes could look like the length of an endless message, so no parser may
 // read them.
 type greetedConn struct {
-	net.Conn
+	replayed
 	checked bool
-	unread  []byte // the rest of the greeting
-	err     error  // ErrSecretDiffers, or the error of the read
+	err     error // ErrSecretDiffers, or the error of the read
 }
 
 func (c *greetedConn) Read(b []byte) (int, error) {
@@ -85,18 +84,13 @@ func (c *greetedConn) Read(b []byte) (int, error) {
 	if c.err != nil {
 		return 0, c.err
 	}
-	if len(c.unread) > 0 {
-		n := copy(b, c.unread)
-		c.unread = c.unread[n:]
-		return n, nil
-	}
-	return c.Conn.Read(b)
+	return c.replayed.Read(b)
 }
 
 // selectNoise negotiates the security protocol. Any result except the expected answers and a lost
 // connection means that the secrets differ.
 func selectNoise(conn net.Conn) error {
-	greeted := &greetedConn{Conn: conn}
+	greeted := &greetedConn{replayed: replayed{Conn: conn}}
 	_, err := multistream.SelectOneOf([]protocol.ID{noise.ID}, greeted)
 	var netErr net.Error
 	switch {

@@ -83,26 +83,15 @@ func (p *Others) neighbours(members []peer.ID) (others []neighbour, refusing []s
 	return others, refusing
 }
 
-// caughtUp reports whether this peer has taken part in its cluster since its start. Before that,
-// its state may lack entries of its log.
-func (p *Others) caughtUp() bool {
-	select {
-	case <-p.o.Consensus.Ready(context.Background()):
-		return true
-	default:
-		return false
-	}
-}
-
 // contents returns the number of pins in the cluster, and whether the cluster is empty.
 func (p *Others) contents(ctx context.Context) (pins uint64, vacant bool) {
 	pins, _ = p.o.Consensus.Len(ctx) // 0 on an error
-	return pins, p.caughtUp() && p.o.Consensus.Vacant(ctx) == nil
+	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
 }
 
 // lookApart updates p.apart. The error is ErrMoves when this peer should join another cluster.
 func (p *Others) lookApart(ctx context.Context, members []peer.ID) error {
-	if len(members) == 0 || !p.caughtUp() {
+	if len(members) == 0 || !p.o.Consensus.CaughtUp() {
 		p.apart.Store(&apart{})
 		return nil
 	}

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/link"
@@ -27,35 +28,28 @@ const (
 	memberInterval   = time.Second
 )
 
-// member is a peer's record in the cluster's address book, which is replicated with the pinset. So
-// peers find each other after restarts at new addresses, as long as one of them has kept its
+// member is a peer's record in the cluster's address book, which is replicated with the pinset.
+// Peers thus find each other after restarts at new addresses, as long as one of them has kept its
 // address.
 type member struct {
-	ID      peer.ID        `json:"-"`
-	Name    string         `json:"name"`
-	Version string         `json:"version"`
-	Addrs   []ma.Multiaddr `json:"-"`
+	ID      peer.ID `json:"-"`
+	Name    string  `json:"name"`
+	Version string  `json:"version"`
 	// Slot is the place in the cluster that the peer fills, see slot.go.
 	Slot    string `json:"slot,omitempty"`
 	Machine string `json:"machine,omitempty"` // on which it runs, if the name is known
-	// Secret is the mark of the cluster secret that the peer has; earlier releases leave it out.
-	Secret  string `json:"secret,omitempty"`
-	Removed bool   `json:"removed,omitempty"` // by an operator; it cannot join by itself
+	// Secret is the mark of the peer's cluster secret; earlier releases omit it.
+	Secret  string         `json:"secret,omitempty"`
+	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot join by itself
+	Addrs   []ma.Multiaddr `json:"addrs"`
 }
 
-// memberJSON is the stored form of a member, with multiaddrs as text.
-type memberJSON struct {
-	member
-	Addrs []string `json:"addrs"`
-}
-
+// encode returns equal bytes for equal records.
 func (m member) encode() ([]byte, error) {
-	stored := memberJSON{member: m}
-	for _, a := range m.Addrs {
-		stored.Addrs = append(stored.Addrs, a.String())
-	}
-	slices.Sort(stored.Addrs)
-	raw, err := json.Marshal(stored)
+	m.Addrs = slices.SortedFunc(slices.Values(m.Addrs), func(a, b ma.Multiaddr) int {
+		return cmp.Compare(a.String(), b.String())
+	})
+	raw, err := json.Marshal(m)
 	if err != nil {
 		return nil, fmt.Errorf("encode record of peer %s: %w", m.ID, err)
 	}
@@ -63,38 +57,34 @@ func (m member) encode() ([]byte, error) {
 }
 
 func decodeMember(r consensus.MemberRecord) (member, error) {
-	var stored memberJSON
-	if err := json.Unmarshal(r.Record, &stored); err != nil {
+	m := member{ID: r.ID}
+	if err := json.Unmarshal(r.Record, &m); err != nil {
 		return member{}, fmt.Errorf("decode record of peer %s: %w", r.ID, err)
-	}
-	m := stored.member
-	m.ID = r.ID
-	for _, text := range stored.Addrs {
-		a, err := ma.NewMultiaddr(text)
-		if err != nil {
-			return m, fmt.Errorf("decode record of peer %s: %w", r.ID, err)
-		}
-		m.Addrs = append(m.Addrs, a)
 	}
 	return m, nil
 }
 
-// addressBook lists the known records of all peers, this one included. It reads this peer's applied
-// state.
-func (p *Others) addressBook(ctx context.Context) ([]member, error) {
-	records, err := p.o.Consensus.Members(ctx)
+// addressBook returns the records of all peers, this one included, by this peer's applied state.
+func (p *Others) addressBook(ctx context.Context) (map[peer.ID]member, error) {
+	stored, err := p.o.Consensus.Members(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read address book: %w", err)
 	}
-	members := make([]member, 0, len(records))
-	for _, r := range records {
-		m, err := decodeMember(r)
-		if err != nil {
+	book := make(map[peer.ID]member, len(stored))
+	for _, r := range stored {
+		if book[r.ID], err = decodeMember(r); err != nil {
 			return nil, err
 		}
-		members = append(members, m)
 	}
-	return members, nil
+	return book, nil
+}
+
+// currentBook is addressBook with every change that any member has acknowledged.
+func (p *Others) currentBook(ctx context.Context) (map[peer.ID]member, error) {
+	if err := p.o.Consensus.Barrier(ctx); err != nil {
+		return nil, err
+	}
+	return p.addressBook(ctx)
 }
 
 // Names returns the names of the members, this peer included. Outside a cluster a peer knows only
@@ -113,13 +103,8 @@ func (p *Others) Names(ctx context.Context) (map[peer.ID]string, error) {
 		return nil, err
 	}
 	for _, id := range ids {
-		if _, known := names[id]; !known {
-			names[id] = "" // it has no record yet
-		}
-	}
-	for _, m := range book {
-		if _, member := names[m.ID]; member && m.ID != p.o.Host.ID() {
-			names[m.ID] = m.Name
+		if id != p.o.Host.ID() {
+			names[id] = book[id].Name // empty while it has no record
 		}
 	}
 	return names, nil
@@ -177,8 +162,8 @@ func (p *Others) SecretsOfMembers(ctx context.Context) (all []secrets.Member, er
 	}
 	for _, id := range ids {
 		m := secrets.Member{Name: id.String(), Connected: p.Connected(id)}
-		if i := slices.IndexFunc(book, func(m member) bool { return m.ID == id }); i >= 0 {
-			m.Name, m.Mark = book[i].Name, book[i].Secret
+		if record, ok := book[id]; ok {
+			m.Name, m.Mark = record.Name, record.Secret
 		}
 		if id == p.o.Host.ID() {
 			m.Name, m.Mark = p.o.Name, link.Mark(p.o.Secrets.Current())
@@ -203,11 +188,11 @@ func (p *Others) setMember(ctx context.Context, m member) error {
 	if err != nil {
 		return err
 	}
-	records, err := p.o.Consensus.Members(ctx)
+	stored, err := p.o.Consensus.Members(ctx)
 	if err != nil {
 		return fmt.Errorf("read address book: %w", err)
 	}
-	for _, r := range records {
+	for _, r := range stored {
 		if r.ID != m.ID {
 			continue
 		}
@@ -216,11 +201,7 @@ func (p *Others) setMember(ctx context.Context, m member) error {
 			return nil // only an operator lifts a removal, see Forget
 		}
 	}
-	done, err := p.o.Consensus.Commit(ctx, consensus.SetMemberOp(m.ID, record))
-	if err == nil {
-		err = errors.Join(done.Errs...)
-	}
-	if err != nil {
+	if err := records.Commit(ctx, p.o.Consensus, consensus.SetMemberOp(m.ID, record)); err != nil {
 		return fmt.Errorf("commit record of peer %s: %w", m.ID, err)
 	}
 	return nil
@@ -292,7 +273,7 @@ func (p *Others) meetMember(ctx context.Context, other member) contact {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
 	a := contact{id: other.ID}
-	if p.o.Host.Network().Connectedness(other.ID) != network.Connected {
+	if !p.Connected(other.ID) {
 		if a.err = p.connectTo(ctx, peer.AddrInfo{ID: other.ID, Addrs: other.Addrs}); a.err != nil {
 			return a
 		}

@@ -20,6 +20,7 @@ func FuzzRecords(f *testing.F) {
 	f.Add(
 		[]byte(
 			`{"name":"one","version":"v","slot":"a","machine":"1/eu/i-1","addrs":["/ip4/192.0.2.1/tcp/1"]}`))
+	f.Add([]byte(`{"addrs":[null]}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		member := func(r *bufio.Reader) (member, error) {
 			record, err := io.ReadAll(r)
@@ -43,5 +44,18 @@ func encoded(t *testing.T) func(member) []byte {
 			t.Fatalf("cannot encode a decoded record: %v", err)
 		}
 		return record
+	}
+}
+
+// Members compare their records by their bytes, which must be those of earlier releases.
+func TestRecordFormat(t *testing.T) {
+	const stored = `{"name":"one","version":"v","slot":"a","machine":"m","secret":"s",` +
+		`"removed":true,"addrs":["/ip4/192.0.2.1/tcp/1","/ip4/192.0.2.2/tcp/1"]}`
+	for _, want := range []string{stored, `{"name":"","version":"","addrs":null}`} {
+		m, err := decodeMember(consensus.MemberRecord{Record: []byte(want)})
+		slices.Reverse(m.Addrs)
+		if got := string(encoded(t)(m)); got != want || err != nil {
+			t.Errorf("got %s, %v, want %s", got, err, want)
+		}
 	}
 }

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -33,8 +34,6 @@ func (p *Others) begin(ctx context.Context) error {
 	if p.o.Record != nil {
 		interval = agreeIntervalRecord
 	}
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	var refusedSince time.Time
 	for {
 		// From an earlier run, or another peer has founded the cluster or let this one join.
@@ -56,10 +55,8 @@ func (p *Others) begin(ctx context.Context) error {
 		case time.Since(refusedSince) > secretGrace:
 			return fmt.Errorf("cluster.secret or cluster.peers: %w", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !pause.For(ctx, interval) {
 			return nil
-		case <-tick.C:
 		}
 	}
 }
@@ -138,8 +135,8 @@ func (p *Others) beforeFounding(ctx context.Context) error {
 	return p.o.FoundingReached(ctx)
 }
 
-// heard records another peer's greeting.
-func (p *Others) heard(from peer.ID, hello Hello) {
+// noteGreeting records another peer's greeting.
+func (p *Others) noteGreeting(from peer.ID, hello Hello) {
 	logging.NameMember(p.o.Logger, from.String(), hello.Name)
 	p.roster.note(from, hello)
 	learn(p.o.Host, hello)
@@ -155,14 +152,10 @@ func (p *Others) heard(from peer.ID, hello Hello) {
 func (p *Others) greetAll(ctx context.Context, ids []peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, dialInterval)
 	defer cancel()
-	var g errgroup.Group
-	for _, id := range ids {
-		g.Go(func() error {
-			_, err := p.greet(ctx, id) // greet calls heard
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := errors.Join(ask.Each(ids, func(id peer.ID) error {
+		_, err := p.greet(ctx, id) // greet calls noteGreeting
+		return err
+	})...); err != nil {
 		p.o.Logger.Debug("not all peers agree on the first members yet", "error", err)
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/pause"
 )
 
@@ -54,8 +54,8 @@ func (p *Others) askToJoin(ctx context.Context, via peer.ID) error {
 	for _, a := range self.Addrs {
 		request.Addrs = append(request.Addrs, api.NewMultiaddrWithValue(a))
 	}
-	var reply JoinReply
-	if err := p.client.CallContext(ctx, via, "Peer", "Join", request, &reply); err != nil {
+	reply, err := call[JoinReply](ctx, p.o.Host, via, "Join", request)
+	if err != nil {
 		return fmt.Errorf("%w: ask %s to let this peer in: %w", errWaiting, via, err)
 	}
 	if reply.Refused != "" {
@@ -80,17 +80,12 @@ func (p *Others) noteMembers(via peer.ID, members []peer.ID) {
 // admit makes the caller a member, unless an operator removed it. Its addresses go into the address
 // book first, because the leader may be another peer and needs them.
 func (p *Others) admit(ctx context.Context, caller peer.ID, in JoinRequest) (JoinReply, error) {
-	if err := p.o.Consensus.Barrier(ctx); err != nil {
-		return JoinReply{}, err
-	}
-	members, err := p.addressBook(ctx)
+	book, err := p.currentBook(ctx)
 	if err != nil {
 		return JoinReply{}, err
 	}
-	for _, m := range members {
-		if m.ID == caller && m.Removed {
-			return JoinReply{Refused: "according to " + p.o.Name}, nil
-		}
+	if book[caller].Removed {
+		return JoinReply{Refused: "according to " + p.o.Name}, nil
 	}
 	joining := member{ID: caller, Name: in.Name, Version: in.Version, Slot: in.Slot,
 		Machine: in.Machine}
@@ -107,24 +102,13 @@ func (p *Others) admit(ctx context.Context, caller peer.ID, in JoinRequest) (Joi
 	return JoinReply{Members: ids}, err
 }
 
-// Forget lets a peer join again that an operator has removed. Other records stay.
+// Forget lifts an operator's removal of a peer, so that it can join again. Other records stay.
 func (p *Others) Forget(ctx context.Context, id peer.ID) error {
-	// The peer may have been removed through another member.
-	if err := p.o.Consensus.Barrier(ctx); err != nil {
+	book, err := p.currentBook(ctx) // the peer may have been removed through another member
+	if err != nil || !book[id].Removed {
 		return err
 	}
-	book, err := p.addressBook(ctx)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(book, func(m member) bool { return m.ID == id && m.Removed }) {
-		return nil
-	}
-	done, err := p.o.Consensus.Commit(ctx, consensus.DelMemberOp(id))
-	if err == nil {
-		err = errors.Join(done.Errs...)
-	}
-	if err != nil {
+	if err := records.Commit(ctx, p.o.Consensus, consensus.DelMemberOp(id)); err != nil {
 		return fmt.Errorf("forget that peer %s was removed: %w", id, err)
 	}
 	return nil

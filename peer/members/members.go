@@ -10,7 +10,6 @@ import (
 
 	"github.com/ipfs/boxo/exchange"
 	"github.com/ipfs/kubo/core"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -58,7 +57,6 @@ type Options struct {
 type Others struct {
 	o       Options
 	life    Life
-	client  *rpc.Client
 	service *service
 	links   *links
 	roster  roster
@@ -79,7 +77,6 @@ func New(o Options) (*Others, error) {
 	}
 	p := &Others{
 		o: o, life: Life{Process: rand.Text(), Started: time.Now()}, links: links,
-		client:  rpc.NewClient(o.Host, serviceProtocol),
 		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]contact),
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
@@ -123,7 +120,7 @@ func (p *Others) greeted(ctx context.Context, from peer.ID, other Hello) Hello {
 	if twin == nil {
 		p.noteTwin(other.Twin)
 		p.links.meet(from, other)
-		p.heard(from, other)
+		p.noteGreeting(from, other)
 		twin = p.roster.refused(from)
 	}
 	hello := p.hello(ctx)

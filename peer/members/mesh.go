@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
@@ -66,13 +65,13 @@ func (p *Others) keep(ctx context.Context, addr string) error {
 // connected reports whether this peer and its node are connected to the other peer and its node. A
 // node that was out of reach for long does not count, and is tried again with the next greeting.
 func (p *Others) connected(a contact) bool {
-	return a.err == nil && a.id != "" && p.o.Host.Network().Connectedness(a.id) == network.Connected &&
+	return a.err == nil && a.id != "" && p.Connected(a.id) &&
 		(p.links.joined(a.hello) || p.links.unreachable(a.hello))
 }
 
 // meet identifies, connects and greets the peer at addr, as far as necessary.
 func (p *Others) meet(ctx context.Context, addr string, a contact) (contact, error) {
-	if a.id == "" || p.o.Host.Network().Connectedness(a.id) != network.Connected {
+	if a.id == "" || !p.Connected(a.id) {
 		id, err := link.Identify(ctx, addr, p.o.Key, p.o.Secrets)
 		if err != nil {
 			return a, err
@@ -85,7 +84,11 @@ func (p *Others) meet(ctx context.Context, addr string, a contact) (contact, err
 		}
 		a = contact{id: id}
 	}
-	if err := p.connect(ctx, addr, a.id); err != nil {
+	info, err := addrInfo(a.id, addr)
+	if err == nil {
+		err = p.connectTo(ctx, info)
+	}
+	if err != nil {
 		return a, err
 	}
 	hello, err := p.greet(ctx, a.id)
@@ -97,12 +100,10 @@ func (p *Others) meet(ctx context.Context, addr string, a contact) (contact, err
 	return a, nil
 }
 
-func (p *Others) connect(ctx context.Context, addr string, id peer.ID) error {
+// addrInfo returns the dial target of a peer at host:port.
+func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
 	target, err := link.DialAddr(addr)
-	if err != nil {
-		return err
-	}
-	return p.connectTo(ctx, peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{target}})
+	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{target}}, err
 }
 
 // connectTo connects to a peer without libp2p's backoff. It stores the addresses for later dials by
@@ -121,11 +122,10 @@ func (p *Others) connectTo(ctx context.Context, info peer.AddrInfo) error {
 func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
-	var hello Hello
 	own := p.hello(ctx)
 	own.Twin = p.roster.refused(id)
-	if err := p.client.CallContext(ctx, id, "Peer", "Hello", own, &hello); err != nil {
-		// The client may still write to hello.
+	hello, err := call[Hello](ctx, p.o.Host, id, "Hello", own)
+	if err != nil {
 		return Hello{}, fmt.Errorf("greet peer %s: %w", id, err)
 	}
 	if hello.Twin != nil && hello.Twin.First {
@@ -135,7 +135,7 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 		return Hello{}, fmt.Errorf("greet peer %s: %w", id, errRefused)
 	}
 	p.noteTwin(hello.Twin)
-	p.heard(id, hello)
+	p.noteGreeting(id, hello)
 	return hello, nil
 }
 

@@ -15,16 +15,14 @@ import (
 // node's identity. If a node has public addresses, only those are returned. Members without a
 // greeting since the start of this peer are missing.
 func (p *Others) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error) {
-	members, err := p.o.Consensus.Peers(ctx)
-	if err != nil {
+	if _, err := p.o.Consensus.Peers(ctx); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
-	met := p.nodes()
-	met[p.o.Host.ID()] = p.hello(ctx).NodeAddrs
-	nodes := make(map[peer.ID][]api.Multiaddr, len(members))
-	for _, id := range members {
-		if addrs := met[id]; len(addrs) > 0 {
-			nodes[id] = reachable(addrs)
+	nodes := make(map[peer.ID][]api.Multiaddr)
+	ids, greetings := p.memberGreetings(ctx)
+	for i, s := range greetings {
+		if len(s.NodeAddrs) > 0 {
+			nodes[ids[i]] = reachable(s.NodeAddrs)
 		}
 	}
 	return nodes, nil
@@ -54,17 +52,4 @@ func reachable(addrs []api.Multiaddr) []api.Multiaddr {
 		return public
 	}
 	return addrs
-}
-
-// nodes returns where the nodes of the peers listen that were met.
-func (p *Others) nodes() map[peer.ID][]api.Multiaddr {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	nodes := make(map[peer.ID][]api.Multiaddr)
-	for _, a := range p.peers {
-		if a.hello.Node != "" {
-			nodes[a.id] = a.hello.NodeAddrs
-		}
-	}
-	return nodes
 }

@@ -3,14 +3,13 @@ package members
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
 
+	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -119,23 +118,20 @@ func (p *Others) presences(ctx context.Context, id peer.ID,
 	conns []network.Conn) (alive []presence, silent []network.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, lifeTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, conn := range conns {
-		asking.Go(func() {
-			var there Life
-			err := rpc.NewClient(link.Over(p.o.Host, conn), serviceProtocol).CallContext(ctx, id, "Peer",
-				"Life", struct{}{}, &there)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				silent = append(silent, conn)
-				return
-			}
-			alive = append(alive, presence{there, conn})
-		})
+	lives := ask.Each(conns, func(conn network.Conn) *Life {
+		there, err := call[Life](ctx, link.Over(p.o.Host, conn), id, "Life", struct{}{})
+		if err != nil {
+			return nil
+		}
+		return &there
+	})
+	for i, there := range lives {
+		if there == nil {
+			silent = append(silent, conns[i])
+		} else {
+			alive = append(alive, presence{*there, conns[i]})
+		}
 	}
-	asking.Wait()
 	return alive, silent
 }
 

@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/libp2p/go-libp2p"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/complaint"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/link"
@@ -21,26 +19,21 @@ import (
 // retired replaces the caller by its successor, which gets its pins. It may be repeated.
 func (p *Others) retired(ctx context.Context, caller peer.ID,
 	in RetireRequest) (RetireReply, error) {
-	if err := p.o.Consensus.Barrier(ctx); err != nil {
-		return RetireReply{}, err
-	}
-	book, err := p.addressBook(ctx)
+	book, err := p.currentBook(ctx)
 	if err != nil {
 		return RetireReply{}, err
 	}
-	record := func(id peer.ID) int {
-		return slices.IndexFunc(book, func(m member) bool { return m.ID == id })
-	}
-	switch i := record(caller); {
-	case i >= 0 && book[i].Removed:
+	successor, recorded := book[caller]
+	_, repeated := book[in.Successor]
+	switch {
+	case successor.Removed:
 		return RetireReply{Refused: "according to " + p.o.Name}, nil
-	case i >= 0:
-		successor := book[i]
+	case recorded:
 		successor.ID = in.Successor
 		if err := p.setMember(ctx, successor); err != nil {
 			return RetireReply{}, err
 		}
-	case record(in.Successor) < 0:
+	case !repeated:
 		return RetireReply{}, errors.New("the caller was never a member of this cluster")
 	}
 	// The successor is a member before it has pins. Otherwise they would count as lost, and go to
@@ -56,8 +49,7 @@ func (p *Others) retired(ctx context.Context, caller peer.ID,
 	}
 	p.o.Logger.Warn("replaced a member whose consensus data is damaged", "peer", caller, "new",
 		in.Successor)
-	done, err := p.o.Consensus.Commit(ctx, consensus.DelMemberOp(caller))
-	return RetireReply{}, errors.Join(err, errors.Join(done.Errs...))
+	return RetireReply{}, records.Commit(ctx, p.o.Consensus, consensus.DelMemberOp(caller))
 }
 
 // Retire asks the other members, until one agrees, to replace the peer with this key. Of the
@@ -112,17 +104,15 @@ func (o Options) identify(ctx context.Context, h host.Host, addr string) (peer.A
 	if id == h.ID() {
 		return peer.AddrInfo{}, fmt.Errorf("%w (at %s)", ErrTwin, addr)
 	}
-	target, err := link.DialAddr(addr)
-	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{target}}, err
+	return addrInfo(id, addr)
 }
 
 func retireVia(ctx context.Context, h host.Host, member peer.AddrInfo, successor peer.ID) error {
 	if err := h.Connect(ctx, member); err != nil {
 		return fmt.Errorf("connect to the peer at %v: %w", member.Addrs, err)
 	}
-	var reply RetireReply
-	if err := rpc.NewClient(h, serviceProtocol).CallContext(ctx, member.ID, "Peer", "Retire",
-		RetireRequest{successor}, &reply); err != nil {
+	reply, err := call[RetireReply](ctx, h, member.ID, "Retire", RetireRequest{successor})
+	if err != nil {
 		return fmt.Errorf("ask the peer at %v: %w", member.Addrs, err)
 	}
 	if reply.Refused != "" {

@@ -109,26 +109,36 @@ func (s *service) Life(ctx context.Context, _ struct{}, out *Life) error {
 
 // Join makes the caller a member of this peer's cluster.
 func (s *service) Join(ctx context.Context, in JoinRequest, out *JoinReply) error {
-	return s.gate.Run(ctx, func(ctx context.Context) error {
-		caller, err := rpc.GetRequestSender(ctx)
-		if err != nil {
-			return fmt.Errorf("identify the peer that asks to join: %w", err)
-		}
-		*out, err = s.join(ctx, caller, in)
-		return err
-	})
+	return forCaller(ctx, s.gate, s.join, in, out)
 }
 
 // Retire removes the caller from this peer's cluster.
 func (s *service) Retire(ctx context.Context, in RetireRequest, out *RetireReply) error {
-	return s.gate.Run(ctx, func(ctx context.Context) error {
+	return forCaller(ctx, s.gate, s.leave, in, out)
+}
+
+// forCaller handles a request that concerns the peer at the other end of the connection.
+func forCaller[Q, A any](ctx context.Context, gate *link.Gate,
+	handle func(context.Context, peer.ID, Q) (A, error), in Q, out *A) error {
+	return gate.Run(ctx, func(ctx context.Context) error {
 		caller, err := rpc.GetRequestSender(ctx)
 		if err != nil {
-			return fmt.Errorf("identify the peer that asks to be removed: %w", err)
+			return fmt.Errorf("identify the calling peer: %w", err)
 		}
-		*out, err = s.leave(ctx, caller, in)
+		*out, err = handle(ctx, caller, in)
 		return err
 	})
+}
+
+// call calls a method of another peer's service.
+func call[A any](ctx context.Context, h host.Host, id peer.ID, method string,
+	in any) (none A, err error) {
+	out := new(A) // the client may still write to it after an error
+	if err := rpc.NewClient(h, serviceProtocol).CallContext(ctx, id, "Peer", method, in,
+		out); err != nil {
+		return none, err
+	}
+	return *out, nil
 }
 
 // register serves the host's peers.

@@ -6,9 +6,6 @@ import (
 	"fmt"
 
 	"github.com/libp2p/go-libp2p"
-	rpc "github.com/libp2p/go-libp2p-gorpc"
-	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/peer/link"
 )
@@ -25,7 +22,7 @@ var ErrTwin = errors.New("another peer with the identity of this one is running 
 func (p *Others) checkTwin(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
-	target, err := link.DialAddr(addr)
+	twin, err := addrInfo(p.o.Host.ID(), addr)
 	if err != nil {
 		return err
 	}
@@ -34,13 +31,11 @@ func (p *Others) checkTwin(ctx context.Context, addr string) error {
 		return fmt.Errorf("find out who is at %s: %w", addr, err)
 	}
 	defer asking.Close()
-	if err := asking.Connect(ctx,
-		peer.AddrInfo{ID: p.o.Host.ID(), Addrs: []ma.Multiaddr{target}}); err != nil {
-		return fmt.Errorf("find out who is at %s: %w", addr, err)
-	}
 	var there Life
-	if err := rpc.NewClient(asking, serviceProtocol).CallContext(ctx, p.o.Host.ID(), "Peer", "Life",
-		struct{}{}, &there); err != nil {
+	if err = asking.Connect(ctx, twin); err == nil {
+		there, err = call[Life](ctx, asking, twin.ID, "Life", struct{}{})
+	}
+	if err != nil {
 		return fmt.Errorf("find out who is at %s: %w", addr, err)
 	}
 	switch {

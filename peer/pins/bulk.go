@@ -20,11 +20,11 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []consensus.Op) []error
 	ops := make([]consensus.Op, 0, len(changes))
 	places := make([]int, 0, len(changes)) // index of each operation's change
 	var single []int                       // changes that are made one by one
-	local, seen := p.o.Consensus.Local(), make(map[api.Cid]bool, len(changes))
+	seen := make(map[api.Cid]bool, len(changes))
 	for i, change := range changes {
 		again := seen[change.Pin.Cid]
 		seen[change.Pin.Cid] = true
-		op, err := p.prepare(ctx, local, change)
+		op, err := p.prepare(ctx, change)
 		if err != nil || again { // the state may be old, or an earlier change has changed it
 			single = append(single, i)
 			continue
@@ -46,23 +46,16 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []consensus.Op) []error
 	return results
 }
 
-// prepare returns the operation for a change, on condition that the pin is unchanged since pins.
-func (p *Pinset) prepare(ctx context.Context, pins consensus.Pins,
-	change consensus.Op) (consensus.Op, error) {
+// prepare returns the operation for a change, on condition that the pin is as this peer knows it.
+func (p *Pinset) prepare(ctx context.Context, change consensus.Op) (consensus.Op, error) {
 	c := change.Pin.Cid
-	if !change.Removes() {
-		entry, err := p.decide(ctx, pins, c, p.withOptions(ctx, c, change.Pin.PinOptions))
-		if err != nil {
-			return change, err
-		}
-		return entry.Op(), nil
-	}
-	entry, err := pins.Entry(ctx, c)
-	if err == nil && entry.Pin.Defined() && entry.Pin.Type != api.DataType {
-		err = errors.New("sharded content is made of several pins")
-	}
-	if err == nil {
-		entry, err = p.release(ctx, entry)
+	entry, err := p.o.Consensus.Local().Entry(ctx, c)
+	switch {
+	case err != nil:
+	case change.Removes():
+		entry, err = p.releaseUnsharded(ctx, entry)
+	default:
+		entry, err = p.decide(ctx, entry, p.withOptions(ctx, c, change.Pin.PinOptions))
 	}
 	return entry.Op(), err
 }

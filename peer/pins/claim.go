@@ -17,21 +17,16 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/adding"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/ahead"
 	"github.com/underlay/underlay/peer/placement"
 )
 
 // notYours refuses to unpin content that only other owners have pinned.
-type notYours struct{ cid api.Cid }
-
-// Error implements error.
-func (e notYours) Error() string {
-	return fmt.Sprintf("%s is pinned for somebody else; its owner or an administrator may unpin it",
-		e.cid)
+func notYours(c api.Cid) error {
+	return httperr.With(http.StatusForbidden, fmt.Errorf(
+		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))
 }
-
-// HTTPStatus returns the status of the API response.
-func (notYours) HTTPStatus() int { return http.StatusForbidden }
 
 // Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
 // values that the request omits, and refuses impossible ones.
@@ -49,9 +44,9 @@ func (p *Pinset) claim(ctx context.Context, e consensus.Entry, made consensus.Cl
 	wanted.ReplicationFactorMin, wanted.ReplicationFactorMax = low, high
 	switch {
 	case !wanted.ExpireAt.IsZero() && wanted.ExpireAt.Before(p.o.Now()):
-		return e, badPin{fmt.Errorf("the pin of %s would expire in the past", wanted.Cid)}
+		return e, badPin("the pin of %s would expire in the past", wanted.Cid)
 	case e.Pin.Defined() && e.Pin.Type != wanted.Type:
-		return e, badPin{fmt.Errorf("%s is pinned as %s; unpin it first", wanted.Cid, e.Pin.Type)}
+		return e, badPin("%s is pinned as %s; unpin it first", wanted.Cid, e.Pin.Type)
 	}
 	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
 		return e, err
@@ -111,12 +106,6 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 		p.o.Candidates(ctx))
 }
 
-// inUse refuses to unpin content that a published name or a bucket keeps.
-type inUse struct{ error }
-
-// HTTPStatus returns the status of the API response.
-func (inUse) HTTPStatus() int { return http.StatusConflict }
-
 // isVersion reports whether a claim belongs to a published name. It ends only with the version.
 func isVersion(c consensus.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForName) }
 
@@ -154,14 +143,16 @@ func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entr
 			return !who.May(consensus.See, consensus.APin, consensus.AccountOf(c))
 		})
 		if i := slices.IndexFunc(e.Claims, isVersion); i >= 0 {
-			return e, inUse{fmt.Errorf("%s is a version of the published name %s; \"underlay names rm\" "+
-				"removes that", e.Cid, e.Claims[i].Pin.Name)}
+			return e, httperr.With(http.StatusConflict, fmt.Errorf(
+				"%s is a version of the published name %s; \"underlay names rm\" "+
+					"removes that", e.Cid, e.Claims[i].Pin.Name))
 		}
 		if i := slices.IndexFunc(e.Claims, isObject); i >= 0 {
-			return e, inUse{fmt.Errorf("%s was stored as %s; delete the objects of that bucket with this "+
-				"content, and their versions", e.Cid, e.Claims[i].Pin.Name)}
+			return e, httperr.With(http.StatusConflict, fmt.Errorf(
+				"%s was stored as %s; delete the objects of that bucket with this "+
+					"content, and their versions", e.Cid, e.Claims[i].Pin.Name))
 		}
-		return e, notYours{e.Cid}
+		return e, notYours(e.Cid)
 	}
 	return p.Relax(ctx, rest), nil
 }
@@ -177,30 +168,15 @@ func (p *Pinset) Relax(ctx context.Context, e consensus.Entry) consensus.Entry {
 	return e
 }
 
-// letGo commits the end of the claim of the owner of ctx. It returns the pin as that owner saw it.
-func (p *Pinset) letGo(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	pins, current := p.o.Consensus.Local(), false // as in commitClaim
-	for {
-		entry, err := pins.Entry(ctx, c)
-		if err != nil {
-			return pin, 0, err
-		}
-		pin = p.shown(ctx, entry)
-		rest, err := p.release(ctx, entry)
-		switch {
-		case err == nil && pin.Type != api.DataType:
-			return pin, 0, p.unpinSharded(ctx, pin)
-		case err == nil:
-			done, err := p.commitOne(ctx, rest.Op())
-			if !errors.Is(err, consensus.ErrConflict) {
-				return pin, done.Index, err
-			}
-		case current:
-			return pin, 0, err
-		}
-		if pins, err = p.o.Consensus.Pins(ctx); err != nil {
-			return pin, 0, err
-		}
-		current = true
+// endClaim commits the end of the claim of the owner of ctx. It returns the pin as that owner saw
+// it.
+func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
+	done, err := p.swap(ctx, "unpin", c, func(e consensus.Entry) (consensus.Entry, error) {
+		pin = p.shown(ctx, e)
+		return p.releaseUnsharded(ctx, e)
+	})
+	if errors.Is(err, errSharded) {
+		err = p.unpinSharded(ctx, pin)
 	}
+	return pin, done.index, err
 }

@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,13 +10,13 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
-// badPin is an error in a request for a pin.
-type badPin struct{ error }
-
-// HTTPStatus returns the status of the API response.
-func (badPin) HTTPStatus() int { return http.StatusBadRequest }
+// badPin returns the error for an invalid request.
+func badPin(format string, args ...any) error {
+	return httperr.With(http.StatusBadRequest, fmt.Errorf(format, args...))
+}
 
 // tooFewPeers reports a pin for which too few of the cluster's peers are connected.
 type tooFewPeers struct{ error }
@@ -34,16 +35,29 @@ type pinned struct {
 // commitClaim commits the pin that decide returns for the current claim of the owner of ctx, which
 // is undefined if there is none. The log entry contains the replication factors, the holders and
 // the time, so all peers agree on them.
+func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (pinned, error) {
+	return p.swap(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
+		return p.decide(ctx, e, decide)
+	})
+}
+
+// decision returns an owner's new pin for its old one.
+type decision = func(old api.Pin) (api.Pin, error)
+
+// swap commits the entry that change returns for the one of a CID. action names it in errors.
 //
-// The commit is compare-and-swap on the pin's revision. After a conflict commitClaim decides again,
-// so no concurrent change is lost.
-func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide func(old api.Pin) (api.Pin,
-	error)) (pinned, error) {
+// The commit is compare-and-swap on the pin's revision. After a conflict swap calls change again,
+// so no concurrent change is lost. An error of change counts only for the current state.
+func (p *Pinset) swap(ctx context.Context, action string, c api.Cid,
+	change func(consensus.Entry) (consensus.Entry, error)) (pinned, error) {
 	// Start with this peer's applied state, which is current most of the time and costs no round
 	// trip.
 	pins, current := p.o.Consensus.Local(), false
 	for {
-		entry, err := p.decide(ctx, pins, c, decide)
+		entry, err := pins.Entry(ctx, c)
+		if err == nil {
+			entry, err = change(entry)
+		}
 		switch {
 		case err == nil:
 			done, err := p.commitOne(ctx, entry.Op())
@@ -51,9 +65,9 @@ func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide func(old api
 				return pinned{entry, done.Index}, nil
 			}
 			if !errors.Is(err, consensus.ErrConflict) {
-				return pinned{}, fmt.Errorf("commit pin of %s: %w", c, err)
+				return pinned{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
 			}
-		case current: // the refusal is not caused by an old state
+		case current:
 			return pinned{}, err
 		}
 		if pins, err = p.o.Consensus.Pins(ctx); err != nil {
@@ -63,14 +77,10 @@ func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide func(old api
 	}
 }
 
-// decide returns the entry that replaces the one in pins. An add never weakens the owner's earlier
-// claim.
-func (p *Pinset) decide(ctx context.Context, pins consensus.Pins, c api.Cid,
-	decide func(old api.Pin) (api.Pin, error)) (consensus.Entry, error) {
-	entry, err := pins.Entry(ctx, c)
-	if err != nil {
-		return entry, err
-	}
+// decide returns the entry with the decided claim of the owner of ctx. An add never weakens the
+// owner's earlier claim.
+func (p *Pinset) decide(ctx context.Context, entry consensus.Entry,
+	decide decision) (consensus.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
@@ -115,24 +125,15 @@ func (p *Pinset) unchanged(ctx context.Context, c api.Cid,
 // commitOne commits one operation. It does not wait until this peer has applied it.
 func (p *Pinset) commitOne(ctx context.Context, op consensus.Op) (consensus.Commit, error) {
 	done, err := p.o.Consensus.CommitOnLeader(ctx, op)
-	if err != nil {
-		return done, err
-	}
-	return done, done.Errs[0]
+	return done, cmp.Or(err, done.Err())
 }
 
-// commitAtomic commits all operations or none. It returns the error of the operation that failed.
-func (p *Pinset) commitAtomic(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error) {
-	done, err := p.o.Consensus.CommitAtomic(ctx, ops...)
-	if err != nil {
-		return done, err
+// awaitApplied waits until this peer has applied a commit.
+func (p *Pinset) awaitApplied(ctx context.Context, index uint64) error {
+	if err := p.o.Consensus.WaitApplied(ctx, index); err != nil {
+		return fmt.Errorf("%w: committed, but not applied here: %w", consensus.ErrUnknownOutcome, err)
 	}
-	for _, err := range done.Errs {
-		if err != nil && !errors.Is(err, consensus.ErrNotApplied) {
-			return done, err
-		}
-	}
-	return done, nil
+	return nil
 }
 
 // factors returns the replication factors of a pin with these options.
@@ -145,14 +146,14 @@ func (p *Pinset) factors(ctx context.Context, o api.PinOptions) (low, high int, 
 		high = p.o.ReplicationMax
 	}
 	if (low < 0) != (high < 0) || low > high || low < -1 {
-		return low, high, badPin{fmt.Errorf("replication of %d to %d peers is impossible", low, high)}
+		return low, high, badPin("replication of %d to %d peers is impossible", low, high)
 	}
 	if o.ReplicationFactorMin <= 1 { // the client has not chosen the default
 		return low, high, nil
 	}
 	members, err := p.o.Consensus.Peers(ctx)
 	if err == nil && low > len(members) {
-		err = badPin{fmt.Errorf("replication-min is %d, and the cluster has %d peers", low, len(members))}
+		err = badPin("replication-min is %d, and the cluster has %d peers", low, len(members))
 	}
 	return low, high, err
 }
@@ -161,15 +162,14 @@ func (p *Pinset) factors(ctx context.Context, o api.PinOptions) (low, high int, 
 // lost.
 func checkMode(pin, old api.Pin) error {
 	if old.Defined() && old.Mode == api.PinModeRecursive && pin.Mode != api.PinModeRecursive {
-		return badPin{fmt.Errorf("%s is pinned recursively; unpin it first", pin.Cid)}
+		return badPin("%s is pinned recursively; unpin it first", pin.Cid)
 	}
 	return nil
 }
 
 // withOptions returns the decision for a pin with exactly these options. With opts.PinUpdate, other
 // options come from the pin of that CID.
-func (p *Pinset) withOptions(ctx context.Context, c api.Cid,
-	opts api.PinOptions) func(api.Pin) (api.Pin, error) {
+func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions) decision {
 	return func(api.Pin) (api.Pin, error) {
 		pin := api.PinWithOpts(c, opts)
 		if !opts.PinUpdate.Defined() || opts.PinUpdate.Equals(c) {
@@ -180,7 +180,7 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid,
 		case err != nil:
 			return pin, err
 		case from.Type != api.DataType:
-			return pin, badPin{fmt.Errorf("a pin of type %s cannot be updated", from.Type)}
+			return pin, badPin("a pin of type %s cannot be updated", from.Type)
 		}
 		from.Cid, from.PinUpdate = c, opts.PinUpdate
 		if opts.Name != "" {

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
@@ -47,16 +48,10 @@ func (p *Pinset) takeBack(pin api.Pin, err error) {
 // settleDoubts resolves doubts until ctx ends. A doubt is due when it is old enough. Then a read of
 // the current pinset decides.
 func (p *Pinset) settleDoubts(ctx context.Context) error {
-	tick := time.NewTicker(doubtRound)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for pause.For(ctx, doubtRound) {
 		p.lookAtDoubts(ctx, time.Now().Add(-doubtLasts))
 	}
+	return nil
 }
 
 // lookAtDoubts resolves the doubts older than a time, as far as possible.

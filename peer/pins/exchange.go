@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -72,9 +71,8 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 	if err != nil {
 		return nil, err
 	}
-	if err := p.o.Consensus.WaitApplied(ctx, done.Index); err != nil {
-		return nil, fmt.Errorf("%w: committed, but not applied here: %w", consensus.ErrUnknownOutcome,
-			err)
+	if err := p.awaitApplied(ctx, done.Index); err != nil {
+		return nil, err
 	}
 	return p.awaitAll(ctx, gained, done.Index), nil
 }

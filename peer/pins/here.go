@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,8 +60,8 @@ func (p Here) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, nam
 
 // pinHere pins on this peer's node, which has all blocks, and commits the pin that decide returns
 // for the existing one. The locks and await are as in PinAndCommit.
-func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old api.Pin) (api.Pin,
-	error)) (await func(context.Context) error, err error) {
+func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin,
+	decide decision) (await func(context.Context) error, err error) {
 	// The lock keeps the local pin until this peer has applied the commit.
 	defer p.o.Node.Lock(wanted.Cid.Cid)()
 	if err := p.o.Node.PinLocally(ctx, wanted); err != nil {
@@ -68,9 +69,7 @@ func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin, decide func(old ap
 	}
 	done, err := p.commitClaim(ctx, wanted.Cid, decide)
 	if err == nil {
-		if err = p.o.Consensus.WaitApplied(ctx, done.index); err != nil {
-			err = fmt.Errorf("%w: committed, but not applied here: %w", consensus.ErrUnknownOutcome, err)
-		}
+		err = p.awaitApplied(ctx, done.index)
 	}
 	if err != nil {
 		p.takeBack(wanted, err)
@@ -122,11 +121,11 @@ func (p Here) Hold(c cid.Cid) (release func()) { return p.o.Node.Hold(api.PinCid
 // Unpin ends the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there is
 // none. Without other claims the holders remove their local pins in the background.
 func (p Here) Unpin(ctx context.Context, c cid.Cid) error {
-	_, index, err := p.letGo(ctx, api.NewCid(c))
-	if err == nil {
-		err = p.o.Consensus.WaitApplied(ctx, index)
-	}
+	_, index, err := p.endClaim(ctx, api.NewCid(c))
 	if err != nil {
+		return err
+	}
+	if err := p.o.Consensus.WaitApplied(ctx, index); err != nil {
 		return fmt.Errorf("commit unpin of %s: %w", c, err)
 	}
 	return nil
@@ -174,8 +173,8 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	if err := p.o.Node.PinLocally(ctx, entry.Pin); err != nil {
 		return nil, err
 	}
-	done, err := p.commitAtomic(ctx, append(ops, entry.Op())...)
-	if err != nil {
+	done, err := p.o.Consensus.CommitAtomic(ctx, append(ops, entry.Op())...)
+	if err = cmp.Or(err, done.Err()); err != nil {
 		p.takeBack(entry.Pin, err)
 		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)
 	}
@@ -185,7 +184,7 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 
 // renamed returns the decision for a pin by a command of kubo. It keeps the options of an existing
 // pin except name, mode and expiry. This peer becomes a holder, because it has the blocks.
-func (p Here) renamed(c api.Cid, mode api.PinMode, name string) func(api.Pin) (api.Pin, error) {
+func (p Here) renamed(c api.Cid, mode api.PinMode, name string) decision {
 	return func(old api.Pin) (api.Pin, error) {
 		opts := old.PinOptions // empty without a pin
 		opts.Name, opts.Mode = name, mode

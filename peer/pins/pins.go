@@ -164,6 +164,6 @@ func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.P
 // content while there are other claims. The pin of the CID's other version stays, so that a
 // repeated request does no harm.
 func (p *Pinset) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
-	pin, _, err := p.letGo(ctx, c)
+	pin, _, err := p.endClaim(ctx, c)
 	return pin, err
 }

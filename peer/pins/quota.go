@@ -97,7 +97,7 @@ func (p *Pinset) sizes(ctx context.Context, cids []api.Cid) (ops []consensus.Op,
 		}
 		bytes, unsettled := fetching[c.Cid]
 		known := bytes > most
-		if !unsettled && reconcile.Calm(pin, p.o.ID) == api.TrackerStatusPinned && p.speaksFor(pin) {
+		if !unsettled && reconcile.Calm(pin, p.o.ID) == api.TrackerStatusPinned && p.measures(pin) {
 			bytes, known, err = p.o.Node.Size(ctx, pin, 0)
 		}
 		if known && err == nil {
@@ -126,9 +126,9 @@ func (p *Pinset) allowance(ctx context.Context, c api.Cid) (uint64, error) {
 	}
 }
 
-// speaksFor reports whether this peer should measure a pin that it holds. That is the leader, or
+// measures reports whether this peer should measure a pin that it holds. That is the leader, or
 // every holder if the leader is not a holder. Several measurements do no harm.
-func (p *Pinset) speaksFor(pin api.Pin) bool {
+func (p *Pinset) measures(pin api.Pin) bool {
 	leader := p.o.Consensus.Status().Leader
 	return leader == p.o.ID || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)
 }

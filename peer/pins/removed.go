@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/internal/request"
 )
@@ -88,7 +89,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 			key := fmt.Sprintf("%s%s/%s/%d", removedSpace, id, c, entry.Revision)
 			ops = append(ops, consensus.SetValueOp(key, data))
 		}
-		if _, err = p.commitAtomic(ctx, ops...); err == nil {
+		if err = records.Commit(ctx, p.o.Consensus, ops...); err == nil {
 			return nil
 		}
 		if revision != 0 || !errors.Is(err, consensus.ErrConflict) {
@@ -134,7 +135,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Remo
 // may change. Restored claims of other owners no longer count for a quota.
 func (p *Pinset) UndoRemoval(ctx context.Context, id string) (pins int, err error) {
 	if id == "" || strings.Contains(id, "/") {
-		return 0, badPin{fmt.Errorf("%q is no removal", id)}
+		return 0, badPin("%q is no removal", id)
 	}
 	values, err := p.o.Consensus.Values(ctx, removedSpace+id+"/")
 	if err != nil {
@@ -171,7 +172,7 @@ func (p *Pinset) pinAgain(ctx context.Context, value consensus.Value) error {
 	who := consensus.OwnerOf(ctx)
 	for _, claim := range gone.Claims {
 		if !who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim)) {
-			return notYours{gone.Cid}
+			return notYours(gone.Cid)
 		}
 		if err := p.claimAgain(ctx, gone.Cid, claim); err != nil {
 			return err
@@ -182,24 +183,22 @@ func (p *Pinset) pinAgain(ctx context.Context, value consensus.Value) error {
 
 // claimAgain restores a claim, unless its owner has made a new one or it would have expired.
 func (p *Pinset) claimAgain(ctx context.Context, c api.Cid, claim consensus.Claim) error {
+	if claim.Pin.ExpiredAt(p.o.Now()) {
+		return nil
+	}
 	if who := consensus.OwnerOf(ctx); consensus.AccountOf(claim) == who.Name {
 		claim.Account = who.ClaimOf(claim.Owner).Account
 	} else { // it must not count for the caller
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	for {
-		entry, err := p.entryNow(ctx, c)
-		switch {
-		case err != nil && !errors.Is(err, state.ErrNotFound):
-			return err
-		case entry.Of(claim.Owner).Defined(), claim.Pin.ExpiredAt(p.o.Now()):
-			return nil
+	_, err := p.swap(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
+		if e.Of(claim.Owner).Defined() {
+			return e, ErrPinned
 		}
-		if entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, claim.Pin.PinOptions)); err != nil {
-			return err
-		}
-		if _, err = p.commitOne(ctx, entry.Op()); !errors.Is(err, consensus.ErrConflict) {
-			return err
-		}
+		return p.claim(ctx, e, claim, api.PinWithOpts(c, claim.Pin.PinOptions))
+	})
+	if errors.Is(err, ErrPinned) {
+		return nil
 	}
+	return err
 }

@@ -44,7 +44,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 			claim.Pin.Name = "of " + who.Name
 			entry = entry.With(claim)
 			entry.Pin.Allocations = pins[i].Allocations
-			if _, err := old.commitAtomic(consensus.WithOwner(t.Context(), who), entry.Op()); err != nil {
+			if _, err := old.commitOne(consensus.WithOwner(t.Context(), who), entry.Op()); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -6,16 +6,27 @@ import (
 	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
 )
+
+// errSharded reports a pin that only unpinSharded can remove.
+var errSharded = errors.New("sharded content is made of several pins")
+
+// releaseUnsharded is release, but fails with errSharded for sharded content.
+func (p *Pinset) releaseUnsharded(ctx context.Context, e consensus.Entry) (consensus.Entry, error) {
+	rest, err := p.release(ctx, e)
+	if err == nil && e.Pin.Type != api.DataType {
+		err = errSharded
+	}
+	return rest, err
+}
 
 // unpinSharded removes the pins of content that an earlier version has added in shards: its root,
 // each shard, and the list of shards.
 func (p *Pinset) unpinSharded(ctx context.Context, pin api.Pin) error {
 	if pin.Type != api.MetaType || pin.Reference == nil {
-		return badPin{fmt.Errorf("%s is a part of sharded content; unpin the root of that", pin.Cid)}
+		return badPin("%s is a part of sharded content; unpin the root of that", pin.Cid)
 	}
 	list, err := p.o.DAG.Get(ctx, pin.Reference.Cid)
 	if err != nil {
@@ -29,11 +40,5 @@ func (p *Pinset) unpinSharded(ctx context.Context, pin api.Pin) error {
 			ops = append(ops, consensus.UnpinOp(shard))
 		}
 	}
-	done, err := p.o.Consensus.Commit(ctx, ops...)
-	for _, failed := range done.Errs {
-		if !errors.Is(failed, state.ErrNotFound) { // other content may have removed the same shard
-			err = errors.Join(err, failed)
-		}
-	}
-	return err
+	return p.commitEach(ctx, ops) // other content may have removed the same shard
 }

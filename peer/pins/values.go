@@ -51,6 +51,7 @@ func (p *Pinset) CommitValues(ctx context.Context, set map[string][]byte, remove
 	return p.commitEach(ctx, ops)
 }
 
+// commitEach commits independent operations. Removing something absent is not an error.
 func (p *Pinset) commitEach(ctx context.Context, ops []consensus.Op) error {
 	done, err := p.o.Consensus.Commit(ctx, ops...)
 	if err != nil {

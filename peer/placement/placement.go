@@ -5,7 +5,7 @@
 // only after the new holder has its blocks. Pins that every member holds, or whose holders the user
 // has chosen, do not move while their holders are present.
 //
-// Not promised: the first commit of a pin, which package peer makes with the holders of [Choose].
+// Not promised: the first commit of a pin, which package pins makes with the holders of [Choose].
 //
 // Start reading at [Rank], then at [Placement.Serve].
 package placement
@@ -26,25 +26,15 @@ import (
 // batch is how many pins are checked, and get new holders, together.
 const batch = 256
 
-// Pinset is the replicated pinset, see [consensus.Consensus].
-type Pinset interface {
-	Peers(ctx context.Context) ([]peer.ID, error)
-	Status() consensus.Status
-	Pins(ctx context.Context) (consensus.Pins, error)
-	Local() consensus.Pins
-	Transact(ctx context.Context, decide func(context.Context) ([]consensus.Op, error)) (
-		consensus.Commit, error)
-}
-
 // Options configure Placement. All are required.
 type Options struct {
 	ID     peer.ID // of this peer in the cluster
-	Pinset Pinset
+	Pinset *consensus.Consensus
 	// Connected reports whether a member is connected, or is this peer.
 	Connected func(peer.ID) bool
 	// Candidates lists the connected members with room.
 	Candidates func(context.Context) []Candidate
-	// Room returns the free bytes of each member that reports them.
+	// Room returns the free bytes of each member.
 	Room func(context.Context) map[peer.ID]int64
 	// Crowded reports whether pins and files have nearly filled the space of this peer.
 	Crowded func() (bool, error)
@@ -61,12 +51,6 @@ type Placement struct{ o Options }
 
 // New returns a Placement. It holds no resources.
 func New(o Options) *Placement { return &Placement{o} }
-
-// Serve frees this peer when it is nearly full. It returns nil when ctx ends.
-func (p *Placement) Serve(ctx context.Context) error {
-	p.relieve(ctx)
-	return nil
-}
 
 // Inherit replaces one holder by another in all pins.
 func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {

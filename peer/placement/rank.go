@@ -1,13 +1,13 @@
 package placement
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -50,13 +50,7 @@ func Rank(key string, all []Candidate) []peer.ID {
 		groups[c.Group] = append(groups[c.Group], c.ID)
 	}
 	better := func(a, b peer.ID) int {
-		if scores[a] == scores[b] {
-			return strings.Compare(string(a), string(b))
-		}
-		if scores[a] > scores[b] {
-			return -1
-		}
-		return 1
+		return cmp.Or(cmp.Compare(scores[b], scores[a]), cmp.Compare(a, b))
 	}
 	for _, ids := range groups {
 		slices.SortFunc(ids, better)

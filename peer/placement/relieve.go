@@ -22,22 +22,24 @@ const (
 	roomier = 4
 )
 
-// relieve moves pins to members with much more room while this peer is nearly full, until ctx ends.
-func (p *Placement) relieve(ctx context.Context) {
+// Serve moves pins to members with much more room while this peer is nearly full. It returns nil
+// when ctx ends.
+func (p *Placement) Serve(ctx context.Context) error {
 	for pause.For(ctx, relieveEvery) {
 		if crowded, err := p.o.Crowded(); err != nil || !crowded {
 			continue // the node logs the error
 		}
-		moved, err := p.handOn(ctx)
+		moved, err := p.offload(ctx)
 		if moved > 0 || err != nil {
 			p.o.Logger.Info("the disk is nearly full; moved pins to members with more room", "pins", moved,
 				"error", err)
 		}
 	}
+	return nil
 }
 
-// handOn moves some pins and returns their number.
-func (p *Placement) handOn(ctx context.Context) (moved int, err error) {
+// offload moves some pins and returns their number.
+func (p *Placement) offload(ctx context.Context) (moved int, err error) {
 	others := p.roomier(ctx)
 	if len(others) == 0 {
 		return 0, nil

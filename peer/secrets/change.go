@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/complaint"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -49,14 +51,11 @@ type Members interface {
 	Announce(ctx context.Context) error
 }
 
-// refused is an error of a request that cannot succeed now.
-type refused struct{ error }
-
-// HTTPStatus returns the status of the API response.
-func (refused) HTTPStatus() int { return http.StatusConflict }
+// refused marks the error of a request that cannot succeed now.
+func refused(err error) error { return httperr.With(http.StatusConflict, err) }
 
 // errSame reports that the cluster already has the secret.
-var errSame = refused{errors.New("this is the cluster's secret already")}
+var errSame = refused(errors.New("this is the cluster's secret already"))
 
 // Join connects the secrets with the cluster. Serve must run afterwards.
 func (s *Secrets) Join(state records.State, members Members) { s.state, s.members = state, members }
@@ -102,7 +101,7 @@ func (s *Secrets) follow() error {
 	if next.position(mine.Secrets[0]) < 0 {
 		next = next.offering(mine.Secrets[0])
 	}
-	if same(next, mine) {
+	if reflect.DeepEqual(next, mine) {
 		return nil
 	}
 	if !bytes.Equal(next.Secrets[0], mine.Secrets[0]) {
@@ -165,7 +164,7 @@ func (s *Secrets) change(ctx context.Context, secret []byte) error {
 		case 0:
 			return old, errSame
 		}
-		return old, refused{errors.New("the cluster has had this secret before; choose a new one")}
+		return old, refused(errors.New("the cluster has had this secret before; choose a new one"))
 	})
 }
 
@@ -225,6 +224,6 @@ func (s *Secrets) checkReleases(ctx context.Context) error {
 		return nil
 	}
 	slices.Sort(older)
-	return refused{fmt.Errorf("%s has just joined or runs an earlier release; upgrade it, or remove it "+
-		"if it is gone for good", strings.Join(older, ", "))}
+	return refused(fmt.Errorf("%s has just joined or runs an earlier release; upgrade it, or remove "+
+		"it if it is gone for good", strings.Join(older, ", ")))
 }

@@ -22,11 +22,11 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"reflect"
 	"sync"
 	"sync/atomic"
 
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -35,9 +35,7 @@ import (
 type Options struct {
 	File       string // has the secrets and data keys
 	SecretFile string // has the current secret, for people
-	// Write is atomic: after a power cut the file has the old content or the new.
-	Write  func(file string, data []byte) error
-	Logger *slog.Logger
+	Logger     *slog.Logger
 }
 
 // Secrets are the secrets of a cluster on one peer. They seal and open replicated values. Any
@@ -112,7 +110,7 @@ func (s *Secrets) use(r ring) error {
 		if old, err := os.ReadFile(file.name); err == nil && bytes.Equal(old, file.data) {
 			continue
 		}
-		if err := s.o.Write(file.name, file.data); err != nil {
+		if err := privatefile.Write(file.name, file.data); err != nil {
 			return fmt.Errorf("save the cluster's secrets: %w", err)
 		}
 	}
@@ -147,6 +145,3 @@ func (o *opened) open(key string, sealed []byte) (plain []byte, err error) {
 	}
 	return nil, err
 }
-
-// same reports whether two rings are equal.
-func same(a, b ring) bool { return reflect.DeepEqual(a, b) }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -49,8 +48,8 @@ func (*fleet) Announce(context.Context) error { return nil }
 func (f *fleet) open(dir string, configured []byte) *Secrets {
 	f.t.Helper()
 	s, err := Open(Options{File: filepath.Join(dir, "secrets.json"),
-		SecretFile: filepath.Join(dir, "secret"), Write: privatefile.Write,
-		Logger: slog.New(slog.DiscardHandler)}, configured)
+		SecretFile: filepath.Join(dir, "secret"),
+		Logger:     slog.New(slog.DiscardHandler)}, configured)
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -70,21 +70,21 @@ func openIndex(repo string) (*pebble.DB, error) {
 		err = checkNoFiles(filepath.Join(repo, fileDir))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; %s", err, wayOut(repo))
+		return nil, fmt.Errorf("%w; %s", err, remedy(repo))
 	}
 	o := &pebble.Options{
 		FormatMajorVersion: pebble.FormatTableFormatV6,
 		// By default Pebble ends the process. Here one damaged block must not do that, because another
 		// member has it.
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
-			slog.Error("an index of blocks is damaged; "+wayOut(repo), "file", i.Path)
+			slog.Error("an index of blocks is damaged; "+remedy(repo), "file", i.Path)
 		}},
 	}
 	database.Guard(o, "index of blocks of an earlier version", slog.Default(), nil)
 	return pebble.Open(dir, o)
 }
 
-func wayOut(repo string) string {
+func remedy(repo string) string {
 	return fmt.Sprintf("bring it back, or move %s away: the peer then fetches its pins from the "+
 		"other peers", filepath.Join(repo, fileDir))
 }

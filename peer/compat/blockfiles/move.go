@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ipfs/boxo/datastore/dshelp"
 	"github.com/ipfs/go-cid"
@@ -31,8 +32,7 @@ type Mover struct {
 	// moving is held while one block moves or is deleted, so that the move restores no deleted one.
 	moving sync.Mutex
 
-	mu    sync.Mutex
-	empty bool
+	empty atomic.Bool // all blocks have moved
 }
 
 // Move opens the blocks of earlier formats in a repository, and starts to move them.
@@ -65,14 +65,7 @@ func (s *Mover) Close() error {
 }
 
 // Any reports whether blocks are left.
-func (s *Mover) Any() bool {
-	if s == nil {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !s.empty
-}
+func (s *Mover) Any() bool { return s != nil && !s.empty.Load() }
 
 // Get returns a block after checking its hash, because the earlier formats have no checksums.
 func (s *Mover) Get(hash multihash.Multihash) ([]byte, error) {
@@ -127,9 +120,7 @@ func (s *Mover) move(ctx context.Context) error {
 		}
 		total += moved
 	}
-	s.mu.Lock()
-	s.empty = true
-	s.mu.Unlock()
+	s.empty.Store(true)
 	s.log.Info("all blocks are in packs", "moved", total)
 	return s.from.Remove()
 }

@@ -25,6 +25,8 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
 	flatfs "github.com/ipfs/go-ds-flatfs"
+
+	"github.com/underlay/underlay/internal/gate"
 )
 
 // Names in the node's repository.
@@ -42,9 +44,8 @@ type store struct {
 	flat *flatfs.Datastore
 	db   *pebble.DB
 
-	mu     sync.Mutex
-	closed bool
-	users  sync.WaitGroup
+	users   gate.Gate
+	closing sync.Once
 }
 
 // open opens the blocks of the repository in dir.
@@ -61,28 +62,18 @@ func open(dir string) (*store, error) {
 }
 
 // Close waits for the store's users. It may be called twice.
-func (s *store) Close() error {
-	s.mu.Lock()
-	closed := s.closed
-	s.closed = true
-	s.mu.Unlock()
-	if closed {
-		return nil
-	}
-	s.users.Wait()
-	return errors.Join(s.db.Close(), s.flat.Close())
+func (s *store) Close() (err error) {
+	s.users.Close()
+	s.closing.Do(func() { err = errors.Join(s.db.Close(), s.flat.Close()) })
+	return err
 }
 
 // use returns errClosed, or calls f while the store stays open.
 func (s *store) use(f func() error) error {
-	s.mu.Lock()
-	if s.closed {
-		s.mu.Unlock()
+	if !s.users.Enter() {
 		return errClosed
 	}
-	s.users.Add(1)
-	s.mu.Unlock()
-	defer s.users.Done()
+	defer s.users.Leave()
 	return f()
 }
 
