@@ -32,7 +32,7 @@ type autopilotDelegate struct {
 	c *Consensus
 
 	mu       sync.Mutex
-	heard    map[raft.ServerID]time.Time // when a member last answered
+	lastSeen map[raft.ServerID]time.Time // when a member last answered
 	asked    time.Time                   // when the last question ended
 	removing map[raft.ServerID]bool      // removals in progress
 }
@@ -68,7 +68,7 @@ func (c *Consensus) superviseMembers() {
 
 // newSuccession returns the policy by which the leader promotes and removes members.
 func newSuccession(c *Consensus) *succession {
-	return &succession{d: &autopilotDelegate{c: c, heard: make(map[raft.ServerID]time.Time),
+	return &succession{d: &autopilotDelegate{c: c, lastSeen: make(map[raft.ServerID]time.Time),
 		removing: make(map[raft.ServerID]bool)}}
 }
 
@@ -77,7 +77,7 @@ func newSuccession(c *Consensus) *succession {
 func (d *autopilotDelegate) forget() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.heard = make(map[raft.ServerID]time.Time)
+	d.lastSeen = make(map[raft.ServerID]time.Time)
 }
 
 // AutopilotConfig implements autopilot.ApplicationIntegration.
@@ -102,10 +102,10 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 	defer d.mu.Unlock()
 	known := make(map[raft.ServerID]*autopilot.Server)
 	for _, s := range d.c.servers() {
-		last, ok := d.heard[s.ID]
+		last, ok := d.lastSeen[s.ID]
 		if !ok {
 			last = time.Now()
-			d.heard[s.ID] = last
+			d.lastSeen[s.ID] = last
 		}
 		status := autopilot.NodeAlive
 		if grace := d.c.opts.DeadAfter; grace > 0 && time.Since(last) > grace {
@@ -123,7 +123,7 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if last, ok := d.heard[id]; ok {
+	if last, ok := d.lastSeen[id]; ok {
 		return max(0, d.asked.Sub(last))
 	}
 	return 0
@@ -145,7 +145,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for i, id := range ids {
 		if answers[i] != nil {
-			stats[id], d.heard[id] = answers[i], d.asked
+			stats[id], d.lastSeen[id] = answers[i], d.asked
 		}
 	}
 	return stats

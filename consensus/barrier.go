@@ -152,8 +152,8 @@ func (c *Consensus) readIndexHere() indexReply {
 
 type staleKey struct{}
 
-// WithStale returns a context for reads without a request to the leader. Barrier and Pins
-// then return at once, and the state may lag behind the cluster.
+// WithStale returns a context for reads without a request to the leader. Barrier and Pins then
+// return at once, and the state may lag behind the cluster.
 func WithStale(ctx context.Context) context.Context {
 	return context.WithValue(ctx, staleKey{}, true)
 }

@@ -33,16 +33,16 @@ type diskWatch struct {
 
 	now atomic.Int64 // bytes free
 
-	patience time.Duration // with a write of the log
-	opened   time.Time
-	writing  atomic.Int64 // time from opened to the start of the running write; 0: none runs
-	hung     bool         // at the last check
+	hangsAfter time.Duration // of a write of the log
+	opened     time.Time
+	writing    atomic.Int64 // time from opened to the start of the running write; 0: none runs
+	hung       bool         // at the last check
 }
 
 // newDiskWatch returns a watch that assumes enough space until its first check.
 func newDiskWatch(o Options) *diskWatch {
 	w := &diskWatch{dir: o.Dir, min: o.MinFree, free: o.freeBytes, log: o.Logger,
-		patience: hangBeats * o.Heartbeat, opened: time.Now()}
+		hangsAfter: hangBeats * o.Heartbeat, opened: time.Now()}
 	w.now.Store(o.MinFree)
 	return w
 }
@@ -58,12 +58,12 @@ func (w *diskWatch) write() (end func()) {
 // hangs reports whether the running log write is taking too long.
 func (w *diskWatch) hangs() bool {
 	since := w.writing.Load()
-	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.patience
+	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.hangsAfter
 }
 
-// look reads the free space. It logs each change between enough and too little, and when the disk
+// check reads the free space. It logs each change between enough and too little, and when the disk
 // starts or stops hanging.
-func (w *diskWatch) look() {
+func (w *diskWatch) check() {
 	if hangs := w.hangs(); hangs != w.hung {
 		w.hung = hangs
 		if hangs {
@@ -103,7 +103,7 @@ func (c *Consensus) watchDisk() {
 	tick := time.NewTicker(diskInterval)
 	defer tick.Stop()
 	for {
-		c.disk.look()
+		c.disk.check()
 		if leader, _ := c.leaders.refresh(); leader == c.id && !c.disk.hasRoom() {
 			c.handOverForSpace()
 		}

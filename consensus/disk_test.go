@@ -92,7 +92,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		m.disk.now.Store(0)
 	}
 	few.Store(true)
-	leader.disk.look()
+	leader.disk.check()
 	r := leader.appendAsLeader([]byte("anything"))
 	if r.Code != codeDiskFull {
 		t.Errorf("got %+v", r)

@@ -16,7 +16,7 @@ import (
 // earlier: they have just started, or the connection to the leader broke because its process died.
 // The elector uses that.
 //
-// Once a majority is connected, the voters stand for election one by one, in the order of their
+// Once a majority is connected, the voters campaign one by one, in the order of their
 // IDs, electionStep apart. The first one with all committed entries wins, so votes are not split.
 //
 // To make a follower campaign, the elector briefly shortens its heartbeat timeout to the leader's
@@ -79,7 +79,7 @@ func (c *Consensus) hastenElections() {
 	}
 }
 
-// campaign tracks this peer's turn to stand for election.
+// campaign tracks this peer's turn to campaign.
 type campaign struct {
 	since time.Time // since when a majority is connected; zero: it is not
 	stood time.Time // last candidacy

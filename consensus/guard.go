@@ -38,7 +38,7 @@ type guard struct {
 	fatal     func(error)
 	raft      progress      // from serve on
 	floor     uint64        // see floor.go
-	low       chan struct{} // gets a value when this peer stands for election below its floor
+	low       chan struct{} // gets a value when this peer campaigns below its floor
 	agreed    atomic.Uint64
 	ended     atomic.Pointer[error] // why this peer has left its cluster
 	rpcs      chan raft.RPC
@@ -55,7 +55,7 @@ var (
 	_ raft.WithPreVote = (*guard)(nil)
 )
 
-// progress is the part of raft that the guard asks. *raft.Raft implements it.
+// progress is the part of raft that the guard reads. *raft.Raft implements it.
 type progress interface {
 	CurrentTerm() uint64
 	CommitIndex() uint64

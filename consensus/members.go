@@ -229,7 +229,7 @@ type Status struct {
 	Waiting map[peer.ID]string
 }
 
-// Status may be called at any time, also after Close.
+// Status may be called at any time, even after Close.
 func (c *Consensus) Status() Status {
 	leader, _ := c.leaders.refresh()
 	s := Status{

@@ -31,7 +31,8 @@ func (o Observers) filled() Observers {
 // Stats are figures of one peer's part in the consensus. Counters start at Open.
 type Stats struct {
 	Status
-	// CommitIndex and AppliedIndex count all entries of raft's log, also those without operations.
+	// CommitIndex and AppliedIndex count all entries of raft's log, including those without
+	// operations.
 	CommitIndex, AppliedIndex uint64
 	LeaderChanges             uint64
 	Voters, NonVoters         int
@@ -67,7 +68,7 @@ func (n *counters) end(operations int, done Commit, err error) {
 	}
 }
 
-// Stats may be called at any time, also after Close.
+// Stats may be called at any time, even after Close.
 func (c *Consensus) Stats() Stats {
 	s := Stats{
 		Status:      c.Status(),

@@ -46,7 +46,7 @@ func onDisk() medium {
 		openSnapshots: openSnapshots}
 }
 
-// openStores opens the state, the log and the snapshots, and checks that they are whole and
+// openStores opens the state, the log and the snapshots, and checks that they are intact and
 // consistent. It reads all of them, because damage found later ends the process. A damaged state is
 // rebuilt from the other two. Damage of log or snapshots is ErrCorrupt: this peer may have lost
 // entries that it acknowledged, so it must not return under its old ID.
@@ -82,7 +82,7 @@ func openStores(o Options, on medium, closing <-chan struct{},
 	if s.snapshots, err = on.openSnapshots(o); err != nil {
 		return s, err
 	}
-	if err := s.checkWhole(o.Dir); err != nil {
+	if err := s.verifyChecksums(o.Dir); err != nil {
 		return s, err
 	}
 	err = s.machine.RestoreIfBehind(s.snapshots)
@@ -92,7 +92,7 @@ func openStores(o Options, on medium, closing <-chan struct{},
 	if err != nil {
 		return s, err
 	}
-	if err := s.checkFit(o.Dir); err != nil {
+	if err := s.checkConsistent(o.Dir); err != nil {
 		return s, err
 	}
 	return s, s.trimLog()
@@ -104,8 +104,8 @@ func openStopped(dir string, log *slog.Logger) (*stores, error) {
 		func() bool { return true })
 }
 
-// checkWhole reads the snapshot and the log and compares their checksums.
-func (s *stores) checkWhole(dir string) error {
+// verifyChecksums reads the snapshot and the log and compares their checksums.
+func (s *stores) verifyChecksums(dir string) error {
 	first, last, snapshot, err := s.extent()
 	if err != nil {
 		return corrupt.Of(err)
@@ -189,8 +189,8 @@ func openSnapshots(o Options) (raft.SnapshotStore, error) {
 	return s, nil
 }
 
-// checkFit refuses files that cannot belong together, because entries would be missing.
-func (s *stores) checkFit(dir string) error {
+// checkConsistent refuses files that cannot belong together, because entries would be missing.
+func (s *stores) checkConsistent(dir string) error {
 	first, last, snapshot, err := s.extent()
 	if err != nil {
 		return err
@@ -209,7 +209,7 @@ func (s *stores) checkFit(dir string) error {
 	return nil
 }
 
-// close closes what is open. raft must have stopped.
+// close closes the open stores. raft must have stopped.
 func (s *stores) close() error {
 	var faults []error
 	if s.log != nil {

@@ -18,7 +18,7 @@ import (
 // waits until this node has the cluster's files, which a collection must keep.
 func (p *Peer) DropUnwanted(ctx context.Context) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
-		return fmt.Errorf("learn what is pinned: %w", err)
+		return fmt.Errorf("read the current pinset: %w", err)
 	}
 	if err := p.files.CatchUp(ctx); err != nil {
 		return err

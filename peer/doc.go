@@ -18,5 +18,5 @@
 // Package members finds the other peers and founds the cluster, over the private network of package
 // link. Package pins changes pins, package placement chooses their holders, package holdings asks
 // these for their status, and package reconcile makes the node follow. Packages files, keys, names
-// and settings share what kubo keeps on one node. Package compat supports earlier releases.
+// and settings replicate kubo's per-node state. Package compat supports earlier releases.
 package peer

@@ -106,7 +106,7 @@ func resident() uint64 {
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.others.Names(ctx)
 	if err != nil {
-		return "" // the peer is in no cluster, and says so elsewhere
+		return "" // the peer is in no cluster, which Ready reports
 	}
 	voters := p.consensus.Voters()
 	called := make(map[string]int)
@@ -232,9 +232,9 @@ func diskSpace(dir string) DiskSpace {
 
 // Verify reads all blocks of this peer and reports its progress. With repair it waits until the
 // damaged ones are fetched from other peers, or no more arrive.
-func (p *Peer) Verify(ctx context.Context, repair bool, tell func(wire.BlockCheck)) error {
+func (p *Peer) Verify(ctx context.Context, repair bool, report func(wire.BlockCheck)) error {
 	id := p.ID().String()
 	return p.keeper.Verify(ctx, repair, func(v ipfs.Verification) {
-		tell(wire.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged})
+		report(wire.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged})
 	})
 }

@@ -47,7 +47,7 @@ import (
 type Peer struct {
 	opts     Options
 	logger   *slog.Logger
-	requests *slog.Logger // of what the other peers ask
+	requests *slog.Logger // for the other peers' requests
 	started  time.Time
 
 	dir        *datadir.Dir

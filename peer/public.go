@@ -32,8 +32,8 @@ func (p *Peer) openFound(context.Context) error {
 	return nil
 }
 
-// selectAnnounced tells the node what to announce, as soon as this peer knows the members, the
-// pins and the files.
+// selectAnnounced sets the content that the node announces, as soon as this peer knows the members,
+// the pins and the files.
 func (p *Peer) selectAnnounced(ctx context.Context) error {
 	select {
 	case <-p.consensus.Ready(ctx):
@@ -64,7 +64,7 @@ func (p *Peer) servePublic(ctx context.Context) error {
 		_ = p.reconciler.Follow(ctx, func(c reconcile.Change) error { // returns only when ctx ends
 			if c.Status == api.TrackerStatusPinned && p.announces(c.Cid.Cid) {
 				if err := ipfs.AnnounceNow(p.node, c.Cid.Cid); err != nil {
-					p.logger.Debug("a new pin is announced later", "cid", c.Cid, "error", err)
+					p.logger.Debug("cannot announce a new pin; the next round will", "cid", c.Cid, "error", err)
 				}
 			}
 			return nil

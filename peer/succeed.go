@@ -43,8 +43,8 @@ func succeed(ctx context.Context, o Options, damage error) (err error) {
 	if err != nil {
 		return err
 	}
-	o.Logger.Error("this peer cannot go on as the same member; it asks the others to let a new one "+
-		"take its place", "error", damage)
+	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
+		"with a new one", "error", damage)
 	if err := members.Retire(ctx, members.Options{Places: o.Places, Key: old.PrivateKey,
 		Secrets: known.Network, Logger: o.Logger}, next); err != nil {
 		return errors.Join(err, damage)
@@ -111,7 +111,7 @@ func Vacate(root string, logger *slog.Logger) (err error) {
 }
 
 // Recover makes the peer of a data directory, which must not be running, the only member of its
-// cluster; see consensus.Recover for what that means. It returns the peer's ID.
+// cluster; see consensus.Recover. It returns the peer's ID.
 func Recover(root string, logger *slog.Logger) (id peer.ID, err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {

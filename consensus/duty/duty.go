@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// look is how often a member checks whether it has become the leader.
-	look = time.Second
+	// checkInterval is how often a member checks whether it has become the leader.
+	checkInterval = time.Second
 	// firstRetry is the pause after a failure. It doubles with each further one, up to lastRetry.
 	firstRetry = time.Second
 	lastRetry  = time.Minute
-	// patience is the retry pause at which failures become warnings. Briefer failures are transient.
-	patience = 10 * time.Second
+	// warnAfter is the retry pause at which failures become warnings. Briefer failures are transient.
+	warnAfter = 10 * time.Second
 	// share bounds a duty's share of time: a pause lasts this many times as long as the preceding run.
 	share = 10
 )
@@ -72,7 +72,7 @@ type runner struct {
 
 func (r *runner) serve(ctx context.Context) error {
 	var due time.Time // zero while another member leads
-	for pause.For(ctx, min(look, r.Every)) {
+	for pause.For(ctx, min(checkInterval, r.Every)) {
 		switch {
 		case !r.state.Leads():
 			due = time.Time{}
@@ -115,7 +115,7 @@ func (r *runner) run(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		r.retry = min(max(2*r.retry, firstRetry), lastRetry)
 		level := slog.LevelDebug
-		if r.retry > patience {
+		if r.retry > warnAfter {
 			level = slog.LevelWarn
 		}
 		r.logger.Log(ctx, level, "a duty of the leader failed; retrying", "duty", r.Name, "in", r.retry,

@@ -14,8 +14,8 @@ import (
 // maxDirty bounds the set of changed CIDs that wait for the consumer.
 const maxDirty = 65536
 
-// Changes lists the pins that may have changed since the previous call of Next. It
-// has no values: read those from the state.
+// Changes lists the pins that may have changed since the previous call of Next. It has no values:
+// read those from the state.
 type Changes struct {
 	// All means that anything may have changed: a snapshot was restored, or the consumer fell too far
 	// behind.
@@ -73,9 +73,9 @@ func (d *dirtySet) take() (Changes, bool) {
 	return ch, true
 }
 
-// Next waits for changes of pins since the previous call and returns them. Only
-// one consumer may use it at a time. After a start it includes changes that raft replays from the
-// log, but none from before: scan the state once at start. It fails with ErrClosed or ctx's error.
+// Next waits for changes of pins since the previous call and returns them. Only one consumer may
+// use it at a time. After a start it includes changes that raft replays from the log, but none from
+// before: scan the state once at start. It fails with ErrClosed or ctx's error.
 func (m *Machine) Next(ctx context.Context) (Changes, error) {
 	for {
 		if ch, ok := m.dirty.take(); ok {

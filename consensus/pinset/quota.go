@@ -36,7 +36,7 @@ func (c Charge) check(kind OpKind) error {
 	case kind != OpPin:
 		return fmt.Errorf("account of an operation of kind %d", kind)
 	case c.Account == "" || len(c.Account) > MaxKeyBytes || !utf8.ValidString(c.Account):
-		return fmt.Errorf("%q is no account", c.Account)
+		return fmt.Errorf("%q is not a valid account", c.Account)
 	case c.Known && c.Bytes == math.MaxUint64:
 		return errors.New("size out of range")
 	default:

@@ -93,7 +93,7 @@ func (q Query) bounds() (*pebble.IterOptions, error) {
 	if q.After != "" {
 		after, err := decodeCursor(q.After)
 		if err != nil || !bytes.HasPrefix(after, lower) {
-			return nil, fmt.Errorf("%w: cursor %q is not of this query", ErrInvalid, q.After)
+			return nil, fmt.Errorf("%w: cursor %q belongs to another query", ErrInvalid, q.After)
 		}
 		if q.Backward {
 			upper = after

@@ -66,8 +66,8 @@ func (t Table[T]) Get(ctx context.Context, id string) (Record[T], error) {
 	return t.decode(value)
 }
 
-// All returns all records by ID, linearizably unless ctx is stale. It leaves out records that it
-// cannot read, such as those of a later program, and names them in faults.
+// All returns all records by ID, linearizably unless ctx is stale. It skips unreadable records,
+// such as those of a later release, and names them in faults.
 func (t Table[T]) All(ctx context.Context) (all []Record[T], faults, err error) {
 	values, err := t.State.Values(ctx, t.Prefix)
 	if err != nil {
@@ -131,7 +131,7 @@ func (t Table[T]) Delete(r Record[T]) consensus.Op {
 	return consensus.DelValueOp(t.Prefix + r.ID).IfRevision(r.Revision)
 }
 
-// Commit makes all changes or none. The error is that of the operation that made the others fail.
+// Commit makes all changes or none. It returns the error of the failed operation.
 func Commit(ctx context.Context, s State, ops ...consensus.Op) error {
 	done, err := s.CommitAtomic(ctx, ops...)
 	if err != nil {

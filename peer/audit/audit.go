@@ -1,5 +1,5 @@
-// Package audit reads the cluster's audit log: who has signed in or changed something, from where
-// and through which peer.
+// Package audit reads the cluster's audit log: each sign-in and change, with its account, its
+// client address and the peer that received it.
 //
 // Package consensus commits each entry together with its change (consensus.Action). Changes of pins
 // are frequent, so their entries are the events that every peer stores anyway. All others are

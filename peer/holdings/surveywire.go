@@ -16,7 +16,7 @@ import (
 )
 
 // surveyProtocol carries one survey: the status of pins on a peer, in the order of the CIDs' bytes.
-// The answer leaves out the pins that the peer holds as the pinset says, which are most.
+// The answer omits the pins whose status matches the pinset, which most do.
 //
 //	question: least log index of the state, number of CIDs (0: all pins), CIDs, origin
 //	answer:   description of the peer (JSON), records

@@ -8,7 +8,7 @@ import (
 
 // Gate runs the calls of other peers until it closes.
 type Gate struct {
-	ending  context.Context // ends the calls that run at Close
+	ending  context.Context // ends at Close, and cancels running calls
 	end     context.CancelFunc
 	running gate.Gate
 }
@@ -32,7 +32,7 @@ func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 	return f(ctx)
 }
 
-// Close refuses further calls, ends those that run and waits for them. It may be called twice.
+// Close refuses further calls, cancels running ones and waits for them. It may be called twice.
 func (g *Gate) Close() {
 	g.running.Shut()
 	g.end()

@@ -32,7 +32,7 @@ type guard struct {
 	secrets *Secrets
 }
 
-// Upgrade implements transport.Upgrader for connections that this peer makes.
+// Upgrade implements transport.Upgrader for outgoing connections.
 func (g guard) Upgrade(ctx context.Context, t transport.Transport, raw manet.Conn,
 	dir network.Direction, id peer.ID, scope network.ConnManagementScope) (
 	transport.CapableConn, error) {
@@ -43,7 +43,7 @@ func (g guard) Upgrade(ctx context.Context, t transport.Transport, raw manet.Con
 	return g.Upgrader.Upgrade(ctx, t, conn, dir, id, scope)
 }
 
-// UpgradeGatedMaListener implements transport.Upgrader for connections that others make.
+// UpgradeGatedMaListener implements transport.Upgrader for incoming connections.
 func (g guard) UpgradeGatedMaListener(t transport.Transport,
 	l transport.GatedMaListener) transport.Listener {
 	return g.Upgrader.UpgradeGatedMaListener(t, guardedListener{l, g.secrets})
@@ -63,8 +63,8 @@ func (l guardedListener) Accept() (manet.Conn, network.ConnManagementScope, erro
 	return &guarded{Conn: raw, secrets: l.secrets}, scope, nil
 }
 
-// guarded is an encrypted connection. If the other side has made it, the first bytes show which
-// secret that has.
+// guarded is an encrypted connection. On an incoming one, the first bytes show which secret the
+// other side uses.
 type guarded struct {
 	manet.Conn
 	secrets *Secrets

@@ -11,8 +11,8 @@ import (
 )
 
 // Secrets are the pre-shared keys of the private network. This peer connects with the current one.
-// It lets anybody in who has that, and members with an earlier one that they may not have replaced
-// yet. Any goroutine may use it.
+// It admits any peer with that secret, and members that still use an earlier one. Any goroutine may
+// use it.
 type Secrets struct {
 	all    atomic.Pointer[[][]byte] // the current one first
 	member atomic.Pointer[func(peer.ID) bool]
@@ -43,7 +43,7 @@ func Mark(secret []byte) string {
 // Current returns the current secret.
 func (s *Secrets) Current() []byte { return (*s.all.Load())[0] }
 
-// Members tells which peers may come with an earlier secret. Before that none may.
+// Members sets the test for peers that may connect with an earlier secret. By default none may.
 func (s *Secrets) Members(is func(peer.ID) bool) { s.member.Store(&is) }
 
 func (s *Secrets) isMember(id peer.ID) bool {

@@ -22,7 +22,7 @@ import (
 // prepares it to join that cluster at the next Open.
 var ErrMoves = errors.New("this peer leaves its empty cluster and joins another one")
 
-// apart describes the peers that the settings name and that are in another cluster.
+// apart describes the configured peers that are in another cluster.
 type apart struct {
 	texts        []string  // a sentence about each
 	misplaced    bool      // this peer is alone, and should join another cluster
@@ -89,8 +89,8 @@ func (p *Others) contents(ctx context.Context) (pins uint64, vacant bool) {
 	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
 }
 
-// lookApart updates p.apart. The error is ErrMoves when this peer should join another cluster.
-func (p *Others) lookApart(ctx context.Context, members []peer.ID) error {
+// checkApart updates p.apart. The error is ErrMoves when this peer should join another cluster.
+func (p *Others) checkApart(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !p.o.Consensus.CaughtUp() {
 		p.apart.Store(&apart{})
 		return nil
@@ -102,7 +102,7 @@ func (p *Others) lookApart(ctx context.Context, members []peer.ID) error {
 	for _, other := range others {
 		yields := own.yields(sizeOf(other.hello))
 		if yields && vacant && other.hello.HasLeader && !p.o.Stays {
-			p.o.Logger.Info("this cluster is empty; leaving it for that of another peer", "peer",
+			p.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
 				other.hello.Name, "addr", other.addr)
 			return ErrMoves
 		}
@@ -120,7 +120,7 @@ func (p *Others) lookApart(ctx context.Context, members []peer.ID) error {
 	}
 	if !slices.Equal(now.texts, p.apart.Load().texts) {
 		for _, text := range now.texts {
-			p.o.Logger.Warn("a peer that the settings name is not in this cluster", "why", text)
+			p.o.Logger.Warn("a configured peer is not in this cluster", "why", text)
 		}
 	}
 	p.apart.Store(&now)
@@ -139,7 +139,7 @@ func (p *Others) explainApart(other neighbour, yields bool) string {
 		strings.ToUpper(cmp.Or(other.hello.Name, "it")), p.o.Dir)
 }
 
-// Apart returns a sentence about each peer that the settings name and that is not in the cluster,
+// Apart returns a sentence about each configured peer outside the cluster,
 // and about a refused twin of this one.
 func (p *Others) Apart() []string {
 	texts := p.apart.Load().texts

@@ -28,20 +28,20 @@ func (p *Others) Now() time.Time {
 }
 
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
-// anybody has greeted it.
+// it has received any greeting.
 func (p *Others) KnowsTime() bool {
 	return p.roster.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
 }
 
-// hasMajority reports whether this peer and those that have greeted it are most of the voters.
+// hasMajority reports whether this peer has greetings from a majority of voters, counting itself.
 func (r *roster) hasMajority(self peer.ID, voters []peer.ID) bool {
-	heard := 0
+	greeted := 0
 	for _, id := range voters {
 		if _, known := r.latest(id); known || id == self {
-			heard++
+			greeted++
 		}
 	}
-	return heard > len(voters)/2
+	return greeted > len(voters)/2
 }
 
 // clock returns the current time on the sender's clock.
@@ -54,8 +54,8 @@ func median(clocks []time.Time) time.Time {
 }
 
 // recent reports whether less than d has passed since at, by both clocks of this machine. The
-// monotonic one stops while the machine is suspended. Then the greetings are too old to tell the
-// time.
+// monotonic one stops while the machine is suspended. The clocks in earlier greetings are then
+// wrong.
 func recent(at time.Time, d time.Duration) bool {
 	now := time.Now()
 	shown := now.Round(0).Sub(at.Round(0))

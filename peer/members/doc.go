@@ -1,11 +1,11 @@
-// Package members knows the other peers: who is a member of the cluster, at which address, and how
-// much room it has.
+// Package members tracks the other peers: the cluster's members, their addresses and their free
+// space.
 //
 // Promise: peers that know one address of each other, and the secret, connect and stay connected.
 // They found exactly one cluster, and a peer that lacks one joins it. Only an operator keeps a peer
 // out.
 //
-// Not promised: who holds a pin. Members report their room, and package placement chooses.
+// Not promised: the choice of holders. Members report their room, and package placement chooses.
 //
 // Start reading at mesh.go, which finds and greets the peers. founding.go agrees on the first
 // members, join.go lets others in, and book.go is the replicated address book. service.go has the

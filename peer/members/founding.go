@@ -65,7 +65,7 @@ func (p *Others) begin(ctx context.Context) error {
 var errStorage = errors.New("the data directory cannot be written")
 
 // agree takes a step towards the first members. It returns them when the cluster may be founded.
-// Until then the error says what is missing.
+// Until then the error gives the reason for waiting.
 func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 	if damaged, err := p.o.Damaged(); err != nil || len(damaged) > 0 {
 		return nil, errors.Join(fmt.Errorf("%w: waiting for the cluster that this peer was in before "+

@@ -27,7 +27,7 @@ var ErrRemoved = errors.New("this peer was removed from its cluster; to let it i
 func (p *Others) stayMember(ctx context.Context) error {
 	for {
 		known, _ := p.o.Consensus.Peers(ctx) // none yet: any cluster will do
-		if err := p.lookApart(ctx, known); err != nil {
+		if err := p.checkApart(ctx, known); err != nil {
 			return err
 		}
 		if via, ok := p.stranger(known); ok {

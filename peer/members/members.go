@@ -99,7 +99,7 @@ func (p *Others) Answer() (end func() error, err error) {
 func (p *Others) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.look, p.keepMembers, p.begin, p.stayMember, p.announce,
+		p.discover, p.keepMembers, p.begin, p.stayMember, p.announce,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}

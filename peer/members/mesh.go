@@ -143,7 +143,7 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 // the next greeting retries it.
 func (p *Others) join(ctx context.Context, a contact) {
 	if err := p.links.join(ctx, a.id, a.hello); err != nil {
-		p.o.Logger.Debug("cannot join the other peer's IPFS node yet", "error", err)
+		p.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
 	}
 }
 
@@ -212,13 +212,13 @@ func sameCluster(known, members []peer.ID) bool {
 }
 
 // founders returns the peers that may found a new cluster, sorted. It needs enough greeted peers,
-// all without state. Until then the error says what is missing. It is link.ErrSecretDiffers when no
-// peer accepts the secret, which only a wrong configuration explains.
+// all without state. Until then the error gives the reason for waiting. It is link.ErrSecretDiffers
+// when no peer accepts the secret, which only a wrong configuration explains.
 func (p *Others) founders() ([]peer.ID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.o.Places != nil && !p.asked {
-		return nil, fmt.Errorf("%w: waiting to find out where the other peers may be", errWaiting)
+		return nil, fmt.Errorf("%w: waiting for peer discovery", errWaiting)
 	}
 	ids := []peer.ID{p.o.Host.ID()}
 	var silent []string

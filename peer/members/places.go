@@ -14,8 +14,8 @@ import (
 // The intervals at which a peer asks for the addresses of others: outside a cluster, and as a
 // member.
 const (
-	lookInterval        = time.Second
-	lookIntervalSettled = 30 * time.Second
+	discoverInterval        = time.Second
+	discoverIntervalSettled = 30 * time.Second
 )
 
 // Places returns the possible addresses of other peers, see package discover.
@@ -24,9 +24,9 @@ type Places interface {
 	Addrs(ctx context.Context) ([]string, error)
 }
 
-// look asks for addresses until ctx ends, and keeps a connection to the peer at each. An error
+// discover asks for addresses until ctx ends, and keeps a connection to the peer at each. An error
 // means that this peer must stop.
-func (p *Others) look(ctx context.Context) error {
+func (p *Others) discover(ctx context.Context) error {
 	if p.o.Places == nil {
 		return nil
 	}
@@ -52,9 +52,9 @@ func (p *Others) look(ctx context.Context) error {
 			keeping[addr] = cancel
 			g.Go(func() error { return p.keep(at, addr) })
 		}
-		interval := lookInterval
+		interval := discoverInterval
 		if p.o.Consensus.HasState() {
-			interval = lookIntervalSettled
+			interval = discoverIntervalSettled
 		}
 		if !pause.For(ctx, interval) {
 			return g.Wait()

@@ -19,7 +19,7 @@ import (
 //
 // If the copy started first, the original is refused, because the copy has voted since.
 
-// lifeTimeout bounds the question which process is at the end of a connection.
+// lifeTimeout bounds the call that identifies the process behind a connection.
 const lifeTimeout = time.Second
 
 // Twin is another process with the identity of the peer that a greeting is for.

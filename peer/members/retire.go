@@ -61,7 +61,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 	}
 	defer h.Close()
 	complaint := complaint.Complaint{
-		Logger: o.Logger, Fails: "no other member can remove this one yet; will ask again",
+		Logger: o.Logger, Fails: "no other member can remove this one yet; retrying",
 		Works: "the other members have removed this one",
 	}
 	for {

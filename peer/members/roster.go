@@ -23,7 +23,7 @@ const greetingTTL = 2*greetInterval + greetTimeout
 type Capacity struct {
 	Room  uint64 // bytes of blocks that it could still store
 	Queue int    // pins that wait to be fetched
-	// Fetching is set while a new member fetches its pins. Earlier versions leave it out.
+	// Fetching is set while a new member fetches its pins. Earlier releases omit it.
 	Fetching bool
 	Tags     map[string]string // such as its zone
 }

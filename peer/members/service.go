@@ -34,7 +34,7 @@ type Hello struct {
 	Time     time.Time // by the clock of its machine
 	Pins     uint64    // in that cluster
 	Vacant   bool      // that cluster is empty, and has no other member
-	// Addrs are addresses of the private network, of the sender and of those that it met.
+	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
 	Twin  *Twin // of the receiver; nil: none is known
 }
@@ -54,7 +54,7 @@ func (l Life) begin() time.Time {
 	return time.Now().Add(-l.Age)
 }
 
-// JoinRequest asks to make the caller a member. Its ID is that of the connection.
+// JoinRequest asks to make the caller a member. The connection identifies the caller.
 type JoinRequest struct {
 	Name    string
 	Version string
@@ -70,7 +70,7 @@ type JoinReply struct {
 }
 
 // RetireRequest asks to remove the caller from the cluster, because its consensus data is damaged.
-// Its ID is that of the connection, so nobody can ask it for another peer.
+// The connection identifies the caller, so no peer can ask this for another.
 type RetireRequest struct {
 	Successor peer.ID // the caller's next identity, which gets its pins
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// machineTimeout bounds the question for this machine's name. Then the peer goes on without it.
+// machineTimeout bounds the lookup of this machine's name. The peer works without the name.
 const machineTimeout = time.Second
 
 // Machines returns facts about the machines of peers. Its methods may block until ctx ends.
@@ -22,9 +22,8 @@ type Machines interface {
 	Gone(ctx context.Context, machine string) error
 }
 
-// errUnwatched explains why a silent member keeps its place.
-var errUnwatched = errors.New("nobody can tell whether its machine is gone: remove the member if " +
-	"it is")
+// errUnmonitored explains why a silent member keeps its place.
+var errUnmonitored = errors.New("its machine is not monitored; remove the member if that is gone")
 
 // SlotOf returns the slot in a peer's record, or an empty string.
 func SlotOf(r consensus.MemberRecord) string {
@@ -44,7 +43,7 @@ func Gone(machines Machines) func(context.Context, consensus.MemberRecord) error
 		case err != nil:
 			return err
 		case machines == nil || m.Machine == "":
-			return errUnwatched
+			return errUnmonitored
 		}
 		if err := machines.Gone(ctx, m.Machine); err != nil {
 			return fmt.Errorf("machine %s: %w", m.Machine, err)
@@ -58,9 +57,9 @@ type machine struct {
 	of     Machines
 	logger *slog.Logger
 
-	mu    sync.Mutex
-	known string
-	told  bool // the failure was logged
+	mu     sync.Mutex
+	known  string
+	logged bool // the failure was logged
 }
 
 // name returns the machine's name, or an empty string while it is unknown.
@@ -73,10 +72,10 @@ func (m *machine) name(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, machineTimeout)
 	defer cancel()
 	var err error
-	if m.known, err = m.of.Machine(ctx); err != nil && !m.told && ctx.Err() == nil {
-		m.told = true
-		m.logger.Warn("cannot find out which machine this is, so no new peer can take this one's place "+
-			"by itself; retrying", "error", err)
+	if m.known, err = m.of.Machine(ctx); err != nil && !m.logged && ctx.Err() == nil {
+		m.logged = true
+		m.logger.Warn("cannot identify this machine, so a new peer cannot replace this one "+
+			"automatically; retrying", "error", err)
 	}
 	return m.known
 }

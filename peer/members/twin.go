@@ -28,7 +28,7 @@ func (p *Others) checkTwin(ctx context.Context, addr string) error {
 	}
 	asking, err := link.OpenCaller(libp2p.RandomIdentity, p.o.Secrets)
 	if err != nil {
-		return fmt.Errorf("find out who is at %s: %w", addr, err)
+		return fmt.Errorf("identify the process at %s: %w", addr, err)
 	}
 	defer asking.Close()
 	var there Life
@@ -36,7 +36,7 @@ func (p *Others) checkTwin(ctx context.Context, addr string) error {
 		there, err = call[Life](ctx, asking, twin.ID, "Life", struct{}{})
 	}
 	if err != nil {
-		return fmt.Errorf("find out who is at %s: %w", addr, err)
+		return fmt.Errorf("identify the process at %s: %w", addr, err)
 	}
 	switch {
 	case there.Process == p.life.Process:
@@ -44,7 +44,7 @@ func (p *Others) checkTwin(ctx context.Context, addr string) error {
 	case there.begin().Before(p.life.Started):
 		return fmt.Errorf("%w (at %s)", ErrTwin, addr)
 	}
-	p.o.Logger.Error("another peer with the identity of this one was started after it; it should end "+
-		"by itself", "addr", addr)
+	p.o.Logger.Error("another peer with the identity of this one started later; it should stop by "+
+		"itself", "addr", addr)
 	return nil
 }

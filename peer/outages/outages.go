@@ -23,38 +23,38 @@ import (
 const (
 	// Grace is the shortest outage.
 	Grace = 5 * time.Second
-	// most bounds the number of outages in the log.
-	most = 500
-	// beat is how often the file's time is updated while this peer runs.
-	beat = 10 * time.Second
+	// maxOutages bounds the number of outages in the log.
+	maxOutages = 500
+	// touchEvery is how often the file's time is updated while this peer runs.
+	touchEvery = 10 * time.Second
 )
 
 // Log is a log of outages. Its methods may be called from any goroutine.
 type Log struct {
 	path string
 
-	mu     sync.Mutex
-	all    []wire.Outage        // oldest first
-	since  map[string]time.Time // start of each absence that is not an outage yet
-	beaten time.Time
-	stale  bool // the file lacks changes
+	mu      sync.Mutex
+	all     []wire.Outage        // oldest first
+	since   map[string]time.Time // start of each absence that is not an outage yet
+	touched time.Time
+	stale   bool // the file lacks changes
 }
 
 // Open reads the log from a file, which may be absent. The file's time shows when this peer, called
 // self, last ran. Open writes nothing, so a peer also starts on a full disk.
 func Open(path, self string, now time.Time) (*Log, error) {
-	l := &Log{path: path, since: make(map[string]time.Time), beaten: now}
+	l := &Log{path: path, since: make(map[string]time.Time), touched: now}
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		l.stale = true
 		return l, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open the log of outages: %w", err)
+		return nil, fmt.Errorf("open the outage log: %w", err)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("open the log of outages: %w", err)
+		return nil, fmt.Errorf("open the outage log: %w", err)
 	}
 	if json.Unmarshal(text, &l.all) != nil {
 		l.all = nil // the log is not essential: a peer with a damaged file must start
@@ -102,13 +102,13 @@ func (l *Log) Note(now time.Time, away []string) error {
 		}
 	}
 	if changed {
-		l.beaten = now
+		l.touched = now
 		return l.save()
 	}
-	if now.Sub(l.beaten) < beat {
+	if now.Sub(l.touched) < touchEvery {
 		return nil
 	}
-	l.beaten = now
+	l.touched = now
 	return os.Chtimes(l.path, now, now)
 }
 
@@ -121,13 +121,13 @@ func (l *Log) lasts(who string) bool {
 
 func (l *Log) add(o wire.Outage) {
 	l.all = append(l.all, o)
-	l.all = l.all[max(0, len(l.all)-most):]
+	l.all = l.all[max(0, len(l.all)-maxOutages):]
 }
 
 func (l *Log) save() error {
 	text, err := json.Marshal(l.all)
 	if err != nil {
-		return fmt.Errorf("encode the log of outages: %w", err)
+		return fmt.Errorf("encode the outage log: %w", err)
 	}
 	err = privatefile.Write(l.path, text)
 	l.stale = err != nil

@@ -36,9 +36,9 @@ type doubt struct {
 	release func()
 }
 
-// takeBack queues a check of the local pin after a failed commit. The caller holds the node's pin
+// rollBack queues a check of the local pin after a failed commit. The caller holds the node's pin
 // lock.
-func (p *Pinset) takeBack(pin api.Pin, err error) {
+func (p *Pinset) rollBack(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
 		p.doubts.add(doubt{pin, time.Now(), p.o.Node.Hold(pin)})
 	}
@@ -49,13 +49,13 @@ func (p *Pinset) takeBack(pin api.Pin, err error) {
 // the current pinset decides.
 func (p *Pinset) settleDoubts(ctx context.Context) error {
 	for pause.For(ctx, doubtRound) {
-		p.lookAtDoubts(ctx, time.Now().Add(-doubtLasts))
+		p.checkDoubts(ctx, time.Now().Add(-doubtLasts))
 	}
 	return nil
 }
 
-// lookAtDoubts resolves the doubts older than a time, as far as possible.
-func (p *Pinset) lookAtDoubts(ctx context.Context, before time.Time) {
+// checkDoubts resolves the doubts older than a time, as far as possible.
+func (p *Pinset) checkDoubts(ctx context.Context, before time.Time) {
 	due := p.doubts.due(before)
 	if len(due) == 0 {
 		return

@@ -35,7 +35,7 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 	defer func() {
 		if err != nil {
 			for _, pin := range local {
-				p.takeBack(pin, err)
+				p.rollBack(pin, err)
 			}
 		}
 	}()

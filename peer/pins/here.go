@@ -72,15 +72,15 @@ func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin,
 		err = p.awaitApplied(ctx, done.index)
 	}
 	if err != nil {
-		p.takeBack(wanted, err)
+		p.rollBack(wanted, err)
 		return nil, err
 	}
 	return p.awaitHolders(done.Pin, done.index), nil
 }
 
-// lockedPatience is how long a fetch may wait for a block under the pin lock. A waiting collection
+// maxLockedWait is how long a fetch may wait for a block under the pin lock. A waiting collection
 // blocks every add.
-const lockedPatience = 250 * time.Millisecond
+const maxLockedWait = 250 * time.Millisecond
 
 // fetchMissing fetches the missing blocks of a pin. The pin lock and pause are as in PinAndCommit.
 func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
@@ -97,7 +97,7 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 			if err := p.exceeds(ctx, progress.ProgressStat().Bytes); err != nil {
 				return err
 			}
-			if resume == nil && idle > lockedPatience {
+			if resume == nil && idle > maxLockedWait {
 				resume = pause(ctx)
 			}
 			return ipfs.GiveUpWhenStalled(idle)
@@ -175,7 +175,7 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	}
 	done, err := p.o.Consensus.CommitAtomic(ctx, append(ops, entry.Op())...)
 	if err = cmp.Or(err, done.Err()); err != nil {
-		p.takeBack(entry.Pin, err)
+		p.rollBack(entry.Pin, err)
 		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)
 	}
 	p.o.Reconciler.Hint(to) // other peers may be the holders

@@ -39,7 +39,7 @@ func (p *Pinset) settleSizes(ctx context.Context) error {
 	for {
 		began := time.Now()
 		if err := p.settleAll(ctx); err != nil && ctx.Err() == nil {
-			p.o.Logger.Debug("could not settle the sizes of some pins; will try again", "error", err)
+			p.o.Logger.Debug("could not measure some pins; retrying", "error", err)
 		}
 		if !pause.For(ctx, max(sizeRound, sizeShare*time.Since(began))) {
 			return nil
@@ -64,7 +64,7 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 		}
 		for i, err := range done.Errs {
 			if errors.Is(err, consensus.ErrOverBytes) {
-				p.o.Logger.Info("a pin was removed: it has more bytes than its quota has room for", "cid",
+				p.o.Logger.Info("removed a pin that exceeds its account's quota", "cid",
 					ops[i].Pin.Cid, "bytes", ops[i].Bytes)
 			}
 		}

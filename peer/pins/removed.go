@@ -135,7 +135,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Remo
 // may change. Restored claims of other owners no longer count for a quota.
 func (p *Pinset) UndoRemoval(ctx context.Context, id string) (pins int, err error) {
 	if id == "" || strings.Contains(id, "/") {
-		return 0, badPin("%q is no removal", id)
+		return 0, badPin("%q is not the ID of a removal", id)
 	}
 	values, err := p.o.Consensus.Values(ctx, removedSpace+id+"/")
 	if err != nil {

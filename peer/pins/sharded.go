@@ -26,7 +26,7 @@ func (p *Pinset) releaseUnsharded(ctx context.Context, e consensus.Entry) (conse
 // each shard, and the list of shards.
 func (p *Pinset) unpinSharded(ctx context.Context, pin api.Pin) error {
 	if pin.Type != api.MetaType || pin.Reference == nil {
-		return badPin("%s is a part of sharded content; unpin the root of that", pin.Cid)
+		return badPin("%s is a part of sharded content; unpin its root", pin.Cid)
 	}
 	list, err := p.o.DAG.Get(ctx, pin.Reference.Cid)
 	if err != nil {

@@ -105,14 +105,14 @@ func (s *Secrets) follow() error {
 		return nil
 	}
 	if !bytes.Equal(next.Secrets[0], mine.Secrets[0]) {
-		s.o.Logger.Info("this peer has taken the new secret of the cluster", "file", s.o.SecretFile)
+		s.o.Logger.Info("this peer has adopted the cluster's new secret", "file", s.o.SecretFile)
 	}
 	return s.use(next)
 }
 
 // offer gives the cluster a new secret from this peer's settings.
 func (s *Secrets) offer(ctx context.Context) error {
-	fails := complaint.Complaint{Logger: s.o.Logger, Fails: "the cluster has not taken the new " +
+	fails := complaint.Complaint{Logger: s.o.Logger, Fails: "the cluster has not adopted the new " +
 		"cluster.secret of this peer yet; retrying", Works: "the cluster has the new secret"}
 	for pause.For(ctx, offerPause) {
 		if now := s.now.Load(); now.Offered {

@@ -23,7 +23,7 @@ const fileSuffix = ".blocks"
 // needed any more.
 const keyBlock = 'b'
 
-// The first byte of an entry tells the two kinds apart.
+// The first byte of an entry is its kind.
 const (
 	entryContent = 0 // then the content
 	entryPlace   = 1 // then file (4 bytes), offset (8), length (4), all big endian
