@@ -54,7 +54,8 @@ type Consensus struct {
 	counters counters
 	peerIDs  sync.Map // peer.ID by raft.ServerID
 
-	succession *succession
+	succession  *succession
+	accountName atomic.Pointer[func(id string) string] // see NameAccounts
 
 	barrierTerm atomic.Uint64 // term in which raft's barrier has passed here
 	ready       chan struct{}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -29,6 +30,7 @@ type QuotaError struct {
 	Account Owner
 	Usage   Usage
 	Bytes   uint64 // size of the pin, or a lower bound; 0: unknown
+	name    string // of the account, for people
 	err     error
 }
 
@@ -37,13 +39,13 @@ func (e *QuotaError) Error() string {
 	owner := e.Account
 	switch {
 	case errors.Is(e.err, ErrOverPins):
-		return fmt.Sprintf("over quota: %s has %d of %d pins (max_pins)", owner.Name, e.Usage.Pins,
+		return fmt.Sprintf("over quota: %s has %d of %d pins (max_pins)", e.name, e.Usage.Pins,
 			owner.MaxPins)
 	case e.Bytes > 0:
 		return fmt.Sprintf("over quota: %s has %d of %d bytes (max_bytes), and this would add %d",
-			owner.Name, e.Usage.Bytes, owner.MaxBytes, e.Bytes)
+			e.name, e.Usage.Bytes, owner.MaxBytes, e.Bytes)
 	default:
-		return fmt.Sprintf("over quota: %s has %d of %d bytes (max_bytes)", owner.Name, e.Usage.Bytes,
+		return fmt.Sprintf("over quota: %s has %d of %d bytes (max_bytes)", e.name, e.Usage.Bytes,
 			owner.MaxBytes)
 	}
 }
@@ -57,7 +59,23 @@ func (e *QuotaError) HTTPStatus() int { return http.StatusInsufficientStorage }
 // OverBytes returns the error for content of the given size that exceeds the account's quota.
 func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {
 	usage, _ := c.machine.Account(account.Name) // only for the message
-	return &QuotaError{Account: account, Usage: usage, Bytes: bytes, err: ErrOverBytes}
+	return &QuotaError{Account: account, Usage: usage, Bytes: bytes, err: ErrOverBytes,
+		name: c.accountLabel(account.Name)}
+}
+
+// NameAccounts sets the function that returns the name of the account with an ID, or the ID if it
+// is unknown. Without one, quota errors show IDs.
+func (c *Consensus) NameAccounts(name func(id string) string) { c.accountName.Store(&name) }
+
+// accountLabel returns the kind and the name of an account: "token ci" for the ID "token 4f2a".
+func (c *Consensus) accountLabel(id string) string {
+	if lookUp := c.accountName.Load(); lookUp != nil {
+		if name := (*lookUp)(id); name != id {
+			kind, _, _ := strings.Cut(id, " ")
+			return kind + " " + name
+		}
+	}
+	return id
 }
 
 // Usage returns the usage of an account, linearizably unless ctx is stale.

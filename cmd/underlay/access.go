@@ -112,6 +112,7 @@ func (d *daemon) openAccess() (err error) {
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
 		Belongings: d.belongings(), Logger: d.log(logging.Access),
 	})
+	p.Replicated().NameAccounts(d.guard.AccountName)
 	if d.guard.Closed(terms) {
 		return cli.UsageError{Err: errNobody(conf)}
 	}

@@ -16,9 +16,9 @@ import (
 // count against no quota, so an owner with a quota can only rearrange or shrink them.
 func limited(ctx context.Context) error {
 	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && a.Files() == "" {
-		return httperr.With(http.StatusInsufficientStorage, fmt.Errorf("over quota: %s may keep %d "+
-			"bytes (max_bytes); the files count for nobody, so it may not make them larger",
-			a.Name, a.MaxBytes))
+		return httperr.With(http.StatusInsufficientStorage, fmt.Errorf("over quota: your account is "+
+			"limited to %d bytes (max_bytes), so it may not enlarge the shared files, which count against "+
+			"no quota", a.MaxBytes))
 	}
 	return nil
 }

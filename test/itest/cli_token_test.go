@@ -114,6 +114,13 @@ func TestCommandLineUsers(t *testing.T) {
 	if list := u.must("pin", "ls", "-q"); len(strings.Fields(list)) != 2 {
 		t.Errorf("pins after the removal of their user: %s, want 2", list)
 	}
+	job := strings.TrimSpace(u.must("token", "create", "-q", "--scope=pin", "--max-pins=1", "nightly"))
+	u.must("--token", job, "pin", "add", InlineCID("three"))
+	if out := u.run("", "--token", job, "pin", "add", InlineCID("four")); out.code != 1 ||
+		!strings.Contains(out.stderr, "token nightly has 1 of 1 pins") {
+		t.Errorf("second pin of a token with max_pins=1: %+v, want code 1 and its name", out)
+	}
+	u.must("token", "rm", strings.Fields(strings.Split(u.must("token", "ls"), "\n")[1])[0])
 	u.must("user", "rm", "--force", "ann")
 	u.env = open
 	u.must("status")
