@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/console"
@@ -157,5 +158,51 @@ func TestSettings(t *testing.T) {
 	own, others := strings.Index(page, "&lt;b&gt;"), strings.Index(page, "127.0.0.1:9095")
 	if own < 0 || others < own || !strings.Contains(page, "flag --name") {
 		t.Errorf("%s", page)
+	}
+}
+
+// The pages below Admin show the data of the APIs.
+func TestAdminPages(t *testing.T) {
+	f := withLeader(&clusterAPI{t: t, answers: map[string]string{
+		"GET /access/tenants": `{}`,
+		"GET /access/accounts": `[{"id": "7", "name": "ada", "max_pins": 10,
+			"used": {"pins": 4}}]`,
+		"GET /access/users": `[{"name": "bob", "scopes": ["pin", "add"],
+			"created": "2026-03-11T11:00:00Z", "expires": "2026-03-11T14:00:00Z"}]`,
+		"GET /moves": `[{"id": "m", "state": "done"}]`,
+	}})
+	f.audit = []wire.AuditEntry{{At: noon().Add(-time.Hour), What: "first", Credential: "token 7"},
+		{At: noon().Add(-time.Minute), What: "x", Detail: "second", Account: "ada", Via: "p"}}
+	c := newConsole(t, f)
+	for path, want := range map[string]string{
+		"":          "bob can publish, add and remove content user, created 1h ago, expires in 2h",
+		"/accounts": "ada ID: 7. No user or token 4 of 10 pins",
+		"/audit":    "second ada, through peer1 1m ago first token 7 1h ago",
+		"/moves":    "done",
+	} {
+		w := get(c, "/ui/admin"+path)
+		if page := text(w.Body.String()); w.Code != http.StatusOK || !strings.Contains(page, want) {
+			t.Errorf("/ui/admin%s: %d, without %q: %s", path, w.Code, want, page)
+		}
+	}
+}
+
+// The error of a form appears once, on the page of that form.
+func TestFailedAdminForms(t *testing.T) {
+	c := newConsole(t, withLeader(&clusterAPI{t: t, refuse: "not today",
+		answers: map[string]string{"GET /access/tenants": `{}`}}))
+	for action, heading := range map[string]string{"tokens": "Admin", "users": "Admin",
+		"revoke": "Admin", "members": "Admin", "collect": "Admin", "accounts": "Accounts"} {
+		w := postForm(c, "/ui/admin/"+action, url.Values{"id": {"7"}, "name": {"ada"}})
+		if page := w.Body.String(); w.Code != http.StatusConflict ||
+			strings.Count(page, "not today") != 1 || !strings.Contains(page, "<h1>"+heading+"</h1>") {
+			t.Errorf("%s: %d %s", action, w.Code, page)
+		}
+	}
+	kind, body := form(sent{field: "from", content: "/typed"})
+	w := post(c, "/ui/admin/moves", kind, body)
+	if page := w.Body.String(); w.Code != http.StatusConflict ||
+		!strings.Contains(page, "not today") || !strings.Contains(page, `value="/typed"`) {
+		t.Errorf("moves: %d %s", w.Code, page)
 	}
 }

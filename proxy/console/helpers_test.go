@@ -26,6 +26,7 @@ type fake struct {
 	recent   []wire.Event
 	outages  member.Answers[[]wire.Outage]
 	settings []console.Setting
+	audit    []wire.AuditEntry
 	err      error
 	pins     *pins
 
@@ -58,6 +59,11 @@ func (f *fake) EventsBefore(_ context.Context, until time.Time, each func(wire.E
 	return nil
 }
 
+// Entries implements rest.Audit.
+func (f *fake) Entries(context.Context, wire.AuditQuery) ([]wire.AuditEntry, error) {
+	return slices.Clone(f.audit), nil
+}
+
 // answers returns fixed answers of the members.
 type answers[T any] struct {
 	all member.Answers[T]
@@ -77,7 +83,7 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 	}
 	c, err := console.New(console.Options{
 		Overview: f, Pins: f.pins, Contents: f.pins, Unfinished: f.pins, Names: &f.names,
-		Adder: &f.adder, Commands: &f.commands, API: f.api,
+		Adder: &f.adder, Commands: &f.commands, API: f.api, Audit: f,
 		Links: answers[wire.Links]{f.links, f.err}, Hours: answers[history.Hour]{f.hours,
 			f.err}, Events: f, Outages: answers[[]wire.Outage]{f.outages, f.err},
 		Settings:    func() ([]console.Setting, error) { return f.settings, nil },

@@ -42,6 +42,29 @@ func TestSearch(t *testing.T) {
 	}
 }
 
+// A pin must pass all filters of a search, both in the list and in an action on all results.
+func TestFiltersCombine(t *testing.T) {
+	f := somePins(3)
+	f.all[0].Metadata = map[string]string{"project": "a", "k": "v"}
+	f.all[1].Metadata = map[string]string{"project": "a"}
+	f.all[2].Metadata = map[string]string{"project": "b", "k": "v"}
+	c := newConsole(t, &fake{pins: f})
+	for query, want := range map[string]int{
+		"project=a&meta=k=v": 1, "project=a&meta=project": 2, "project=a&meta=project=a": 2,
+		"project=a&meta=project=b": 0, "q=even&cid=" + f.all[2].Cid.String(): 1,
+		"q=odd&cid=" + f.all[2].Cid.String(): 0,
+	} {
+		listed, _ := walk(t, c, "/ui/pins?"+query, "later")
+		f.asked = nil
+		postForm(c, "/ui/pins/selected", url.Values{"do": {"remove"}, "all": {"1"},
+			"search": {"/ui/pins?" + query}})
+		removed := strings.Count(strings.Join(f.asked, "; "), "remove ")
+		if len(listed) != want || removed != want {
+			t.Errorf("%s lists %d pins and removes %d, want %d", query, len(listed), removed, want)
+		}
+	}
+}
+
 // Characters that hide the extension of a name are visible on every page.
 func TestHiddenCharactersAreShown(t *testing.T) {
 	f := somePins(1)

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -152,6 +153,30 @@ func TestPinsWithoutLeader(t *testing.T) {
 		}
 		if page := get(led, path).Body.String(); strings.Contains(page, "There is no leader, so") {
 			t.Errorf("%s has a warning despite a leader", path)
+		}
+	}
+}
+
+// The page of a pin shows all its options.
+func TestPinDetails(t *testing.T) {
+	f := somePins(2)
+	source, err := api.NewMultiaddr("/ip4/192.0.2.7/tcp/4001/p2p/" + peerID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &f.all[0]
+	p.Timestamp, p.ExpireAt = noon().Add(-time.Hour), noon().Add(2*time.Hour)
+	p.Origins, p.PinUpdate = []api.Multiaddr{source}, f.all[1].Cid
+	p.ReplicationFactorMin, p.ReplicationFactorMax = 1, 2
+	p.Allocations = api.StringsToPeers([]string{peerID})
+	p.UserAllocations, f.status[p.Cid] = p.Allocations, api.TrackerStatusPinning
+	c := newConsole(t, &fake{pins: f, overview: wire.Overview{At: noon()}})
+	page := get(c, "/ui/pins/"+p.Cid.String()).Body.String()
+	for _, want := range []string{"kept until 2026-03-11 14:00:00 UTC (in 2h)", "0 blocks, 0 B of 5.0",
+		"1h ago, at 2026-03-11 11:00:00 UTC", source.String(), f.all[1].Cid.String(), "1 to 2 peers: ",
+		`value="1-2" selected`, `value="2026-03-11T14:00:00"`, peerID + `" checked`, "recursive"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page does not say %q:\n%s", want, page)
 		}
 	}
 }
