@@ -38,7 +38,7 @@ func (c *Console) addNames(r *http.Request, d *pinsData) error {
 	}
 	d.hidden = c.versionPins(ctx, all)
 	d.Total -= min(d.Total, uint64(len(d.hidden)))
-	if d.After+d.Before+d.Project+d.Name+d.Meta != "" {
+	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
 		return nil
 	}
 	c.sortNames(ctx, all, d.Sort)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/url"
 	"strings"
 
@@ -84,16 +85,14 @@ func (s pinSearch) needsSort() bool {
 
 // query returns the conditions of the search: those on the pin, and the one on its state.
 func (s pinSearch) query() (pinquery.Query, pinFilter, error) {
-	q := pinquery.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: func(p api.Pin) bool {
-		return !s.hidden[p.Cid] && (s.Text == "" || hasText(p, s.Text))
-	}}
+	q := pinquery.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.keeps}
 	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {
 		q.Meta[key] = value
 	} else if s.Meta != "" {
 		return q, pinFilter{}, badRequest("%q has no key before the equals sign", s.Meta)
 	}
 	if s.Project != "" {
-		q.Meta[projectKey] = s.Project
+		q.Meta[projectKey] = cmp.Or(q.Meta[projectKey], s.Project) // so that the scan uses the index
 	}
 	for _, f := range pinFilters() {
 		if f.Value == s.State {
@@ -103,9 +102,15 @@ func (s pinSearch) query() (pinquery.Query, pinFilter, error) {
 	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
+// keeps reports whether a pin is visible, is in the project and has the texts of the search.
+func (s pinSearch) keeps(p api.Pin) bool {
+	return !s.hidden[p.Cid] && (s.Project == "" || p.Metadata[projectKey] == s.Project) &&
+		hasText(p, s.Text) && hasText(p, s.CID)
+}
+
 // hasText searches the name, the metadata and the CID of a pin.
 func hasText(p api.Pin, text string) bool {
-	if containsFold(p.Name, text) {
+	if text == "" || containsFold(p.Name, text) {
 		return true
 	}
 	wantedKey, wantedValue, isPair := strings.Cut(text, "=")
