@@ -94,7 +94,7 @@ func hourOf(at int64, values ...float64) history.Hour {
 			commit = nil
 		}
 		memory := 3 * float64(1<<20)
-		h.Samples = append(h.Samples, history.Moment{At: at + 10*int64(i),
+		h.Samples = append(h.Samples, history.Sample{At: at + 10*int64(i),
 			Values: []*float64{commit, &memory}})
 	}
 	return h

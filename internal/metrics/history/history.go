@@ -5,6 +5,9 @@ package history
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,13 +21,20 @@ const (
 	kept = int(time.Hour / Interval)
 )
 
-// Sample has the values of all lines at one time.
-type Sample struct {
-	At     time.Time
-	Values []float64 // in the order of the lines; NaN: no value
+// Hour is the whole history.
+type Hour struct {
+	Interval float64  `json:"interval"` // seconds
+	Lines    []Line   `json:"lines"`
+	Samples  []Sample `json:"samples"` // the oldest first
 }
 
-// History samples a registry. Any goroutine may call its methods.
+// Sample has the values of all lines at one time.
+type Sample struct {
+	At     int64      `json:"at"`     // seconds since 1970
+	Values []*float64 `json:"values"` // in the order of the lines; nil: no value
+}
+
+// History samples a registry. It is safe for concurrent use.
 type History struct {
 	from  prometheus.Gatherer
 	lines []Line
@@ -53,14 +63,18 @@ func (h *History) Serve(ctx context.Context) error {
 	}
 }
 
-// Lines returns the lines of the history.
-func (h *History) Lines() []Line { return h.lines }
-
-// Samples returns all samples, oldest first.
-func (h *History) Samples() []Sample {
+// Hour returns the whole history. The caller must not change its values.
+func (h *History) Hour() Hour {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return append([]Sample(nil), h.samples...)
+	return Hour{Interval.Seconds(), h.lines, slices.Clone(h.samples)}
+}
+
+// ServeHTTP responds with the whole history in JSON.
+func (h *History) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	_ = json.NewEncoder(w).Encode(h.Hour()) // fails only if the client has disconnected
 }
 
 func (h *History) take(at time.Time) {
@@ -69,9 +83,8 @@ func (h *History) take(at time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.samples) == kept {
-		copy(h.samples, h.samples[1:])
-		h.samples = h.samples[:kept-1]
+		h.samples = slices.Delete(h.samples, 0, 1)
 	}
-	h.samples = append(h.samples, Sample{At: at, Values: now.since(h.last, h.lines)})
+	h.samples = append(h.samples, Sample{At: at.Unix(), Values: now.since(h.last, h.lines)})
 	h.last = now
 }

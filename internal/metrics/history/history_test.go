@@ -2,9 +2,8 @@ package history
 
 import (
 	"context"
-	"math"
+	"encoding/json"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -55,15 +54,10 @@ func TestSamplesAreValuesRatesAndMeans(t *testing.T) {
 	m.durations.Observe(2)
 	h.take(start.Add(Interval))
 	h.take(start.Add(2 * Interval))
-	got := h.Samples()
-	nan := math.NaN()
-	for i, want := range [][]float64{{3, nan, nan, 0}, {5, 5, 1.5, 0}, {5, 0, nan, 0}} {
-		same := slices.EqualFunc(got[i].Values, want, func(a, b float64) bool {
-			return a == b || math.IsNaN(a) && math.IsNaN(b)
-		})
-		if !same || !got[i].At.Equal(start.Add(time.Duration(i)*Interval)) {
-			t.Errorf("sample %d at %s is %v, want %v", i, got[i].At, got[i].Values, want)
-		}
+	const want = `[{"at":1000,"values":[3,null,null,0]},{"at":1010,"values":[5,5,1.5,0]},` +
+		`{"at":1020,"values":[5,0,null,0]}]`
+	if got, err := json.Marshal(h.Hour().Samples); string(got) != want {
+		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
 }
 
@@ -76,11 +70,10 @@ func TestServeKeepsAnHour(t *testing.T) {
 		if err := h.Serve(ctx); err != nil {
 			t.Fatal(err)
 		}
-		got := h.Samples()
-		if len(got) != kept || cap(h.samples) != kept ||
-			got[kept-1].At.Sub(got[0].At) != time.Hour-Interval {
-			t.Errorf("%d samples in %d places over %s", len(got), cap(h.samples),
-				got[len(got)-1].At.Sub(got[0].At))
+		got := h.Hour().Samples
+		span := time.Duration(got[len(got)-1].At-got[0].At) * time.Second
+		if len(got) != kept || cap(h.samples) != kept || span != time.Hour-Interval {
+			t.Errorf("%d samples in %d places over %s", len(got), cap(h.samples), span)
 		}
 	})
 }

@@ -69,19 +69,22 @@ func (l Line) matches(m *dto.Metric) bool {
 }
 
 // since computes the values of a sample from this reading and the previous one.
-func (r reading) since(before reading, lines []Line) []float64 {
-	values := make([]float64, len(lines))
+func (r reading) since(before reading, lines []Line) []*float64 {
+	values := make([]*float64, len(lines))
 	for i, l := range lines {
 		now := r.totals[i]
+		v := now.sum
 		switch {
 		case l.Kind == Value:
-			values[i] = now.sum
 		case before.totals == nil:
-			values[i] = math.NaN()
+			continue
 		case l.Kind == PerSecond:
-			values[i] = (now.sum - before.totals[i].sum) / r.at.Sub(before.at).Seconds()
+			v = (now.sum - before.totals[i].sum) / r.at.Sub(before.at).Seconds()
 		default: // NaN if nothing was observed
-			values[i] = (now.sum - before.totals[i].sum) / (now.count - before.totals[i].count)
+			v = (now.sum - before.totals[i].sum) / (now.count - before.totals[i].count)
+		}
+		if !math.IsNaN(v) && !math.IsInf(v, 0) {
+			values[i] = &v
 		}
 	}
 	return values
