@@ -50,8 +50,8 @@ func (v View) IsPinnedWithType(ctx context.Context, c cid.Cid,
 	return text, true, nil
 }
 
-// CheckIfPinned returns for each CID how its block is pinned, under any CID. Kubo asks before it
-// removes blocks, and lists blocks under CIDs that differ from the pins'.
+// CheckIfPinned reports how the block of each CID is pinned, comparing only hashes. Kubo calls it
+// before it removes blocks, which it lists under other CIDs than those of the pins.
 func (v View) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]pin.Pinned, error) {
 	return v.check(ctx, pin.Any, false, func(c cid.Cid) string { return string(c.Hash()) }, cids)
 }

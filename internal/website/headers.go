@@ -69,7 +69,7 @@ func (rules Headers) For(path string, shared bool) http.Header {
 	return h
 }
 
-// isReserved reports whether a header belongs to the gateway, instructs a proxy before it, or
+// isReserved reports whether a header belongs to the gateway, controls a proxy in front of it, or
 // affects neighbouring hosts.
 func isReserved(name string) bool {
 	switch name {

@@ -66,7 +66,7 @@ func parseRedirect(fields []string) (r Redirect, err error) {
 // Proxies reports whether the rule asks for a page of another server. The gateway skips such rules.
 func (r Redirect) Proxies() bool { return r.Status/100 != 3 && r.to[0] != '/' }
 
-// Target returns the encoded address to which the rule leads a decoded path, if it matches.
+// Target returns the encoded target for a decoded path, if the rule matches it.
 func (r Redirect) Target(path string) (string, bool) {
 	values, ok := r.from.match("/" + strings.Trim(path, "/"))
 	if !ok {

@@ -6,9 +6,9 @@ package contents
 
 import (
 	"context"
-	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/ask"
@@ -38,14 +38,13 @@ type Describer func(ctx context.Context, c api.Cid) (bytes uint64, kind string, 
 type Contents struct {
 	describe Describer
 	question *ask.Question[[]api.Cid, map[string]About]
-
-	mu    sync.Mutex
-	cache map[api.Cid]About
+	cache    *lru.Cache[api.Cid, About]
 }
 
-// New returns Contents with an empty cache, which answer the other members too.
+// New returns Contents with an empty cache. It also serves the requests of other members.
 func New(describe Describer, peers ask.Members) *Contents {
-	s := &Contents{describe: describe, cache: make(map[api.Cid]About)}
+	s := &Contents{describe: describe}
+	s.cache, _ = lru.New[api.Cid, About](maxCached) // fails only without a size
 	s.question = ask.New(peers, "/node/contents", timeout, s.answer)
 	return s
 }
@@ -59,7 +58,7 @@ func (s *Contents) answer(ctx context.Context, cids []api.Cid) (map[string]About
 	return byText, nil
 }
 
-// Look describes the content of the CIDs, as far as it is known. It waits at most a second for
+// Look describes the content of the CIDs, and omits unknown ones. It waits at most a second for
 // other members.
 func (s *Contents) Look(ctx context.Context, cids []api.Cid) map[api.Cid]About {
 	found, missing := s.local(ctx, cids)
@@ -72,7 +71,7 @@ func (s *Contents) Look(ctx context.Context, cids []api.Cid) map[api.Cid]About {
 		for _, c := range missing {
 			if about, ok := a.Value[c.String()]; ok {
 				found[c] = about
-				s.store(c, about)
+				s.cache.Add(c, about)
 			}
 		}
 	}
@@ -84,12 +83,10 @@ func (s *Contents) local(ctx context.Context,
 	cids []api.Cid) (found map[api.Cid]About, missing []api.Cid) {
 	found = make(map[api.Cid]About, len(cids))
 	for _, c := range cids {
-		s.mu.Lock()
-		about, ok := s.cache[c]
-		s.mu.Unlock()
+		about, ok := s.cache.Get(c)
 		if !ok {
 			if about.Bytes, about.Kind, ok = s.describe(ctx, c); ok {
-				s.store(c, about)
+				s.cache.Add(c, about)
 			}
 		}
 		if ok {
@@ -99,14 +96,4 @@ func (s *Contents) local(ctx context.Context,
 		}
 	}
 	return found, missing
-}
-
-// store caches a description. A full cache is cleared first.
-func (s *Contents) store(c api.Cid, about About) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.cache) >= maxCached {
-		clear(s.cache)
-	}
-	s.cache[c] = about
 }

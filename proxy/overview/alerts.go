@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// lowDisk is the free part of a disk below which there is an alert.
+	// lowDisk is the fraction of free disk space below which an alert is raised.
 	lowDisk = 0.1
-	// fullSoon is how long before a disk is full there is an alert.
+	// fullSoon raises an alert for a disk that will be full within this time.
 	fullSoon = 30 * 24 * time.Hour
 	// publicTimeout is how long a peer may take after its start to connect to the public network.
 	publicTimeout = 2 * time.Minute
@@ -22,7 +22,7 @@ const (
 )
 
 // alerts lists all problems, the most severe first.
-func (o picture) alerts() []wire.Alert {
+func (o draft) alerts() []wire.Alert {
 	all := []wire.Alert{}
 	if o.Leader == "" {
 		all = append(all, wire.Alert{Grave: true, Kind: wire.AlertLeader,
@@ -44,20 +44,13 @@ func (o picture) alerts() []wire.Alert {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
 	}
-	slices.SortStableFunc(all, func(a, b wire.Alert) int {
-		switch {
-		case a.Grave == b.Grave:
-			return 0
-		case a.Grave:
-			return -1
-		}
-		return 1
-	})
+	rank := map[bool]int{true: 0, false: 1}
+	slices.SortStableFunc(all, func(a, b wire.Alert) int { return rank[a.Grave] - rank[b.Grave] })
 	return all
 }
 
 // alertsOf lists the problems of a peer that answers.
-func (o picture) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
+func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 	add := func(kind, repair, format string, args ...any) {
 		found = append(found, wire.Alert{Kind: kind, Peer: p.ID, Text: fmt.Sprintf(format, args...),
 			Repair: repair})

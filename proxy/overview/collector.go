@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -54,43 +55,29 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 	if err != nil {
 		return wire.Overview{}, err
 	}
-	o := c.picture(answers)
+	o := c.combine(answers)
 	o.caution = c.self.Caution(ctx)
 	o.Copies = c.copies.Copies(ctx, o.reach())
 	o.complete()
 	return o.Overview, nil
 }
 
-// picture combines the reports of the members. It uses the last report of an unreachable member.
-func (c *Collector) picture(answers member.Answers[wire.Vitals]) picture {
+// combine merges the reports of the members. It uses the last report of an unreachable member.
+func (c *Collector) combine(answers member.Answers[wire.Vitals]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o := picture{Overview: wire.Overview{At: answers.At, Asked: c.peers.ID().String()}}
-	members := make(map[peer.ID]bool)
+	o := draft{Overview: wire.Overview{At: answers.At, Asked: c.peers.ID().String()}}
+	seen := make(map[peer.ID]lastReport) // without former members
 	for _, a := range answers.All {
-		members[a.ID] = true
-		o.Peers = append(o.Peers, c.remember(a, answers.At))
-	}
-	for id := range c.seen {
-		if !members[id] {
-			delete(c.seen, id)
+		p, last := wire.PeerOverview{}, lastReport{a.Value, answers.At}
+		if a.Err != nil {
+			p.Error, last = a.Err.Error(), c.seen[a.ID]
+			last.vitals.Name = cmp.Or(a.Name, last.vitals.Name)
 		}
+		p.Vitals, p.Seen = last.vitals, last.at
+		p.ID = a.ID.String()
+		o.Peers, seen[a.ID] = append(o.Peers, p), last
 	}
+	c.seen = seen
 	return o
-}
-
-// remember saves the report of a member, or returns its last one if the member is unreachable.
-func (c *Collector) remember(a member.Answer[wire.Vitals], at time.Time) (p wire.PeerOverview) {
-	if a.Err == nil {
-		c.seen[a.ID] = lastReport{a.Value, at}
-	} else {
-		p.Error = a.Err.Error()
-	}
-	last := c.seen[a.ID]
-	p.Vitals, p.Seen = last.vitals, last.at
-	p.ID = a.ID.String()
-	if a.Err != nil && a.Name != "" {
-		p.Name = a.Name
-	}
-	return p
 }

@@ -38,57 +38,52 @@ type Counter struct {
 	logger  *slog.Logger
 	wanted  chan struct{} // signals a call of Copies
 	changed chan struct{} // signals that a peer has come or gone
+	done    wake.All      // signals a new count
 
 	mu      sync.Mutex
 	reach   string // the reachable peers
 	counted string // the reachable peers during the last count
 	last    *wire.Copies
-	expires time.Time     // of last
-	done    chan struct{} // closed after the next count
+	expires time.Time // of last
 }
 
 // NewCounter creates a counter. It counts while Serve runs.
 func NewCounter(pins Statuses, logger *slog.Logger) *Counter {
 	return &Counter{pins: pins, logger: logger, wanted: make(chan struct{}, 1),
-		changed: make(chan struct{}, 1), done: make(chan struct{})}
+		changed: make(chan struct{}, 1)}
 }
 
 // Copies returns a recent count with these peers reachable. Without one it waits a moment, and
 // returns nil if counting takes longer.
 func (c *Counter) Copies(ctx context.Context, reach string) *wire.Copies {
-	timer := time.NewTimer(countTimeout)
-	defer timer.Stop()
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
 	for {
-		found, done := c.request(reach)
-		if found != nil {
+		done := c.done.Next()
+		if found := c.request(reach); found != nil {
 			return found
 		}
 		select {
 		case <-done:
-		case <-timer.C:
-			return nil
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// request asks for another count. It returns the last one for these peers, or nil, and a channel
-// that is closed after the next one.
-func (c *Counter) request(reach string) (*wire.Copies, chan struct{}) {
+// request asks for another count, and returns the last one for these peers, or nil.
+func (c *Counter) request(reach string) *wire.Copies {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	signals := []chan struct{}{c.wanted}
+	wake.One(c.wanted)
 	if c.reach != reach {
-		c.reach, signals = reach, append(signals, c.changed)
-	}
-	for _, signal := range signals {
-		wake.One(signal)
+		c.reach = reach
+		wake.One(c.changed)
 	}
 	if c.counted != reach || time.Now().After(c.expires) {
-		return nil, c.done
+		return nil
 	}
-	return c.last, c.done
+	return c.last
 }
 
 // Serve counts on request, with pauses, until ctx is cancelled.
@@ -111,25 +106,22 @@ func (c *Counter) Serve(ctx context.Context) error {
 		if err != nil {
 			c.logger.Debug("cannot count the copies of the pins", "error", err)
 		} else {
-			c.note(reach, found, 2*wait)
+			c.save(reach, found, 2*wait)
 		}
-		rest := time.NewTimer(wait)
 		select {
-		case <-rest.C:
+		case <-time.After(wait):
 		case <-c.changed:
 		case <-ctx.Done():
 		}
-		rest.Stop()
 	}
 }
 
-// note saves a count. It expires, because nothing is counted while nobody asks.
-func (c *Counter) note(reach string, found wire.Copies, lifetime time.Duration) {
+// save stores a count. It expires, because counting stops without requests.
+func (c *Counter) save(reach string, found wire.Copies, lifetime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.last, c.counted, c.expires = &found, reach, time.Now().Add(lifetime)
-	close(c.done)
-	c.done = make(chan struct{})
+	c.done.Wake()
 }
 
 func count(ctx context.Context, pins Statuses) (found wire.Copies, err error) {

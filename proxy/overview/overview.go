@@ -8,14 +8,14 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// picture is an unfinished overview.
-type picture struct {
+// draft is an unfinished overview.
+type draft struct {
 	wire.Overview
 	caution string // why no disk may be replaced now
 }
 
 // complete derives the other fields from the reports of the peers.
-func (o *picture) complete() {
+func (o *draft) complete() {
 	slices.SortFunc(o.Peers, func(a, b wire.PeerOverview) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
@@ -24,9 +24,7 @@ func (o *picture) complete() {
 		if !p.Answers() {
 			continue
 		}
-		if furthest < p.Consensus.Applied {
-			furthest = p.Consensus.Applied
-		}
+		furthest = max(furthest, p.Consensus.Applied)
 		// An isolated peer may report a former leader. The latest term is right.
 		if p.Consensus.Term > o.Term || p.Consensus.Term == o.Term && o.Leader == "" {
 			o.Leader, o.Term = p.Consensus.Leader, p.Consensus.Term
@@ -44,7 +42,7 @@ func (o *picture) complete() {
 }
 
 // reach returns the IDs of the reachable peers.
-func (o picture) reach() string {
+func (o draft) reach() string {
 	var ids []string
 	for _, p := range o.Peers {
 		if p.Answers() {

@@ -8,7 +8,7 @@ import (
 )
 
 // verdict sums up the overview.
-func (o picture) verdict() wire.Verdict {
+func (o draft) verdict() wire.Verdict {
 	v := wire.Verdict{Grade: wire.Good, Text: o.content(), Next: o.next()}
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
@@ -20,7 +20,7 @@ func (o picture) verdict() wire.Verdict {
 }
 
 // content says whether all content can be read.
-func (o picture) content() string {
+func (o draft) content() string {
 	down := o.down()
 	switch {
 	case len(down) == 0 && o.Pins == 0:
@@ -32,7 +32,7 @@ func (o picture) content() string {
 }
 
 // down returns the names of the peers that do not answer.
-func (o picture) down() (names []string) {
+func (o draft) down() (names []string) {
 	for _, p := range o.Peers {
 		if !p.Answers() {
 			names = append(names, p.Label())
@@ -45,7 +45,7 @@ func (o picture) down() (names []string) {
 const noMarginText = "If one more peer fails, nothing can be changed."
 
 // next describes the effect of another failure.
-func (o picture) next() string {
+func (o draft) next() string {
 	voters, online := 0, 0
 	for _, p := range o.Peers {
 		if !p.Consensus.Voter && !p.Seen.IsZero() {
@@ -57,7 +57,7 @@ func (o picture) next() string {
 		}
 	}
 	needed := voters/2 + 1
-	switch spare := online - needed; {
+	switch margin := online - needed; {
 	case o.Leader == "" && online < needed:
 		return fmt.Sprintf("Nothing can be changed until %d of %d peers answer (now: %d).", needed,
 			voters, online)
@@ -65,21 +65,21 @@ func (o picture) next() string {
 		return "The peers are electing a leader. Until then, nothing can be changed."
 	case voters == 1:
 		return "This is the only peer. If it fails, nothing can be read."
-	case spare <= 0 && o.singles() > 0:
+	case margin <= 0 && o.singles() > 0:
 		return noMarginText + " " + have(o.singles()) + " only one reachable copy."
-	case spare <= 0:
+	case margin <= 0:
 		return noMarginText
 	case o.singles() > 0:
 		return have(o.singles()) + " only one reachable copy."
-	case spare == 1:
+	case margin == 1:
 		return "One peer can fail without an interruption."
 	default:
-		return fmt.Sprintf("%d peers can fail without an interruption.", spare)
+		return fmt.Sprintf("%d peers can fail without an interruption.", margin)
 	}
 }
 
 // singles returns the number of pins with only one reachable copy, or 0 if it is unknown.
-func (o picture) singles() int {
+func (o draft) singles() int {
 	if o.Copies == nil {
 		return 0
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // cluster returns the overview of a cluster of voters, of which the last ones are down.
-func cluster(peers, down int, pins uint64, copies *wire.Copies) picture {
-	o := picture{Overview: wire.Overview{Pins: pins, Copies: copies}}
+func cluster(peers, down int, pins uint64, copies *wire.Copies) draft {
+	o := draft{Overview: wire.Overview{Pins: pins, Copies: copies}}
 	for i := range peers {
 		p := wire.PeerOverview{Seen: time.Now(), Vitals: wire.Vitals{Name: "peer" + string(rune('1'+i)),
 			ID: string(rune('a' + i)), Consensus: wire.ConsensusVitals{Voter: true, Term: 1, Leader: "a"},
@@ -28,7 +28,7 @@ func cluster(peers, down int, pins uint64, copies *wire.Copies) picture {
 
 func TestVerdict(t *testing.T) {
 	for name, test := range map[string]struct {
-		of         picture
+		of         draft
 		grade      string
 		text, next string
 	}{
