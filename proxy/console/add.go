@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"mime"
 	"mime/multipart"
 	"net/http"
 	"net/url"
@@ -25,7 +24,7 @@ import (
 // Adder stores and pins uploads.
 type Adder interface {
 	// Add stores the files of a form and calls added for each stored file and folder. The options are
-	// those of POST /add in the REST API. A pin without a name gets that of its file or folder.
+	// those of POST /add in the REST API. An unnamed pin is named after its file or folder.
 	Add(ctx context.Context, options url.Values, form *multipart.Reader,
 		added func(api.AddedOutput)) error
 }
@@ -39,138 +38,95 @@ const (
 
 // addData is the input of the template for uploads.
 type addData struct {
-	CanAdd, CanPin bool
-	Options        addOptions
-	Copies         []copiesOption
-	Halted         string     // why the cluster accepts no content now
-	Fault          string     // of the upload
-	Stored         int        // stored files and folders
-	Roots          []rootData // pinned content, up to maxShown
-	More           int        // further roots
-	Files          []fileData // stored files and folders, up to maxShown
+	CanPin bool
+	Halted string            // why the cluster accepts no content now
+	Stored int               // stored files and folders
+	Roots  []row             // pinned content, up to maxShown
+	More   int               // further roots
+	Files  []api.AddedOutput // stored files and folders, up to maxShown
 
 	folder string // the last top-level folder with stored entries
 }
 
-// addOptions are the user's input in the form.
-type addOptions struct {
-	Name, Project, Expires, Copies, Version string
-	Wrap                                    bool
-}
-
-// rootData is a pinned file or folder.
-type rootData struct {
-	Name, CID, Size, Open string
-}
-
-// fileData is a stored file or folder.
-type fileData struct{ Name, CID string }
-
 // addPage shows the form for uploads.
-func (c *Console) addPage(w http.ResponseWriter, r *http.Request) error {
-	return c.showAdd(w, r, http.StatusOK, addData{Options: addOptions{Version: "1"}})
+func addPage(c *call) error { return c.showAdd(addData{}) }
+
+func (c *call) showAdd(d addData) error {
+	if d.CanPin = c.can(pinsRoot, access.Pin); c.cluster.Leader == "" {
+		d.Halted = noLeader(c.cluster).Error()
+	}
+	return c.show("add", "Add content", d)
 }
 
-func (c *Console) showAdd(w http.ResponseWriter, r *http.Request, status int, d addData) error {
-	o, err := c.o.Overview.Overview(r.Context())
+// add stores and pins an upload. The page lists the stored files, even after an error.
+func add(c *call) error {
+	options, err := c.addOptions()
 	if err != nil {
 		return err
 	}
-	if o.Leader == "" {
-		d.Halted = sentence(noLeader(o).Error())
-	}
-	low, high, err := parseCopies(d.Options.Copies)
-	if d.Copies = copiesOptions(o); err == nil {
-		d.Copies = choose(d.Copies, low, high)
-	}
-	d.CanAdd, d.CanPin = can(r, Root+"add", access.Add), can(r, pinsRoot, access.Pin)
-	return c.show(w, r, status, "add", "Add content", d)
+	var d addData
+	c.failed = c.feedAdder(options, func(o api.AddedOutput) { d.note(c, o) })
+	return c.showAdd(d)
 }
 
-// add stores and pins an upload, and shows the result.
-func (c *Console) add(w http.ResponseWriter, r *http.Request) error {
-	form, err := readUpload(w, r)
-	f := form.fields
-	d := addData{Options: addOptions{
-		Name: f.Get("name"), Project: strings.TrimSpace(f.Get("project")),
-		Expires: strings.TrimSpace(f.Get("expires")), Copies: strings.TrimSpace(f.Get("copies")),
-		Version: f.Get("version"), Wrap: f.Get("wrap") != "",
-	}}
-	if !f.Has("copies") { // the form of earlier releases
-		d.Options.Copies = strings.TrimSpace(f.Get("replication"))
-	}
-	var options url.Values
-	if err == nil {
-		options, err = d.Options.parse(c.o.Pins.Now())
-	}
-	if err == nil {
-		err = c.feedAdder(r.Context(), form, options,
-			func(o api.AddedOutput) { d.note(c.o.Gateway, r, o) })
-	}
-	status := http.StatusOK
-	if err != nil {
-		status, d.Fault = c.logFailure(r, err), err.Error()
-		stopUpload(w)
-	}
-	return c.showAdd(w, r, status, d)
-}
-
-// feedAdder streams the files of a form to the adder.
-func (c *Console) feedAdder(ctx context.Context, form *upload, options url.Values,
-	added func(api.AddedOutput)) error {
-	return form.feed(ctx, func(contentType string, files io.Reader) error {
-		_, params, err := mime.ParseMediaType(contentType)
-		if err != nil {
-			return err
-		}
-		return c.o.Adder.Add(ctx, options, multipart.NewReader(files, params["boundary"]), added)
+// feedAdder streams the files of the upload to the adder.
+func (c *call) feedAdder(options url.Values, added func(api.AddedOutput)) error {
+	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
+		return c.o.Adder.Add(c.ctx, options, multipart.NewReader(files, boundary), added)
 	})
 }
 
-// parse converts the input to options of the REST API.
-func (o addOptions) parse(now time.Time) (url.Values, error) {
-	low, high, err := parseCopies(o.Copies)
+// addOptions converts the form to options of the REST API.
+func (c *call) addOptions() (url.Values, error) {
+	if !c.form.Has("copies") { // the form of earlier releases
+		c.form.Set("copies", c.field("replication"))
+	}
+	low, high, err := parseCopies(c.field("copies"))
 	if err != nil {
 		return nil, err
 	}
-	if o.Version == "" {
-		o.Version = "1"
+	version := cmp.Or(c.form.Get("version"), "1")
+	if version != "0" && version != "1" {
+		return nil, badRequest("the CID version must be 0 or 1, not %q", version)
 	}
-	if o.Version != "0" && o.Version != "1" {
-		return nil, badRequest("the CID version must be 0 or 1, not %q", o.Version)
-	}
-	end, err := parseExpiry(o.Expires, now)
+	end, err := parseExpiry(c.field("expires"), c.o.Pins.Now())
 	if err != nil {
 		return nil, err
 	}
-	q := url.Values{
-		"name": {o.Name}, "replication-min": {strconv.Itoa(low)}, "replication-max": {strconv.Itoa(high)},
-		"cid-version":         {o.Version},
-		"raw-leaves":          {strconv.FormatBool(o.Version == "1")},
-		"wrap-with-directory": {strconv.FormatBool(o.Wrap)},
-	}
-	if o.Project != "" {
-		q.Set("meta-"+projectKey, o.Project)
-	}
+	q := c.nameAndProject()
+	q.Set("replication-min", strconv.Itoa(low))
+	q.Set("replication-max", strconv.Itoa(high))
+	q.Set("cid-version", version)
+	q.Set("raw-leaves", strconv.FormatBool(version == "1"))
+	q.Set("wrap-with-directory", strconv.FormatBool(c.form.Get("wrap") != ""))
 	if !end.IsZero() {
 		q.Set("expire-at", end.Format(time.RFC3339))
 	}
 	return q, nil
 }
 
+// nameAndProject returns these fields of the form as options of a pin.
+func (c *call) nameAndProject() url.Values {
+	q := url.Values{"name": {c.form.Get("name")}}
+	if project := c.field("project"); project != "" {
+		q.Set("meta-"+projectKey, project)
+	}
+	return q
+}
+
 // note adds a stored file or folder to the result.
-func (d *addData) note(g Gateway, r *http.Request, o api.AddedOutput) {
+func (d *addData) note(c *call, o api.AddedOutput) {
 	d.Stored++
 	top, _, inFolder := strings.Cut(o.Name, "/")
 	if inFolder {
 		d.folder = top // a folder comes after its entries
 	}
-	if d.Options.Wrap && o.Name == "" || !d.Options.Wrap && !inFolder {
-		root := rootData{Name: o.Name, CID: o.Cid.String(), Size: human.Size(o.Size)}
+	if wrap := c.form.Get("wrap") != ""; wrap && o.Name == "" || !wrap && !inFolder {
+		root := row{Name: o.Name, CID: o.Cid.String(), Size: human.Size(o.Size)}
 		if o.Name == "" {
-			root.Name = cmp.Or(d.Options.Name, "Folder with all files")
+			root.Name = cmp.Or(c.form.Get("name"), "Folder with all files")
 		}
-		root.Open, _ = g.links(r, root.CID, o.Name, o.Name == "" || o.Name == d.folder)
+		root.Open, _ = c.links(root.CID, o.Name, o.Name == "" || o.Name == d.folder)
 		if len(d.Roots) < maxShown {
 			d.Roots = append(d.Roots, root)
 		} else {
@@ -178,7 +134,7 @@ func (d *addData) note(g Gateway, r *http.Request, o api.AddedOutput) {
 		}
 	}
 	if len(d.Files) < maxShown && o.Name != "" {
-		d.Files = append(d.Files, fileData{o.Name, o.Cid.String()})
+		d.Files = append(d.Files, o)
 	}
 }
 
@@ -187,24 +143,20 @@ func (d addData) Hidden() int { return d.Stored - len(d.Files) }
 
 // pinByCID pins the content of a CID, a path or a link. An existing pin keeps the options that the
 // form does not set.
-func (c *Console) pinByCID(w http.ResponseWriter, r *http.Request) error {
-	wanted, err := pasted.Path(r.PostForm.Get("cid"))
+func pinByCID(c *call) error {
+	wanted, err := pasted.Path(c.form.Get("cid"))
 	if err != nil {
 		return fault.With(http.StatusBadRequest, err)
 	}
-	q := url.Values{"name": {r.PostForm.Get("name")}}
-	if project := strings.TrimSpace(r.PostForm.Get("project")); project != "" {
-		q.Set("meta-"+projectKey, project)
-	}
-	o, err := pinopts.Parse(q, c.o.Pins.Now())
+	o, err := pinopts.Parse(c.nameAndProject(), c.o.Pins.Now())
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), resolveTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, resolveTimeout)
 	defer cancel()
 	pin, err := c.o.Pins.PinPath(adding.With(ctx), wanted.String(), o)
 	if err != nil {
 		return err
 	}
-	return done(w, r, pinPath(pin.Cid), "pinned")
+	return c.done(pinPath(pin.Cid), "pinned")
 }

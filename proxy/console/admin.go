@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -18,131 +17,103 @@ const adminRoot = Root + "admin"
 type adminData struct {
 	Open        bool // no credentials are required yet
 	Rights      []right
-	Token       credentialForm
-	User        credentialForm
-	NewToken    *newToken
-	Credentials []credentialRow
-	Members     []wire.PeerOverview
-	Backup      string // file name
+	Credentials []credential
+	NewToken    *wire.Grant // the page shows it only once
+	Snippet     string      // commands that use NewToken
 	Collected   []collected
-	Done        string
-	Fault       string // of an action without a form of its own
+	Deleted     int // blocks on all peers
 }
 
-// newToken is a token that has just been created. The page shows it only once.
-type newToken struct{ Name, Secret, Snippet string }
-
-// collected is the result of a garbage collection on one peer.
-type collected struct {
-	Peer   string
-	Blocks int
-	Fault  string
+// credential is a token or a user.
+type credential struct {
+	wire.Grant
+	Kind string
 }
 
-// admin shows the Admin page.
-func (c *Console) admin(w http.ResponseWriter, r *http.Request) error {
-	return c.showAdmin(w, r, http.StatusOK, adminData{Done: r.URL.Query().Get("done")})
-}
+// collected is the error of a garbage collection on one peer, if any.
+type collected struct{ Peer, Fault string }
+
+func adminPage(c *call) error { return c.showAdmin(adminData{}) }
 
 // showAdmin shows the page with the result of an action in d.
-func (c *Console) showAdmin(w http.ResponseWriter, r *http.Request, status int,
-	d adminData) error {
-	o, err := c.o.Overview.Overview(r.Context())
-	if err != nil {
-		return err
-	}
-	d.Members, d.Rights = o.Peers, rights()
-	d.User.Rights = cmp.Or(d.User.Rights, "add,pin")
-	d.Backup = "underlay-" + o.At.UTC().Format("2006-01-02-1504") + ".backup"
+func (c *call) showAdmin(d adminData) error {
 	for kind, route := range map[string]string{"token": tokensRoute, "user": usersRoute} {
 		var found []wire.Grant
-		if err := c.callAPI(r.Context(), http.MethodGet, route, nil, &found); err != nil {
+		if err := c.callAPI(http.MethodGet, route, nil, &found); err != nil {
 			return err
 		}
 		for _, one := range found {
-			if one.Parent == "" { // a revocation includes the children
-				d.Credentials = append(d.Credentials, newCredentialRow(kind, one, o.At))
+			if one.ID = cmp.Or(one.ID, one.Name); one.Parent == "" { // revocation includes children
+				d.Credentials = append(d.Credentials, credential{one, kind})
 			}
 		}
 	}
-	slices.SortFunc(d.Credentials, func(a, b credentialRow) int {
+	slices.SortFunc(d.Credentials, func(a, b credential) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
-	user := access.IdentityOf(r.Context()).Kind
-	d.Open = len(d.Credentials) == 0 && (user == access.KindAnybody || user == access.KindCertificate)
-	return c.show(w, r, status, "admin", "Admin", d)
+	d.Rights, d.Open = rights(), len(d.Credentials) == 0 && c.isAnonymous()
+	return c.show("admin", "Admin", d)
+}
+
+// isAnonymous reports whether the user got in without a credential.
+func (c *call) isAnonymous() bool {
+	kind := access.IdentityOf(c.ctx).Kind
+	return kind == access.KindAnybody || kind == access.KindCertificate
 }
 
 // backToAdmin redirects to a section of the page, with a message.
-func backToAdmin(w http.ResponseWriter, r *http.Request, text, section string) error {
-	return seeOther(w, r, adminRoot+"?"+url.Values{"done": {text}}.Encode()+"#"+section)
+func (c *call) backToAdmin(text, section string) error {
+	return c.seeOther(withQuery(adminRoot, url.Values{"done": {text}}) + "#" + section)
 }
 
 // createToken creates a token, and shows it with commands that use it.
-func (c *Console) createToken(w http.ResponseWriter, r *http.Request) error {
-	form, created, err := c.createCredential(r, tokensRoute)
+func createToken(c *call) error {
+	created, err := c.createCredential(tokensRoute)
 	if err != nil {
-		form.Fault = err.Error()
-		return c.showAdmin(w, r, c.logFailure(r, err), adminData{Token: form})
+		return err
 	}
-	return c.showAdmin(w, r, http.StatusOK, adminData{NewToken: &newToken{created.Name, created.Token,
-		snippet(r, created)}})
+	return c.showAdmin(adminData{NewToken: &created, Snippet: snippet(c.r, created)})
 }
 
-// createUser creates a user.
-func (c *Console) createUser(w http.ResponseWriter, r *http.Request) error {
-	form, created, err := c.createCredential(r, usersRoute)
+func createUser(c *call) error {
+	created, err := c.createCredential(usersRoute)
 	if err != nil {
-		form.Fault, form.Password = err.Error(), ""
-		return c.showAdmin(w, r, c.logFailure(r, err), adminData{User: form})
+		return err
 	}
-	if who := access.IdentityOf(r.Context()).Kind; who == access.KindAnybody ||
-		who == access.KindCertificate { // the first user closes the cluster, and stays signed in
-		session, err := c.o.Sessions.SignIn(r, form.Name, form.Password)
+	if c.isAnonymous() { // the first user closes the cluster, and stays signed in
+		session, err := c.o.Sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
 		if err == nil && session != nil {
-			http.SetCookie(w, session)
+			http.SetCookie(c.w, session)
 		}
 	}
-	return backToAdmin(w, r, created.Name+" can sign in now.", "access")
-}
-
-func (c *Console) createCredential(r *http.Request,
-	route string) (form credentialForm, created wire.Grant, err error) {
-	form = readCredentialForm(r.PostForm)
-	wanted, err := form.request()
-	if err == nil {
-		err = c.callAPI(r.Context(), http.MethodPost, route, wanted, &created)
-	}
-	return form, created, err
+	return c.backToAdmin(created.Name+" can sign in now.", "access")
 }
 
 // revoke revokes a token or deletes a user.
-func (c *Console) revoke(w http.ResponseWriter, r *http.Request) error {
+func revoke(c *call) error {
 	route := tokensRoute
-	if r.PostForm.Get("kind") == "user" {
+	if c.form.Get("kind") == "user" {
 		route = usersRoute
 	}
-	return c.delete(w, r, route, " no longer has access.", "access")
+	return c.delete(route, " no longer has access.", "access")
 }
 
 // removeMember removes a peer from the cluster.
-func (c *Console) removeMember(w http.ResponseWriter, r *http.Request) error {
-	return c.delete(w, r, "/peers", " is no longer a member.", "members")
+func removeMember(c *call) error {
+	return c.delete("/peers", " is no longer a member.", "members")
 }
 
 // delete deletes the resource below route that the form names. The message begins with its name.
-func (c *Console) delete(w http.ResponseWriter, r *http.Request, route, message,
-	section string) error {
-	err := c.callAPI(r.Context(), http.MethodDelete, route+"/"+url.PathEscape(r.PostForm.Get("id")),
-		nil, nil)
-	if err != nil {
-		return c.showAdmin(w, r, c.logFailure(r, err), adminData{Fault: err.Error()})
+func (c *call) delete(route, message, section string) error {
+	route += "/" + url.PathEscape(c.form.Get("id"))
+	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
+		return err
 	}
-	return backToAdmin(w, r, r.PostForm.Get("name")+message, section)
+	return c.backToAdmin(c.form.Get("name")+message, section)
 }
 
 // collect runs a garbage collection on all peers.
-func (c *Console) collect(w http.ResponseWriter, r *http.Request) error {
+func collect(c *call) error {
 	var all struct {
 		PeerMap map[string]struct {
 			Peername string
@@ -150,15 +121,15 @@ func (c *Console) collect(w http.ResponseWriter, r *http.Request) error {
 			Error    string
 		} `json:"peer_map"`
 	}
-	if err := c.callAPI(r.Context(), http.MethodPost, "/ipfs/gc", nil, &all); err != nil {
-		return c.showAdmin(w, r, c.logFailure(r, err), adminData{Fault: err.Error()})
+	if err := c.callAPI(http.MethodPost, "/ipfs/gc", nil, &all); err != nil {
+		return err
 	}
 	var d adminData
 	for id, one := range all.PeerMap {
 		peer := collected{Peer: cmp.Or(one.Peername, id), Fault: one.Error}
 		for _, key := range one.Keys {
 			if key.Error == "" {
-				peer.Blocks++
+				d.Deleted++
 			} else {
 				peer.Fault = cmp.Or(peer.Fault, key.Error)
 			}
@@ -166,14 +137,5 @@ func (c *Console) collect(w http.ResponseWriter, r *http.Request) error {
 		d.Collected = append(d.Collected, peer)
 	}
 	slices.SortFunc(d.Collected, func(a, b collected) int { return cmp.Compare(a.Peer, b.Peer) })
-	return c.showAdmin(w, r, http.StatusOK, d)
-}
-
-// Total returns how many blocks all peers have deleted.
-func (d adminData) Total() string {
-	n := 0
-	for _, one := range d.Collected {
-		n += one.Blocks
-	}
-	return human.Plural(n, "block")
+	return c.showAdmin(d)
 }

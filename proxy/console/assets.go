@@ -5,14 +5,11 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"embed"
-	"encoding/hex"
-	"errors"
 	"fmt"
 	"io/fs"
 	"mime"
 	"net/http"
 	"path"
-	"strconv"
 	"strings"
 )
 
@@ -25,84 +22,70 @@ const assetRoot = Root + "static/"
 //go:embed static
 var static embed.FS
 
-// assets serves the static files. Their URLs contain a hash of the content, so browsers cache them
-// forever.
-type assets struct {
-	urls  map[string]string // by file name
-	files map[string]asset  // by file name with hash
-}
+// assets are the static files by name. Their URLs contain a hash of the content, so browsers cache
+// them forever.
+type assets map[string]asset
+
+// immutable is the Cache-Control of responses that never change.
+const immutable = "private, max-age=31536000, immutable"
 
 type asset struct {
-	kind          string
+	url           string
 	plain, zipped []byte
 }
 
-func loadAssets() (*assets, error) {
-	a := &assets{urls: make(map[string]string), files: make(map[string]asset)}
+func loadAssets() (assets, error) {
 	entries, err := fs.ReadDir(static, "static")
 	if err != nil {
 		return nil, fmt.Errorf("list the console's static files: %w", err)
 	}
-	zipper := gzip.NewWriter(nil)
+	a, zipper := make(assets), gzip.NewWriter(nil)
 	for _, e := range entries {
 		content, err := static.ReadFile("static/" + e.Name())
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", e.Name(), err)
 		}
-		sum := sha256.Sum256(content)
-		ext := path.Ext(e.Name())
-		name := strings.TrimSuffix(e.Name(), ext) + "." + hex.EncodeToString(sum[:6]) + ext
-		zipped, err := zip(zipper, content)
-		if err != nil {
-			return nil, fmt.Errorf("compress %s: %w", e.Name(), err)
-		}
-		a.urls[e.Name()] = assetRoot + name
-		a.files[name] = asset{kind: mime.TypeByExtension(ext), plain: content, zipped: zipped}
+		sum, ext := sha256.Sum256(content), path.Ext(e.Name())
+		url := fmt.Sprintf("%s%s.%x%s", assetRoot, strings.TrimSuffix(e.Name(), ext), sum[:6], ext)
+		a[e.Name()] = asset{url, content, zip(zipper, content)}
 	}
 	return a, nil
 }
 
 // zip compresses content with a reusable writer, because each writer takes more than a megabyte.
-func zip(w *gzip.Writer, content []byte) ([]byte, error) {
+func zip(w *gzip.Writer, content []byte) []byte {
 	var zipped bytes.Buffer
 	w.Reset(&zipped)
-	_, err := w.Write(content)
-	err = errors.Join(err, w.Close())
-	return zipped.Bytes(), err
+	_, _ = w.Write(content) // writes to a buffer never fail
+	_ = w.Close()
+	return zipped.Bytes()
 }
 
 // url returns the URL of a static file.
-func (a *assets) url(name string) (string, error) {
-	url, ok := a.urls[name]
+func (a assets) url(name string) (string, error) {
+	file, ok := a[name]
 	if !ok {
 		return "", fmt.Errorf("the console has no static file %q", name)
 	}
-	return url, nil
+	return file.url, nil
 }
 
-// ServeHTTP implements http.Handler.
-func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	name, caching := r.PathValue("name"), "private, max-age=31536000, immutable"
-	// Behind a load balancer, the page may come from a peer with another version of the file.
-	if _, ok := a.files[name]; !ok {
-		name, caching = path.Base(a.urls[withoutHash(name)]), "no-store"
-	}
-	file, ok := a.files[name]
+func serveAsset(c *call) error {
+	file, ok := c.assets[withoutHash(c.r.PathValue("name"))]
 	if !ok {
-		http.Error(w, "no such file", http.StatusNotFound)
-		return
+		http.Error(c.w, "no such file", http.StatusNotFound)
+		return nil
 	}
-	h := w.Header()
-	h.Set("Content-Type", file.kind)
-	h.Set("Cache-Control", caching)
-	h.Set("Vary", "Accept-Encoding")
+	caching := immutable
+	// Behind a load balancer, the page may come from a peer with another version of the file.
+	if c.r.URL.Path != file.url {
+		caching = "no-store"
+	}
 	content := file.plain
-	if acceptsGzip(r) {
-		h.Set("Content-Encoding", "gzip")
+	if c.useGzip() {
 		content = file.zipped
 	}
-	h.Set("Content-Length", strconv.Itoa(len(content)))
-	_, _ = w.Write(content) // fails only if the browser has disconnected
+	return c.send(http.StatusOK, mime.TypeByExtension(path.Ext(file.url)), caching, content)
 }
 
 // withoutHash removes the hash from a file name: page.0a1b2c3d4e5f.css becomes page.css.
@@ -112,8 +95,13 @@ func withoutHash(name string) string {
 	return strings.TrimSuffix(stem, path.Ext(stem)) + ext
 }
 
-// acceptsGzip reports whether the client accepts gzip. It ignores weights such as gzip;q=0, because
-// browsers send none.
-func acceptsGzip(r *http.Request) bool {
-	return strings.Contains(r.Header.Get("Accept-Encoding"), "gzip")
+// useGzip reports whether the client accepts gzip, and sets the headers accordingly. It ignores
+// weights such as gzip;q=0, because browsers send none.
+func (c *call) useGzip() bool {
+	c.w.Header().Set("Vary", "Accept-Encoding")
+	accepts := strings.Contains(c.r.Header.Get("Accept-Encoding"), "gzip")
+	if accepts {
+		c.w.Header().Set("Content-Encoding", "gzip")
+	}
+	return accepts
 }

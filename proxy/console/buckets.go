@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"mime"
 	"mime/multipart"
-	"net/http"
 	"net/url"
 	"path"
 	"strings"
@@ -21,13 +20,13 @@ const (
 	objectsShown = 100
 )
 
-func (c *Console) bucketRoutes() []route {
+func bucketRoutes() []route {
 	return []route{
-		{"GET", bucketsRoot, c.withLeader(c.bucketList)},
-		{"POST", bucketsRoot, withForm(c.createBucket)},
-		{"GET", bucketsRoot + "/{bucket}", c.withLeader(c.bucketPage)},
-		{"POST", bucketsRoot + "/{bucket}", withForm(c.changeBucket)},
-		{"POST", bucketsRoot + "/{bucket}/upload", c.uploadObjects},
+		{"GET", bucketsRoot, withLeader(bucketList)},
+		{"POST", bucketsRoot, withForm(createBucket)},
+		{"GET", bucketsRoot + "/{bucket}", withLeader(bucketPage)},
+		{"POST", bucketsRoot + "/{bucket}", withForm(changeBucket)},
+		{"POST", bucketsRoot + "/{bucket}/upload", withUpload(uploadObjects)},
 	}
 }
 
@@ -49,28 +48,28 @@ func bucketPath(name, prefix string) string {
 	return withQuery(bucketsRoot+"/"+name, url.Values{"prefix": {prefix}})
 }
 
-func (c *Console) bucketList(w http.ResponseWriter, r *http.Request) error {
-	all, err := c.o.Buckets.List(r.Context())
+func bucketList(c *call) error {
+	all, err := c.o.Buckets.List(c.ctx)
 	if err != nil {
 		return err
 	}
-	d := bucketsData{CanChange: can(r, bucketsRoot, access.Add|access.Pin)}
+	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin)}
 	for _, b := range all {
 		d.Rows = append(d.Rows, objectRow{Name: b.Name, Page: bucketPath(b.Name, ""),
 			Note: "of " + c.o.AccountName(b.Shown().Account) + ", made " + human.Ago(b.Created, time.Now())})
 	}
-	return c.show(w, r, http.StatusOK, "buckets", "Buckets", d)
+	return c.show("buckets", "Buckets", d)
 }
 
-func (c *Console) bucketPage(w http.ResponseWriter, r *http.Request) error {
-	b, err := c.o.Buckets.Mine(r.Context(), r.PathValue("bucket"))
+func bucketPage(c *call) error {
+	b, err := c.o.Buckets.Mine(c.ctx, c.r.PathValue("bucket"))
 	if err != nil {
 		return err
 	}
-	d := bucketsData{CanChange: can(r, bucketsRoot, access.Add|access.Pin), Bucket: b,
-		Prefix: r.FormValue("prefix"), Above: []link{{Path: bucketsRoot, Title: "Buckets"}}}
-	page, err := b.List(r.Context(), buckets.Query{Prefix: d.Prefix, Delimiter: "/",
-		After: r.FormValue("after"), Limit: objectsShown})
+	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin), Bucket: b,
+		Prefix: c.r.FormValue("prefix"), Above: []link{{Path: bucketsRoot, Title: "Buckets"}}}
+	page, err := b.List(c.ctx, buckets.Query{Prefix: d.Prefix, Delimiter: "/",
+		After: c.r.FormValue("after"), Limit: objectsShown})
 	if err != nil {
 		return err
 	}
@@ -87,73 +86,71 @@ func (c *Console) bucketPage(w http.ResponseWriter, r *http.Request) error {
 	for _, o := range page.Objects {
 		row := objectRow{Name: cmp.Or(o.Key[len(d.Prefix):], "(this folder)"), Key: o.Key,
 			Note: human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now())}
-		row.Link, row.Download = c.o.Gateway.links(r, o.Cid, path.Base(o.Key), false)
+		row.Link, row.Download = c.links(o.Cid, path.Base(o.Key), false)
 		if o.Imported != "" {
-			row.Link, _ = c.o.Gateway.links(r, o.Imported, "", false)
+			row.Link, _ = c.links(o.Imported, "", false)
 		}
 		d.Rows = append(d.Rows, row)
 	}
 	if page.More {
 		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
 	}
-	if name, err := b.Website(r.Context()); err == nil && b.Site.On {
-		d.Website = name.Address(c.o.Gateway.root(r))
+	if name, err := b.Website(c.ctx); err == nil && b.Site.On {
+		d.Website = name.Address(c.gateway())
 	}
-	return c.show(w, r, http.StatusOK, "buckets", title, d)
+	return c.show("buckets", title, d)
 }
 
-func (c *Console) createBucket(w http.ResponseWriter, r *http.Request) error {
-	if err := c.o.Buckets.Create(r.Context(), r.FormValue("name"), buckets.Settings{}); err != nil {
+func createBucket(c *call) error {
+	if err := c.o.Buckets.Create(c.ctx, c.r.FormValue("name"), buckets.Settings{}); err != nil {
 		return err
 	}
-	return seeOther(w, r, bucketPath(r.FormValue("name"), ""))
+	return c.seeOther(bucketPath(c.r.FormValue("name"), ""))
 }
 
-func (c *Console) changeBucket(w http.ResponseWriter, r *http.Request) error {
-	b, err := c.o.Buckets.Mine(r.Context(), r.PathValue("bucket"))
+func changeBucket(c *call) error {
+	b, err := c.o.Buckets.Mine(c.ctx, c.r.PathValue("bucket"))
 	if err != nil {
 		return err
 	}
-	next := bucketPath(b.Name, r.FormValue("prefix"))
-	switch r.FormValue("do") {
+	next := bucketPath(b.Name, c.r.FormValue("prefix"))
+	switch c.r.FormValue("do") {
 	case "publish":
-		err = b.Publish(r.Context())
+		err = b.Publish(c.ctx)
 	case "unpublish":
-		err = b.Unpublish(r.Context())
+		err = b.Unpublish(c.ctx)
 	case "delete":
-		d := &buckets.Deletion{Key: r.FormValue("key")}
-		err = b.Delete(r.Context(), d)
+		d := &buckets.Deletion{Key: c.r.FormValue("key")}
+		err = b.Delete(c.ctx, d)
 		err = cmp.Or(err, d.Refused)
 	case "remove":
-		next, err = bucketsRoot, b.Remove(r.Context())
+		next, err = bucketsRoot, b.Remove(c.ctx)
 	default:
 		err = badRequest("the form names no action")
 	}
 	if err != nil {
 		return err
 	}
-	return seeOther(w, r, next)
+	return c.seeOther(next)
 }
 
-func (c *Console) uploadObjects(w http.ResponseWriter, r *http.Request) error {
-	b, err := c.o.Buckets.Mine(r.Context(), r.PathValue("bucket"))
-	u, unread := readUpload(w, r)
-	prefix := r.URL.Query().Get("prefix")
+func uploadObjects(c *call) error {
+	b, err := c.o.Buckets.Mine(c.ctx, c.r.PathValue("bucket"))
+	if err != nil {
+		return err
+	}
+	prefix := c.r.URL.Query().Get("prefix")
 	put := func(name string, part *multipart.Part) error {
 		o := buckets.Object{Key: prefix + name,
 			Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), part.Header.Get("Content-Type"))}
 		if part.Header.Get("Content-Type") == emptyFolder {
 			o.Key += "/"
 		}
-		_, err := b.Put(r.Context(), o, buckets.FromReader(incoming{part}), nil)
+		_, err := b.Put(c.ctx, o, buckets.FromReader(incoming{part}), nil)
 		return err
 	}
-	if err = cmp.Or(err, unread); err == nil {
-		err = u.eachFile(put)
-	}
-	if err != nil {
-		stopUpload(w)
+	if err := c.upload.eachFile(put); err != nil {
 		return err
 	}
-	return seeOther(w, r, bucketPath(b.Name, prefix))
+	return c.seeOther(bucketPath(b.Name, prefix))
 }

@@ -64,38 +64,32 @@ type Overview interface {
 // Console serves the pages. It is safe for concurrent use.
 type Console struct {
 	o        Options
-	assets   *assets
-	projects *projectList
-	pictures *pictures
+	assets   assets
+	projects projectCache
+	pictures pictures
 	listings listings
 	pages    map[string]*template.Template // by template name
-	handler  http.Handler
+	mux      http.ServeMux
 }
 
 // New creates the console, which serves all paths below Root.
-func New(o Options) (*Console, error) {
-	c := &Console{o: o, projects: &projectList{pins: o.Pins, contents: o.Contents},
-		pictures: &pictures{small: make(map[string][]byte)}}
-	var err error
+func New(o Options) (c *Console, err error) {
+	c = &Console{o: o}
 	if c.assets, err = loadAssets(); err != nil {
 		return nil, err
 	}
 	if c.pages, err = loadPages(c.assets); err != nil {
 		return nil, err
 	}
-	mux := http.NewServeMux()
-	for _, r := range c.routes() {
-		handle := r.handle
+	for _, r := range routes() {
 		if r.method == http.MethodPost && r.pattern != access.SignInPath { // changes need a leader
-			handle = c.withLeader(handle)
+			r.handle = withLeader(r.handle)
 		}
-		mux.HandleFunc(r.method+" "+r.pattern, c.answer(handle))
+		c.mux.Handle(r.method+" "+r.pattern, c.serve(r.handle))
 	}
-	mux.Handle("GET "+assetRoot+"{name}", c.assets)
-	mux.HandleFunc("/", c.answer(func(http.ResponseWriter, *http.Request) error {
+	c.mux.Handle("/", c.serve(func(*call) error {
 		return fault.With(http.StatusNotFound, errors.New("there is no such page"))
 	}))
-	c.handler = mux
 	return c, nil
 }
 
@@ -112,14 +106,11 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = origin.CheckHost(r)
 	}
 	if err != nil {
-		c.fail(w, r, fault.With(http.StatusForbidden, err))
+		c.serve(func(*call) error { return fault.With(http.StatusForbidden, err) })(w, r)
 		return
 	}
-	c.handler.ServeHTTP(w, r)
+	c.mux.ServeHTTP(w, r)
 }
-
-// handler serves a page or an action. If it returns an error, it has not written a response.
-type handler func(http.ResponseWriter, *http.Request) error
 
 // route is a page or an action of a page.
 type route struct {
@@ -128,119 +119,84 @@ type route struct {
 }
 
 // routes lists all routes. Package access has the scopes that each one requires.
-func (c *Console) routes() []route {
-	return append(append(c.placeRoutes(), c.bucketRoutes()...), []route{
-		{"GET", Root + "{$}", c.overview},
-		{"POST", Root + "retry", c.retry},
-		{"GET", pinsRoot, c.pinList},
-		{"POST", pinsRoot, withForm(c.pinByCID)},
-		{"POST", pinsRoot + "/selected", withForm(c.changeSelected)},
-		{"POST", pinsRoot + "/undo", withForm(c.undo)},
-		{"GET", pinsRoot + "/{cid}", c.pinPage},
-		{"GET", pinsRoot + "/{cid}/found", c.found},
-		{"GET", pinsRoot + "/{cid}/picture", c.picture},
-		{"POST", pinsRoot + "/{cid}/replace", c.replacePin},
-		{"POST", pinsRoot + "/{cid}/mend", c.uploadMissing},
-		{"POST", pinsRoot + "/{cid}/address", withForm(c.addAddress)},
-		{"POST", pinsRoot + "/{cid}/name", c.publishPin},
-		{"POST", pinsRoot + "/{cid}", c.changePin},
-		{"POST", pinsRoot + "/{cid}/recover", c.recoverPin},
-		{"GET", pinsRoot + "/{cid}/unpin", c.withLeader(c.askUnpin)},
-		{"POST", pinsRoot + "/{cid}/unpin", c.unpin},
-		{"GET", Root + "add", c.addPage},
-		{"POST", Root + "add", c.add},
-		{"GET", Root + "health", c.health},
-		{"GET", Root + "health/hour", c.hour},
-		{"GET", historyRoot, c.history},
-		{"GET", Root + "events", c.events},
-		{"GET", access.SignInPath, c.signInPage},
-		{"POST", access.SignInPath, withForm(c.signIn)},
-		{"GET", access.SignInPath + "/provider", c.toProvider},
-		{"GET", access.ReturnPath, c.fromProvider},
-		{"GET", access.AccountPath, c.account},
-		{"POST", access.AccountPath, withForm(c.changePassword)},
-		{"POST", access.AccountPath + "/sign-out", c.signOut},
-		{"GET", adminRoot, c.withLeader(c.admin)},
-		{"GET", adminRoot + "/settings", c.settings},
-		{"GET", adminRoot + "/audit", c.audit},
-		{"GET", accountsRoot, c.withLeader(c.accounts)},
-		{"POST", accountsRoot, withForm(c.changeAccounts)},
-		{"POST", adminRoot + "/tokens", withForm(c.createToken)},
-		{"POST", adminRoot + "/users", withForm(c.createUser)},
-		{"POST", adminRoot + "/revoke", withForm(c.revoke)},
-		{"POST", adminRoot + "/members", withForm(c.removeMember)},
-		{"GET", movesRoot, c.withLeader(c.moves)},
-		{"POST", movesRoot, c.startMove},
-		{"POST", movesRoot + "/{id}/stop", c.stopMove},
-		{"POST", adminRoot + "/collect", c.collect},
+func routes() []route {
+	pin, admin := reading(withPin(pinPage)), withLeader(adminPage)
+	unpinning := reading(withPin(unpinPage))
+	accounts, moves := withLeader(accountsPage), withLeader(movesPage)
+	return append(append(placeRoutes(), bucketRoutes()...), []route{
+		{"GET", Root + "{$}", reading(overviewPage)},
+		{"POST", Root + "retry", retryAll},
+		{"GET", pinsRoot, reading(pinsPage)},
+		{"POST", pinsRoot, withForm(pinByCID)},
+		{"POST", pinsRoot + "/selected", withForm(changeSelected)},
+		{"POST", pinsRoot + "/undo", withForm(undo)},
+		{"GET", pinsRoot + "/{cid}", pin},
+		{"GET", pinsRoot + "/{cid}/found", foundPage},
+		{"GET", pinsRoot + "/{cid}/picture", picture},
+		{"POST", pinsRoot + "/{cid}/replace", withUpload(withPin(replacePin)).orShow(pin)},
+		{"POST", pinsRoot + "/{cid}/mend", withUpload(withPin(uploadMissing)).orShow(pin)},
+		{"POST", pinsRoot + "/{cid}/address", withForm(withPin(addAddress)).orShow(pin)},
+		{"POST", pinsRoot + "/{cid}/name", withPin(publishPin)},
+		{"POST", pinsRoot + "/{cid}", withPinForm(changePin).orShow(pin)},
+		{"POST", pinsRoot + "/{cid}/recover", withPin(recoverPin).orShow(pin)},
+		{"GET", pinsRoot + "/{cid}/unpin", withLeader(withPin(unpinPage))},
+		{"POST", pinsRoot + "/{cid}/unpin", withPinForm(unpin).orShow(unpinning)},
+		{"GET", Root + "add", reading(addPage)},
+		{"POST", Root + "add", withUpload(add).orShow(reading(addPage))},
+		{"GET", Root + "health", healthPage},
+		{"GET", Root + "health/hour", hourJSON},
+		{"GET", historyRoot, reading(historyPage)},
+		{"GET", Root + "events", reading(eventsPage)},
+		{"GET", access.SignInPath, signInPage},
+		{"POST", access.SignInPath, withForm(signIn).orShow(signInPage)},
+		{"GET", access.SignInPath + "/provider", handler(toProvider).orShow(signInPage)},
+		{"GET", access.ReturnPath, handler(fromProvider).orShow(signInPage)},
+		{"GET", access.AccountPath, accountPage},
+		{"POST", access.AccountPath, withForm(changePassword).orShow(accountPage)},
+		{"POST", access.AccountPath + "/sign-out", signOut},
+		{"GET", adminRoot, admin},
+		{"GET", adminRoot + "/settings", settingsPage},
+		{"GET", adminRoot + "/audit", reading(auditPage)},
+		{"GET", accountsRoot, accounts},
+		{"POST", accountsRoot, withForm(changeAccounts).orShow(accounts)},
+		{"POST", adminRoot + "/tokens", withForm(createToken).orShow(admin)},
+		{"POST", adminRoot + "/users", withForm(createUser).orShow(admin)},
+		{"POST", adminRoot + "/revoke", withForm(revoke).orShow(admin)},
+		{"POST", adminRoot + "/members", withForm(removeMember).orShow(admin)},
+		{"GET", movesRoot, moves},
+		{"POST", movesRoot, handler(startMove).orShow(moves)},
+		{"POST", movesRoot + "/{id}/stop", stopMove},
+		{"POST", adminRoot + "/collect", handler(collect).orShow(admin)},
+		{"GET", assetRoot + "{name}", serveAsset},
 	}...)
 }
 
 // placeRoutes lists the routes of names and of the tree of `ipfs files`.
-func (c *Console) placeRoutes() []route {
-	name := namePath("{name}")
+func placeRoutes() []route {
+	name, item := namePath("{name}"), reading(withPlace(itemPage))
 	routes := []route{
-		{"GET", filesRoot, c.withLeader(c.item)},
-		{"POST", namesRoot, c.publishUpload},
-		{"GET", name, c.item},
-		{"POST", name, withForm(c.changeName)},
-		{"GET", name + "/domains", c.domains},
+		{"GET", filesRoot, withLeader(withPlace(itemPage))},
+		{"POST", namesRoot, withUpload(publishUpload)},
+		{"GET", name, item},
+		{"POST", name, withForm(withPlace(changeName)).orShow(item)},
+		{"GET", name + "/domains", withPlace(domainsPage)},
 	}
 	for _, base := range []string{filesRoot, name} {
 		routes = append(routes, []route{
-			{"POST", base + "/folder", c.changeItem("name", makeFolder)},
-			{"POST", base + "/move", c.changeItem("to", moveItem)},
-			{"POST", base + "/remove", c.changeItem("folder", removeItem)},
-			{"POST", base + "/upload", c.uploadItem},
-			{"POST", base + "/replace", c.uploadItem},
+			{"POST", base + "/folder", withForm(changeItem(makeFolder)).orShow(item)},
+			{"POST", base + "/move", withForm(changeItem(moveItem)).orShow(item)},
+			{"POST", base + "/remove", withForm(changeItem(removeItem)).orShow(item)},
+			{"POST", base + "/upload", withUpload(changeItem(uploadInto)).orShow(item)},
+			{"POST", base + "/replace", withUpload(changeItem(replaceItem)).orShow(item)},
 		}...)
 	}
 	return routes
 }
 
 // Routes lists the method and pattern of each route.
-func Routes() (routes []string) {
-	for _, r := range new(Console).routes() {
-		routes = append(routes, r.method+" "+strings.TrimSuffix(r.pattern, "{$}"))
+func Routes() (all []string) {
+	for _, r := range routes() {
+		all = append(all, r.method+" "+strings.TrimSuffix(r.pattern, "{$}"))
 	}
-	return append(routes, "GET "+assetRoot+"{name}")
-}
-
-// answer returns a handler that shows the error of handle as a page.
-func (c *Console) answer(handle handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if err := handle(w, r); err != nil {
-			c.fail(w, r, err)
-		}
-	}
-}
-
-// fail shows an error page.
-func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
-	status := c.logFailure(r, err)
-	if status == http.StatusServiceUnavailable {
-		w.Header().Set("Retry-After", fault.RetryAfter)
-	}
-	title, advice := explain(status)
-	_ = c.show(w, r, status, "error", title, struct{ Fault, Advice string }{err.Error(), advice})
-}
-
-// explain returns the heading of the error page for an HTTP status, and the next step.
-func explain(status int) (title, advice string) {
-	switch status {
-	case http.StatusNotFound:
-		return "Not found", "Check the address, or search for it in Content."
-	case http.StatusForbidden:
-		return "Not allowed", "Ask an administrator for access."
-	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
-		return "Not available", "Try again in a moment. The overview shows what is wrong."
-	case http.StatusBadRequest, http.StatusConflict:
-		return "Request refused", "Go back, correct your input, and try again."
-	}
-	return "Something went wrong", "Try again. If it still fails, check the log of this peer."
-}
-
-// logFailure logs the error of a page or form, and returns its HTTP status.
-func (c *Console) logFailure(r *http.Request, err error) int {
-	return fault.Log(c.o.Logger, "console request failed", r, err)
+	return all
 }

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -13,34 +14,29 @@ import (
 )
 
 // copiesOption is a choice for the number of copies.
-type copiesOption struct {
-	Value, Title string
-	Chosen       bool
-}
+type copiesOption struct{ Value, Title string }
 
-// copiesOptions lists the choices for the number of copies in this cluster.
-func copiesOptions(o wire.Overview) []copiesOption {
-	options := []copiesOption{{Value: "0", Title: "Default"}, {Value: "-1", Title: "All peers"}}
+// copiesOptions lists the choices for the number of copies in this cluster. They include current,
+// even if it is a range.
+func copiesOptions(o wire.Overview, current string) []copiesOption {
+	options := []copiesOption{{"0", "Default"}, {"-1", "All peers"}}
 	for n := range o.Peers {
-		options = append(options, copiesOption{Value: strconv.Itoa(n + 1), Title: human.Plural(n+1,
-			"peer")})
+		options = append(options, copiesOption{strconv.Itoa(n + 1), human.Plural(n+1, "peer")})
+	}
+	low, high, err := parseCopies(current)
+	listed := low == high && high <= len(o.Peers)
+	if err == nil && !listed {
+		options = append(options, copiesOption{current, replication(low, high)})
 	}
 	return options
 }
 
-// choose marks the option for the copies of a pin. It adds one if they are a range.
-func choose(options []copiesOption, low, high int) []copiesOption {
-	value := strconv.Itoa(low)
-	if low != high {
-		value += "-" + strconv.Itoa(high)
+// formatCopies is the inverse of parseCopies.
+func formatCopies(low, high int) string {
+	if low == high {
+		return strconv.Itoa(low)
 	}
-	for i := range options {
-		if options[i].Value == value {
-			options[i].Chosen = true
-			return options
-		}
-	}
-	return append(options, copiesOption{value, replication(low, high), true})
+	return fmt.Sprintf("%d-%d", low, high)
 }
 
 // parseCopies parses the value of an option: a number, or a range LOW-HIGH.
@@ -66,7 +62,7 @@ func parseCopies(value string) (low, high int, err error) {
 	return low, high, nil
 }
 
-// parseExpiry parses the end of a pin: a time, or a duration from now such as 30d. Empty means
+// parseExpiry parses the expiry of a pin: a time, or a duration from now such as 30d. Empty means
 // never.
 func parseExpiry(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)

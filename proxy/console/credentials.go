@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
@@ -17,26 +15,10 @@ import (
 // The routes of the credentials API.
 const tokensRoute, usersRoute = "/access/tokens", "/access/users"
 
-// credentialRow is a row in the list of credentials.
-type credentialRow struct {
-	Kind, ID, Name, Rights, Created, Expires string
-	Quotas                                   []quotaData
-}
-
 // quotaData is a limit of a credential, with its usage.
 type quotaData struct {
 	Text string
 	Bar  bar
-}
-
-func newCredentialRow(kind string, c wire.Grant, now time.Time) credentialRow {
-	row := credentialRow{Kind: kind, ID: cmp.Or(c.ID, c.Name), Name: c.Name,
-		Rights: rightsText(c.Scopes), Created: human.Ago(c.Created, now)}
-	if !c.Expires.IsZero() {
-		row.Expires = human.Within(c.Expires, now)
-	}
-	row.Quotas = quotasOf(c.Quota)
-	return row
 }
 
 func quotasOf(c wire.Quota) (all []quotaData) {
@@ -75,46 +57,33 @@ func rightsText(scopes []string) string {
 	return strings.Join(scopes, " and ")
 }
 
-// credentialForm is the user's input for a new credential.
-type credentialForm struct {
-	Name, Password, Rights, Bytes, Pins, Days string
-	For, Fault                                string
-}
-
-func readCredentialForm(v url.Values) credentialForm {
-	return credentialForm{Name: strings.TrimSpace(v.Get("name")), Password: v.Get("password"),
-		Rights: v.Get("may"), Bytes: strings.TrimSpace(v.Get("bytes")),
-		Pins: strings.TrimSpace(v.Get("pins")), Days: v.Get("days"),
-		For: strings.TrimSpace(v.Get("for"))}
-}
-
-// request converts the input to a request of the credentials API.
-func (f credentialForm) request() (wire.GrantRequest, error) {
-	wanted := wire.GrantRequest{Name: f.Name, Password: f.Password, For: f.For,
-		Scopes: strings.Split(f.Rights, ",")}
-	if f.Bytes != "" {
-		bytes, err := human.ParseSize(f.Bytes)
+// createCredential creates the token or user that the form describes.
+func (c *call) createCredential(route string) (created wire.Grant, err error) {
+	wanted := wire.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
+		For: c.field("for"), Scopes: strings.Split(c.form.Get("may"), ",")}
+	if text := c.field("bytes"); text != "" {
+		bytes, err := human.ParseSize(text)
 		if err != nil {
-			return wanted, badRequest("the size %s", err)
+			return created, badRequest("the size %s", err)
 		}
 		wanted.MaxBytes = wire.Limit(bytes)
 	}
-	if f.Pins != "" {
-		pins, err := strconv.ParseUint(f.Pins, 10, 64)
+	if text := c.field("pins"); text != "" {
+		pins, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return wanted, badRequest("the number of pins must be a whole number, not %q", f.Pins)
+			return created, badRequest("the number of pins must be a whole number, not %q", text)
 		}
 		wanted.MaxPins = wire.Limit(pins)
 	}
-	if f.Days != "" {
-		days, err := strconv.Atoi(f.Days)
+	if text := c.field("days"); text != "" {
+		days, err := strconv.Atoi(text)
 		if err != nil || days < 1 {
-			return wanted, badRequest("%q is not a number of days", f.Days)
+			return created, badRequest("%q is not a number of days", text)
 		}
-		end := fmt.Sprintf("%dd", days)
-		wanted.ExpireIn = &end
+		wanted.ExpireIn = new(fmt.Sprintf("%dd", days))
 	}
-	return wanted, nil
+	err = c.callAPI(http.MethodPost, route, wanted, &created)
+	return created, err
 }
 
 // snippet returns shell commands that use a new token.

@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -23,41 +22,17 @@ type Events interface {
 
 // eventsData is the input of the template for live events.
 type eventsData struct {
-	Recent []recentEvent // the latest first
+	Recent []wire.Event // the latest first
 	Since  string
 	Kinds  []string
-	Peers  []peerName
 }
 
-// recentEvent is an event with its time in the browser's time zone.
-type recentEvent struct {
-	wire.Event
-	When, Stamp string
-}
-
-// peerName is an option in the filter by peer.
-type peerName struct{ ID, Label string }
-
-// events shows the latest events. The page's script adds new ones.
-func (c *Console) events(w http.ResponseWriter, r *http.Request) error {
-	o, err := c.o.Overview.Overview(r.Context())
-	if err != nil {
-		return err
-	}
+// eventsPage shows the latest events. The page's script adds new ones.
+func eventsPage(c *call) error {
 	d := eventsData{Kinds: []string{wire.EventPinned, wire.EventUnpinned, wire.EventStatus,
 		wire.EventMembership}}
-	for _, p := range o.Peers {
-		d.Peers = append(d.Peers, peerName{p.ID, p.Label()})
-	}
 	recent, since := c.o.Events.RecentEvents(recentEvents)
-	d.Since = since
-	for _, e := range slices.Backward(recent) {
-		at := e.At.In(zoneOf(r))
-		when := at.Format("15:04:05")
-		if o.At.Sub(e.At) > 12*time.Hour {
-			when = at.Format("2 Jan 15:04")
-		}
-		d.Recent = append(d.Recent, recentEvent{e, when, e.At.Format(time.RFC3339)})
-	}
-	return c.show(w, r, http.StatusOK, "events", "Live events", d)
+	d.Recent, d.Since = slices.Clone(recent), since
+	slices.Reverse(d.Recent)
+	return c.show("events", "Live events", d)
 }

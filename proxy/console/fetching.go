@@ -7,7 +7,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/pinquery"
@@ -27,8 +26,8 @@ type fetcher struct{ Name, Progress string }
 
 // fetching returns some of the pins that peers are fetching or will fetch next. It ignores errors,
 // because the overview shows the total number in any case.
-func (c *Console) fetching(ctx context.Context, o wire.Overview) (list []fetching) {
-	ctx, cancel := context.WithTimeout(consensus.WithStale(ctx), statusTimeout)
+func (c *call) fetching() (list []fetching) {
+	ctx, cancel := context.WithTimeout(consensus.WithStale(c.ctx), statusTimeout)
 	defer cancel()
 	var pins []api.Pin
 	for _, filter := range []api.TrackerStatus{api.TrackerStatusPinning,
@@ -50,7 +49,7 @@ func (c *Console) fetching(ctx context.Context, o wire.Overview) (list []fetchin
 		if found[i] == nil {
 			continue
 		}
-		for _, p := range o.Peers {
+		for _, p := range c.cluster.Peers {
 			switch found[i].PeerMap[p.ID].Status {
 			case api.TrackerStatusPinning:
 				f.Peers = append(f.Peers, fetcher{p.Label(), human.Size(found[i].Progress[p.ID].Bytes)})

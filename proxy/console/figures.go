@@ -39,7 +39,7 @@ type figure struct {
 type line struct {
 	Label         string     `json:"label"`
 	Values        []*float64 `json:"values"`
-	Now, Min, Max string     `json:"-"`
+	Now, Min, Max string     `json:"-"` // empty without values
 	Hue, Dash     int        `json:"-"` // CSS classes
 }
 
@@ -102,31 +102,20 @@ func column(h history.Hour, f *figure) int {
 // format chooses a unit for the largest value, and fills in the table below the chart.
 func (f *figure) format() {
 	var largest float64
-	for _, l := range f.Lines {
+	known := make([][]float64, len(f.Lines))
+	for i, l := range f.Lines {
 		for _, v := range l.Values {
 			if v != nil {
-				largest = max(largest, *v)
+				known[i], largest = append(known[i], *v), max(largest, *v)
 			}
 		}
 	}
 	f.Unit, f.Scale = fitUnit(f.Unit, largest)
-	for i := range f.Lines {
-		f.Lines[i].format(f.Scale)
-	}
-}
-
-func (l *line) format(scale float64) {
-	l.Now, l.Min, l.Max = unknown, unknown, unknown
-	var smallest, largest float64
-	for _, v := range l.Values {
-		if v == nil {
-			continue
+	for i, values := range known {
+		if l := &f.Lines[i]; len(values) > 0 {
+			l.Now = decimal(values[len(values)-1] / f.Scale)
+			l.Min, l.Max = decimal(slices.Min(values)/f.Scale), decimal(slices.Max(values)/f.Scale)
 		}
-		if l.Now == unknown {
-			smallest, largest = *v, *v
-		}
-		smallest, largest = min(smallest, *v), max(largest, *v)
-		l.Now, l.Min, l.Max = decimal(*v/scale), decimal(smallest/scale), decimal(largest/scale)
 	}
 }
 

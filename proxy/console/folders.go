@@ -40,7 +40,7 @@ func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
 		return entries, nil
 	}
 	var listed struct{ Objects [1]struct{ Links []entry } }
-	err := c.queryCommand(ctx, "ls", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}, &listed)
+	err := c.runCommand(ctx, "ls", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}, &listed)
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return nil, err
 	}

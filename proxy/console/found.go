@@ -16,18 +16,17 @@ type foundData struct {
 	Check     *wire.Check
 }
 
-// found shows the announcements of a pin, and on request looks for it as a stranger would.
-func (c *Console) found(w http.ResponseWriter, r *http.Request) error {
-	d := foundData{CID: r.PathValue("cid")}
+// foundPage shows the announcements of a pin, and on request looks for it as an outside node would.
+func foundPage(c *call) error {
+	d := foundData{CID: c.r.PathValue("cid")}
 	var all []wire.Announcement
-	err := c.callAPI(r.Context(), http.MethodGet, "/pins/"+url.PathEscape(d.CID)+"/announcements", nil,
-		&all)
-	if err == nil && r.URL.Query().Has("check") {
-		err = c.callAPI(r.Context(), http.MethodGet, "/check?name="+url.QueryEscape(d.CID), nil, &d.Check)
+	err := c.callAPI(http.MethodGet, "/pins/"+url.PathEscape(d.CID)+"/announcements", nil, &all)
+	if err == nil && c.r.URL.Query().Has("check") {
+		err = c.callAPI(http.MethodGet, "/check?name="+url.QueryEscape(d.CID), nil, &d.Check)
 	}
 	if err != nil {
 		return err
 	}
 	d.Announced = human.Announcements(all, time.Now())
-	return c.show(w, r, http.StatusOK, "found", "In the public IPFS network", d)
+	return c.show("found", "In the public IPFS network", d)
 }

@@ -14,40 +14,33 @@ type healthData struct {
 	Absent  string // names of the peers that do not answer
 }
 
-// health shows the connections between the peers, and their metrics in the last hour.
-func (c *Console) health(w http.ResponseWriter, r *http.Request) error {
-	links, err := c.o.Links.Ask(r.Context())
+// healthPage shows the connections between the peers, and their metrics in the last hour.
+func healthPage(c *call) error {
+	links, err := c.o.Links.Ask(c.ctx)
 	if err != nil {
 		return err
 	}
-	hours, err := c.o.Hours.Ask(r.Context())
+	hours, err := c.o.Hours.Ask(c.ctx)
 	if err != nil {
 		return err
 	}
 	past := newHour(hours)
-	return c.show(w, r, http.StatusOK, "health", "Health", healthData{newGraph(links), past.Figures,
-		strings.Join(past.Absent, ", ")})
+	return c.show("health", "Health",
+		healthData{newGraph(links), past.Figures, strings.Join(past.Absent, ", ")})
 }
 
-// hour returns the values of the charts as JSON, for the script of the page.
-func (c *Console) hour(w http.ResponseWriter, r *http.Request) error {
-	hours, err := c.o.Hours.Ask(r.Context())
+// hourJSON returns the values of the charts, for the script of the page.
+func hourJSON(c *call) error {
+	hours, err := c.o.Hours.Ask(c.ctx)
 	if err != nil {
 		return err
 	}
-	answer, err := json.Marshal(newHour(hours))
+	body, err := json.Marshal(newHour(hours))
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Vary", "Accept-Encoding")
-	if acceptsGzip(r) {
-		if answer, err = zip(gzip.NewWriter(nil), answer); err != nil {
-			return err
-		}
-		w.Header().Set("Content-Encoding", "gzip")
+	if c.useGzip() {
+		body = zip(gzip.NewWriter(nil), body)
 	}
-	_, _ = w.Write(answer) // fails only if the browser has disconnected
-	return nil
+	return c.send(http.StatusOK, "application/json", "no-store", body)
 }

@@ -2,7 +2,6 @@ package console
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -24,16 +23,16 @@ const (
 // historyData is the input of the template for the history.
 type historyData struct {
 	Periods []period
+	Shown   period
 	Days    []historyDay // the latest first
 	Earlier string       // URL of the next page, if there is one
 	Zone    string       // time zone
-	Live    string       // URL from which the page reloads itself; empty: it does not
+	Live    bool         // the page reloads itself
 }
 
 // period is a time span that the user can choose.
 type period struct {
 	Path, Title string
-	Chosen      bool
 	from, until time.Time // zero: no limit
 }
 
@@ -43,79 +42,59 @@ type historyDay struct {
 	Lines []historyLine
 }
 
-// history shows the changes of names and pins, who made them, and outages.
-func (c *Console) history(w http.ResponseWriter, r *http.Request) error {
-	ctx, o, err := c.reading(r.Context())
-	if err != nil {
-		return err
-	}
-	now := o.At.In(zoneOf(r))
-	query := r.URL.Query()
-	d := historyData{Periods: periods(query.Get("period"), now), Zone: now.Format("MST")}
-	var shown period
-	for _, p := range d.Periods {
-		if p.Chosen {
-			shown = p
-		}
-	}
+// historyPage shows the changes of names and pins, who made them, and outages.
+func historyPage(c *call) error {
+	now, query := c.cluster.At.In(zoneOf(c.r)), c.r.URL.Query()
+	d := historyData{Periods: periods(now), Zone: now.Format("MST")}
+	d.Shown = d.Periods[max(0, slices.IndexFunc(d.Periods, func(p period) bool {
+		return p.Path == periodPath(query.Get("period"))
+	}))]
+	s := &summary{from: d.Shown.from, until: d.Shown.until, now: now, who: c.who,
+		versions: make(map[string]bool), latest: make(map[string]*historyLine),
+		nameless: make(map[string][]*namedPin)}
 	if until, err := strconv.ParseInt(query.Get("until"), 10, 64); err == nil {
-		shown.until = time.UnixMicro(until)
-	} else if shown.until.IsZero() {
-		d.Live = shown.Path
+		s.until = time.UnixMicro(until)
 	}
-	s := &summary{from: shown.from, until: shown.until, now: now, who: c.who,
-		versions: make(map[string]bool)}
-	changes, err := c.o.Names.History(ctx, "", historyChanges)
+	if d.Live = s.until.IsZero(); d.Live {
+		s.until = now.Add(time.Minute) // the leader's clock may be ahead
+	}
+	changes, err := c.o.Names.History(c.ctx, "", historyChanges)
 	if err != nil {
 		return err
 	}
 	for _, change := range changes {
 		s.versions[change.Cid] = true
 	}
-	if s.until.IsZero() {
-		s.until = now.Add(time.Minute) // the leader's clock may be ahead
-	}
-	if err := c.o.Events.EventsBefore(r.Context(), s.until, s.add); err != nil {
+	if err := c.o.Events.EventsBefore(c.ctx, s.until, s.add); err != nil {
 		return err
 	}
-	s.addChanges(c.nameLines(r, changes, now))
+	s.addChanges(c.nameLines(changes, now))
 	if s.more {
 		query.Set("until", strconv.FormatInt(s.oldest.UnixMicro(), 10))
 		d.Earlier = historyRoot + "?" + query.Encode()
 		s.from = s.oldest
 	}
-	outages, err := c.o.Outages.Ask(r.Context())
+	outages, err := c.o.Outages.Ask(c.ctx)
 	if err != nil {
 		return err
 	}
-	s.addOutages(mergeOutages(outages, o), o)
+	s.addOutages(mergeOutages(outages, c.cluster), c.cluster)
 	d.Days = s.days()
-	return c.show(w, r, http.StatusOK, "history", "History", d)
+	return c.show("history", "History", d)
 }
 
-// periods returns the time spans, with the chosen one marked.
-func periods(chosen string, now time.Time) []period {
+// periods returns the time spans. The first one is the default.
+func periods(now time.Time) []period {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
-	list := []period{
-		{Title: "Latest"},
-		{Path: "today", Title: "Today", from: today},
-		{Path: "yesterday", Title: "Yesterday", from: today.AddDate(0, 0, -1), until: today},
-		{Path: "week", Title: "Last 7 days", from: today.AddDate(0, 0, -7)},
+	return []period{
+		{Path: historyRoot, Title: "Latest"},
+		{Path: periodPath("today"), Title: "Today", from: today},
+		{Path: periodPath("yesterday"), Title: "Yesterday", from: today.AddDate(0, 0, -1), until: today},
+		{Path: periodPath("week"), Title: "Last 7 days", from: today.AddDate(0, 0, -7)},
 	}
-	found := false
-	for i := range list {
-		p := &list[i]
-		p.Chosen = p.Path == chosen
-		found = found || p.Chosen
-		if p.Path == "" {
-			p.Path = historyRoot
-		} else {
-			p.Path = historyRoot + "?" + url.Values{"period": {p.Path}}.Encode()
-		}
-	}
-	list[0].Chosen = list[0].Chosen || !found
-	return list
 }
+
+func periodPath(name string) string { return historyRoot + "?period=" + name }
 
 // zoneCookie has the browser's offset from UTC in minutes. console.js sets it.
 const zoneCookie = "zone"
@@ -134,7 +113,7 @@ func zoneOf(r *http.Request) *time.Location {
 	return time.FixedZone(name, minutes*60)
 }
 
-// who returns the name of an account, for people.
+// who returns the display name of an account.
 func (c *Console) who(account string) string {
 	if account == "" {
 		return "Operator"

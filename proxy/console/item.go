@@ -12,7 +12,6 @@ import (
 
 	"github.com/underlay/underlay/internal/marks"
 	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/fault"
 )
 
 const (
@@ -34,14 +33,8 @@ type itemData struct {
 	CanChange  bool
 	Versioned  bool      // each change is a new version of a name
 	Published  *nameData // only on the top page of a name
-	Form       formData
+	Begun      bool      // part of a failed upload may be stored
 	Done       *historyLine
-}
-
-// formData is a failed form with the user's input.
-type formData struct {
-	What, Typed, Fault string
-	Begun              bool // part of an upload may be stored
 }
 
 // preview shows content: an image, the beginning of a text, or a page of a folder.
@@ -52,67 +45,41 @@ type preview struct {
 	pager
 }
 
-// item shows a name, the tree of `ipfs files`, or a path below them.
-func (c *Console) item(w http.ResponseWriter, r *http.Request) error {
-	p, err := pathParam(r, "/")
+// itemPage shows the file or folder at the path of the request.
+func itemPage(c *call, pl place) error {
+	p, err := c.path("/")
 	if err != nil {
 		return err
 	}
-	ctx, _, err := c.reading(r.Context())
-	if err != nil {
-		return err
-	}
-	r = r.WithContext(ctx)
-	pl, err := c.placeOf(r)
-	if err != nil {
-		return err
-	}
-	return c.showItem(w, r, http.StatusOK, pl, p, formData{})
-}
-
-// showItem shows the file or folder at a path, with a failed form if there is one.
-func (c *Console) showItem(w http.ResponseWriter, r *http.Request, status int, pl place, p string,
-	form formData) error {
-	e, err := pl.stat(r.Context(), p)
+	e, err := pl.stat(p)
 	if err != nil && (pl.name == nil || p != "/") { // a name needs no content to be managed
 		return err
 	}
 	at := located{e, pl, p}
-	d := itemData{row: c.rows(r, at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p), Form: form,
-		CanChange: pl.Base == filesRoot && can(r, filesRoot+"/folder", access.Add|access.Pin)}
-	d.Preview = c.previewOf(r, at, d.row)
+	d := itemData{row: c.rows(at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
+		CanChange: pl.Base == filesRoot && c.can(filesRoot+"/folder", access.Add|access.Pin),
+		Begun:     c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
+	d.Preview = c.previewOf(at, d.row, previewTimeout)
 	if pl.name != nil {
-		if err := c.describeName(r, &d, *pl.name); err != nil {
+		if err := c.describeName(&d, *pl.name); err != nil {
 			return err
 		}
 	}
 	if d.CanChange && p != "/" {
-		d.Targets = c.targets(r.Context(), pl, p)
+		d.Targets = c.targets(pl, p)
 	}
-	return c.show(w, r, status, "item", marks.Show(d.Name), d)
-}
-
-// refuseForm shows a form again with its error. If the page itself fails, the error of the form is
-// the more useful one.
-func (c *Console) refuseForm(w http.ResponseWriter, r *http.Request, pl place, p string,
-	form formData, err error) error {
-	form.Fault = err.Error()
-	if failed := c.showItem(w, r, fault.Status(err), pl, p, form); failed != nil {
-		return err
-	}
-	c.logFailure(r, err)
-	return nil
+	return c.show("item", marks.Show(d.Name), d)
 }
 
 // targets returns the folders above and beside a path. Without them, the user can type a path.
-func (c *Console) targets(ctx context.Context, pl place, p string) (folders []link) {
+func (c *call) targets(pl place, p string) (folders []link) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
 		up = path.Dir(up)
 		folders = append(folders, link{Title: pl.called(up), Path: strings.TrimSuffix(up, "/") + "/"})
 	}
-	above, _ := pl.stat(ctx, dir)
-	entries, _ := c.list(ctx, above.Hash)
+	above, _ := pl.stat(dir)
+	entries, _ := c.list(c.ctx, above.Hash)
 	for _, e := range entries[:min(len(entries), entriesShown)] {
 		if to := path.Join(dir, e.Name); e.isFolder() && to != p {
 			folders = append(folders, link{Title: e.Name, Path: to + "/"})
@@ -122,8 +89,8 @@ func (c *Console) targets(ctx context.Context, pl place, p string) (folders []li
 }
 
 // previewOf returns a preview. It reads only content that the cluster has.
-func (c *Console) previewOf(r *http.Request, at located, shown row) (p preview) {
-	ctx, cancel := context.WithTimeout(r.Context(), previewTimeout)
+func (c *call) previewOf(at located, shown row, timeout time.Duration) (p preview) {
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	switch {
 	case shown.Picture != "":
@@ -137,7 +104,7 @@ func (c *Console) previewOf(r *http.Request, at located, shown row) (p preview) 
 		if p.Folder = true; err != nil {
 			p.Fault = "cannot list this folder: " + err.Error()
 		}
-		entries, p.pager = pageOf(r, entries, at.place.page(at.path))
+		entries, p.pager = pageOf(c.r, entries, at.place.page(at.path))
 		below := make([]located, len(entries))
 		for i, e := range entries {
 			below[i] = located{entry: e}
@@ -145,12 +112,12 @@ func (c *Console) previewOf(r *http.Request, at located, shown row) (p preview) 
 				below[i] = located{e, at.place, path.Join(at.path, e.Name)}
 			}
 		}
-		p.Entries = c.rows(r, below...)
+		p.Entries = c.rows(below...)
 	}
 	return p
 }
 
-// pager leads through a long list. First and Last count from 1.
+// pager has the position in a long list. First and Last count from 1.
 type pager struct {
 	First, Last, Total int
 	Previous, Next     string

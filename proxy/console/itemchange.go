@@ -1,72 +1,64 @@
 package console
 
 import (
-	"context"
-	"net/http"
-	"net/url"
 	"path"
 	"strings"
 
 	"github.com/underlay/underlay/consensus"
 )
 
-// changed opens the page of a path after a change. That of a name offers to undo the change.
-func (pl place) changed(w http.ResponseWriter, r *http.Request, p string) error {
-	to := pl.page(p)
+// changed opens the page of a path after a change. The page of a name offers to undo the change.
+func (c *call) changed(pl place, p string) error {
 	if pl.name != nil {
-		to = withQuery(to, url.Values{"done": {"1"}})
+		return c.done(pl.page(p), "1")
 	}
-	return seeOther(w, r, to)
+	return c.seeOther(pl.page(p))
 }
 
-// change applies the user's input to the entry at a path. next is the path to show afterwards.
-type change func(ctx context.Context, pl place, p, input string) (next string, err error)
+// change applies the form to the entry at a path. next is the path to show afterwards.
+type change func(c *call, pl place, p string) (next string, err error)
 
-// changeItem returns a handler for a change whose input is in a field of the form.
-func (c *Console) changeItem(field string, do change) handler {
-	return withForm(func(w http.ResponseWriter, r *http.Request) error {
-		p, err := cleanPath(r.PostForm.Get("path"))
+// changeItem returns the handler of a change.
+func changeItem(do change) handler {
+	return withPlace(func(c *call, pl place) error {
+		p, err := c.path("")
 		if err != nil {
 			return err
 		}
-		pl, err := c.placeOf(r)
+		next, err := do(c, pl, p)
 		if err != nil {
 			return err
 		}
-		input := r.PostForm.Get(field)
-		next, err := do(r.Context(), pl, p, input)
-		if err != nil {
-			return c.refuseForm(w, r, pl, p, formData{What: path.Base(r.URL.Path), Typed: input}, err)
-		}
-		return pl.changed(w, r, next)
+		return c.changed(pl, next)
 	})
 }
 
 // makeFolder creates a folder in the folder p.
-func makeFolder(ctx context.Context, pl place, p, name string) (next string, err error) {
+func makeFolder(c *call, pl place, p string) (next string, err error) {
+	name := c.form.Get("name")
 	if err := checkName(name); err != nil {
 		return "", err
 	}
-	if err := pl.checkFree(ctx, path.Join(p, name)); err != nil {
+	if err := pl.checkFree(path.Join(p, name)); err != nil {
 		return "", err
 	}
-	return p, pl.mkdir(ctx, path.Join(p, name))
+	return p, pl.mkdir(path.Join(p, name))
 }
 
 // moveItem renames or moves a file or folder. It never overwrites another one.
-func moveItem(ctx context.Context, pl place, p, input string) (next string, err error) {
-	to, err := moveTarget(p, input)
+func moveItem(c *call, pl place, p string) (next string, err error) {
+	to, err := moveTarget(p, c.form.Get("to"))
 	if err != nil {
 		return "", err
 	}
-	if err := pl.checkFree(ctx, to); err != nil {
+	if err := pl.checkFree(to); err != nil {
 		return "", err
 	}
-	moved, err := pl.stat(ctx, p)
+	moved, err := pl.stat(p)
 	if err != nil {
 		return "", err
 	}
-	return to, pl.move(ctx, p, to, moved)
+	return to, pl.move(p, to, moved)
 }
 
 // moveTarget returns the new path of p for some user input: a name, or a relative or absolute path.
@@ -101,46 +93,34 @@ func moveTarget(p, input string) (string, error) {
 func errRoot() error { return badRequest("the root folder cannot be moved, replaced or removed") }
 
 // removeItem removes a file or, if the form says that it is one, a folder with all its entries.
-func removeItem(ctx context.Context, pl place, p, folder string) (next string, err error) {
+func removeItem(c *call, pl place, p string) (next string, err error) {
 	if p == "/" {
 		return "", errRoot()
 	}
-	if _, err := pl.stat(ctx, p); err != nil {
+	if _, err := pl.stat(p); err != nil {
 		return "", err
 	}
-	return path.Dir(p), pl.remove(ctx, p, folder != "")
+	return path.Dir(p), pl.remove(p, c.form.Get("folder") != "")
 }
 
-// uploadItem uploads into a folder, or replaces a file or folder. Entries appear only when they are
-// complete.
-func (c *Console) uploadItem(w http.ResponseWriter, r *http.Request) error {
-	p, err := pathParam(r, "")
-	if err != nil {
-		return err
-	}
-	pl, err := c.placeOf(r)
-	if err != nil {
-		return err
-	}
-	return c.uploadTo(w, r, pl, p)
+// uploadInto adds an upload to the folder p. Entries appear only when they are complete.
+func uploadInto(c *call, pl place, p string) (next string, err error) {
+	c.upload.onTop = func(name string) error { return pl.checkFree(path.Join(p, name)) }
+	return p, c.uploadTo(pl, p, pl.addInto)
 }
 
-func (c *Console) uploadTo(w http.ResponseWriter, r *http.Request, pl place, p string) error {
-	ctx, failed := r.Context(), formData{What: path.Base(r.URL.Path)}
-	consensus.Describe(ctx, "uploaded to %s", path.Join(pl.Title, p))
-	form, err := readUpload(w, r)
-	if err == nil && p != "/" {
-		_, err = pl.stat(ctx, p)
+// replaceItem replaces a file or folder with an upload.
+func replaceItem(c *call, pl place, p string) (next string, err error) {
+	return p, c.uploadTo(pl, p, pl.swap)
+}
+
+// uploadTo calls store if the path p exists.
+func (c *call) uploadTo(pl place, p string, store func(p string) error) error {
+	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
+	if p != "/" {
+		if _, err := pl.stat(p); err != nil {
+			return err
+		}
 	}
-	if err == nil && failed.What == "replace" {
-		err = pl.swap(ctx, p, form)
-	} else if err == nil {
-		form.onTop = func(name string) error { return pl.checkFree(ctx, path.Join(p, name)) }
-		failed.Begun, err = pl.name == nil, pl.addInto(ctx, p, form)
-	}
-	if err != nil {
-		stopUpload(w)
-		return c.refuseForm(w, r, pl, p, failed, err)
-	}
-	return pl.changed(w, r, p)
+	return store(p)
 }

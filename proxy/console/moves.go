@@ -7,55 +7,41 @@ import (
 	"strings"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
 const movesRoot = adminRoot + "/moves"
 
-// movesData is the input of the template for adoptions and exports.
-type movesData struct {
-	Moves []moveRow
-	Form  url.Values // the last one, so that the real run can follow a dry run
-	Fault string
-}
-
-type moveRow struct{ wire.MoveStatus }
-
-// Numbers is the progress of the move.
-func (m moveRow) Numbers() string { return human.Move(m.MoveStatus) }
-
-func (c *Console) moves(w http.ResponseWriter, r *http.Request) error {
-	return c.showMoves(w, r, http.StatusOK, movesData{})
-}
-
-func (c *Console) showMoves(w http.ResponseWriter, r *http.Request, status int, d movesData) error {
-	if err := c.callAPI(r.Context(), http.MethodGet, "/moves", nil, &d.Moves); err != nil {
+// movesPage shows adoptions and exports.
+func movesPage(c *call) error {
+	var moves []wire.MoveStatus
+	if err := c.callAPI(http.MethodGet, "/moves", nil, &moves); err != nil {
 		return err
 	}
-	return c.show(w, r, status, "moves", "Move in or out", d)
+	return c.show("moves", "Move in or out", moves)
 }
 
-func (c *Console) startMove(w http.ResponseWriter, r *http.Request) error {
-	wanted, err := readMove(w, r)
+func startMove(c *call) error {
+	wanted, err := c.readMove()
 	if err == nil {
-		err = c.callAPI(r.Context(), http.MethodPost, "/moves", wanted, nil)
+		err = c.callAPI(http.MethodPost, "/moves", wanted, nil)
 	}
 	switch {
 	case err != nil:
-		return c.showMoves(w, r, c.logFailure(r, err), movesData{Form: r.PostForm, Fault: err.Error()})
+		return err
 	case wanted.DryRun:
-		return c.showMoves(w, r, http.StatusOK, movesData{Form: r.PostForm})
+		return movesPage(c) // keeps the input, so that the real run can follow
 	}
-	return seeOther(w, r, movesRoot+"#live")
+	return c.seeOther(movesRoot + "#live")
 }
 
-func readMove(w http.ResponseWriter, r *http.Request) (m wire.MoveRequest, err error) {
-	r.Body = http.MaxBytesReader(w, r.Body, wire.MoveListBytes)
-	if err := r.ParseMultipartForm(wire.MoveListBytes); err != nil {
+func (c *call) readMove() (m wire.MoveRequest, err error) {
+	c.r.Body = http.MaxBytesReader(c.w, c.r.Body, wire.MoveListBytes)
+	if err := c.r.ParseMultipartForm(wire.MoveListBytes); err != nil {
 		return m, badRequest("cannot read the form: %w", err)
 	}
-	field := func(name string) string { return strings.TrimSpace(r.PostFormValue(name)) }
+	c.form = c.r.PostForm
+	field := c.field
 	m = wire.MoveRequest{From: field("from"), To: field("to"), Kind: field("kind"),
 		DryRun: field("dry") != "", Token: field("token"),
 		Gateways: strings.Fields(field("gateways")), Nodes: strings.Fields(field("nodes")),
@@ -63,7 +49,7 @@ func readMove(w http.ResponseWriter, r *http.Request) (m wire.MoveRequest, err e
 		Name: field("name"), Label: field("label"), Account: field("account"),
 		S3: wire.S3Access{Endpoint: field("endpoint"), Region: field("region"), Key: field("key"),
 			Secret: field("secret")}}
-	if file, _, err := r.FormFile("list"); err == nil {
+	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()
 		raw, _ := io.ReadAll(file) // it is in memory
 		if raw, err = textfile.Decode(raw); err != nil {
@@ -77,10 +63,10 @@ func readMove(w http.ResponseWriter, r *http.Request) (m wire.MoveRequest, err e
 	return m, nil
 }
 
-func (c *Console) stopMove(w http.ResponseWriter, r *http.Request) error {
-	route := "/moves/" + url.PathEscape(r.PathValue("id"))
-	if err := c.callAPI(r.Context(), http.MethodDelete, route, nil, nil); err != nil {
+func stopMove(c *call) error {
+	route := "/moves/" + url.PathEscape(c.r.PathValue("id"))
+	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
 		return err
 	}
-	return seeOther(w, r, movesRoot+"#live")
+	return c.seeOther(movesRoot + "#live")
 }

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"encoding/json"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/contents"
 )
 
 const (
@@ -26,36 +26,28 @@ func namePath(address string) string { return namesRoot + "/" + address }
 type nameData struct {
 	wire.Name
 	State              pinState
-	Owner, KeptFor     string
-	Kept               []versionRow
+	KeptFor            string                    // in days
+	About              map[string]contents.About // of the versions, by CID
 	Changes            []*historyLine
 	CanManage, CanDeny bool
 }
 
-// versionRow is a version in the list of a name.
-type versionRow struct {
-	wire.Version
-	Who, When, Size, Open string
-	Current               bool
-}
-
 // mayManage reports whether the user may change the names of an account.
-func mayManage(r *http.Request, account string) bool {
-	return can(r, namesRoot, access.Add|access.Pin) &&
-		consensus.OwnerOf(r.Context()).May(consensus.Change, consensus.AKey, account)
+func (c *call) mayManage(account string) bool {
+	return c.can(namesRoot, access.Add|access.Pin) &&
+		consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
 }
 
 // describeName adds the versions and changes of a name to a page.
-func (c *Console) describeName(r *http.Request, d *itemData, n wire.Name) error {
-	ctx, now := r.Context(), c.o.Pins.Now()
-	changes, err := c.o.Names.History(ctx, n.IPNS, changesShown)
+func (c *call) describeName(d *itemData, n wire.Name) error {
+	changes, err := c.o.Names.History(c.ctx, n.IPNS, changesShown)
 	if err != nil {
 		return err
 	}
-	p := &nameData{Name: n, Owner: c.who(n.Account), Changes: c.nameLines(r, changes, now),
-		CanManage: mayManage(r, n.Account), CanDeny: can(r, adminRoot, access.Admin)}
+	p := &nameData{Name: n, Changes: c.nameLines(changes, c.o.Pins.Now()),
+		CanManage: c.mayManage(n.Account), CanDeny: c.can(adminRoot, access.Admin)}
 	d.Versioned, d.CanChange = true, p.CanManage && n.Gone == nil
-	if r.URL.Query().Has("done") && len(p.Changes) > 0 {
+	if c.r.URL.Query().Has("done") && len(p.Changes) > 0 {
 		d.Done = p.Changes[0]
 	}
 	if d.Path != "/" {
@@ -68,51 +60,34 @@ func (c *Console) describeName(r *http.Request, d *itemData, n wire.Name) error 
 	for _, v := range n.Versions {
 		cids = append(cids, v.Cid)
 	}
-	known := c.look(ctx, cids...)
-	for _, v := range n.Versions {
-		when := v.At.In(zoneOf(r)).Format("2 Jan 2006, 15:04")
-		if v.At.IsZero() {
-			when = "Date unknown"
-		}
-		p.Kept = append(p.Kept, versionRow{v, c.who(v.By), when,
-			sizeOf(known[v.Cid]), v.Address(c.o.Gateway.root(r)), v == n.Current()})
-	}
-	p.State, d.Published = c.nameStates(ctx, n)[0], p
+	p.About, p.State, d.Published = c.look(c.ctx, cids...), c.nameStates(n)[0], p
 	return nil
 }
 
-// domains shows the checks of a name's own domains. The page of the name loads it by itself.
-func (c *Console) domains(w http.ResponseWriter, r *http.Request) error {
-	pl, err := c.placeOf(r)
+// domainsPage shows the checks of a name's custom domains. The page of the name embeds it.
+func domainsPage(c *call, pl place) error {
+	checks, err := c.o.Names.Domains(c.ctx, pl.name.IPNS)
 	if err != nil {
 		return err
 	}
-	checks, err := c.o.Names.Domains(r.Context(), pl.name.IPNS)
-	if err != nil {
-		return err
-	}
-	return c.show(w, r, http.StatusOK, "domains", "Domains of "+pl.Title, map[string]any{
-		"Base": pl.Base, "Checks": checks, "CanManage": mayManage(r, pl.name.Account)})
+	return c.show("domains", "Domains of "+pl.Title, map[string]any{
+		"Base": pl.Base, "Checks": checks, "CanManage": c.mayManage(pl.name.Account)})
 }
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
-func (c *Console) changeName(w http.ResponseWriter, r *http.Request) error {
-	pl, err := c.placeOf(r)
-	if err != nil {
-		return err
-	}
-	do, value := r.PostForm.Get("do"), strings.TrimSpace(r.PostForm.Get("value"))
-	req, err := nameRequest(*pl.name, do, value, r.PostForm)
+func changeName(c *call, pl place) error {
+	do, value := c.form.Get("do"), c.field("value")
+	req, err := nameRequest(*pl.name, do, value, c.form)
 	change := func(label string) error {
 		req.Label = label
-		_, err := c.o.Names.Change(r.Context(), pl.name.IPNS, req)
+		_, err := c.o.Names.Change(c.ctx, pl.name.IPNS, req)
 		return err
 	}
 	switch {
 	case err != nil:
 	case do == "delete":
-		if err = c.o.Names.Remove(r.Context(), pl.name.IPNS); err == nil {
-			return done(w, r, pinsRoot, "deleted")
+		if err = c.o.Names.Remove(c.ctx, pl.name.IPNS); err == nil {
+			return c.done(pinsRoot, "deleted")
 		}
 	case do == "rename":
 		err = withFreeLabel(value, change)
@@ -120,9 +95,9 @@ func (c *Console) changeName(w http.ResponseWriter, r *http.Request) error {
 		err = change(req.Label)
 	}
 	if err != nil {
-		return c.refuseForm(w, r, pl, "/", formData{What: do, Typed: value}, err)
+		return err
 	}
-	return pl.changed(w, r, "/")
+	return c.changed(pl, "/")
 }
 
 // nameRequest returns the request for an action.

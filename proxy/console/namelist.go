@@ -2,8 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -11,7 +9,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/pinquery"
@@ -23,46 +20,42 @@ const searchedPins = 200
 // nameRow is a name in the list of content.
 type nameRow struct {
 	row
-	Label, Who, When string
-	Versions         int
-	State            pinState
+	Published wire.Name
+	State     pinState
 }
 
 // addNames adds the matching names to the first page of the list, and the files that a search
 // finds. It hides pins that only hold versions.
-func (c *Console) addNames(r *http.Request, d *pinsData) error {
-	ctx := r.Context()
-	all, err := c.o.Names.List(ctx)
+func (c *call) addNames(d *pinsData) error {
+	all, err := c.o.Names.List(c.ctx)
 	if err != nil {
 		return err
 	}
-	d.hidden = c.versionPins(ctx, all)
+	d.hidden = c.versionPins(all)
 	d.Total -= min(d.Total, uint64(len(d.hidden)))
 	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
 		return nil
 	}
-	c.sortNames(ctx, all, d.Sort)
+	c.sortNames(all, d.Sort)
 	if d.Top = !d.Searches(); d.Text != "" {
-		found, complete := c.findFiles(ctx, c.searched(r, all, d.hidden), d.Text)
-		if d.Files = c.rows(r, found...); !complete {
+		found, complete := c.findFiles(c.ctx, c.searched(all, d.hidden), d.Text)
+		if d.Files = c.rows(found...); !complete {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}
-	all, d.Pager = pageOf(r, slices.DeleteFunc(all, func(n wire.Name) bool {
+	all, d.Pager = pageOf(c.r, slices.DeleteFunc(all, func(n wire.Name) bool {
 		return !containsFold(n.Title+"\n"+n.Label+"\n"+n.Current().File+"\n"+
 			strings.Join(n.Hosts, "\n"), d.Text)
 	}), d.url())
-	states := c.nameStates(ctx, all...)
-	for i, shown := range c.rows(r, c.tops(all)...) {
-		v := all[i].Current()
-		d.Names = append(d.Names, nameRow{shown, all[i].Label, c.who(v.By),
-			human.Ago(v.At, c.o.Pins.Now()), len(all[i].Versions), states[i]})
+	states := c.nameStates(all...)
+	for i, shown := range c.rows(c.tops(all)...) {
+		d.Names = append(d.Names, nameRow{shown, all[i], states[i]})
 	}
 	return nil
 }
 
 // tops returns the current versions of names. A version that is a path has no CID here.
-func (c *Console) tops(names []wire.Name) (tops []located) {
+func (c *call) tops(names []wire.Name) (tops []located) {
 	for _, n := range names {
 		top := located{place: c.namePlace(n), path: "/"}
 		if v := n.Current(); v.Path == "" {
@@ -74,7 +67,7 @@ func (c *Console) tops(names []wire.Name) (tops []located) {
 }
 
 // versionPins returns the CIDs that are pinned only as versions of names.
-func (c *Console) versionPins(ctx context.Context, names []wire.Name) map[api.Cid]bool {
+func (c *call) versionPins(names []wire.Name) map[api.Cid]bool {
 	only := make(map[api.Cid]bool)
 	for _, n := range names {
 		for _, v := range n.Versions {
@@ -82,7 +75,7 @@ func (c *Console) versionPins(ctx context.Context, names []wire.Name) map[api.Ci
 			if err != nil || n.Plain {
 				continue
 			}
-			claims, err := c.o.Pins.Claims(consensus.WithStale(ctx), cid)
+			claims, err := c.o.Pins.Claims(consensus.WithStale(c.ctx), cid)
 			if err == nil && !slices.ContainsFunc(claims, isOwnClaim) {
 				only[cid] = true
 			}
@@ -94,10 +87,10 @@ func (c *Console) versionPins(ctx context.Context, names []wire.Name) map[api.Ci
 func isOwnClaim(c consensus.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
 
 // sortNames sorts names in one of the orders of pinSorts.
-func (c *Console) sortNames(ctx context.Context, names []wire.Name, sort string) {
+func (c *call) sortNames(names []wire.Name, sort string) {
 	var known map[string]contents.About
 	if sort == bySize {
-		known = c.look(ctx, hashes(c.tops(names))...)
+		known = c.look(c.ctx, hashes(c.tops(names))...)
 	}
 	slices.SortStableFunc(names, func(a, b wire.Name) int {
 		if sort == byName {
@@ -108,19 +101,19 @@ func (c *Console) sortNames(ctx context.Context, names []wire.Name, sort string)
 	})
 }
 
-// searched returns the folders that a search opens, as far as they can be read.
-func (c *Console) searched(r *http.Request, names []wire.Name, hidden map[api.Cid]bool) []located {
-	ctx, tops := r.Context(), c.tops(names)
-	latest, _, _ := pinquery.Collect(ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
+// searched returns the readable folders that a search opens.
+func (c *call) searched(names []wire.Name, hidden map[api.Cid]bool) []located {
+	tops := c.tops(names)
+	latest, _, _ := pinquery.Collect(c.ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
 		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hidden[p.Cid] }})
 	for _, p := range latest {
 		cid := p.Cid.String()
 		tops = append(tops, located{entry{Hash: cid}, c.pinPlace(nameOr(p.Name, p.Cid), cid), "/"})
 	}
-	known := c.look(ctx, hashes(tops)...)
+	known := c.look(c.ctx, hashes(tops)...)
 	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
-	if files := c.filesPlace(); !consensus.IsStale(ctx) && can(r, filesRoot, access.Read) {
-		if root, err := files.stat(ctx, "/"); err == nil {
+	if files := c.filesPlace(); !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
+		if root, err := files.stat("/"); err == nil {
 			tops = append(tops, located{root, files, "/"})
 		}
 	}
@@ -128,16 +121,16 @@ func (c *Console) searched(r *http.Request, names []wire.Name, hidden map[api.Ci
 }
 
 // nameStates returns the states of names, with the copies of their current versions.
-func (c *Console) nameStates(ctx context.Context, names ...wire.Name) []pinState {
+func (c *call) nameStates(names ...wire.Name) []pinState {
 	var pins []api.Pin
 	for _, n := range names {
 		if cid, err := api.DecodeCid(n.Current().Cid); err == nil {
-			if pin, _, err := c.o.Pins.PinRevision(consensus.WithStale(ctx), cid); err == nil {
+			if pin, _, err := c.o.Pins.PinRevision(consensus.WithStale(c.ctx), cid); err == nil {
 				pins = append(pins, pin)
 			}
 		}
 	}
-	listed, _ := c.withStates(ctx, pins) // the copies are only a detail
+	listed, _ := c.withStates(c.ctx, pins) // the copies are only a detail
 	states := make([]pinState, len(names))
 	for i, n := range names {
 		s := &states[i]

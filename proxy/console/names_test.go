@@ -99,3 +99,17 @@ func TestUndoInHistory(t *testing.T) {
 		t.Errorf("%d changes of two names can be undone", n)
 	}
 }
+
+// The page of a name shows its versions, its owner and its earlier links.
+func TestNameDetails(t *testing.T) {
+	c := newConsole(t, &fake{names: names{all: []wire.Name{{IPNS: "k", Title: "Prices",
+		Account: "user ada", Former: []string{"old-prices"}, Versions: []wire.Version{
+			{Cid: exampleCID, At: noon(), By: "user bob", File: "may.txt"}, {Path: "/ipns/other"}}}}}})
+	page := text(get(c, "/ui/names/k").Body.String())
+	for _, want := range []string{"11 Mar 2026, 12:00 current bob &middot; may.txt &middot; 5.0 MiB",
+		"Date unknown Operator", "Owner ada", "Earlier links old-prices"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page does not say %q: %s", want, page)
+		}
+	}
+}

@@ -21,7 +21,7 @@ type rotated struct {
 	orientation uint16 // 1 to 8, as in Exif
 }
 
-// rotate returns the decoded image of a file in the orientation that the file names.
+// rotate returns the decoded image of a file in its Exif orientation.
 func rotate(file []byte, decoded image.Image) image.Image {
 	if o := orientationOf(file); o > 1 && o <= 8 {
 		return rotated{decoded, o}

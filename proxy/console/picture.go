@@ -15,8 +15,6 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/ipfs/go-cid"
-
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -31,7 +29,7 @@ const (
 	samples = 4
 )
 
-// pictures scales images down, one at a time.
+// pictures caches thumbnails. Only one image is scaled at a time.
 type pictures struct {
 	mu    sync.Mutex        // held while an image is decoded
 	small map[string][]byte // by CID
@@ -39,31 +37,28 @@ type pictures struct {
 
 // picture serves an image in the size for the list or, with ?large, for its own page. The
 // response is always a JPEG that this peer has encoded, never the original file.
-func (c *Console) picture(w http.ResponseWriter, r *http.Request) error {
-	file, err := cid.Decode(r.PathValue("cid"))
-	if err != nil {
-		return badRequest("%q is not a CID", r.PathValue("cid"))
-	}
-	made, err := c.pictures.of(r.Context(), file.String(), r.URL.Query().Has("large"), c.content)
+func picture(c *call) error {
+	file, err := parseCID(c.r.PathValue("cid"))
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Content-Type", "image/jpeg")
-	w.Header().Set("Content-Length", strconv.Itoa(len(made)))
-	w.Header().Set("Cache-Control", "private, max-age=31536000, immutable")
-	_, _ = w.Write(made) // fails only if the browser has disconnected
-	return nil
+	made, err := c.pictureOf(c.ctx, file.String(), c.r.URL.Query().Has("large"))
+	if err != nil {
+		return err
+	}
+	return c.send(http.StatusOK, "image/jpeg", immutable, made)
 }
 
 // content reads the beginning of a file. It reads only from the cluster, not from the IPFS network.
-func (c *Console) content(ctx context.Context, cid string, length int) ([]byte, error) {
-	return c.runCommand(ctx, "cat", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"},
-		"length": {strconv.Itoa(length)}})
+func (c *Console) content(ctx context.Context, cid string, length int) (data []byte, err error) {
+	err = c.runCommand(ctx, "cat", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"},
+		"length": {strconv.Itoa(length)}}, &data)
+	return data, err
 }
 
-// of returns the picture of a CID, and caches small ones.
-func (p *pictures) of(ctx context.Context, cid string, large bool,
-	read func(context.Context, string, int) ([]byte, error)) ([]byte, error) {
+// pictureOf returns the picture of a CID, and caches small ones.
+func (c *Console) pictureOf(ctx context.Context, cid string, large bool) ([]byte, error) {
+	p := &c.pictures
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if made, ok := p.small[cid]; ok && !large {
@@ -72,7 +67,7 @@ func (p *pictures) of(ctx context.Context, cid string, large bool,
 	if err := ctx.Err(); err != nil {
 		return nil, err // the browser has disconnected
 	}
-	file, err := read(ctx, cid, maxImage)
+	file, err := c.content(ctx, cid, maxImage)
 	if err != nil {
 		return nil, err
 	}
@@ -84,8 +79,8 @@ func (p *pictures) of(ctx context.Context, cid string, large bool,
 	if err != nil || large {
 		return made, err
 	}
-	if len(p.small) >= maxCached {
-		clear(p.small)
+	if p.small == nil || len(p.small) >= maxCached {
+		p.small = make(map[string][]byte)
 	}
 	p.small[cid] = made
 	return made, nil

@@ -1,10 +1,7 @@
 package console
 
 import (
-	"maps"
-	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,9 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/pinopts"
 )
 
@@ -26,194 +21,108 @@ const (
 	maxPinForm = 256 << 10
 )
 
-// pinChange is the form that changes a pin.
+// pinChange has the values of the form that changes a pin.
 type pinChange struct {
 	Name, Expires string
-	Copies        []copiesOption
-	Labels        []metaItem
-	Preferred     []preferredPeer
-	Revision      uint64 // of the pin that the page showed
-
-	copies    string   // the value of an option, or LOW-HIGH
-	preferred []string // IDs of the preferred peers
-	hasLabels bool     // forms of earlier releases have none
+	Copies        string // a number, or LOW-HIGH
+	Labels        map[string]string
+	Preferred     []string // peer IDs
 }
 
-type preferredPeer struct {
-	ID, Name string
-	Chosen   bool
-}
-
-// changeOf returns the form with the values of a pin.
-func changeOf(pin api.Pin, revision uint64, peers []pinPeer, copies []copiesOption) pinChange {
-	f := pinChange{
-		Name: pin.Name, Revision: revision,
-		Copies: choose(copies, pin.ReplicationFactorMin, pin.ReplicationFactorMax),
+// changeOf returns the user's input if form changes a pin, and otherwise the values of the pin.
+func changeOf(pin api.Pin, form url.Values) pinChange {
+	if !form.Has("revision") {
+		f := pinChange{Name: pin.Name, Labels: pin.Metadata,
+			Copies:    formatCopies(pin.ReplicationFactorMin, pin.ReplicationFactorMax),
+			Preferred: api.PeersToStrings(pin.UserAllocations)}
+		if !pin.ExpireAt.IsZero() {
+			f.Expires = pin.ExpireAt.UTC().Format(formTime)
+		}
+		return f
 	}
-	if !pin.ExpireAt.IsZero() {
-		f.Expires = pin.ExpireAt.UTC().Format(formTime)
+	field := func(name string) string { return strings.TrimSpace(form.Get(name)) }
+	f := pinChange{Name: form.Get("name"), Expires: field("expires"), Copies: field("copies"),
+		Labels: make(map[string]string), Preferred: form["peer"]}
+	for i, key := range form["key"] {
+		if key = strings.TrimSpace(key); key != "" && i < len(form["value"]) {
+			f.Labels[key] = form["value"][i]
+		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(pin.Metadata)) {
-		f.Labels = append(f.Labels, metaItem{key, pin.Metadata[key]})
+	// The form of earlier releases has two numbers of copies, and no labels.
+	if !form.Has("copies") {
+		if f.Copies = field("min"); f.Copies != field("max") {
+			f.Copies += "-" + field("max")
+		}
 	}
-	for _, p := range peers {
-		f.Preferred = append(f.Preferred, preferredPeer{ID: p.ID, Name: p.Name})
+	if !form.Has("key") {
+		f.Labels = pin.Metadata
 	}
-	f.prefer(api.PeersToStrings(pin.UserAllocations))
 	return f
 }
 
-// restore replaces the values with the user's input, after a change has failed.
-func (f *pinChange) restore(input *pinChange) {
-	f.Name, f.Expires = input.Name, input.Expires
-	for i := range f.Copies {
-		f.Copies[i].Chosen = f.Copies[i].Value == input.copies
-	}
-	if input.hasLabels {
-		f.Labels = input.Labels
-	}
-	f.prefer(input.preferred)
-}
-
-// prefer marks the preferred peers.
-func (f *pinChange) prefer(ids []string) {
-	for i := range f.Preferred {
-		f.Preferred[i].Chosen = slices.Contains(ids, f.Preferred[i].ID)
-	}
-}
-
-// readPinChange parses the form that changes a pin.
-func readPinChange(w http.ResponseWriter, r *http.Request) (f pinChange, err error) {
-	if err := parseForm(w, r, maxPinForm); err != nil {
-		return f, err
-	}
-	p := r.PostForm
-	f = pinChange{Name: p.Get("name"), Expires: strings.TrimSpace(p.Get("expires")),
-		copies: strings.TrimSpace(p.Get("copies")), preferred: p["peer"], hasLabels: p.Has("key")}
-	if !p.Has("copies") { // the form of earlier releases
-		low, high := strings.TrimSpace(p.Get("min")), strings.TrimSpace(p.Get("max"))
-		if f.copies = low; low != high {
-			f.copies += "-" + high
-		}
-	}
-	for i, key := range p["key"] {
-		if key = strings.TrimSpace(key); key != "" && i < len(p["value"]) {
-			f.Labels = append(f.Labels, metaItem{key, p["value"][i]})
-		}
-	}
-	if f.Revision, err = strconv.ParseUint(p.Get("revision"), 10, 64); err != nil || f.Revision == 0 {
-		return f, badRequest("the form has no valid revision: %q", p.Get("revision"))
-	}
-	return f, nil
-}
-
-// apply changes the options of a pin as the form says.
+// apply returns the options of a pin with the values of the form.
 func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error) {
-	low, high, err := parseCopies(f.copies)
+	low, high, err := parseCopies(f.Copies)
 	if err != nil {
 		return o, err
 	}
-	q := url.Values{"name": {f.Name}}
-	if len(f.preferred) > 0 {
-		q.Set("user-allocations", strings.Join(f.preferred, ","))
-	}
-	if f.Expires != "" {
-		q.Set("expire-at", f.Expires)
-	}
-	for _, label := range f.Labels {
-		q.Set("meta-"+label.Key, label.Value)
+	q := url.Values{"name": {f.Name}, "user-allocations": {strings.Join(f.Preferred, ",")},
+		"expire-at": {f.Expires}}
+	for key, value := range f.Labels {
+		q.Set("meta-"+key, value)
 	}
 	wanted, err := pinopts.Parse(q, now)
-	if err != nil {
-		return o, err
-	}
 	o.Name, o.ReplicationFactorMin, o.ReplicationFactorMax = wanted.Name, low, high
 	o.UserAllocations, o.ExpireAt, o.PinUpdate = wanted.UserAllocations, wanted.ExpireAt, api.CidUndef
-	if f.hasLabels {
-		o.Metadata = wanted.Metadata
-	}
-	return o, nil
+	o.Metadata = wanted.Metadata
+	return o, err
 }
 
-// changePin changes the options of a pin, if it still has the revision that the page showed.
-func (c *Console) changePin(w http.ResponseWriter, r *http.Request) error {
-	form, err := readPinChange(w, r)
-	if err != nil {
-		return err
-	}
-	pin, _, err := c.pinOf(r.Context(), r)
-	if err == nil {
-		var o api.PinOptions
-		if o, err = form.apply(pin.PinOptions, c.o.Pins.Now()); err == nil {
-			_, err = c.o.Pins.RepinAt(r.Context(), pin.Cid, o, form.Revision)
+// withPinForm parses a form about a pin. It calls handle if the pin still has the revision that the
+// page showed.
+func withPinForm(handle func(*call, pinned) error) handler {
+	return withFormUpTo(maxPinForm, withPin(func(c *call, pin pinned) error {
+		shown, err := strconv.ParseUint(c.form.Get("revision"), 10, 64)
+		if err != nil || shown == 0 {
+			return badRequest("the form has no valid revision: %q", c.form.Get("revision"))
 		}
-	}
-	if err != nil {
-		return c.showPin(w, r, fault.Status(err), &form, err)
-	}
-	return done(w, r, pinPath(pin.Cid), "changed")
+		if shown != pin.Revision {
+			return consensus.ErrConflict
+		}
+		return handle(c, pin)
+	}))
 }
 
-// recoverPin makes the peers retry a pin at once.
-func (c *Console) recoverPin(w http.ResponseWriter, r *http.Request) error {
-	pin, _, err := c.pinOf(r.Context(), r)
+// changePin changes the options of a pin.
+func changePin(c *call, pin pinned) error {
+	o, err := changeOf(pin.Pin, c.form).apply(pin.PinOptions, c.o.Pins.Now())
 	if err != nil {
 		return err
 	}
-	if _, err := c.o.Pins.Recover(r.Context(), pin.Cid); err != nil {
-		return c.showPin(w, r, fault.Status(err), nil, err)
+	if _, err := c.o.Pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
+		return err
 	}
-	return done(w, r, pinPath(pin.Cid), "recovered")
+	return c.done(pin.Path(), "changed")
 }
 
-// askUnpin asks the user to confirm the removal of a pin.
-func (c *Console) askUnpin(w http.ResponseWriter, r *http.Request) error {
-	return c.showUnpin(w, r, http.StatusOK, nil)
+// unpinPage asks the user to confirm the removal of a pin.
+func unpinPage(c *call, pin pinned) error {
+	return c.show("unpin", "Remove from the cluster",
+		pinData{pinned: pin, CanPin: c.can(pin.Path(), access.Pin), Fault: failureText(c.failed)})
 }
 
-func (c *Console) showUnpin(w http.ResponseWriter, r *http.Request, status int,
-	failed error) error {
-	ctx, o, err := c.reading(r.Context())
+func unpin(c *call, pin pinned) error {
+	undo, err := c.removePin(pin, nameOr(pin.Name, pin.Cid))
 	if err != nil {
 		return err
 	}
-	pin, revision, err := c.pinOf(ctx, r)
-	if err != nil {
-		return err
-	}
-	d := newPinData(pin, pinstatus.Status{}, o.At)
-	d.Change.Revision, d.CanPin = revision, can(r, d.Path, access.Pin)
-	if failed != nil {
-		c.logFailure(r, failed)
-		d.Fault = failureText(failed)
-	}
-	return c.show(w, r, status, "unpin", "Remove from the cluster", d)
+	return c.seeOther(pinsRoot + "?done=remove&undo=" + undo)
 }
 
-// unpin removes a pin, if it still has the revision that the page showed.
-func (c *Console) unpin(w http.ResponseWriter, r *http.Request) error {
-	form, err := readPinChange(w, r)
-	if err != nil {
-		return err
+// removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
+func (c *call) removePin(pin pinned, title string) (undo string, err error) {
+	if undo, err = c.o.Pins.BeginRemoval(c.ctx, title, 1); err != nil {
+		return "", err
 	}
-	pin, revision, err := c.pinOf(r.Context(), r)
-	if err != nil {
-		return err
-	}
-	if revision != form.Revision {
-		return c.showUnpin(w, r, http.StatusConflict, consensus.ErrConflict)
-	}
-	removed, err := c.o.Pins.BeginRemoval(r.Context(), nameOr(pin.Name, pin.Cid), 1)
-	if err == nil {
-		err = c.o.Pins.Remove(r.Context(), removed, pin.Cid, form.Revision)
-	}
-	if err != nil {
-		return c.showUnpin(w, r, fault.Status(err), err)
-	}
-	return seeOther(w, r, pinsRoot+"?done=remove&undo="+removed)
-}
-
-// done redirects to a page that shows the notice of an action.
-func done(w http.ResponseWriter, r *http.Request, to, action string) error {
-	return seeOther(w, r, to+"?done="+action)
+	return undo, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision)
 }

@@ -44,31 +44,30 @@ type listedPin struct {
 // pinList is one page of the list.
 type pinList struct {
 	pins           []*listedPin
-	earlier, later string // URLs of the adjacent pages, or empty
-	found          int    // matches on all pages; 0: unknown
-	notes          []string
+	Earlier, Later string // URLs of the adjacent pages, or empty
+	Found          int    // matches on all pages; 0: unknown
+	Notes          []string
 }
 
-// listPins returns a page of a search. If the search finds too many pins to sort, they have the
-// order of an index, where possible.
-func (c *Console) listPins(ctx context.Context, s pinSearch) (pinList, error) {
+// listPins returns a page of a search. If there are too many matches to sort, it falls back to the
+// order of an index where possible.
+func (c *call) listPins(s pinSearch) (pinList, error) {
 	q, filter, err := s.query()
 	if err != nil {
 		return pinList{}, err
 	}
 	if from, err := strconv.Atoi(cmp.Or(s.After, "0")); s.needsSort() && s.Before == "" &&
 		err == nil && from >= 0 {
-		l, complete, err := c.sortedPage(ctx, s, q, from)
+		l, complete, err := c.sortedPage(s, q, from)
 		if err != nil || complete || s.Text != "" || s.Sort == bySize {
 			return l, err
 		}
 	}
-	return c.indexedPage(ctx, s, q, filter)
+	return c.indexedPage(s, q, filter)
 }
 
 // indexedPage returns a page of a search in the order of an index.
-func (c *Console) indexedPage(ctx context.Context, s pinSearch, q pinquery.Query,
-	filter pinFilter) (l pinList, err error) {
+func (c *call) indexedPage(s pinSearch, q pinquery.Query, filter pinFilter) (l pinList, err error) {
 	if len(q.Meta) == 0 && q.NamePrefix == "" && filter.unfinished == 0 {
 		q.ByName, q.ByDate = s.Sort == byName, s.Sort != byName
 	}
@@ -76,8 +75,8 @@ func (c *Console) indexedPage(ctx context.Context, s pinSearch, q pinquery.Query
 	q.Backward = backward != q.ByDate // the index by date has the oldest pins first
 	q.After, q.Limit = cmp.Or(s.Before, s.After), pageSize
 	q.Stop = func(scanned int) bool { return scanned >= maxScanned }
-	from := c.source(filter.unfinished, &q, &l.notes)
-	span, err := pinquery.Each(ctx, from, q, func(ctx context.Context,
+	from := c.source(filter.unfinished, &q, &l.Notes)
+	span, err := pinquery.Each(c.ctx, from, q, func(ctx context.Context,
 		pins []api.Pin) ([]*listedPin, error) {
 		listed, err := c.withStates(ctx, pins)
 		for i, p := range listed {
@@ -95,40 +94,40 @@ func (c *Console) indexedPage(ctx context.Context, s pinSearch, q pinquery.Query
 		span.First, span.Next = span.Next, span.First
 	}
 	if q.After != "" && span.First != "" {
-		l.earlier = s.at("", span.First)
+		l.Earlier = s.at("", span.First)
 	}
 	if span.Next != "" {
-		l.later = s.at(span.Next, "")
+		l.Later = s.at(span.Next, "")
 	}
 	return l, err
 }
 
 // sortedPage collects and sorts the matches of a search, and returns the page at an offset.
 // complete is false if the search has reached a limit.
-func (c *Console) sortedPage(ctx context.Context, s pinSearch, q pinquery.Query,
-	from int) (l pinList, complete bool, err error) {
-	q.ByDate = s.pinned > maxScannable || !s.Searches()
+func (c *call) sortedPage(s pinSearch, q pinquery.Query, from int) (l pinList, complete bool,
+	err error) {
+	q.ByDate = c.cluster.Pins > maxScannable || !s.Searches()
 	q.Backward, q.Limit, q.Stop = q.ByDate, maxSorted, stopAfter(scanTimeout)
-	found, span, err := pinquery.Collect(ctx, c.o.Pins, q)
+	found, span, err := pinquery.Collect(c.ctx, c.o.Pins, q)
 	if err != nil {
 		return l, false, err
 	}
 	if span.Next != "" {
-		l.notes = append(l.notes, fmt.Sprintf("There are too many pins to search all of them. These "+
+		l.Notes = append(l.Notes, fmt.Sprintf("There are too many pins to search all of them. These "+
 			"results are from %s pins. Search for a longer part of the name, or in a project.",
 			count(uint64(span.Scanned))))
 	}
-	c.sortPins(ctx, found, s.Sort)
-	l.found, from = len(found), min(from, len(found))
+	c.sortPins(c.ctx, found, s.Sort)
+	l.Found, from = len(found), min(from, len(found))
 	if from > pageSize {
-		l.earlier = s.at(strconv.Itoa(from-pageSize), "")
+		l.Earlier = s.at(strconv.Itoa(from-pageSize), "")
 	} else if from > 0 {
-		l.earlier = s.at("", "")
+		l.Earlier = s.at("", "")
 	}
 	if from+pageSize < len(found) {
-		l.later = s.at(strconv.Itoa(from+pageSize), "")
+		l.Later = s.at(strconv.Itoa(from+pageSize), "")
 	}
-	l.pins, err = c.withStates(ctx, found[from:min(from+pageSize, len(found))])
+	l.pins, err = c.withStates(c.ctx, found[from:min(from+pageSize, len(found))])
 	return l, span.Next == "", err
 }
 
@@ -190,7 +189,7 @@ func (c *Console) source(filter api.TrackerStatus, q *pinquery.Query,
 type unfinishedPins struct {
 	*Console
 	filter api.TrackerStatus
-	notes  *[]string // receives the gaps of the last scan
+	notes  *[]string // receives warnings if the last scan was incomplete
 }
 
 // ScanPins implements pinquery.Source.

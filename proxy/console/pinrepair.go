@@ -2,11 +2,11 @@ package console
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -14,41 +14,36 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
+// recoverPin makes the peers retry a pin at once.
+func recoverPin(c *call, pin pinned) error { return c.retry(pin, "recovered") }
+
+// retry makes the peers retry a pin, and opens its page with the notice of an action.
+func (c *call) retry(pin pinned, action string) error {
+	if _, err := c.o.Pins.Recover(c.ctx, pin.Cid); err != nil {
+		return err
+	}
+	return c.done(pin.Path(), action)
+}
+
 // uploadMissing stores the content of a pin that no peer could fetch. The other peers then fetch it
 // from this one.
-func (c *Console) uploadMissing(w http.ResponseWriter, r *http.Request) error {
-	form, err := readUpload(w, r)
-	var pin api.Pin
-	if err == nil {
-		pin, _, err = c.pinOf(r.Context(), r)
+func uploadMissing(c *call, pin pinned) error {
+	if err := c.storeMissing(pin.Cid); err != nil {
+		return err
 	}
-	if err == nil {
-		err = c.storeMissing(r.Context(), form, pin.Cid)
-	}
-	if err == nil {
-		_, err = c.o.Pins.Recover(r.Context(), pin.Cid)
-	}
-	if err != nil {
-		return c.refusePinUpload(w, r, err)
-	}
-	return done(w, r, pinPath(pin.Cid), "mended")
+	return c.retry(pin, "mended")
 }
 
 // storeMissing stores an upload that must have this CID: a file, a folder, or a CAR file with it.
-func (c *Console) storeMissing(ctx context.Context, form *upload, wanted api.Cid) error {
-	form.onTop = onlyOne()
-	name, _, err := form.nameOf(form.next)
-	if err != nil {
-		return err
-	}
-	if strings.HasSuffix(name, ".car") {
-		_, err := c.feedCommand(ctx, "dag/import", url.Values{"pin-roots": {"false"}}, form)
-		return err
+func (c *call) storeMissing(wanted api.Cid) error {
+	name := c.upload.first
+	if c.upload.onTop = onlyOne(); strings.HasSuffix(name, ".car") {
+		return c.feedCommand("dag/import", url.Values{"pin-roots": {"false"}}, nil)
 	}
 	options := formatOf(wanted)
 	options.Set("pin", "false")
-	output, err := c.feedCommand(ctx, "add", options, form)
-	if err != nil {
+	var output []byte
+	if err := c.feedCommand("add", options, &output); err != nil {
 		return err
 	}
 	lines := bytes.Split(bytes.TrimSpace(output), []byte("\n"))
@@ -64,27 +59,17 @@ func (c *Console) storeMissing(ctx context.Context, form *upload, wanted api.Cid
 }
 
 // addAddress adds the address of a node from which the peers can fetch the pin.
-func (c *Console) addAddress(w http.ResponseWriter, r *http.Request) error {
-	pinned, err := api.DecodeCid(r.PathValue("cid"))
-	if err != nil {
-		return badRequest("%q is not a CID", r.PathValue("cid"))
-	}
-	text := strings.TrimSpace(r.PostForm.Get("address"))
+func addAddress(c *call, pin pinned) error {
+	text := c.field("address")
 	address, err := api.NewMultiaddr(text)
 	if err != nil || !strings.Contains(text, "/p2p/") {
-		err = badRequest("%q is not the address of an IPFS node. Use the form "+
+		return badRequest("%q is not the address of an IPFS node. Use the form "+
 			"/ip4/192.0.2.7/tcp/4001/p2p/12D3KooW...", text)
 	}
-	if err == nil {
-		err = c.repin(r.Context(), pinned, func(o *api.PinOptions) {
-			o.Origins = append(o.Origins[:len(o.Origins):len(o.Origins)], address)
-		})
+	if err := c.repin(pin.Cid, func(o *api.PinOptions) {
+		o.Origins = append(slices.Clip(o.Origins), address)
+	}); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = c.o.Pins.Recover(r.Context(), pinned)
-	}
-	if err != nil {
-		return c.showPin(w, r, fault.Status(err), nil, err)
-	}
-	return done(w, r, pinPath(pinned), "address")
+	return c.retry(pin, "address")
 }

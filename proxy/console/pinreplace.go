@@ -1,73 +1,45 @@
 package console
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-
-	"github.com/underlay/underlay/proxy/fault"
 )
 
-// replacePin puts an upload in the place of a pin, with the same name, labels and number of copies.
-// If a published name leads to the pin, the upload is the next version of that name instead.
-func (c *Console) replacePin(w http.ResponseWriter, r *http.Request) error {
-	old, revision, err := c.pinOf(r.Context(), r)
-	if err != nil {
-		return err
-	}
-	names, err := c.namesOf(r, old.Cid)
+// replacePin replaces a pin with an upload, and keeps its name, labels and number of copies. If a
+// published name points to the pin, the upload becomes the next version of that name instead.
+func replacePin(c *call, old pinned) error {
+	names, err := c.namesOf(old.Cid)
 	if err != nil {
 		return err
 	}
 	for _, pl := range names {
 		if n := pl.name; n.Current().Target() == "/ipfs/"+old.Cid.String() && n.Gone == nil &&
-			mayManage(r, n.Account) {
-			return c.uploadTo(w, r, pl, "/")
+			c.mayManage(n.Account) {
+			if _, err := replaceItem(c, pl, "/"); err != nil {
+				return err
+			}
+			return c.changed(pl, "/")
 		}
 	}
-	form, err := readUpload(w, r)
-	to := ""
-	if err == nil {
-		to, err = c.replace(r.Context(), old, revision, form)
-	}
+	options, err := optionsLike(old.Pin)
 	if err != nil {
-		return c.refusePinUpload(w, r, err)
+		return err
 	}
-	return seeOther(w, r, to)
-}
-
-// refusePinUpload shows the page of the pin with the error of an upload.
-func (c *Console) refusePinUpload(w http.ResponseWriter, r *http.Request, err error) error {
-	stopUpload(w)
-	return c.showPin(w, r, fault.Status(err), nil, err)
-}
-
-// replace adds an upload, removes the old pin, and returns the URL of the new one.
-func (c *Console) replace(ctx context.Context, old api.Pin, revision uint64,
-	form *upload) (to string, err error) {
-	options, err := optionsLike(old)
+	next, err := c.addWhole(options)
 	if err != nil {
-		return "", err
-	}
-	next, err := c.addWhole(ctx, form, options)
-	if err != nil {
-		return "", err
+		return err
 	}
 	if next.Cid == old.Cid.String() {
-		return "", sameContent()
+		return sameContent()
 	}
-	removed, err := c.o.Pins.BeginRemoval(ctx, "Earlier version of "+nameOr(old.Name, old.Cid), 1)
-	if err == nil {
-		err = c.o.Pins.Remove(ctx, removed, old.Cid, revision)
-	}
+	undo, err := c.removePin(old, "Earlier version of "+nameOr(old.Name, old.Cid))
 	if err != nil {
-		return "", fmt.Errorf("the upload is pinned as %s, but the old pin stays: %w", next.Cid, err)
+		return fmt.Errorf("the upload is pinned as %s, but the old pin stays: %w", next.Cid, err)
 	}
-	return pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + removed, nil
+	return c.seeOther(pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + undo)
 }
 
 // optionsLike returns options for an add that creates a pin like an existing one.

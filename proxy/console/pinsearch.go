@@ -24,7 +24,6 @@ type pinSearch struct {
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
-	pinned uint64           // pins in the pinset
 	hidden map[api.Cid]bool // versions of names
 }
 
@@ -161,13 +160,10 @@ func (s pinSearch) at(after, before string) string {
 }
 
 // findCID finds the CID in a pasted text, such as a link. In a path, it is the root.
-func findCID(text string) (api.Cid, error) {
+func findCID(text string) (c api.Cid, ok bool) {
 	p, err := pasted.Path(text)
 	if err == nil {
-		var c api.Cid
-		if c, err = api.DecodeCid(p.Segments()[1]); err == nil {
-			return c, nil
-		}
+		c, err = api.DecodeCid(p.Segments()[1])
 	}
-	return api.CidUndef, badRequest("%q does not contain a CID", text)
+	return c, err == nil
 }

@@ -47,7 +47,7 @@ type pinState struct {
 	settled bool   // no reachable holder has work left
 }
 
-// pinStateOf puts the summary of a pin into words.
+// pinStateOf describes the summary of a pin.
 func pinStateOf(s pinstatus.Summary) pinState {
 	detail := fmt.Sprintf("on %d of %s", s.Held(), human.Plural(s.Wanted(), "peer"))
 	if s.Away > 0 {

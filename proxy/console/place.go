@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -19,7 +18,7 @@ const filesRoot = Root + "files"
 // place is an entry of Content whose folders open in the console: a published name, a pin, or the
 // tree of `ipfs files`.
 type place struct {
-	Title, Base string     // Base is the path of its page, and the start of those of its actions
+	Title, Base string     // Base is the path of its page, and the prefix of its actions
 	name        *wire.Name // nil unless it is a published name
 	tree
 }
@@ -27,33 +26,39 @@ type place struct {
 // tree reads and changes the files of a place. Paths start with a slash.
 type tree interface {
 	// stat returns the entry at a path. Its error has the status 404 if nothing is there.
-	stat(ctx context.Context, p string) (entry, error)
-	mkdir(ctx context.Context, p string) error
-	move(ctx context.Context, from, to string, moved entry) error
-	remove(ctx context.Context, p string, folder bool) error
-	// addInto stores an upload in a folder; swap stores it in the place of p.
-	addInto(ctx context.Context, folder string, form *upload) error
-	swap(ctx context.Context, p string, form *upload) error
+	stat(p string) (entry, error)
+	mkdir(p string) error
+	move(from, to string, moved entry) error
+	remove(p string, folder bool) error
+	// addInto stores the upload in a folder, and swap replaces p with it.
+	addInto(folder string) error
+	swap(p string) error
 }
 
-func (c *Console) filesPlace() place { return place{"Files", filesRoot, nil, filesTree{c}} }
+func (c *call) filesPlace() place { return place{"Files", filesRoot, nil, filesTree{c}} }
 
-func (c *Console) namePlace(n wire.Name) place {
+func (c *call) namePlace(n wire.Name) place {
 	return place{n.Called(), namePath(n.IPNS), &n, version{c, n.Current(), n}}
 }
 
 // pinPlace returns the place of a pin. No route changes its files.
-func (c *Console) pinPlace(title, cid string) place {
+func (c *call) pinPlace(title, cid string) place {
 	return place{title, pinsRoot + "/" + cid, nil, version{c: c, at: wire.Version{Cid: cid}}}
 }
 
-// placeOf returns the name in the path of a request, or else the tree of `ipfs files`.
-func (c *Console) placeOf(r *http.Request) (place, error) {
-	if r.PathValue("name") == "" {
-		return c.filesPlace(), nil
+// withPlace calls handle with the name in the path of the request, or else with the tree of
+// `ipfs files`.
+func withPlace(handle func(*call, place) error) handler {
+	return func(c *call) error {
+		if c.r.PathValue("name") == "" {
+			return handle(c, c.filesPlace())
+		}
+		n, err := c.o.Names.Get(c.ctx, c.r.PathValue("name"))
+		if err != nil {
+			return err
+		}
+		return handle(c, c.namePlace(n))
 	}
-	n, err := c.o.Names.Get(r.Context(), r.PathValue("name"))
-	return c.namePlace(n), err
 }
 
 // page returns the URL of the page for a path.
@@ -92,13 +97,13 @@ func (pl place) crumbs(p string) (above []link) {
 }
 
 // checkFree returns an error if a path exists, or is not in a folder.
-func (pl place) checkFree(ctx context.Context, p string) error {
-	if _, err := pl.stat(ctx, p); err == nil {
+func (pl place) checkFree(p string) error {
+	if _, err := pl.stat(p); err == nil {
 		return fault.With(http.StatusConflict, fmt.Errorf("%s already exists", p))
 	} else if fault.Status(err) != http.StatusNotFound {
 		return err
 	}
-	above, err := pl.stat(ctx, path.Dir(p))
+	above, err := pl.stat(path.Dir(p))
 	if err == nil && !above.isFolder() {
 		return badRequest("%s is not a folder", pl.called(path.Dir(p)))
 	}
@@ -109,12 +114,12 @@ func noSuchPath(p string) error {
 	return fault.With(http.StatusNotFound, fmt.Errorf("%s does not exist", p))
 }
 
-// pathParam returns the parameter "path" of a request, or a default.
-func pathParam(r *http.Request, standard string) (string, error) {
-	if err := fault.CheckURL(r); err != nil {
+// path returns the parameter "path" of the form or the URL, or a default.
+func (c *call) path(fallback string) (string, error) {
+	if err := fault.CheckURL(c.r); err != nil {
 		return "", err
 	}
-	return cleanPath(cmp.Or(r.URL.Query().Get("path"), standard))
+	return cleanPath(cmp.Or(c.form.Get("path"), c.r.URL.Query().Get("path"), fallback))
 }
 
 // cleanPath rejects paths that are not absolute or not in their shortest form.

@@ -54,37 +54,34 @@ func (p projectData) Size() string {
 	return human.Size(p.Bytes)
 }
 
-// projectList sums up the projects and caches the result, so that this takes at most a twentieth of
-// the time.
-type projectList struct {
-	pins     Pins
-	contents Contents
-
+// projectCache keeps the sums of the projects, so that scans take at most a twentieth of the time.
+type projectCache struct {
 	mu    sync.Mutex // held during a scan
 	last  projects
 	until time.Time
 }
 
-func (l *projectList) get(ctx context.Context) (projects, error) {
+func (c *Console) listProjects(ctx context.Context) (projects, error) {
+	l := &c.projects
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	begin := time.Now()
 	if begin.Before(l.until) {
 		return l.last, nil
 	}
-	found, err := l.sum(ctx)
+	found, err := c.sumProjects(ctx)
 	if err == nil {
 		l.last, l.until = found, time.Now().Add(projectsCached*time.Since(begin))
 	}
 	return found, err
 }
 
-// sum scans the pins of all projects. It stops after projectsTimeout.
-func (l *projectList) sum(ctx context.Context) (p projects, err error) {
+// sumProjects scans the pins of all projects. It stops after projectsTimeout.
+func (c *Console) sumProjects(ctx context.Context) (p projects, err error) {
 	var cids []api.Cid
 	var of []int // the project of each CID
 	q := pinquery.Query{Meta: map[string]string{projectKey: ""}, Stop: stopAfter(projectsTimeout)}
-	span, err := pinquery.Each(ctx, l.pins, q, pinquery.Pins, func(pin api.Pin) error {
+	span, err := pinquery.Each(ctx, c.o.Pins, q, pinquery.Pins, func(pin api.Pin) error {
 		name := pin.Metadata[projectKey]
 		if n := len(p.All); n == 0 || p.All[n-1].Name != name {
 			p.All = append(p.All, projectData{Name: name, Page: pinSearch{Project: name}.url()})
@@ -104,9 +101,9 @@ func (l *projectList) sum(ctx context.Context) (p projects, err error) {
 			}
 			break
 		}
-		about := l.contents.Look(ctx, page)
-		for i, c := range page {
-			known, ok := about[c]
+		about := c.o.Contents.Look(ctx, page)
+		for i, cid := range page {
+			known, ok := about[cid]
 			project := &p.All[of[begin+i]]
 			project.Bytes += known.Bytes
 			project.AtLeast = project.AtLeast || !ok

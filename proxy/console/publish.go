@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -32,22 +31,18 @@ func sameContent() error {
 
 // addWhole stores an upload under one CID, and returns the request that publishes it. Several files
 // need the field "wrap", and become a folder.
-func (c *Console) addWhole(ctx context.Context, form *upload,
-	options url.Values) (wire.NameRequest, error) {
-	first, _, err := form.nameOf(form.next)
-	if err != nil {
-		return wire.NameRequest{}, err
-	}
-	top, _, isFolder := strings.Cut(first, "/")
+func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
+	form := c.upload
+	top, _, isFolder := strings.Cut(form.first, "/")
 	req, tops := wire.NameRequest{Title: top, Uploaded: true}, 0
-	wrap := form.fields.Get("wrap") != ""
+	wrap := c.form.Get("wrap") != ""
 	options.Set("wrap-with-directory", strconv.FormatBool(wrap))
 	if form.onTop = onlyOne(); wrap {
 		form.onTop = func(string) error { tops++; return nil }
 	} else if !isFolder && form.next.Header.Get("Content-Type") != emptyFolder {
 		req.File, req.Title = top, titleOf(top)
 	}
-	err = c.feedAdder(ctx, form, options, func(o api.AddedOutput) {
+	err := c.feedAdder(options, func(o api.AddedOutput) {
 		req.Cid = o.Cid.String() // the root comes last
 	})
 	if tops > 1 {
@@ -60,48 +55,38 @@ func (c *Console) addWhole(ctx context.Context, form *upload,
 func titleOf(file string) string { return cmp.Or(strings.TrimSuffix(file, path.Ext(file)), file) }
 
 // publishUpload gives an upload a new name.
-func (c *Console) publishUpload(w http.ResponseWriter, r *http.Request) error {
-	form, err := readUpload(w, r)
-	var req wire.NameRequest
-	if err == nil {
-		first, _, _ := form.nameOf(form.next) // readUpload has checked it
-		consensus.Describe(r.Context(), "uploaded %s to publish it", strings.Split(first, "/")[0])
-		req, err = c.addWhole(r.Context(), form, temporaryPin())
-	}
+func publishUpload(c *call) error {
+	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
+	req, err := c.addWhole(temporaryPin())
 	if err != nil {
-		stopUpload(w)
 		return err
 	}
-	return c.createName(w, r, req)
+	return c.createName(req)
 }
 
 // publishPin gives pinned content a new name. The pin stays.
-func (c *Console) publishPin(w http.ResponseWriter, r *http.Request) error {
-	pin, _, err := c.pinOf(r.Context(), r)
-	if err != nil {
-		return err
-	}
-	req := wire.NameRequest{Cid: pin.Cid.String(), Title: cmp.Or(pin.Name, "Unnamed")}
-	if c.look(r.Context(), req.Cid)[req.Cid].Kind == "file" {
+func publishPin(c *call, pin pinned) error {
+	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
+	if c.look(c.ctx, req.Cid)[req.Cid].Kind == "file" {
 		req.File, req.Title = path.Base(req.Title), titleOf(req.Title)
 	}
-	return c.createName(w, r, req)
+	return c.createName(req)
 }
 
 // createName publishes under a new name, and opens its page. It never replaces another name.
-func (c *Console) createName(w http.ResponseWriter, r *http.Request, req wire.NameRequest) error {
+func (c *call) createName(req wire.NameRequest) error {
 	req.Over = wire.OverNothing
 	return withFreeLabel(req.Title, func(label string) error {
-		n, err := c.o.Names.Change(r.Context(), label, req)
+		n, err := c.o.Names.Change(c.ctx, label, req)
 		if err != nil {
 			return err
 		}
-		return c.namePlace(n).changed(w, r, "/")
+		return c.changed(c.namePlace(n), "/")
 	})
 }
 
 // withFreeLabel calls try with labels for a title until one is not taken: price-list, price-list-2,
-// and at last one with a random end.
+// and finally one with a random suffix.
 func withFreeLabel(title string, try func(label string) error) error {
 	const numbered, random = 9, 6
 	stem := cmp.Or(label.Of(title), "shared")
@@ -116,13 +101,13 @@ func withFreeLabel(title string, try func(label string) error) error {
 }
 
 // replaceName publishes an upload as the next version of a name, or as a preview.
-func (c *Console) replaceName(ctx context.Context, n wire.Name, form *upload) error {
-	req, err := c.addWhole(ctx, form, temporaryPin())
+func (c *call) replaceName(n wire.Name) error {
+	req, err := c.addWhole(temporaryPin())
 	if err != nil {
 		return err
 	}
-	req.Title, req.Over, req.Preview = "", form.fields.Get("over"), form.fields.Has("preview")
-	after, err := c.o.Names.Change(ctx, n.IPNS, req)
+	req.Title, req.Over, req.Preview = "", c.form.Get("over"), c.form.Has("preview")
+	after, err := c.o.Names.Change(c.ctx, n.IPNS, req)
 	if err == nil && !req.Preview && after.Current() == n.Current() {
 		return sameContent()
 	}

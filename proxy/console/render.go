@@ -8,12 +8,15 @@ import (
 	"html/template"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 //go:embed templates
@@ -23,7 +26,7 @@ var templates embed.FS
 const layout, parts = "layout.html", "parts.html"
 
 // loadPages parses the template of each page, by its file name without extension.
-func loadPages(a *assets) (map[string]*template.Template, error) {
+func loadPages(a assets) (map[string]*template.Template, error) {
 	names, err := fs.Glob(templates, "templates/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("list the console's templates: %w", err)
@@ -58,13 +61,6 @@ func navigation() []link {
 	}
 }
 
-// navigationFor lists the pages of the main menu that the user may open.
-func navigationFor(r *http.Request) []link {
-	return slices.DeleteFunc(navigation(), func(l link) bool {
-		return l.Path == adminRoot && !can(r, adminRoot, access.Admin)
-	})
-}
-
 // section returns the main menu entry that a page belongs to.
 func section(p string) string {
 	if p == Root+"events" {
@@ -81,43 +77,93 @@ func section(p string) string {
 	return p
 }
 
-// view is the input of the layout template.
+// view is the input of all templates. Its methods return the data that many pages share.
 type view struct {
 	Title   string
-	Path    string // of the current entry in Nav
-	Nav     []link
-	CanAdd  bool
-	User    string
-	Known   bool // the user has signed in
-	Stale   bool // with the last known credentials
+	Data    any           // of the page's own template
+	Cluster wire.Overview // empty unless the route loads it
+	Query   url.Values
+	Form    form
 	Version string
-	Data    any // of the page's own template
+
+	// The sign-in page has none of these.
+	Path   string // of the current entry in Nav
+	Nav    []link
+	CanAdd bool
+	User   access.Identity
+
+	c *call
+}
+
+// form is the user's input, with the error of the request.
+type form struct {
+	url.Values
+	What  string // the action: the field "do", or else the end of the path
+	Fault string
+}
+
+// Failed returns the form if this action has failed, and otherwise an empty form.
+func (f form) Failed(what string) form {
+	if f.What != what || f.Fault == "" {
+		return form{}
+	}
+	return f
+}
+
+// SignedIn reports whether the user has an account page.
+func (v view) SignedIn() bool { return v.User.Session || v.HasPassword() }
+
+// HasPassword reports whether the user is a local one.
+func (v view) HasPassword() bool { return v.User.Kind == access.KindUser }
+
+// Now returns the time of the cluster.
+func (v view) Now() time.Time { return v.c.o.Pins.Now() }
+
+// Local returns a time in the browser's time zone.
+func (v view) Local(t time.Time) time.Time { return t.In(zoneOf(v.c.r)) }
+
+// Who returns the name of an account.
+func (v view) Who(account string) string { return v.c.who(account) }
+
+// Gateway returns the URL of the gateway.
+func (v view) Gateway() string { return v.c.gateway() }
+
+// Peer returns the name of a member, or an empty string if there is none with this ID.
+func (v view) Peer(id string) string {
+	p, _ := v.Cluster.Peer(id)
+	return p.Label()
 }
 
 // show renders a page. It sends nothing before the page is complete, so an error never follows half
 // a page. It reports its own errors, and returns nil for the convenience of handlers.
-func (c *Console) show(w http.ResponseWriter, r *http.Request, status int, name, title string,
-	data any) error {
-	var html bytes.Buffer
-	v := view{Title: title, Version: c.o.Version, Data: data}
+func (c *call) show(name, title string, data any) error {
+	v := view{Title: title, Data: data, Cluster: c.cluster, Query: c.r.URL.Query(), c: c,
+		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
+		Version: c.o.Version}
 	if name != "signin" {
-		who := access.IdentityOf(r.Context())
-		v.Path, v.Nav, v.CanAdd = section(r.URL.Path), navigationFor(r), can(r, Root+"add", access.Add)
-		v.User, v.Known, v.Stale = userText(who), who.Session || who.Kind == access.KindUser, who.Stale
+		v.Path, v.CanAdd = section(c.r.URL.Path), c.can(Root+"add", access.Add)
+		v.User = access.IdentityOf(c.ctx)
+		v.Nav = slices.DeleteFunc(navigation(), func(l link) bool {
+			return l.Path == adminRoot && !c.can(adminRoot, access.Admin)
+		})
 	}
-	err := c.pages[name].ExecuteTemplate(&html, "page", v)
-	if err != nil {
+	if c.failed != nil {
+		v.Form.Fault = c.failed.Error()
+		c.status = fault.Log(c.o.Logger, "console request failed", c.r, c.failed)
+		if c.status == http.StatusServiceUnavailable {
+			c.w.Header().Set("Retry-After", fault.RetryAfter)
+		}
+		if c.upload != nil {
+			c.w.Header().Set("Connection", "close") // instead of reading the rest
+		}
+	}
+	var html bytes.Buffer
+	if err := c.pages[name].ExecuteTemplate(&html, "page", v); err != nil {
 		c.o.Logger.Error("cannot render a console page", "page", name, "error", err)
-		http.Error(w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
+		http.Error(c.w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
 		return nil
 	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Cache-Control", "no-store")
-	// With a length, the browser sees the end of the page while it still uploads.
-	w.Header().Set("Content-Length", strconv.Itoa(html.Len()))
-	w.WriteHeader(status)
-	_, _ = w.Write(html.Bytes()) // fails only if the browser has disconnected
-	return nil
+	return c.send(c.status, "text/html; charset=utf-8", "no-store", html.Bytes())
 }
 
 // userText describes the user and their permissions in the footer.
@@ -134,11 +180,4 @@ func userText(user access.Identity) string {
 		return fmt.Sprintf("Signed in as %s (%s)", user.Name, scopes)
 	}
 	return fmt.Sprintf("Signed in as %s (%s)", user, scopes)
-}
-
-// can reports whether the user may send a request to a path that requires these scopes. Pages offer
-// only such actions.
-func can(r *http.Request, path string, need access.Scopes) bool {
-	user := access.IdentityOf(r.Context())
-	return user.Kind == "" || user.May(path, need)
 }

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"net/url"
 	"path"
 	"strings"
@@ -38,9 +37,9 @@ func (c *Console) look(ctx context.Context, texts ...string) map[string]contents
 	return known
 }
 
-// rows describes entries. Links to entries of a name lead to its current version, now and later.
-func (c *Console) rows(r *http.Request, all ...located) []row {
-	known, rows := c.look(r.Context(), hashes(all)...), make([]row, len(all))
+// rows describes entries. Links to the entries of a name always point to its current version.
+func (c *call) rows(all ...located) []row {
+	known, rows := c.look(c.ctx, hashes(all)...), make([]row, len(all))
 	for i, at := range all {
 		about, file := known[at.Hash], at.Hash
 		if at.isFolder() && about.Kind != "website" {
@@ -56,9 +55,9 @@ func (c *Console) rows(r *http.Request, all ...located) []row {
 		if hasPicture(file, about) {
 			d.Picture = pinsRoot + "/" + at.Hash + "/picture"
 		}
-		d.Open, d.Download = c.o.Gateway.links(r, at.Hash, file, d.Folder())
+		d.Open, d.Download = c.links(at.Hash, file, d.Folder())
 		if n := at.place.name; n != nil {
-			if d.Open = n.Address(c.o.Gateway.root(r)); at.path != "/" {
+			if d.Open = n.Address(c.gateway()); at.path != "/" {
 				d.Open = strings.TrimSuffix(d.Open, "/") + (&url.URL{Path: at.path}).EscapedPath()
 			}
 		}

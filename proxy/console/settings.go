@@ -1,7 +1,6 @@
 package console
 
 import (
-	"net/http"
 	"strings"
 )
 
@@ -11,16 +10,13 @@ type Setting struct {
 	Default                  bool
 }
 
-// settingsData is the input of the template for the settings.
-type settingsData struct{ Own, Others []Setting }
-
-// settings shows the settings of this peer. Those with a value of their own come first.
-func (c *Console) settings(w http.ResponseWriter, r *http.Request) error {
+// settingsPage shows the settings of this peer, the changed ones first.
+func settingsPage(c *call) error {
 	all, err := c.o.Settings()
 	if err != nil {
 		return err
 	}
-	var d settingsData
+	var d struct{ Own, Others []Setting }
 	for _, s := range all {
 		s.Value = strings.TrimSpace(s.Value)
 		if s.Default {
@@ -29,5 +25,5 @@ func (c *Console) settings(w http.ResponseWriter, r *http.Request) error {
 			d.Own = append(d.Own, s)
 		}
 	}
-	return c.show(w, r, http.StatusOK, "settings", "Settings", d)
+	return c.show("settings", "Settings", d)
 }

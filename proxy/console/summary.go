@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"encoding/json"
-	"net/http"
 	"slices"
 	"time"
 
@@ -41,7 +40,7 @@ type namedPin struct{ CID, Path, Name string }
 type summary struct {
 	from, until, now time.Time
 	who              func(account string) string
-	versions         map[string]bool // CIDs whose events the changes of names explain
+	versions         map[string]bool // CIDs of versions of names; their events are hidden
 
 	lines    []*historyLine
 	latest   map[string]*historyLine // by event type and user
@@ -55,9 +54,6 @@ type summary struct {
 func (s *summary) add(e wire.Event) bool {
 	if e.At.Before(s.from) {
 		return false
-	}
-	if s.latest == nil {
-		s.latest, s.nameless = make(map[string]*historyLine), make(map[string][]*namedPin)
 	}
 	if e.Name == uploadPin {
 		s.forget(e)
@@ -117,7 +113,8 @@ func (s *summary) name(line *historyLine, e wire.Event) {
 	}
 }
 
-// forget removes the end of a temporary pin from its line. Only its first event has its name.
+// forget removes a temporary pin from the line of its unpin event. That event has no name, so the
+// pin is only recognized at the earlier event that created it.
 func (s *summary) forget(e wire.Event) {
 	for _, line := range s.lines {
 		if i := slices.IndexFunc(line.Pins, func(p *namedPin) bool { return p.CID == e.Cid }); i >= 0 {
@@ -141,9 +138,8 @@ func (s *summary) addChanges(lines []*historyLine) {
 	})
 }
 
-// nameLines puts changes of names into words. The latest change of each name can be undone.
-func (c *Console) nameLines(r *http.Request, changes []wire.NameChange,
-	now time.Time) (lines []*historyLine) {
+// nameLines describes changes of names. The latest change of each name can be undone.
+func (c *call) nameLines(changes []wire.NameChange, now time.Time) (lines []*historyLine) {
 	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
 		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
 		wire.DidHandOver: "user", wire.DidTakeDown: "bad", wire.DidRestore: "good",
@@ -153,7 +149,7 @@ func (c *Console) nameLines(r *http.Request, changes []wire.NameChange,
 		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: c.who(did.By), What: did.Did,
 			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}}, Was: did.Was,
 			When: human.Ago(did.At, now), from: did.At, to: did.At}
-		if did.Undo != nil && !seen[did.IPNS] && mayManage(r, did.Account) {
+		if did.Undo != nil && !seen[did.IPNS] && c.mayManage(did.Account) {
 			undo, _ := json.Marshal(did.Undo) // never fails
 			line.Undo = string(undo)
 		}

@@ -3,30 +3,48 @@ package console
 import (
 	"fmt"
 	"html/template"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/marks"
 )
 
 // functions are the functions that templates can call.
-func functions(a *assets) template.FuncMap {
+func functions(a assets) template.FuncMap {
 	return template.FuncMap{
-		"asset":    a.url,
-		"icon":     icon,
-		"number":   func(n int) string { return count(uint64(n)) },
-		"count":    count,
-		"plural":   plural,
-		"short":    short,
-		"start":    start,
-		"tail":     tail,
-		"name":     marks.Show,
-		"dict":     dict,
-		"sentence": sentence,
+		"asset":       a.url,
+		"icon":        icon,
+		"dict":        dict,
+		"number":      func(n int) string { return count(uint64(n)) },
+		"count":       count,
+		"plural":      plural,
+		"size":        human.Size,
+		"sizeOf":      sizeOf,
+		"ago":         human.Ago,
+		"within":      human.Within,
+		"span":        human.Span,
+		"utc":         func(t time.Time) string { return t.UTC().Format(time.DateTime + " UTC") },
+		"short":       short,
+		"start":       start,
+		"tail":        tail,
+		"name":        marks.Show,
+		"sentence":    sentence,
+		"user":        userText,
+		"rights":      rightsText,
+		"quotas":      quotasOf,
+		"disk":        newDiskData,
+		"move":        human.Move,
+		"state":       stateOf,
+		"replication": replication,
+		"copies":      copiesOptions,
+		"has":         slices.Contains[[]string],
 	}
 }
 
@@ -62,7 +80,7 @@ func short(cid string) string {
 	return cid[:6] + "…" + tail(cid)
 }
 
-// start and tail split a CID. Lists cut off the start where it does not fit.
+// start and tail split a CID. Lists truncate the start if it does not fit.
 func start(cid string) string { return cid[:len(cid)-len(tail(cid))] }
 func tail(cid string) string  { return cid[max(0, len(cid)-cidEnd):] }
 

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"net/http"
@@ -26,21 +25,21 @@ const (
 // version is the tree of a name's version. Each change publishes a new one, unless another user
 // has published one meanwhile.
 type version struct {
-	c    *Console
+	c    *call
 	at   wire.Version
 	name wire.Name
 }
 
-func (v version) stat(ctx context.Context, p string) (entry, error) {
+func (v version) stat(p string) (entry, error) {
 	e := entry{Name: v.at.File, Hash: v.at.Cid}
-	if isFolder(v.c.look(ctx, e.Hash)[e.Hash].Kind) {
+	if isFolder(v.c.look(v.c.ctx, e.Hash)[e.Hash].Kind) {
 		e.Type = folderType
 	}
 	for name := range strings.FieldsFuncSeq(v.below()+p, func(r rune) bool { return r == '/' }) {
 		if !e.isFolder() {
 			return entry{}, noSuchPath(p)
 		}
-		entries, err := v.c.list(ctx, e.Hash)
+		entries, err := v.c.list(v.c.ctx, e.Hash)
 		if err != nil {
 			return entry{}, err
 		}
@@ -56,55 +55,56 @@ func (v version) stat(ctx context.Context, p string) (entry, error) {
 // below returns the path below the CID, if `ipfs name publish` has published one.
 func (v version) below() string { return strings.TrimPrefix(v.at.Path, "/ipfs/"+v.at.Cid) }
 
-func (v version) mkdir(ctx context.Context, p string) error {
-	return v.publish(ctx, map[string]string{p: emptyFolderCID})
+func (v version) mkdir(p string) error {
+	return v.publish(map[string]string{p: emptyFolderCID})
 }
 
-func (v version) move(ctx context.Context, from, to string, moved entry) error {
-	return v.publish(ctx, map[string]string{to: moved.Hash, from: ""})
+func (v version) move(from, to string, moved entry) error {
+	return v.publish(map[string]string{to: moved.Hash, from: ""})
 }
 
-func (v version) remove(ctx context.Context, p string, _ bool) error {
-	return v.publish(ctx, map[string]string{p: ""})
+func (v version) remove(p string, _ bool) error {
+	return v.publish(map[string]string{p: ""})
 }
 
-func (v version) addInto(ctx context.Context, folder string, form *upload) error {
-	return v.upload(ctx, form, func(top string) string { return path.Join(folder, top) })
+func (v version) addInto(folder string) error {
+	return v.upload(func(top string) string { return path.Join(folder, top) })
 }
 
-func (v version) swap(ctx context.Context, p string, form *upload) error {
+func (v version) swap(p string) error {
 	if p == "/" {
-		return v.c.replaceName(ctx, v.name, form)
+		return v.c.replaceName(v.name)
 	}
-	form.onTop = onlyOne()
-	return v.upload(ctx, form, func(string) string { return p })
+	v.c.upload.onTop = onlyOne()
+	return v.upload(func(string) string { return p })
 }
 
-// upload publishes a version with the uploaded files and folders, each at the path that to returns.
-func (v version) upload(ctx context.Context, form *upload, to func(top string) string) error {
-	form.folder = rand.Text() + "/" // so that the temporary pin cannot collide with a pin of the user
+// upload publishes a version with the uploaded files and folders. to returns the path of each.
+func (v version) upload(to func(top string) string) error {
+	// With a random folder, the temporary pin cannot collide with a pin of the user.
+	v.c.upload.folder = rand.Text() + "/"
 	options, edits, root := temporaryPin(), make(map[string]string), api.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
-	if err := v.c.feedAdder(ctx, form, options, func(o api.AddedOutput) {
+	if err := v.c.feedAdder(options, func(o api.AddedOutput) {
 		root = o.Cid // it comes last
-		if top, ok := strings.CutPrefix(o.Name, form.folder); ok && !strings.Contains(top, "/") {
+		if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
 			edits[to(top)] = o.Cid.String()
 		}
 	}); err != nil {
 		return err
 	}
-	err := v.publish(ctx, edits)
-	_ = v.c.callAPI(ctx, http.MethodDelete, "/pins/"+root.String(), nil, nil) // or it expires
+	err := v.publish(edits)
+	_ = v.c.callAPI(http.MethodDelete, "/pins/"+root.String(), nil, nil) // or it expires
 	return err
 }
 
 // publish publishes a version with other CIDs at some paths. An empty one removes its path.
-func (v version) publish(ctx context.Context, edits map[string]string) error {
+func (v version) publish(edits map[string]string) error {
 	if v.name.Gone != nil { // a new version would bring it back
 		return fault.With(http.StatusConflict, errors.New("it is taken down; bring it back first"))
 	}
-	top, err := v.stat(ctx, "/")
+	top, err := v.stat("/")
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (v version) publish(ctx context.Context, edits map[string]string) error {
 	for p, hash := range edits {
 		child, _ := cid.Decode(hash) // undefined if empty
 		var release func()
-		if root, release, err = v.c.o.Pins.Graft(ctx, root, p, child); err != nil {
+		if root, release, err = v.c.o.Pins.Graft(v.c.ctx, root, p, child); err != nil {
 			return err
 		}
 		defer release()
@@ -123,6 +123,7 @@ func (v version) publish(ctx context.Context, edits map[string]string) error {
 	if root.String() == v.at.Cid {
 		return sameContent()
 	}
-	_, err = v.c.o.Names.Change(ctx, v.name.IPNS, wire.NameRequest{Cid: root.String(), Over: v.at.Cid})
+	_, err = v.c.o.Names.Change(v.c.ctx, v.name.IPNS,
+		wire.NameRequest{Cid: root.String(), Over: v.at.Cid})
 	return err
 }

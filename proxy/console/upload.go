@@ -29,14 +29,15 @@ const (
 
 // upload is a form with files. The files are streamed, never held in memory.
 type upload struct {
-	fields url.Values
 	// onTop is called with the name of each top-level file or folder. Its error ends the upload.
 	onTop func(name string) error
-	// folder is put before the path of each file. It is empty, or ends with a slash.
+	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder string
+	begun  bool // some files may be stored
 
 	parts   *multipart.Reader
 	next    *multipart.Part // the first file
+	first   string          // its path
 	encoded bool            // our script has percent-encoded the names
 }
 
@@ -51,48 +52,52 @@ func onlyOne() func(string) error {
 	}
 }
 
-// readUpload parses the fields of a form, up to its first file. The files must come last.
-func readUpload(w http.ResponseWriter, r *http.Request) (*upload, error) {
-	u := &upload{
-		fields: make(url.Values),
-		onTop:  func(string) error { return nil },
+// withUpload parses a form up to its first file before it calls handle.
+func withUpload(handle handler) handler {
+	return func(c *call) error {
+		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 always has it
+		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
+		c.form, c.upload = make(url.Values), &upload{onTop: func(string) error { return nil }}
+		if err := c.upload.readFields(c.r, c.form); err != nil {
+			return err
+		}
+		return handle(c)
 	}
-	_ = http.NewResponseController(w).EnableFullDuplex() // HTTP/2 always has it
-	r.Body = uploads.Guard(w, r.Body, uploads.Stall)
-	var err error
+}
+
+// readFields adds the fields of a form to fields. The files must come last.
+func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 	if u.parts, err = r.MultipartReader(); err != nil {
-		return u, fault.With(http.StatusBadRequest, err)
+		return fault.With(http.StatusBadRequest, err)
 	}
 	for range maxFields {
 		if u.next, err = u.parts.NextPart(); errors.Is(err, io.EOF) {
-			return u, badRequest("choose a file or a folder first")
+			return badRequest("choose a file or a folder first")
 		}
 		if err != nil {
-			return u, unreadable(err)
+			return unreadable(err)
 		}
 		name, isFile, err := u.nameOf(u.next)
 		switch {
 		case err != nil:
-			return u, err
+			return err
 		case isFile && name != "":
-			return u, nil
+			u.first = name
+			return nil
 		case !isFile:
 			value, err := io.ReadAll(io.LimitReader(u.next, maxField+1))
 			if err != nil {
-				return u, unreadable(err)
+				return unreadable(err)
 			}
 			if len(value) > maxField || !utf8.Valid(value) {
-				return u, badRequest("%s is too long, or not UTF-8", u.next.FormName())
+				return badRequest("%s is too long, or not UTF-8", u.next.FormName())
 			}
-			u.fields.Add(u.next.FormName(), string(value))
-			u.encoded = u.fields.Get("encoded") != ""
+			fields.Add(u.next.FormName(), string(value))
+			u.encoded = fields.Get("encoded") != ""
 		}
 	}
-	return u, badRequest("the form has too many fields")
+	return badRequest("the form has too many fields")
 }
-
-// stopUpload makes the server close the connection instead of reading the rest of a failed upload.
-func stopUpload(w http.ResponseWriter) { w.Header().Set("Connection", "close") }
 
 func unreadable(err error) error { return badRequest("read the upload: %w", err) }
 
@@ -140,10 +145,10 @@ func checkName(name string) error {
 // errUnwanted ends the reading of an upload whose consumer has returned.
 var errUnwanted = errors.New("the consumer of the upload has returned")
 
-// feed streams the files to use as a multipart form of that content type. File names are
-// encoded as the APIs expect them. It returns the error of the upload, or else that of use.
-func (u *upload) feed(ctx context.Context,
-	use func(contentType string, form io.Reader) error) error {
+// feed passes the files to use as a multipart stream, with file names encoded as the APIs expect.
+// An error of the upload takes precedence over one of use.
+func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Reader) error) error {
+	u.begun = true
 	from, to := io.Pipe()
 	form := multipart.NewWriter(to)
 	done := make(chan error, 1)
@@ -159,7 +164,7 @@ func (u *upload) feed(ctx context.Context,
 		done <- err
 		_ = to.CloseWithError(err) // never fails
 	}()
-	err := use(form.FormDataContentType(), from)
+	err := use(form.Boundary(), from)
 	_ = from.CloseWithError(errUnwanted) // never fails
 	if own := <-done; own != nil && !errors.Is(own, errUnwanted) {
 		return own

@@ -1,0 +1,86 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// callAPI sends a request to the REST API or to the credentials API. in is sent and out received as
+// JSON; both may be nil. The request runs as the user, whose identity is in the context. Its
+// permissions are not checked again: the route of the page requires the same scopes.
+func (c *call) callAPI(method, route string, in, out any) (err error) {
+	var body []byte
+	if in != nil {
+		if body, err = json.Marshal(in); err != nil {
+			return fmt.Errorf("encode the request for %s: %w", route, err)
+		}
+	}
+	r, err := http.NewRequestWithContext(c.ctx, method, route, bytes.NewReader(body))
+	if err != nil {
+		return fmt.Errorf("request %s: %w", route, err)
+	}
+	return invoke(c.o.API, r, out)
+}
+
+// runCommand runs a command of the IPFS RPC API, such as files/ls. Like callAPI, it runs as the
+// user and does not check permissions again. out receives the output, as in invoke.
+func (c *Console) runCommand(ctx context.Context, name string, options url.Values, out any) error {
+	return invoke(c.o.Commands, commandRequest(ctx, name, options), out)
+}
+
+// feedCommand is runCommand with the files of the upload as its input.
+func (c *call) feedCommand(name string, options url.Values, out any) error {
+	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
+		r := commandRequest(c.ctx, name, options)
+		r.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
+		r.Body, r.ContentLength = io.NopCloser(files), -1 // the length is unknown
+		return invoke(c.o.Commands, r, out)
+	})
+}
+
+func commandRequest(ctx context.Context, name string, options url.Values) *http.Request {
+	r, _ := http.NewRequestWithContext(ctx, http.MethodPost, "/api/v0/"+name+"?"+options.Encode(),
+		http.NoBody) // never fails: names are constants, and options are escaped
+	return r
+}
+
+// invoke calls a handler, and returns the error that its response reports. Unless out is nil, it
+// receives the body: a *[]byte as it is, and any other type as JSON.
+func invoke(h http.Handler, r *http.Request, out any) (err error) {
+	defer func() {
+		if p := recover(); p == http.ErrAbortHandler { // as net/http compares it
+			err = fault.With(http.StatusServiceUnavailable,
+				fmt.Errorf("%s: lost the connection to the peer that ran it", r.URL.Path))
+		} else if p != nil {
+			panic(p)
+		}
+	}()
+	w := request.Record(h, r)
+	if w.Status >= http.StatusMultipleChoices {
+		return fault.KuboOf(&http.Response{
+			StatusCode: w.Status, Status: http.StatusText(w.Status), Body: io.NopCloser(&w.Body),
+		})
+	}
+	if late := w.Header().Get(fault.StreamError); late != "" {
+		return errors.New(late)
+	}
+	switch out := out.(type) {
+	case nil:
+	case *[]byte:
+		*out = w.Body.Bytes()
+	default:
+		if err := json.Unmarshal(w.Body.Bytes(), out); err != nil {
+			return fmt.Errorf("decode the response of %s: %w", r.URL.Path, err)
+		}
+	}
+	return nil
+}
