@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -53,23 +52,21 @@ func attribute(b *browser.Tab, selector, name string) string {
 		fmt.Sprintf("document.querySelector(%q)?.getAttribute(%q) ?? ''", selector, name))
 }
 
-// Uploads get the same CIDs as with the command line, and every peer serves them.
-func TestAdd(t *testing.T) {
-	b := browser.Open(t)
-	script := axe(t)
-	c := itest.Start(t)
+// adds checks that uploads get the same CIDs as with the command line, and that every peer serves
+// them.
+func adds(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
 	page := c.Peers[0].API + "/ui/add"
 
-	shot{"add", page, "Drop files or a folder", script}.check(t, b)
-	t.Run("dropped", func(t *testing.T) { addsDropped(b.In(t), c, page, script) })
+	shot{"add", page, "Drop files or a folder"}.check(b)
+	t.Run("dropped", func(t *testing.T) { addsDropped(b.In(t), c, page) })
 	t.Run("keyboard", func(t *testing.T) { addsByKeyboard(b.In(t), c, page) })
 	t.Run("without scripts", func(t *testing.T) { addsWithoutScripts(b.In(t), c, page) })
 	t.Run("cancelled", func(t *testing.T) { cancelsAdd(b.In(t), page) })
 	t.Run("refused", func(t *testing.T) { refusesAdd(b.In(t), page) })
-	t.Run("no leader", func(t *testing.T) { addsWithoutLeader(b.In(t), c, page) })
 }
 
-func addsDropped(b *browser.Tab, c *itest.Cluster, page, script string) {
+func addsDropped(b *browser.Tab, c *itest.Cluster, page string) {
 	tree := map[string][]byte{
 		"large.bin": noise(24 << 20), `a "quoted" 100%25 ü.txt`: []byte("quoted"),
 		"photos/in ner/süß & more.txt": []byte("nested"),
@@ -80,7 +77,7 @@ func addsDropped(b *browser.Tab, c *itest.Cluster, page, script string) {
 	b.Drop("form.upload", filepath.Join(dir, "large.bin"),
 		filepath.Join(dir, `a "quoted" 100%25 ü.txt`), filepath.Join(dir, "photos"))
 	says(b, live, ".chosen", "Selected: 5 files, 24.0 MiB")
-	b.Shoot("console-add-chosen")
+	shoot(b, "console-add-chosen")
 	b.Click("#options summary")
 	b.Type("#name", `holiday <b>"1"</b>`)
 	fill(b, "#copies", "2")
@@ -97,8 +94,7 @@ func addsDropped(b *browser.Tab, c *itest.Cluster, page, script string) {
 	}) {
 		b.T.Errorf("the progress was %q", seen)
 	}
-	b.Shoot("console-added")
-	s := shot{axe: script}
+	shoot(b, "console-added")
 	cid := strings.TrimPrefix(attribute(b, "#outcome a.pin", "href"), "/ui/pins/")
 	servesTree(b, c, cid, tree)
 	open := attribute(b, "#outcome a.open", "href")
@@ -106,7 +102,7 @@ func addsDropped(b *browser.Tab, c *itest.Cluster, page, script string) {
 		b.T.Errorf("the link is %s, want %s", open, want)
 	}
 	b.NoFaults()
-	s.checkAccessible(b)
+	checkAccessible(b)
 	b.Click("#outcome a.open")
 	says(b, live, "body", "photos")
 }
@@ -191,7 +187,7 @@ func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Click("#wrap")
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
-	b.Shoot("console-added-without-scripts")
+	shoot(b, "console-added-without-scripts")
 	cid := strings.TrimPrefix(attribute(b, "#outcome a.pin", "href"), "/ui/pins/")
 	for path, want := range map[string]string{name: "without scripts", "d/é/f": "f"} {
 		if got,
@@ -218,7 +214,7 @@ func cancelsAdd(b *browser.Tab, page string) {
 	b.Choose("#upload-files", sparse(b.T, 4<<30))
 	b.Click("form.upload button.main")
 	says(b, live, ".sent", " of 4.0 GiB, file 1 of 1: large")
-	b.Shoot("console-add-sending")
+	shoot(b, "console-add-sending")
 	b.Click(".cancel")
 	says(b, live, "#outcome", "Cancelled.")
 	if browser.Evaluate[bool](b, "document.querySelector('form.upload button.main').disabled") {
@@ -241,36 +237,15 @@ func refusesAdd(b *browser.Tab, page string) {
 		b.T.Errorf("the page says %q", text)
 	}
 	says(b, live, ".chosen", "Selected: 1 file")
-	b.Shoot("console-add-refused")
+	shoot(b, "console-add-refused")
 }
 
-func addsWithoutLeader(b *browser.Tab, c *itest.Cluster, page string) {
-	leader, others := leaderOf(b.T, c)
-	rest := slices.DeleteFunc(append(others, leader),
-		func(p *itest.Peer) bool { return p == c.Peers[0] })
-	b.Goto(page, wide, "light")
-	for _, p := range rest {
-		c.Kill(p)
-	}
-	itest.Eventually(b.T, time.Minute, func() error {
-		page := browser.Evaluate[string](b, "fetch(location.href).then(r => r.text())")
-		if !strings.Contains(page, "The cluster has no leader") {
-			return errors.New("the page does not say that there is no leader")
-		}
-		return nil
-	})
+// addsWithoutLeader checks that the page and an upload report the missing leader.
+func addsWithoutLeader(b *browser.Tab, p *itest.Peer) {
+	b.Goto(p.API+"/ui/add", wide, "light")
+	says(b, live, "#halted", "The cluster has no leader")
 	b.Choose("#upload-files", sparse(b.T, 30<<20))
 	b.Click("form.upload button.main")
 	says(b, live, "#outcome", "The cluster has no leader")
-	b.Shoot("console-add-no-leader")
-	begin := time.Now()
-	b.Goto(strings.Replace(page, "/add", "/files", 1), wide, "light")
-	says(b, live, "main", "The cluster has no leader")
-	if took := time.Since(begin); took > 2*promptly {
-		b.T.Errorf("the page with the files took %s", took)
-	}
-	for _, p := range rest {
-		c.Restart(p)
-	}
-	c.AwaitReady(c.Peers...)
+	shoot(b, "console-add-no-leader")
 }

@@ -12,9 +12,10 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-func TestBuckets(t *testing.T) {
-	b, script := browser.Open(t), axe(t)
-	p := itest.Start(t, "--peers", "1").Peers[0]
+// managesBucket creates, fills and publishes a bucket.
+func managesBucket(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
+	p := c.Peers[0]
 	folder := filepath.Join(t.TempDir(), "day #1")
 	if err := os.CopyFS(folder, fstest.MapFS{"notes & more.txt": {Data: []byte("notes")}}); err != nil {
 		t.Fatal(err)
@@ -37,8 +38,7 @@ func TestBuckets(t *testing.T) {
 	serves(strings.TrimSuffix(site, "/") + "/day%20%231/notes%20&%20more.txt")
 	b.Click("#objects a")
 	says(b, live, "h1", "day #1")
-	shot{"bucket", browser.Evaluate[string](b, "location.href"), "notes & more.txt", script}.check(t,
-		b)
+	shot{"bucket", browser.Evaluate[string](b, "location.href"), "notes & more.txt"}.check(b)
 	b.Click(".share summary")
 	serves(browser.Evaluate[string](b, `document.querySelector(".share code").textContent`))
 	b.Click(".share button.grave")

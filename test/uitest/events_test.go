@@ -21,7 +21,6 @@ const soon = 2 * time.Second
 // The page shows events live, even when the peer that serves it is killed.
 func TestEvents(t *testing.T) {
 	b := browser.Open(t)
-	script := axe(t)
 	c := itest.Start(t)
 	balancer := c.Balance()
 	url := balancer.API + "/ui/events"
@@ -41,7 +40,7 @@ func TestEvents(t *testing.T) {
 	t.Run("a peer is killed", func(t *testing.T) { want = goesOn(b.In(t), c, want) })
 	b.NoFaults()
 	b.OnlyAsked(url)
-	shot{"events", c.Peers[0].API + "/ui/events", "pinned", script}.check(t, b)
+	shot{"events", c.Peers[0].API + "/ui/events", "pinned"}.check(b)
 	c.AwaitReady(c.Peers...)
 }
 

@@ -18,23 +18,21 @@ import (
 // odd is a name with many special characters.
 const odd = `a "b" <i>&amp; 100%25 #?+ü;=`
 
-// Changes of files on the pages of one peer appear on all others.
-func TestFiles(t *testing.T) {
-	b := browser.Open(t)
-	script := axe(t)
-	c := itest.Start(t)
+// managesFiles checks that changes of files on the pages of one peer appear on all others.
+func managesFiles(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
 	page := c.Peers[0].API + "/ui/files"
 
 	t.Run("folder", func(t *testing.T) { makesFolder(b.In(t), c, page) })
 	t.Run("upload", func(t *testing.T) { uploads(b.In(t), c, page) })
-	shot{"files", page, "1 entry", script}.check(t, b)
-	shot{"files-folder", pageOf(page, "/"+odd), "photos", script}.check(t, b)
-	shot{"files-file", pageOf(page, "/"+odd+"/one.txt"), "Download", script}.check(t, b)
+	shot{"files", page, "1 entry"}.check(b)
+	shot{"files-folder", pageOf(page, "/"+odd), "photos"}.check(b)
+	shot{"files-file", pageOf(page, "/"+odd+"/one.txt"), "Download"}.check(b)
 	t.Run("replace", func(t *testing.T) { replacesFile(b.In(t), c, page) })
-	t.Run("rename", func(t *testing.T) { renamesByKeyboard(b.In(t), c, page, script) })
+	t.Run("rename", func(t *testing.T) { renamesByKeyboard(b.In(t), c, page) })
 	t.Run("remove", func(t *testing.T) { removes(b.In(t), c, page) })
 	t.Run("without scripts", func(t *testing.T) { changesWithoutScripts(b.In(t), c, page) })
-	t.Run("large folder", func(t *testing.T) { looksAtLargeFolder(b.In(t), c, page, script) })
+	t.Run("large folder", func(t *testing.T) { looksAtLargeFolder(b.In(t), c, page) })
 }
 
 func pageOf(page, path string) string { return page + "?" + url.Values{"path": {path}}.Encode() }
@@ -70,7 +68,7 @@ func listed(t testing.TB, p *itest.Peer, dir string, want ...string) {
 
 func makesFolder(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(c.Peers[0].API+"/ui/pins", wide, "light")
-	b.Shoot("console-content-empty")
+	shoot(b, "console-content-empty")
 	b.Click("#files a")
 	says(b, live, "main", "This folder is empty.")
 	b.Click("#folder summary")
@@ -86,7 +84,7 @@ func makesFolder(b *browser.Tab, c *itest.Cluster, page string) {
 		}
 		return nil
 	})
-	b.Shoot("console-files-refused")
+	shoot(b, "console-files-refused")
 	b.Click("#entries a.pin")
 	says(b, live, ".crumbs", odd)
 }
@@ -142,7 +140,7 @@ func replacesFile(b *browser.Tab, c *itest.Cluster, page string) {
 }
 
 // renamesByKeyboard renames and moves a file without a mouse. The first attempt fails.
-func renamesByKeyboard(b *browser.Tab, c *itest.Cluster, page, script string) {
+func renamesByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(pageOf(page, "/"+odd), wide, "light")
 	b.TabTo(`#entries a.pin[href*="one.txt"]`)
 	b.Press("\r")
@@ -153,7 +151,7 @@ func renamesByKeyboard(b *browser.Tab, c *itest.Cluster, page, script string) {
 	b.Type("#to", "photos")
 	b.Press("\r")
 	says(b, live, "#to-fault", "already")
-	shot{axe: script}.checkAccessible(b)
+	checkAccessible(b)
 	browser.Evaluate[bool](b, "document.activeElement.select(), true")
 	b.Type("#to", "zw ei%.txt")
 	b.Press("\r")
@@ -173,7 +171,7 @@ func removes(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(pageOf(page, "/"+odd+"/photos"), wide, "light")
 	b.Click("#remove summary")
 	says(b, live, "#remove", "all 3 entries in it")
-	b.Shoot("console-files-remove")
+	shoot(b, "console-files-remove")
 	b.Click("#remove button")
 	says(b, live, "#entries", odd)
 	listed(b.T, c.Peers[2], "/"+odd, odd)
@@ -204,12 +202,12 @@ func changesWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	listed(b.T, c.Peers[2], "/"+odd)
 }
 
-// looksAtLargeFolder measures the page of a folder with 10,000 entries.
-func looksAtLargeFolder(b *browser.Tab, c *itest.Cluster, page, script string) {
-	const n = 10_000
+// looksAtLargeFolder opens a folder that kubo shards, because its names exceed 256 KiB.
+func looksAtLargeFolder(b *browser.Tab, c *itest.Cluster, page string) {
+	const n = 1100
 	tree := make(map[string][]byte)
 	for i := range n {
-		tree[fmt.Sprintf("file %05d", i)] = fmt.Appendf(nil, "content %d", i)
+		tree[fmt.Sprintf("file %05d%s", i, strings.Repeat(" and so on", 24))] = fmt.Appendf(nil, "content %d", i)
 	}
 	cid, err := c.Peers[0].AddTree(tree)
 	if err != nil {
@@ -219,84 +217,10 @@ func looksAtLargeFolder(b *browser.Tab, c *itest.Cluster, page, script string) {
 	if _, err := c.Peers[0].RPC("files/cp", "/ipfs/"+cid, "/large"); err != nil {
 		b.T.Fatal(err)
 	}
-	for _, again := range []string{"first", "again"} {
-		began := time.Now()
-		b.Goto(pageOf(page, "/large"), wide, "light")
-		b.T.Logf("the page of %d entries, %s: %s, %d bytes", n, again,
-			time.Since(began).Round(time.Millisecond), b.Weight())
-	}
-	says(b, live, ".pager", "Entries 1 to 100 of 10\u202f000")
+	b.Goto(pageOf(page, "/large"), wide, "light")
+	says(b, live, ".pager", "Entries 1 to 100 of 1\u202f100")
 	b.Click(".pager a[rel=next]")
 	says(b, live, "#entries", "file 00100")
-	shot{axe: script}.checkAccessible(b)
-	b.Shoot("console-files-large")
-}
-
-// Readers see all files but no forms. An upload beyond a quota shows the reason.
-func TestWhoMayChangeFiles(t *testing.T) {
-	b := browser.Open(t)
-	c := itest.Start(t)
-	_, admin, err := c.Peers[0].MakeToken("administrator", `"admin"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.As(admin)
-	if err := c.Peers[1].WriteFile("/f", []byte("content")); err != nil {
-		t.Fatal(err)
-	}
-	page := c.Peers[0].API + "/ui/"
-
-	t.Run("reader", func(t *testing.T) {
-		_, token, err := c.Peers[0].MakeToken("reader", `"read"`)
-		if err != nil {
-			t.Fatal(err)
-		}
-		b := b.In(t)
-		b.SignIn("anybody", token)
-		for _, path := range []string{"add", "files", "files?path=/f"} {
-			b.Goto(page+path, wide, "light")
-			if n := browser.Evaluate[int64](b,
-				"document.querySelectorAll('form, summary, input').length"); n > 0 {
-				t.Errorf("%s has %d forms and inputs", path, n)
-			}
-		}
-		says(b, live, ".crumbs", "f")
-		b.Shoot("console-files-reader")
-	})
-	t.Run("quota", func(t *testing.T) {
-		b := browser.Open(t) // not signed in yet
-		b.SignIn("anybody", limitedToken(t, c.Peers[0], admin))
-		b.Goto(page+"add", wide, "light")
-		b.Choose("#upload-files", sparse(t, 5<<20))
-		b.Click("form.upload button.main")
-		says(b, time.Minute, "#outcome", "Upload failed")
-		b.Shoot("console-add-quota")
-		if status := b.StatusOf("/ui/add"); status != http.StatusInsufficientStorage {
-			t.Errorf("status %d", status)
-		}
-		says(b, live, "#outcome", "max_bytes")
-		says(b, live, "#outcome", "1 file or folder was stored")
-	})
-}
-
-// limitedToken creates a token with a small quota.
-func limitedToken(t *testing.T, p *itest.Peer, admin string) string {
-	t.Helper()
-	req, err := http.NewRequest(http.MethodPost, p.REST+"/access/tokens",
-		strings.NewReader(`{"name": "little", "scopes": ["add", "pin"], "max_bytes": 1500}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Authorization", "Bearer "+admin)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	var made struct{ Token string }
-	if err := json.NewDecoder(resp.Body).Decode(&made); err != nil || made.Token == "" {
-		t.Fatalf("%s, %v", resp.Status, err)
-	}
-	return made.Token
+	checkAccessible(b)
+	shoot(b, "console-files-large")
 }

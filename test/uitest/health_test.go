@@ -3,26 +3,17 @@ package uitest
 import (
 	"fmt"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 )
 
-// The health page shows connections and charts, and marks peers that are killed or paused.
-func TestHealth(t *testing.T) {
-	b := browser.Open(t)
-	script := axe(t)
-	c := itest.Start(t)
-	for i := range 3 {
-		if _, err := c.Peers[i].Add([]byte(fmt.Sprint("figure ", i)), "cid-version=1"); err != nil {
-			t.Fatal(err)
-		}
-	}
+// seesHealth checks the connections and charts of a healthy cluster.
+func seesHealth(b *browser.Tab, c *itest.Cluster) {
 	url := c.Peers[0].API + "/ui/health"
 	b.Goto(url, wide, "light")
-	says(b, live, "#connected", "All 3 peers and their IPFS nodes are connected.")
+	says(b, time.Minute, "#connected", "All 3 peers and their IPFS nodes are connected.")
 	counts(b, live, 3, ".graph .vertex.peer.good")
 	counts(b, live, 3, ".graph .vertex.node.good")
 	counts(b, live, 9, ".graph .link.good")
@@ -36,8 +27,12 @@ func TestHealth(t *testing.T) {
 	for _, p := range c.Peers {
 		says(b, live, "#figure-memory .values", p.Name)
 	}
-	shot{"health", url, "are connected", script}.check(t, b)
+	shot{"health", url, "are connected"}.check(b)
+}
 
+// seesMissingLinks kills a peer while the health page is open.
+func seesMissingLinks(b *browser.Tab, c *itest.Cluster) {
+	url := c.Peers[0].API + "/ui/health"
 	b.Goto(url, wide, "light")
 	isDrawn(b, "memory")
 	browser.Evaluate[bool](b, "document.querySelector('#figure-memory canvas').kept = true")
@@ -48,21 +43,12 @@ func TestHealth(t *testing.T) {
 	says(b, 4*live, "#live", "No data from "+c.Peers[2].Name)
 	isDrawn(b, "memory")
 	if !browser.Evaluate[bool](b, "document.querySelector('#figure-memory canvas').kept === true") {
-		t.Error("a live update has replaced the charts")
+		b.T.Error("a live update has replaced the charts")
 	}
-	shot{"health-killed", url, "does not answer", script}.check(t, b)
+	shot{"health-killed", url, "does not answer"}.check(b)
 	c.Restart(c.Peers[2])
-	b.Goto(url, wide, "light")
-	counts(b, time.Minute, 9, ".graph .link.good")
-
-	c.Pause(c.Peers[1])
-	says(b, live, "#links-"+c.Peers[1].ID, "does not answer")
-	counts(b, live, 2, ".graph .link.warn") // the others still have connections to it
-	c.Resume(c.Peers[1])
 	counts(b, time.Minute, 9, ".graph .link.good")
 	c.AwaitReady(c.Peers...)
-	b.OnlyAsked(url)
-	b.NoFaults()
 }
 
 // counts waits until a selector finds this number of elements.

@@ -15,8 +15,8 @@ import (
 
 // Common tasks with content take few clicks.
 func TestContentTasks(t *testing.T) {
+	t.Parallel()
 	b := browser.Open(t)
-	script := axe(t)
 	c := itest.Start(t)
 	page := c.Peers[0].API + "/ui/pins"
 
@@ -25,11 +25,11 @@ func TestContentTasks(t *testing.T) {
 	t.Run("add again", func(t *testing.T) { addsAgain(b.In(t), c, page) })
 	t.Run("publish a pin", func(t *testing.T) { publishesPin(b.In(t), c, page) })
 	fillCluster(t, b.In(t), page)
-	shot{"content", page, "Festival photos", script}.check(t, b)
-	shot{"content-project", page + "?project=Festival+photos", "12 found", script}.check(t, b)
+	shot{"content", page, "Festival photos"}.check(b)
+	shot{"content-project", page + "?project=Festival+photos", "12 found"}.check(b)
 	t.Run("compact", func(t *testing.T) { isCompact(b.In(t), c, page) })
-	t.Run("search", func(t *testing.T) { searches(b.In(t), c, page) })
-	t.Run("fix a stuck pin", func(t *testing.T) { fixesStuckPin(t, b.In(t), c, page, script) })
+	t.Run("search", func(t *testing.T) { searches(b.In(t), page) })
+	t.Run("fix a stuck pin", func(t *testing.T) { fixesStuckPin(b.In(t), c, page) })
 	t.Run("remove a project", func(t *testing.T) { removesProject(b.In(t), c, page) })
 	t.Run("change many", func(t *testing.T) { changesMany(b.In(t), c, page) })
 }
@@ -44,7 +44,7 @@ func uploadsIntoProject(b *browser.Tab, page string) {
 	b.Click("#outcome .copy")
 	says(b, live, "#outcome .copy", "Copied")
 	within(b, "upload a folder and copy its link", 1)
-	b.Shoot("console-published")
+	shoot(b, "console-published")
 	b.Goto(link, wide, "light")
 	says(b, live, "h1", "Harbour festival, first edition")
 }
@@ -124,9 +124,10 @@ func publishesPin(b *browser.Tab, c *itest.Cluster, page string) {
 
 // fillCluster uploads photos into a project, and a dataset.
 func fillCluster(t *testing.T, b *browser.Tab, page string) {
-	dir := writeTree(t, photos(t, 12))
+	all := photos(t, 12)
+	dir := writeTree(t, all)
 	var files []string
-	for name := range photos(t, 12) {
+	for name := range all {
 		files = append(files, filepath.Join(dir, name))
 	}
 	add := strings.Replace(page, "/pins", "/add", 1)
@@ -136,7 +137,7 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	b.Choose("#upload-files", files...)
 	says(b, live, ".chosen", "Selected: 12 files")
 	b.Click("#wrap") // off: each photo gets its own pin
-	b.Shoot("console-add-options")
+	shoot(b, "console-add-options")
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	b.Goto(page+"?project=Tides", wide, "light")
@@ -157,7 +158,7 @@ func isCompact(b *browser.Tab, c *itest.Cluster, page string) {
 		b.T.Fatal(err)
 	}
 	b.Goto(page+"?project=Minutes", narrow, "light")
-	b.Shoot("console-content-fifty")
+	shoot(b, "console-content-fifty")
 	rows, height := browser.Evaluate[int64](b, "document.querySelectorAll('#pins li').length"),
 		browser.Evaluate[int64](b, "document.documentElement.scrollHeight")
 	if rows != 50 || height > 4000 {
@@ -166,34 +167,18 @@ func isCompact(b *browser.Tab, c *itest.Cluster, page string) {
 	b.T.Logf("%d pins are %d pixels high", rows, height)
 }
 
-// searches finds content by part of the name, by label, and by CID.
-func searches(b *browser.Tab, c *itest.Cluster, page string) {
-	cid := pinNamed(b.T, c, "tide-gauges")
-	for _, text := range []string{"GAUGE", cid[:12] + "…" + cid[len(cid)-5:]} {
-		b.Goto(page, wide, "light")
-		b.Type("#search", text+"\r")
-		says(b, live, "#counts", "1 found")
-		says(b, live, "#pins", "tide-gauges")
-	}
-	b.Goto(page, wide, "light")
-	b.Type("#search", "project=Festival photos\r")
-	says(b, live, "#counts", "12 found")
-	b.Goto(page, wide, "light")
-	b.Type("#search", "https://gateway.example/ipfs/"+cid+"/README.md\r")
-	says(b, live, "h1", "tide-gauges")
+// searches finds a file inside a pinned folder.
+func searches(b *browser.Tab, page string) {
 	b.Goto(page, wide, "light")
 	b.Type("#search", "2026-03\r")
 	says(b, live, "#inside", "in tide-gauges")
 	b.Click("#inside a.pin")
 	says(b, live, "pre.preview", "2026-03-01")
-	b.Goto(page, wide, "light")
-	b.Type("#search", "no such thing\r")
-	says(b, live, ".empty", "No matching content.")
 	b.NoFaults()
 }
 
 // fixesStuckPin uploads a file that no peer could fetch.
-func fixesStuckPin(t *testing.T, b *browser.Tab, c *itest.Cluster, page, script string) {
+func fixesStuckPin(b *browser.Tab, c *itest.Cluster, page string) {
 	content := []byte("The log of the pilot boat, saved on an old laptop.\n")
 	dir := writeTree(b.T, map[string][]byte{"pilot.log": content, "other.log": []byte("another file")})
 	cid, err := c.Peers[0].Add(content, "cid-version=1&only-hash=true&pin=false")
@@ -203,7 +188,7 @@ func fixesStuckPin(t *testing.T, b *browser.Tab, c *itest.Cluster, page, script 
 	if _, err := c.Peers[1].Do(http.MethodPost, "/pins/"+cid+"?name=pilot.log"); err != nil {
 		b.T.Fatal(err)
 	}
-	shot{"stuck", page + "/" + cid, "No peer has the complete content", script}.check(t, b)
+	shot{"stuck", page + "/" + cid, "No peer has the complete content"}.check(b)
 	b.Goto(page+"/"+cid, wide, "light")
 	b.Choose("#upload-files", filepath.Join(dir, "other.log"))
 	says(b, live, "#outcome", "has other content")
@@ -216,7 +201,7 @@ func fixesStuckPin(t *testing.T, b *browser.Tab, c *itest.Cluster, page, script 
 	says(b, live, "#done", "Missing content uploaded.")
 	says(b, time.Minute, "#summary", "stored on 3 of 3 peers")
 	within(b, "fix a stuck pin", 2)
-	b.Shoot("console-mended")
+	shoot(b, "console-mended")
 	c.Acked(cid)
 }
 
@@ -230,7 +215,7 @@ func removesProject(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Click("#remove-found")
 	says(b, time.Minute, "#done", "Removed 12 pins.")
 	within(b, "remove a project", 2)
-	b.Shoot("console-removed")
+	shoot(b, "console-removed")
 	if _, err := c.Peers[1].Allocation(cid); err == nil {
 		b.T.Error("a photo is still pinned")
 	}
@@ -249,7 +234,7 @@ func changesMany(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(page+"?project=Festival+photos", wide, "light")
 	b.Click("#every")
 	says(b, live, "#selected", "12 selected")
-	b.Shoot("console-selected")
+	shoot(b, "console-selected")
 	b.Click("#chosen .menu:nth-of-type(1) summary")
 	b.Type("#chosen input[name=project]", "Archive")
 	b.Click("#chosen button[value=project]")

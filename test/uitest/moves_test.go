@@ -10,9 +10,10 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-func TestMoveInAndOut(t *testing.T) {
-	b := browser.Open(t)
-	p, dir := itest.Start(t, "--peers", "1").Peers[0], t.TempDir()
+// movesInAndOut adopts a list, exports the cluster, and looks for a pin in the public network.
+func movesInAndOut(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
+	p, dir := c.Peers[0], t.TempDir()
 	url, list, cid := p.API+"/ui/admin/moves", filepath.Join(dir, "list"), itest.InlineCID("moved")
 	if err := os.WriteFile(list, []byte("cid,name\n"+cid+",report\nslip,x\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -28,7 +29,7 @@ func TestMoveInAndOut(t *testing.T) {
 	says(b, time.Minute, "#live", "to copy")
 	b.Click("#export")
 	says(b, time.Minute, "#live", "copied")
-	shot{"moves", url, "refused: line 3", axe(t)}.check(t, b)
+	shot{"moves", url, "refused: line 3"}.check(b)
 
 	b.Goto(p.API+"/ui/pins/"+cid, 1280, "light")
 	b.Click("#found")

@@ -34,7 +34,7 @@ func (o office) changesFolder() {
 	o.Click(`#entries a.pin[href$="Hall.txt"]`)
 	o.sees("h1", "Hall.txt")
 	o.Click("#move summary")
-	o.Shoot("console-move")
+	shoot(o.Tab, "console-move")
 	o.Click(`#move button[value="/Plans/"]`)
 	o.did("Anna replaced Trade fair")
 	o.visitorsGet(moved, 200, "Hall 4")

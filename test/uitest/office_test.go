@@ -19,14 +19,14 @@ const password = "a long password"
 // office is a person at the console of a cluster. Each task begins on the page Content.
 type office struct {
 	*browser.Tab
-	c       *itest.Cluster
-	dns     *dnstest.Server
-	ui, axe string
+	c   *itest.Cluster
+	dns *dnstest.Server
+	ui  string
 }
 
 // The eight tasks of an office person take few clicks, and visitors of all gateways see the result.
 func TestOffice(t *testing.T) {
-	o := office{Tab: browser.Open(t), dns: dnstest.Start(t), axe: axe(t)}
+	o := office{Tab: browser.Open(t), dns: dnstest.Start(t)}
 	dir := writeTree(t, map[string][]byte{"settings.yaml": fmt.Appendf(nil,
 		"gateway: {dns_server: %q}\n", o.dns.Addr)})
 	o.c = itest.Start(t, "--config", filepath.Join(dir, "settings.yaml"))
@@ -94,7 +94,7 @@ func (o office) did(text string) {
 func (o office) picture(name, want string) {
 	// With a fragment the browser would not load the page again.
 	url := browser.Evaluate[string](o.Tab, "location.href.split('#')[0]")
-	shot{name, url, want, o.axe}.check(o.T.(*testing.T), o.Tab)
+	shot{name, url, want}.check(o.Tab)
 }
 
 // visitorsGet checks the answer of every gateway at a path, or at HOST/PATH.
@@ -161,7 +161,7 @@ func (o office) renames() {
 	o.open("spring-fair")
 	o.Click("#rename summary")
 	o.sees("#rename:has(#to:focus)", "New name")
-	o.Shoot("console-rename")
+	shoot(o.Tab, "console-rename")
 	o.Key("Trade fair\r")
 	o.did("Anna renamed Spring fair to Trade fair")
 	within(o.Tab, "rename", 2)
@@ -274,6 +274,6 @@ func (o office) addsDomain() {
 		"[...document.querySelectorAll('.record code')].map(field => field.textContent)")
 	o.dns.Set(record[1] + " " + record[0] + " " + record[2])
 	o.sees(".domain.works", host)
-	o.Shoot("console-domain-works")
+	shoot(o.Tab, "console-domain-works")
 	o.visitorsGet(host+"/", 200, "first edition")
 }

@@ -10,20 +10,28 @@ import (
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/chromedp/chromedp"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 )
 
-// A page of another site cannot read or change a cluster through the user's browser, or show the
-// console in a frame. This holds for an open cluster, and when an administrator is signed in.
-func TestPagesOfOtherSites(t *testing.T) {
+// Neither pages of other sites nor names that users choose can act through the user's browser.
+func TestOtherSites(t *testing.T) {
+	t.Parallel()
 	b := browser.Open(t, chromedp.Flag("host-resolver-rules", "MAP *.example 127.0.0.1"))
-	c := itest.Start(t, "--peers", "1")
-	p := c.Peers[0]
+	dir := writeTree(t, map[string][]byte{"underlay.yaml": []byte("api: {hosts: [cluster.example]}")})
+	c := itest.Start(t, "--peers", "1", "--config", filepath.Join(dir, "underlay.yaml"))
+	step(b, "DNS rebinding", c, refusesReboundPages)
+	step(b, "hostile names", c, escapesLiveEvents)
+	step(b, "requests", c, refusesOtherSites) // last, because it closes the cluster
+}
+
+// refusesOtherSites checks that a page of another site cannot read or change the cluster, or show
+// the console in a frame. This holds for an open cluster, and when an administrator is signed in.
+func refusesOtherSites(b *browser.Tab, c *itest.Cluster) {
+	t, p := b.T.(*testing.T), c.Peers[0]
 	kept := itest.InlineCID("kept")
 	if _, err := p.Do(http.MethodPost, "/pins/"+kept); err != nil {
 		t.Fatal(err)
@@ -117,50 +125,24 @@ func stateOf(t testing.TB, p *itest.Peer) string {
 // hostile is a name that runs a script if a page does not escape it.
 const hostile = `x"'><img src=x onerror=hit()><svg onload=hit()>{{7*7}}`
 
-// The console escapes names on every page.
-func TestHostileNames(t *testing.T) {
-	b := browser.Open(t)
-	c := itest.Start(t, "--peers", "1")
+// escapesLiveEvents checks the names that a script adds to a page. The unit tests of the console
+// check those that the server renders.
+func escapesLiveEvents(b *browser.Tab, c *itest.Cluster) {
 	p := c.Peers[0]
-	rename(t, c, p, hostile)
-	cid, name := itest.InlineCID("hostile"), url.QueryEscape(hostile)
-	for _, request := range []string{
-		"/pins/" + cid + "?name=" + name + "&meta-" + name + "=" + name, "/api/v0/files/mkdir?arg=/" +
-			name, "/api/v0/files/cp?arg=/ipfs/" + cid + "&arg=/" + name + "/" + name,
-		"/api/v0/key/gen?arg=" + name,
-	} {
-		if _, err := p.Do(http.MethodPost, p.API+request); err != nil {
-			t.Fatalf("%s: %v", request, err)
-		}
+	rename(b.T, c, p, hostile)
+	b.Goto(p.API+"/ui/events", wide, "light")
+	says(b, live, "#stream", "New events appear here as they happen.")
+	if _, err := p.Do(http.MethodPost, "/pins/"+itest.InlineCID("hostile")+"?name="+
+		url.QueryEscape(hostile)); err != nil {
+		b.T.Fatal(err)
 	}
-	for _, page := range []string{
-		"", "pins", "pins?name=" + name, "pins?q=" + name, "pins/" + cid, "pins/" + cid + "/unpin",
-		"pins/" + name, "add", "files", "files?path=/" + name, "files?path=/" + name + "/" + name,
-		"health", "events", name,
-	} {
-		b.Goto(p.API+"/ui/"+page, wide, "light")
-		if page == "events" {
-			if _, err := p.Do(http.MethodPost, p.API+"/pins/"+itest.InlineCID("later")+"?name="+
-				name); err != nil {
-				t.Fatal(err)
-			}
-			says(b, live, "body", "x\"'><img")
-		}
-		if n := browser.Evaluate[int64](b,
-			`document.querySelectorAll("[onerror], [onload], img[src=x]").length`); n > 0 {
-			t.Errorf("/ui/%s has %d elements out of a name", page, n)
-		}
-		if page == "" || page == "pins" || page == "files" {
-			if text := browser.Evaluate[string](b, "document.body.innerText"); !strings.Contains(text,
-				"<img src=x onerror=hit()>") {
-				t.Errorf("/ui/%s does not show the name: %s", page, text)
-			}
-		}
-	}
+	says(b, live, `#events tr[data-kind="pinned"]`, hostile)
+	says(b, live, `#events tr[data-kind="status"] [data-label="Peer"]`, hostile)
+	counts(b, 0, 0, "[onerror], [onload], img[src=x]")
 }
 
 // rename restarts a peer with another name.
-func rename(t *testing.T, c *itest.Cluster, p *itest.Peer, name string) {
+func rename(t testing.TB, c *itest.Cluster, p *itest.Peer, name string) {
 	t.Helper()
 	file := filepath.Join(c.Dir, p.Name, "underlay.yaml")
 	raw, err := os.ReadFile(file)

@@ -20,18 +20,24 @@ const (
 	live = 30 * time.Second
 )
 
-// The overview shows the state of the cluster, and follows its changes.
+// The overview and the health page show the state of the cluster, and follow its changes.
 func TestOverview(t *testing.T) {
 	b := browser.Open(t)
-	script := axe(t)
 	c := itest.Start(t)
 	url := c.Peers[0].API + "/ui/"
+	for i, p := range c.Peers { // values for the charts
+		if _, err := p.Add(fmt.Append(nil, "figure ", i), "cid-version=1"); err != nil {
+			t.Fatal(err)
+		}
+	}
 
 	t.Run("weight", func(t *testing.T) { checkWeight(b.In(t), url) })
-	shot{"overview", url, "3 of 3 peers answer", script}.check(t, b)
+	shot{"overview", url, "3 of 3 peers answer"}.check(b)
 	t.Run("keyboard", func(t *testing.T) { skipToContent(b.In(t), url) })
-	t.Run("a peer hangs", func(t *testing.T) { seesHang(t, b.In(t), c, script) })
-	t.Run("a peer is killed", func(t *testing.T) { seesKill(t, b.In(t), c, script) })
+	step(b, "a peer hangs", c, seesHang)
+	step(b, "health", c, seesHealth) // by now the peers have samples
+	step(b, "missing links", c, seesMissingLinks)
+	step(b, "a peer is killed", c, seesKill)
 }
 
 // checkWeight measures the first page with an empty cache.
@@ -74,7 +80,7 @@ func says(b *browser.Tab, within time.Duration, selector, want string) {
 // seesHang pauses the leader. The page shows within 5 s that it does not answer. The new leader
 // appears later, because the election begins after a timeout, and each overview waits for the
 // paused peer.
-func seesHang(t *testing.T, b *browser.Tab, c *itest.Cluster, script string) {
+func seesHang(b *browser.Tab, c *itest.Cluster) {
 	leader, others := leaderOf(b.T, c)
 	url := others[0].API + "/ui/"
 	b.Goto(url, wide, "light")
@@ -84,8 +90,7 @@ func seesHang(t *testing.T, b *browser.Tab, c *itest.Cluster, script string) {
 	says(b, promptly, "#peer-"+leader.ID, "does not answer")
 	b.T.Logf("shown after %s", time.Since(hung).Round(time.Millisecond))
 	seesLeader(b, hung, 2*promptly, others)
-	shot{"hung", url, "does not answer", script}.check(t, b)
-	b.Goto(url, wide, "light")
+	shoot(b, "console-hung")
 	c.Resume(leader)
 	says(b, time.Minute, "#summary", "3 of 3 peers answer")
 	c.AwaitReady(c.Peers...)
@@ -107,8 +112,8 @@ func seesLeader(b *browser.Tab, since time.Time, within time.Duration, peers []*
 	b.T.Logf("new leader shown after %s", time.Since(since).Round(time.Millisecond))
 }
 
-// seesKill kills the leader, then a second peer, and at last the peer that serves the page.
-func seesKill(t *testing.T, b *browser.Tab, c *itest.Cluster, script string) {
+// seesKill kills the leader, then a second peer, and finally the peer that serves the page.
+func seesKill(b *browser.Tab, c *itest.Cluster) {
 	leader, others := leaderOf(b.T, c)
 	url := others[0].API + "/ui/"
 	b.Goto(url, wide, "light")
@@ -121,21 +126,20 @@ func seesKill(t *testing.T, b *browser.Tab, c *itest.Cluster, script string) {
 	says(b, live, "#next", "If one more peer fails, nothing can be changed.")
 	says(b, live, "#summary", "2 of 3 peers answer. ")
 	seesLeader(b, killed, promptly, others)
-	shot{"killed", url, "does not answer", script}.check(t, b)
-	b.Goto(url, wide, "light")
+	shot{"killed", url, "does not answer"}.check(b)
 	c.Kill(others[1])
 	says(b, 3*promptly, "#summary", "1 of 3 peers answer. There is no leader.")
 	says(b, live, "#alerts", "The cluster has no leader")
 	says(b, live, "#next", "Nothing can be changed until 2 of 3 peers answer (now: 1).")
-	t.Run("without a leader", func(t *testing.T) { answersAtOnce(b.In(t), others[0]) })
-	shot{"no-leader", url, "no leader", script}.check(t, b)
-	b.Goto(url, wide, "light")
+	answersAtOnce(b, others[0])
+	addsWithoutLeader(b, others[0])
+	shot{"no-leader", url, "no leader"}.check(b)
 	c.Restart(leader)
 	c.Restart(others[1])
 	says(b, time.Minute, "#summary", "3 of 3 peers answer")
 	c.Kill(others[0])
 	says(b, live, "#stale", "This peer does not answer.")
-	b.Shoot("console-stale")
+	shoot(b, "console-stale")
 	c.Restart(others[0])
 	itest.Eventually(b.T, time.Minute, func() error {
 		if text := browser.Evaluate[string](b, "document.querySelector('#stale').innerText"); text != "" {

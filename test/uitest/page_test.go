@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -17,39 +19,73 @@ const maxWeight = 150_000
 // narrow and wide are the widths of a phone and of a desktop window.
 const narrow, wide = 390, 1400
 
-// axe returns the script of axe-core, which finds accessibility problems.
+// axeCore caches the script of axe-core, which finds accessibility problems.
+var axeCore struct {
+	sync.Mutex
+	script string
+}
+
+// axe returns the script of axe-core. The first call installs it.
 func axe(t testing.TB) string {
 	t.Helper()
-	packages := testkit.NPMInstall(t, filepath.Join("testdata", "axe"), "package.json")
-	script, err := os.ReadFile(filepath.Join(packages, "node_modules", "axe-core", "axe.min.js"))
-	if err != nil {
-		t.Fatal(err)
+	axeCore.Lock()
+	defer axeCore.Unlock()
+	if axeCore.script == "" {
+		packages := testkit.NPMInstall(t, filepath.Join("testdata", "axe"), "package.json")
+		script, err := os.ReadFile(filepath.Join(packages, "node_modules", "axe-core", "axe.min.js"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		axeCore.script = string(script)
 	}
-	return string(script)
+	return axeCore.script
 }
 
-// shot is a page to check: its URL, a text that it must contain, and the script of axe-core.
-type shot struct {
-	name, url, want string
-	axe             string
+func wantsScreenshots() bool { return os.Getenv("UNDERLAY_SCREENSHOTS") != "" }
+
+// shoot takes a screenshot if they are wanted, or if the test has failed.
+func shoot(b *browser.Tab, name string) {
+	if b.T.Failed() || wantsScreenshots() {
+		b.Shoot(name)
+	}
 }
 
-// check opens the page in two widths, in dark and light mode. It checks the text, the width, the
-// contrast, the accessibility, and that the page loads nothing from other hosts.
-func (s shot) check(t *testing.T, b *browser.Tab) {
+// step is a subtest that shares the browser and the cluster with others.
+func step(b *browser.Tab, name string, c *itest.Cluster, run func(*browser.Tab, *itest.Cluster)) {
+	b.T.(*testing.T).Run(name, func(t *testing.T) { run(b.In(t), c) })
+}
+
+// The pages for content work in a browser. Each step can also run alone.
+func TestPages(t *testing.T) {
+	t.Parallel()
+	b, c := browser.Open(t), itest.Start(t)
+	step(b, "moves", c, movesInAndOut) // first, because it exports everything
+	step(b, "pin", c, managesPin)
+	step(b, "add", c, adds)
+	step(b, "files", c, managesFiles)
+	step(b, "buckets", c, managesBucket)
+	step(b, "long list", c, browsesLongList)
+}
+
+// shot is a page to check, with a text that it must contain.
+type shot struct{ name, url, want string }
+
+// check opens the page narrow and light, and then wide and dark. It checks the text, the width, the
+// contrast, the accessibility, and that the page loads nothing from other hosts. Screenshots show
+// all four combinations.
+func (s shot) check(b *browser.Tab) {
+	b.Goto(s.url, narrow, "light")
 	for _, width := range []int64{narrow, wide} {
-		b.In(t).Goto(s.url, width, "light")
 		for _, scheme := range []string{"light", "dark"} {
+			if (width == narrow) != (scheme == "light") && !wantsScreenshots() {
+				continue
+			}
 			name := fmt.Sprintf("console-%s-%d-%s", s.name, width, scheme)
-			t.Run(name, func(t *testing.T) {
+			b.T.(*testing.T).Run(name, func(t *testing.T) {
 				b := b.In(t)
+				defer shoot(b, name)
 				b.Emulate(width, scheme)
 				says(b, live, "body", s.want)
-				defer func() {
-					if t.Failed() || os.Getenv("UNDERLAY_SCREENSHOTS") != "" {
-						b.Shoot(name)
-					}
-				}()
 				if needs := browser.Evaluate[int64](b, "document.documentElement.scrollWidth"); needs > width {
 					t.Errorf("the page is %d pixels wide", needs)
 				}
@@ -63,9 +99,7 @@ func (s shot) check(t *testing.T, b *browser.Tab) {
 				}
 				b.OnlyAsked(s.url)
 				b.NoFaults()
-				if (width == narrow) == (scheme == "light") { // each width and each scheme once
-					s.checkAccessible(b)
-				}
+				checkAccessible(b)
 			})
 		}
 	}
@@ -73,10 +107,13 @@ func (s shot) check(t *testing.T, b *browser.Tab) {
 
 // checkAccessible fails on any finding of axe-core. It comes last, because it adds a script to the
 // page.
-func (s shot) checkAccessible(b *browser.Tab) {
+func checkAccessible(b *browser.Tab) {
 	b.T.Helper()
-	browser.Evaluate[bool](b, s.axe+"; true")
-	found := browser.Evaluate[string](b, "axe.run().then(r => JSON.stringify(r.violations.map(v => "+
+	if !browser.Evaluate[bool](b, "'axe' in window") {
+		browser.Evaluate[bool](b, axe(b.T)+"; true")
+	}
+	found := browser.Evaluate[string](b, "axe.run({resultTypes: ['violations']})"+
+		".then(r => JSON.stringify(r.violations.map(v => "+
 		"({id: v.id, impact: v.impact, help: v.help, where: v.nodes.map(n => n.target.join(' '))}))))")
 	var violations []struct {
 		ID, Impact, Help string

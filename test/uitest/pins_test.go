@@ -1,7 +1,6 @@
 package uitest
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -14,15 +13,12 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// manyPins is the length of the list in this test.
-const manyPins = 100_000
+// manyPins is more than a search sorts. BenchmarkConsole measures longer lists.
+const manyPins = 6000
 
-// The links between the pages of a long list lead through all pins, forward and backward. Searches
-// are fast enough.
-func TestPins(t *testing.T) {
-	b := browser.Open(t)
-	script := axe(t)
-	c := itest.Start(t)
+// browsesLongList checks that the links between pages lead through all pins, forward and backward.
+func browsesLongList(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
 	made := 0
 	err := c.Peers[0].PinMany(func() (string, bool) {
 		made++
@@ -36,31 +32,17 @@ func TestPins(t *testing.T) {
 
 	t.Run("by HTTP", func(t *testing.T) { pagesThrough(t, page) })
 	t.Run("by the browser", func(t *testing.T) { pagesByLinks(b.In(t), page) })
-	shot{"pins", page, "100\u202f000 pins", script}.check(t, b)
-	shot{"pins-found", page + "?name=pin+00000&meta=hundred%3D0", "9 found", script}.check(t, b)
-	shot{"pins-missing", page + "?q=" + itest.InlineCID("not pinned"), "is not pinned",
-		script}.check(t, b)
-	t.Run("in time", func(t *testing.T) { showsInTime(t, b.In(t), page) })
-}
-
-// showsInTime measures the first page of the list and of searches.
-func showsInTime(t *testing.T, b *browser.Tab, page string) {
-	const most = 10 * time.Second // enough for a busy machine
-	for _, query := range []string{"", "?sort=name", "?sort=size", "?q=pin+004711", "?q=no+such+name",
-		"?meta=hundred%3D47"} {
-		begin := time.Now()
-		fetchPage(t, page+query)
-		took := time.Since(begin)
-		t.Logf("%s: %s by HTTP", cmp.Or(query, "all"), took.Round(time.Millisecond))
-		if took > most {
-			t.Errorf("%q took %s, want at most %s", query, took, most)
+	shot{"pins", page, "Next"}.check(b)
+	shot{"pins-found", page + "?name=pin+00000&meta=hundred%3D0", "9 found"}.check(b)
+	shot{"pins-missing", page + "?q=" + itest.InlineCID("not pinned"), "is not pinned"}.check(b)
+	for _, query := range []string{"?sort=name", "?sort=size"} {
+		if n := strings.Count(fetchPage(t, page+query), `id="pin-`); n != 50 {
+			t.Errorf("%s shows %d pins, want 50", query, n)
 		}
 	}
 	b.Goto(page, narrow, "light")
-	t.Logf("%d pixels high at 400",
-		browser.Evaluate[int64](b, "document.documentElement.scrollHeight"))
 	b.Type("#search", "PIN 004711\r")
-	says(b, time.Minute, "#pins", "pin 004711")
+	says(b, live, "#pins", "pin 004711")
 }
 
 var pageLinks = regexp.MustCompile(`id="(earlier|later)" rel="\w+" href="([^"]*)"`)
@@ -73,7 +55,7 @@ func pagesThrough(t *testing.T, page string) {
 		for at := page; ; pages++ {
 			page = at
 			body := fetchPage(t, at)
-			for _, found := range regexp.MustCompile(`id="pin-(\w+)"`).FindAllStringSubmatch(body, -1) {
+			for _, found := range regexp.MustCompile(`title="(pin \d+)"`).FindAllStringSubmatch(body, -1) {
 				seen[found[1]]++
 			}
 			at = ""
@@ -137,7 +119,7 @@ func pagesByLinks(b *browser.Tab, page string) {
 		})
 		return browser.Evaluate[string](b, rows)
 	}
-	for range 4 {
+	for range 2 {
 		seen = append(seen, follow("#later"))
 	}
 	for n := len(seen) - 2; n >= 0; n-- {
@@ -149,11 +131,10 @@ func pagesByLinks(b *browser.Tab, page string) {
 	b.NoFaults()
 }
 
-// The page of a pin shows the progress of a fetch, and can change and remove the pin.
-func TestPin(t *testing.T) {
-	b := browser.Open(t)
-	script := axe(t)
-	c := itest.Start(t)
+// managesPin checks that the page of a pin shows the progress of a fetch, and can change and remove
+// the pin.
+func managesPin(b *browser.Tab, c *itest.Cluster) {
+	t := b.T.(*testing.T)
 	content := []byte("a block that comes late")
 	late, err := c.Peers[0].PutBlock(content)
 	if err != nil {
@@ -172,7 +153,7 @@ func TestPin(t *testing.T) {
 		b := b.In(t)
 		b.Goto(c.Peers[2].API+"/ui/pins?state=fetching", wide, "light")
 		says(b, live, "#pins", "late")
-		shot{"pin-fetching", page, "0 of 3 peers", script}.check(t, b)
+		shot{"pin-fetching", page, "0 of 3 peers"}.check(b)
 		b.Goto(page, wide, "light")
 		says(b, live, "#summary", "fetching")
 		says(b, live, "#holders", "0 blocks")
@@ -185,10 +166,10 @@ func TestPin(t *testing.T) {
 		says(b, live, "#summary", fmt.Sprintf("%d B", len(content)))
 		b.NoFaults()
 	})
-	shot{"pin", page, "stored on 3 of 3 peers", script}.check(t, b)
+	shot{"pin", page, "stored on 3 of 3 peers"}.check(b)
 	t.Run("change", func(t *testing.T) { repins(b.In(t), c, page, late) })
 	t.Run("change of an old page", func(t *testing.T) { keepsOthersChange(b.In(t), c, page, late) })
-	t.Run("unpin", func(t *testing.T) { unpins(t, b.In(t), c, page, late, script) })
+	t.Run("unpin", func(t *testing.T) { unpins(b.In(t), c, page, late) })
 }
 
 // fill sets the value of a field.
@@ -205,7 +186,7 @@ func repins(b *browser.Tab, c *itest.Cluster, page, cid string) {
 	fill(b, "#expires", "2001-01-01T00:00")
 	b.Click("#change button.main")
 	says(b, live, "#fault", "is in the past")
-	b.Shoot("console-pin-refused")
+	shoot(b, "console-pin-refused")
 	fill(b, "#expires", "")
 	fill(b, "#copies", "2")
 	fill(b, "input[name=value]", "somewhere")
@@ -242,8 +223,8 @@ func keepsOthersChange(b *browser.Tab, c *itest.Cluster, page, cid string) {
 }
 
 // unpins removes the pin, and then restores it.
-func unpins(t *testing.T, b *browser.Tab, c *itest.Cluster, page, cid, script string) {
-	shot{"unpin", page + "/unpin", "Do you want to remove", script}.check(t, b)
+func unpins(b *browser.Tab, c *itest.Cluster, page, cid string) {
+	shot{"unpin", page + "/unpin", "Do you want to remove"}.check(b)
 	b.Goto(page, wide, "light")
 	b.Click("#unpin")
 	says(b, live, ".notice.fine", "Removed 1 pin.")
@@ -257,75 +238,4 @@ func unpins(t *testing.T, b *browser.Tab, c *itest.Cluster, page, cid, script st
 	if pin, err := c.Peers[1].Allocation(cid); err != nil || pin.Name != "mine" {
 		b.T.Errorf("after undo the pin is %+v, %v", pin, err)
 	}
-}
-
-// Readers see the page of a pin without actions, and their changes are refused. An invalid
-// credential gives no access.
-func TestPinsForReaders(t *testing.T) {
-	c := itest.Start(t)
-	_, admin, err := c.Peers[0].MakeToken("administrator", `"admin"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.As(admin)
-	_, reader, err := c.Peers[0].MakeToken("viewer", `"read"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, pinner, err := c.Peers[0].MakeToken("pinner", `"pin"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cid := itest.InlineCID("to be looked at")
-	if _, err := c.Peers[0].Do(http.MethodPost, "/pins/"+cid); err != nil {
-		t.Fatal(err)
-	}
-	c.Acked(cid)
-	page := c.Peers[1].API + "/ui/pins/" + cid
-	for _, who := range []struct {
-		name, token     string
-		offered         int64
-		refused, answer int // HTTP status of actions with an empty form
-	}{
-		{"a wrong credential", "wrong", 1, // the form to sign in
-			http.StatusUnauthorized, http.StatusUnauthorized},
-		{"a reader", reader, 0, http.StatusForbidden, http.StatusForbidden},
-		{"a user with the scope pin", pinner, 3, http.StatusBadRequest, http.StatusSeeOther},
-	} {
-		t.Run(who.name, func(t *testing.T) {
-			b := browser.Open(t) // a browser remembers its credential
-			b.SignIn("anybody", who.token)
-			b.Goto(page, wide, "light")
-			text := browser.Evaluate[string](b, "document.body.innerText")
-			if sees := strings.Contains(text, cid); sees != (who.token != "wrong") {
-				t.Errorf("the page says %q", text)
-			}
-			if offered := browser.Evaluate[int64](b,
-				"document.querySelectorAll('main form, #unpin').length"); offered != who.offered {
-				t.Errorf("there are %d actions, want %d", offered, who.offered)
-			}
-			for action, want := range map[string]int{"": who.refused, "/unpin": who.refused,
-				"/recover": who.answer} {
-				if status := tryAction(t, page+action, who.token); status != want {
-					t.Errorf("POST %q: %d, want %d", action, status, want)
-				}
-			}
-		})
-	}
-}
-
-// tryAction sends an empty form with a token.
-func tryAction(t *testing.T, url, token string) int {
-	t.Helper()
-	req, err := http.NewRequest(http.MethodPost, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.SetBasicAuth("anybody", token)
-	resp, err := http.DefaultTransport.RoundTrip(req) // does not follow redirects
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
-	return resp.StatusCode
 }

@@ -3,26 +3,17 @@ package uitest
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
-	"testing"
-
-	"github.com/chromedp/chromedp"
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 )
 
-// DNS rebinding: the owner of a host name can load a page and then point the name to this machine.
-// Such a page cannot use the private APIs, whatever headers it sets. Names in api.hosts can.
-func TestReboundPages(t *testing.T) {
-	b := browser.Open(t, chromedp.Flag("host-resolver-rules", "MAP *.example 127.0.0.1"))
-	conf := filepath.Join(t.TempDir(), "underlay.yaml")
-	if err := os.WriteFile(conf, []byte("api: {hosts: [cluster.example]}"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p := itest.Start(t, "--peers", "1", "--config", conf).Peers[0]
+// refusesReboundPages checks DNS rebinding: the owner of a host name can load a page and then point
+// the name to this machine. Such a page cannot use the private APIs, whatever headers it sets.
+// Names in api.hosts can.
+func refusesReboundPages(b *browser.Tab, c *itest.Cluster) {
+	t, p := b.T, c.Peers[0]
 	for host, allowed := range map[string]bool{"evil.example": false, "cluster.example": true} {
 		for _, request := range []string{
 			"GET API /id", "GET API /allocations", "GET API /backup", "GET API /ui/", "GET API /metrics",

@@ -27,8 +27,8 @@ func within(b *browser.Tab, task string, most int) {
 // An operator checks the state of the cluster, watches new copies after a loss, reads the history,
 // creates a token with a quota, and downloads a backup.
 func TestOperator(t *testing.T) {
+	t.Parallel()
 	b := browser.Open(t)
-	script := axe(t)
 	settings := filepath.Join(t.TempDir(), "settings.yaml")
 	if err := os.WriteFile(settings, []byte(
 		"cluster: {replication_min: 2, replication_max: 2, repin_after: 5s}\n"), 0o600); err != nil {
@@ -37,7 +37,7 @@ func TestOperator(t *testing.T) {
 	c := itest.Start(t, "--config", settings)
 	url := c.Peers[0].API + "/ui/"
 	for i := range 12 {
-		if _, err := c.Peers[i%3].Add(noise(4<<20), fmt.Sprintf("pin-name=photo-%02d.jpg",
+		if _, err := c.Peers[i%3].Add(noise(64<<10), fmt.Sprintf("pin-name=photo-%02d.jpg",
 			i)); err != nil {
 			t.Fatal(err)
 		}
@@ -49,13 +49,13 @@ func TestOperator(t *testing.T) {
 		says(b, live, "#next", "One peer can fail without an interruption.")
 		within(b, "find out whether all is well", 0)
 	})
-	t.Run("stuck", func(t *testing.T) { retriesStuck(b.In(t), c, url, script) })
-	t.Run("heals", func(t *testing.T) { heals(b.In(t), c, url, script) })
-	t.Run("token", func(t *testing.T) { makesToken(b.In(t), c, url, script) })
+	t.Run("stuck", func(t *testing.T) { retriesStuck(b.In(t), c, url) })
+	t.Run("heals", func(t *testing.T) { heals(b.In(t), c, url) })
+	t.Run("token", func(t *testing.T) { makesToken(b.In(t), c, url) })
 }
 
 // retriesStuck pins missing content. The overview shows it until it is unpinned.
-func retriesStuck(b *browser.Tab, c *itest.Cluster, url, script string) {
+func retriesStuck(b *browser.Tab, c *itest.Cluster, url string) {
 	const nowhere = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 	if _, err := c.Peers[0].Do(http.MethodPost, "/pins/"+nowhere+"?name=lost.mov"); err != nil {
 		b.T.Fatal(err)
@@ -63,7 +63,7 @@ func retriesStuck(b *browser.Tab, c *itest.Cluster, url, script string) {
 	b.Goto(url, wide, "light")
 	says(b, live, "[aria-labelledby=fetching]", "lost.mov")
 	says(b, live, "#verdict", "except 1 pin without a complete copy yet.")
-	shot{"fetching", url, "lost.mov", script}.check(b.T.(*testing.T), b)
+	shot{"fetching", url, "lost.mov"}.check(b)
 	if _, err := c.Peers[0].Do(http.MethodDelete, "/pins/"+nowhere); err != nil {
 		b.T.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func retriesStuck(b *browser.Tab, c *itest.Cluster, url, script string) {
 }
 
 // heals kills a peer, and waits until the others have made new copies of its content.
-func heals(b *browser.Tab, c *itest.Cluster, url, script string) {
+func heals(b *browser.Tab, c *itest.Cluster, url string) {
 	b.Goto(url, wide, "light")
 	lost := c.Peers[2]
 	c.Kill(lost)
@@ -100,14 +100,14 @@ func heals(b *browser.Tab, c *itest.Cluster, url, script string) {
 	b.Click(`.tabs a[href$="yesterday"]`)
 	says(b, live, "#live", "No changes in this period.")
 	within(b, "see what changed yesterday", 2)
-	shot{"history", url + "history", "was down for", script}.check(b.T.(*testing.T), b)
+	shot{"history", url + "history", "was down for"}.check(b)
 }
 
 // makesToken creates the first user, which closes the cluster, then a token with a quota. At last
 // it downloads a backup.
-func makesToken(b *browser.Tab, c *itest.Cluster, url, script string) {
+func makesToken(b *browser.Tab, c *itest.Cluster, url string) {
 	t := b.T.(*testing.T)
-	shot{"admin-open", url + "admin", "Anyone who can open this page", script}.check(t, b)
+	shot{"admin-open", url + "admin", "Anyone who can open this page"}.check(b)
 	b.Goto(url, wide, "light")
 	b.Clicks()
 	b.Click(`.top a[href="/ui/admin"]`)
@@ -153,6 +153,6 @@ func makesToken(b *browser.Tab, c *itest.Cluster, url, script string) {
 	}
 	b.Click("#back-up")
 	within(b, "back up", 2)
-	shot{"admin", url + "admin", "can do everything", script}.check(t, b)
-	shot{"settings", url + "admin/settings", "cluster.repin_after", script}.check(t, b)
+	shot{"admin", url + "admin", "can do everything"}.check(b)
+	shot{"settings", url + "admin/settings", "cluster.repin_after"}.check(b)
 }
