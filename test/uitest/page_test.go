@@ -74,6 +74,7 @@ type shot struct{ name, url, want string }
 // contrast, the accessibility, and that the page loads nothing from other hosts. Screenshots show
 // all four combinations.
 func (s shot) check(b *browser.Tab) {
+	b.Goto("about:blank", narrow, "light") // or live updates of the previous page would be recorded
 	b.Goto(s.url, narrow, "light")
 	for _, width := range []int64{narrow, wide} {
 		for _, scheme := range []string{"light", "dark"} {
