@@ -207,7 +207,8 @@ func looksAtLargeFolder(b *browser.Tab, c *itest.Cluster, page string) {
 	const n = 1100
 	tree := make(map[string][]byte)
 	for i := range n {
-		tree[fmt.Sprintf("file %05d%s", i, strings.Repeat(" and so on", 24))] = fmt.Appendf(nil, "content %d", i)
+		name := fmt.Sprintf("file %05d%s", i, strings.Repeat(" and so on", 24))
+		tree[name] = fmt.Appendf(nil, "content %d", i)
 	}
 	cid, err := c.Peers[0].AddTree(tree)
 	if err != nil {
