@@ -33,7 +33,7 @@ type diskWatch struct {
 
 	now atomic.Int64 // bytes free
 
-	hangsAfter time.Duration // of a write of the log
+	hangsAfter time.Duration // a slower log write counts as hung
 	opened     time.Time
 	writing    atomic.Int64 // time from opened to the start of the running write; 0: none runs
 	hung       bool         // at the last check

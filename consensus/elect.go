@@ -79,7 +79,7 @@ func (c *Consensus) hastenElections() {
 	}
 }
 
-// campaign tracks this peer's turn to campaign.
+// campaign tracks this peer's turn to start an election.
 type campaign struct {
 	since time.Time // since when a majority is connected; zero: it is not
 	stood time.Time // last candidacy

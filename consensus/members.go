@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// memberChange is a change of the members, by the name of its method in service.
+// memberChange is a kind of membership change. Its value is the name of the RPC method.
 type memberChange string
 
 const (
