@@ -139,8 +139,7 @@ func (p *Others) explainApart(other neighbour, yields bool) string {
 		strings.ToUpper(cmp.Or(other.hello.Name, "it")), p.o.Dir)
 }
 
-// Apart returns a sentence about each configured peer outside the cluster,
-// and about a refused twin of this one.
+// Apart describes each configured peer outside the cluster, and any refused twin of this peer.
 func (p *Others) Apart() []string {
 	texts := p.apart.Load().texts
 	if twin := p.roster.refused(p.o.Host.ID()); twin != nil {

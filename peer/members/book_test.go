@@ -47,7 +47,7 @@ func encoded(t *testing.T) func(member) []byte {
 	}
 }
 
-// Members compare their records by their bytes, which must be those of earlier releases.
+// Members compare records byte by byte, so the encoding must match earlier releases.
 func TestRecordFormat(t *testing.T) {
 	const stored = `{"name":"one","version":"v","slot":"a","machine":"m","secret":"s",` +
 		`"removed":true,"addrs":["/ip4/192.0.2.1/tcp/1","/ip4/192.0.2.2/tcp/1"]}`

@@ -44,10 +44,10 @@ func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (p
 // decision returns an owner's new pin for its old one.
 type decision = func(old api.Pin) (api.Pin, error)
 
-// swap commits the entry that change returns for the one of a CID. action names it in errors.
+// swap replaces the entry of a CID with the result of change. action names the change in errors.
 //
 // The commit is compare-and-swap on the pin's revision. After a conflict swap calls change again,
-// so no concurrent change is lost. An error of change counts only for the current state.
+// so no concurrent change is lost. If change fails on a stale state, swap retries it too.
 func (p *Pinset) swap(ctx context.Context, action string, c api.Cid,
 	change func(consensus.Entry) (consensus.Entry, error)) (pinned, error) {
 	// Start with this peer's applied state, which is current most of the time and costs no round
