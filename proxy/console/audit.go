@@ -9,8 +9,7 @@ import (
 // auditShown is how many entries the page has.
 const auditShown = 500
 
-// auditPage shows who has changed credentials, settings, members, names and denied content, the
-// latest first.
+// auditPage shows the audit log, with the latest entry first.
 func auditPage(c *call) error {
 	q := wire.AuditQuery{Limit: auditShown, NoPins: !c.r.URL.Query().Has("pins")}
 	entries, err := c.o.Audit.Entries(c.r.Context(), q) // never the last known state

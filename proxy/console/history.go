@@ -42,7 +42,7 @@ type historyDay struct {
 	Lines []historyLine
 }
 
-// historyPage shows the changes of names and pins, who made them, and outages.
+// historyPage shows outages, and the changes of names and pins with their authors.
 func historyPage(c *call) error {
 	now, query := c.cluster.At.In(zoneOf(c.r)), c.r.URL.Query()
 	d := historyData{Periods: periods(now), Zone: now.Format("MST")}
