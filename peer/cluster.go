@@ -12,7 +12,6 @@ import (
 	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/peer/compat"
-	"github.com/underlay/underlay/peer/reconcile"
 )
 
 // memberTimeout bounds a short call to a member.
@@ -161,13 +160,13 @@ func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
 
 // StatusLocal returns the status of a CID on this peer.
 func (a API) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
-	return reconcile.Tracker{Reconciler: a.peer.reconciler}.Status(ctx, c)
+	return a.peer.reconciler.Status(ctx, c)
 }
 
 // StatusAllLocal sends the status of all pins on this peer that the filter matches, and closes out.
 func (a API) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
 	out chan<- api.PinInfo) error {
-	return reconcile.Tracker{Reconciler: a.peer.reconciler}.StatusAll(ctx, filter, out)
+	return a.peer.reconciler.StatusAll(ctx, filter, out)
 }
 
 // RecoverLocal retries a failed pin on this peer.
@@ -175,10 +174,10 @@ func (a API) RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error) {
 	if _, err := a.PinGet(ctx, c); err != nil {
 		return api.PinInfo{}, err
 	}
-	return reconcile.Tracker{Reconciler: a.peer.reconciler}.Recover(ctx, c)
+	return a.peer.reconciler.Recover(ctx, c)
 }
 
 // RecoverAllLocal retries all failed pins on this peer, sends their status and closes out.
 func (a API) RecoverAllLocal(ctx context.Context, out chan<- api.PinInfo) error {
-	return reconcile.Tracker{Reconciler: a.peer.reconciler}.RecoverAll(ctx, out)
+	return a.peer.reconciler.RecoverAll(ctx, out)
 }

@@ -9,7 +9,7 @@ import (
 
 // A pin that found no room waits long, but only until there is more.
 func TestRetryOnFullDisk(t *testing.T) {
-	r := newRig(t).tracker.Reconciler
+	r := newRig(t).Reconciler
 	defer r.queue.close()
 	full, other := makeTree(t, "full").pin(0).Cid.Cid, makeTree(t, "other").pin(0).Cid.Cid
 	for range 3 {

@@ -182,12 +182,11 @@ func (f *feed) Scan(_ context.Context, q consensus.Query,
 // rig is a reconciler on a real node.
 type rig struct {
 	*Reconciler
-	tracker Tracker
-	feed    *feed
-	node    *core.IpfsNode
-	pins    *ipfs.Pins
-	dir     string
-	t       testing.TB
+	feed *feed
+	node *core.IpfsNode
+	pins *ipfs.Pins
+	dir  string
+	t    testing.TB
 }
 
 // newRig makes a reconciler that does not run yet.
@@ -207,7 +206,6 @@ func newRig(t testing.TB) *rig {
 		ID: self, Name: "one", Node: node, Pins: g.pins, Feed: g.feed, Workers: 2,
 		Logger: slog.New(slog.DiscardHandler),
 	})
-	g.tracker = Tracker{g.Reconciler}
 	return g
 }
 
@@ -253,7 +251,7 @@ func (g *rig) awaitLocal(pin api.Pin, want api.IPFSPinStatus) {
 		func() bool { return g.local(pin) == want })
 }
 
-func (g *rig) status(pin api.Pin) api.PinInfo { return g.tracker.Status(g.t.Context(), pin.Cid) }
+func (g *rig) status(pin api.Pin) api.PinInfo { return g.Status(g.t.Context(), pin.Cid) }
 
 // pinLocally pins on the node without the reconciler.
 func (g *rig) pinLocally(pin api.Pin) {

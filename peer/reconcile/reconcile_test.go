@@ -209,7 +209,7 @@ func TestRecoverRetriesNow(t *testing.T) {
 	pin := tr.pin(api.PinModeRecursive)
 	g.failForLong(pin)
 	mend()
-	info, err := g.tracker.Recover(t.Context(), pin.Cid)
+	info, err := g.Recover(t.Context(), pin.Cid)
 	if err != nil || info.Status == api.TrackerStatusPinError {
 		t.Errorf("recovering gives %v, %v", info.Status, err)
 	}
@@ -225,7 +225,7 @@ func TestRecoverAllRetriesWhatFailed(t *testing.T) {
 	g.failForLong(bad.pin(api.PinModeRecursive))
 	mend()
 	infos, err := collect(func(out chan<- api.PinInfo) error {
-		return g.tracker.RecoverAll(t.Context(), out)
+		return g.RecoverAll(t.Context(), out)
 	})
 	if err != nil || len(infos) != 1 || infos[0].Cid.Cid != bad.root.Cid() {
 		t.Errorf("recovered %v, %v", infos, err)

@@ -43,7 +43,7 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	looked := 0
 	return r.eachOf(ctx, s.Cids, func(pin api.Pin) error {
 		if op, _ := r.stateOf(ctx, pin); op.shown() != Calm(pin, r.id) {
-			if err := differs(Tracker{r}.pinStatus(ctx, pin), op.fetched()); err != nil {
+			if err := differs(r.pinStatus(ctx, pin), op.fetched()); err != nil {
 				return err
 			}
 		}

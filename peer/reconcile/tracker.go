@@ -14,33 +14,30 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// Tracker returns the status of pins on this peer in the types of IPFS Cluster.
-type Tracker struct{ *Reconciler }
-
 var errUnexpectedlyUnpinned = errors.New("the node does not pin this, but the pinset wants it to")
 
 // Status returns the status of c from its operation, or else from the pinset and the local pin.
-func (t Tracker) Status(ctx context.Context, c api.Cid) api.PinInfo {
-	pin, err := t.feed.Local().Get(ctx, c)
+func (r *Reconciler) Status(ctx context.Context, c api.Cid) api.PinInfo {
+	pin, err := r.feed.Local().Get(ctx, c)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
-		info := t.info(api.PinCid(c), api.TrackerStatusUnpinned, nil)
-		if op, ok := t.operation(c.Cid); ok && op.status != api.TrackerStatusPinQueued {
-			t.describe(&info, op)
+		info := r.info(api.PinCid(c), api.TrackerStatusUnpinned, nil)
+		if op, ok := r.operation(c.Cid); ok && op.status != api.TrackerStatusPinQueued {
+			r.describe(&info, op)
 		}
 		return info
 	case err != nil:
-		return t.info(api.PinCid(c), api.TrackerStatusClusterError, err)
+		return r.info(api.PinCid(c), api.TrackerStatusClusterError, err)
 	}
-	return t.pinStatus(ctx, pin)
+	return r.pinStatus(ctx, pin)
 }
 
 // pinStatus returns the status of a pin of the pinset.
-func (t Tracker) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
-	op, settled := t.stateOf(ctx, pin)
-	info := t.info(pin, op.shown(), op.err)
+func (r *Reconciler) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
+	op, settled := r.stateOf(ctx, pin)
+	info := r.info(pin, op.shown(), op.err)
 	if !settled {
-		t.describe(&info, op)
+		r.describe(&info, op)
 	}
 	return info
 }
@@ -79,7 +76,7 @@ func Calm(pin api.Pin, id peer.ID) api.TrackerStatus {
 	}
 }
 
-func (t Tracker) describe(info *api.PinInfo, op operation) {
+func (r *Reconciler) describe(info *api.PinInfo, op operation) {
 	info.Status, info.TS, info.AttemptCount = op.shown(), op.since, op.attempts
 	if op.failed != 0 {
 		info.Error = op.failure()
@@ -99,11 +96,11 @@ func (o operation) failure() string {
 	return fmt.Sprintf("%v; tried %s, %s", o.err, human.Plural(o.attempts, "time"), next)
 }
 
-func (t Tracker) info(pin api.Pin, status api.TrackerStatus, err error) api.PinInfo {
+func (r *Reconciler) info(pin api.Pin, status api.TrackerStatus, err error) api.PinInfo {
 	info := api.PinInfo{
-		Cid: pin.Cid, Name: pin.Name, Peer: t.id, Allocations: pin.Allocations,
+		Cid: pin.Cid, Name: pin.Name, Peer: r.id, Allocations: pin.Allocations,
 		Origins: pin.Origins, Created: pin.Timestamp, Metadata: pin.Metadata,
-		PinInfoShort: t.Self(),
+		PinInfoShort: r.Self(),
 	}
 	info.Status, info.TS = status, pin.Timestamp
 	if err != nil {
@@ -116,11 +113,11 @@ func (t Tracker) info(pin api.Pin, status api.TrackerStatus, err error) api.PinI
 }
 
 // StatusAll streams the status of every pin of the pinset that the filter matches, and closes out.
-func (t Tracker) StatusAll(ctx context.Context, filter api.TrackerStatus,
+func (r *Reconciler) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	out chan<- api.PinInfo) error {
 	defer close(out)
-	return t.eachPin(ctx, func(pin api.Pin) error {
-		info := t.pinStatus(ctx, pin)
+	return r.eachPin(ctx, func(pin api.Pin) error {
+		info := r.pinStatus(ctx, pin)
 		if !filter.Match(info.Status) {
 			return nil
 		}
@@ -129,24 +126,24 @@ func (t Tracker) StatusAll(ctx context.Context, filter api.TrackerStatus,
 }
 
 // RecoverAll queues every pin in error, streams their status, and closes out.
-func (t Tracker) RecoverAll(ctx context.Context, out chan<- api.PinInfo) error {
+func (r *Reconciler) RecoverAll(ctx context.Context, out chan<- api.PinInfo) error {
 	defer close(out)
-	return t.eachPin(ctx, func(pin api.Pin) error {
-		info := t.pinStatus(ctx, pin)
+	return r.eachPin(ctx, func(pin api.Pin) error {
+		info := r.pinStatus(ctx, pin)
 		if !recoverable(info.Status) {
 			return nil
 		}
-		t.retry(pin.Cid.Cid)
-		return deliver.To(ctx, out, t.pinStatus(ctx, pin))
+		r.retry(pin.Cid.Cid)
+		return deliver.To(ctx, out, r.pinStatus(ctx, pin))
 	})
 }
 
 // Recover queues c if it is in error, and returns its status.
-func (t Tracker) Recover(ctx context.Context, c api.Cid) (api.PinInfo, error) {
-	info := t.Status(ctx, c)
+func (r *Reconciler) Recover(ctx context.Context, c api.Cid) (api.PinInfo, error) {
+	info := r.Status(ctx, c)
 	if recoverable(info.Status) {
-		t.retry(c.Cid)
-		info = t.Status(ctx, c)
+		r.retry(c.Cid)
+		info = r.Status(ctx, c)
 	}
 	return info, nil
 }

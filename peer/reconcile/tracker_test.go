@@ -38,7 +38,7 @@ func allKinds(g *rig) map[api.TrackerStatus]api.Pin {
 	}
 	g.pinLocally(kinds[api.TrackerStatusPinned])
 	close(g.feed.ready)
-	g.tracker.Hint(kinds[api.TrackerStatusPinQueued].Cid.Cid)
+	g.Hint(kinds[api.TrackerStatusPinQueued].Cid.Cid)
 	kinds[api.TrackerStatusUnpinned] = makeTree(g.t, "unknown").pin(0)
 	return kinds
 }
@@ -62,7 +62,7 @@ func TestStatus(t *testing.T) {
 			t.Errorf("%s: error is %q", pin.Name, info.Error)
 		}
 	}
-	if n := g.tracker.Queued(); n != 1 {
+	if n := g.Queued(); n != 1 {
 		t.Errorf("queue size is %d", n)
 	}
 }
@@ -71,11 +71,11 @@ func TestUntrackedIsUnpinnedWhileQueued(t *testing.T) {
 	g := newRig(t)
 	close(g.feed.ready)
 	pin := g.addTree("gone").pin(0)
-	g.tracker.Hint(pin.Cid.Cid)
+	g.Hint(pin.Cid.Cid)
 	if got := g.status(pin).Status; got != api.TrackerStatusUnpinned {
 		t.Errorf("status is %v", got)
 	}
-	if n := g.tracker.Queued(); n != 1 {
+	if n := g.Queued(); n != 1 {
 		t.Errorf("queue size is %d", n)
 	}
 }
@@ -100,7 +100,7 @@ func TestStatusAllFilters(t *testing.T) {
 	} {
 		t.Run(r.name, func(t *testing.T) {
 			infos, err := collect(func(out chan<- api.PinInfo) error {
-				return g.tracker.StatusAll(t.Context(), r.filter, out)
+				return g.StatusAll(t.Context(), r.filter, out)
 			})
 			var got []api.TrackerStatus
 			for _, info := range infos {
@@ -119,9 +119,9 @@ func TestStatusAllEndsWithItsContext(t *testing.T) {
 	allKinds(g)
 	for name, stream := range map[string]func(context.Context, chan<- api.PinInfo) error{
 		"status": func(ctx context.Context, out chan<- api.PinInfo) error {
-			return g.tracker.StatusAll(ctx, api.TrackerStatusUndefined, out)
+			return g.StatusAll(ctx, api.TrackerStatusUndefined, out)
 		},
-		"recover": g.tracker.RecoverAll,
+		"recover": g.RecoverAll,
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		out, done := make(chan api.PinInfo), make(chan error, 1)
