@@ -36,9 +36,8 @@ type (
 
 // The kinds of operations.
 const (
-	OpPin      = pinset.OpPin
-	OpUnpin    = pinset.OpUnpin
-	OpDelValue = pinset.OpDelValue
+	OpPin   = pinset.OpPin
+	OpUnpin = pinset.OpUnpin
 )
 
 // ErrForgotten reports that the requested changes are no longer kept, see Events.

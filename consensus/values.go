@@ -7,12 +7,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-const (
-	// MaxKeyBytes bounds the key of a value.
-	MaxKeyBytes = pinset.MaxKeyBytes
-	// MaxValueBytes bounds the data of a value.
-	MaxValueBytes = pinset.MaxValueBytes
-)
+// MaxValueBytes bounds the data of a value.
+const MaxValueBytes = pinset.MaxValueBytes
 
 // SetValueOp returns the operation that sets the value of a key. Value documents the bounds.
 func SetValueOp(key string, data []byte) Op { return pinset.SetValueOp(key, data) }

@@ -9,7 +9,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs-cluster/ipfs-cluster/version"
 	"github.com/libp2p/go-libp2p/core/peer"
-	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pinstatus"
@@ -83,7 +82,7 @@ func (a API) ID(ctx context.Context) api.ID {
 	p := a.peer
 	members, _ := p.consensus.Peers(ctx) // empty outside a cluster
 	id := api.ID{
-		ID: p.ID(), Peername: p.opts.Name, Addresses: fullAddrs(p.ID(), p.host.Addrs()),
+		ID: p.ID(), Peername: p.opts.Name, Addresses: ipfs.FullAddrs(p.ID(), p.host.Addrs()),
 		ClusterPeers: members, ClusterPeersAddresses: []api.Multiaddr{},
 		Version: version.Version.String(), RPCProtocolVersion: version.RPCProtocol,
 		IPFS: api.IPFSID{ID: p.node.Identity, Addresses: ipfs.Addrs(p.node)},
@@ -94,23 +93,10 @@ func (a API) ID(ctx context.Context) api.ID {
 	for _, m := range members {
 		if m != p.ID() {
 			id.ClusterPeersAddresses = append(id.ClusterPeersAddresses,
-				fullAddrs(m, p.host.Peerstore().Addrs(m))...)
+				ipfs.FullAddrs(m, p.host.Peerstore().Addrs(m))...)
 		}
 	}
 	return id
-}
-
-// fullAddrs returns a peer's addresses, each with its ID at the end.
-func fullAddrs(id peer.ID, addrs []ma.Multiaddr) []api.Multiaddr {
-	full, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: id, Addrs: addrs})
-	if err != nil {
-		return nil
-	}
-	out := make([]api.Multiaddr, len(full))
-	for i, addr := range full {
-		out[i] = api.NewMultiaddrWithValue(addr)
-	}
-	return out
 }
 
 // Version returns the version of IPFS Cluster whose clients this peer supports.
@@ -132,8 +118,8 @@ func (a API) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	return a.peer.status.StatusAll(ctx, filter, out)
 }
 
-// StatusOf is StatusAll for some pins of the pinset, at most holdings.MaxStatusOf. It returns one
-// item per pin, nil where no member matches the filter.
+// StatusOf is StatusAll for some pins of the pinset; see holdings.Holdings for their limit. It
+// returns one item per pin, nil where no member matches the filter.
 func (a API) StatusOf(ctx context.Context, pins []api.Pin,
 	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
 	return a.peer.status.StatusOf(ctx, pins, filter)

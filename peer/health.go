@@ -172,7 +172,7 @@ type Stats struct {
 	Blocks      uint64 // size of the node's repository on the disk
 	MaxBlocks   uint64 // its greatest size
 	Space       ipfs.Space
-	Disk        DiskSpace
+	Disk        disk.Space // of the data directory
 	Public      PublicCount
 	Collections CollectionCount
 	// Traffic on the private network, in bytes.
@@ -186,9 +186,6 @@ type PublicCount struct {
 	Known   int
 	Overdue int64 // pins that it has failed to announce in time
 }
-
-// DiskSpace is the space of the data directory's file system, in bytes.
-type DiskSpace struct{ Size, Free uint64 }
 
 // CollectionCount counts the finished garbage collections on this peer's node.
 type CollectionCount struct {
@@ -206,11 +203,11 @@ func (p *Peer) Stats() Stats {
 	traffic := p.bandwidth.GetBandwidthTotals()
 	s := Stats{
 		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.others.Count(ctx),
-		Disk: diskSpace(p.opts.Dir),
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
 	}
+	s.Disk, _ = disk.Measure(p.opts.Dir)
 	s.Space, _ = p.keeper.Space()
 	s.Public.Joins, s.Public.Overdue = p.opts.Public, p.found.Overdue()
 	s.Public.Known, _ = ipfs.PublicPeers(p.node, 0)
@@ -223,11 +220,6 @@ func (p *Peer) Stats() Stats {
 // RepoStat returns the size of the node's repository without cached blocks, and its greatest size.
 func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	return p.connector.RepoStat(ctx)
-}
-
-func diskSpace(dir string) DiskSpace {
-	s, _ := disk.Measure(dir) // zero if unknown
-	return DiskSpace{Size: uint64(s.Size), Free: uint64(s.Free)}
 }
 
 // Verify reads all blocks of this peer and reports its progress. With repair it waits until the

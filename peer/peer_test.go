@@ -17,10 +17,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // withoutPause keeps the pin lock.
@@ -178,7 +178,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	}
 	expired := api.PinWithOpts(api.NewCid(from.Cid()),
 		api.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
-	if err := r.API().CommitPins(t.Context(), backup.Pins(expired),
+	if err := r.API().CommitPins(t.Context(), pintest.Unowned(expired),
 		[]api.Cid{api.NewCid(to.Cid())}); err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/adding"
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A pin that exceeds its quota is removed, unless another owner has pinned the CID since.
@@ -45,7 +45,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 			return r.API().ChangePins(t.Context(), []consensus.Op{consensus.PinOp(api.PinCid(c))})[0]
 		}, true},
 		"an import": {func(c api.Cid) error {
-			return r.API().CommitPins(t.Context(), backup.Pins(api.PinCid(c)), nil)
+			return r.API().CommitPins(t.Context(), pintest.Unowned(api.PinCid(c)), nil)
 		}, true},
 		"only the cluster, for other holders,": {func(c api.Cid) error {
 			_, _, err := r.placement.Rehold(t.Context(), []api.Cid{c},

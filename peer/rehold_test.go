@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // heldBy returns n pins with one holder.
@@ -30,7 +30,7 @@ func TestRehold(t *testing.T) {
 	pins := heldBy(t, 3, r.ID())
 	gone := pins[2].Cid
 	for _, pin := range pins[:2] {
-		if err := r.API().CommitPins(t.Context(), backup.Pins(pin), nil); err != nil {
+		if err := r.API().CommitPins(t.Context(), pintest.Unowned(pin), nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -40,7 +40,7 @@ func TestRehold(t *testing.T) {
 			if !changed && pin.Cid == pins[1].Cid {
 				changed = true
 				pin.Name = "named meanwhile"
-				if err := r.API().CommitPins(t.Context(), backup.Pins(pin), nil); err != nil {
+				if err := r.API().CommitPins(t.Context(), pintest.Unowned(pin), nil); err != nil {
 					t.Error(err)
 				}
 			}

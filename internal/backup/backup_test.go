@@ -82,7 +82,7 @@ func write(t testing.TB, pins []api.Pin) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	err := Write(&b, Source{Taken: time.Unix(1_800_000_000, 0), Seal: []byte("seal"),
-		Values: all(testValues()), Pins: all(Pins(pins...))})
+		Values: all(testValues()), Pins: all(unowned(pins))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -268,4 +268,13 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		_, _, _ = read(raw) // must not panic
 	})
+}
+
+// unowned returns pins without owners.
+func unowned(pins []api.Pin) []Pin {
+	all := make([]Pin, len(pins))
+	for i, p := range pins {
+		all[i].Pin = p
+	}
+	return all
 }

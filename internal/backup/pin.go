@@ -23,12 +23,3 @@ type Counted struct {
 	Account string `json:"account"`
 	Bytes   uint64 `json:"bytes"`
 }
-
-// Pins returns pins without owners.
-func Pins(pins ...api.Pin) []Pin {
-	all := make([]Pin, len(pins))
-	for i, p := range pins {
-		all[i].Pin = p
-	}
-	return all
-}

@@ -21,9 +21,6 @@ import (
 // stays open for long.
 const surveyPage = 1024
 
-// MaxStatusOf is the greatest number of pins for StatusOf.
-const MaxStatusOf = maxSurveyed
-
 // StatusAll sends the status of every pin on every member, in the order of the CIDs' bytes, and
 // closes out. A pin is left out if no member's status matches the filter. A member that fails has
 // the status cluster_error. It is part of an item only beside a member that matches.
@@ -55,7 +52,7 @@ func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	})
 }
 
-// StatusOf is StatusAll for some pins of the pinset, at most MaxStatusOf. It returns one item per
+// StatusOf is StatusAll for some pins of the pinset, at most maxSurveyed. It returns one item per
 // pin, nil where no member matches the filter.
 func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
 	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
@@ -97,7 +94,7 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 	return pinstatus.Status{GlobalPinInfo: info}, err
 }
 
-// surveyOf asks every member about some CIDs, at most MaxStatusOf. It calls f once per CID, with
+// surveyOf asks every member about some CIDs, at most maxSurveyed. It calls f once per CID, with
 // the CID's index and all reports, in the order that the reports need.
 func (h *Holdings) surveyOf(ctx context.Context, cids []api.Cid,
 	f func(i int, reports []*report) error) error {

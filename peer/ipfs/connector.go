@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/ipfs/kubo/gc"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/disk"
 )
@@ -27,20 +28,6 @@ type Connector struct {
 // NewConnector returns a connector to the node whose repository is in dir.
 func NewConnector(node *core.IpfsNode, pins *Pins, dir string) *Connector {
 	return &Connector{node: node, pins: pins, dir: dir}
-}
-
-// Addrs lists the node's addresses with its identity appended.
-func Addrs(node *core.IpfsNode) []api.Multiaddr {
-	full, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: node.Identity,
-		Addrs: node.PeerHost.Addrs()})
-	if err != nil {
-		return nil
-	}
-	out := make([]api.Multiaddr, len(full))
-	for i, a := range full {
-		out[i] = api.NewMultiaddrWithValue(a)
-	}
-	return out
 }
 
 // SwarmPeers lists the peers that the node is connected to.
@@ -108,4 +95,22 @@ func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
 			"be pinned", path)
 	}
 	return api.NewCid(resolved.RootCid()), nil
+}
+
+// Addrs lists the addresses of a node, each with its ID at the end.
+func Addrs(node *core.IpfsNode) []api.Multiaddr {
+	return FullAddrs(node.Identity, node.PeerHost.Addrs())
+}
+
+// FullAddrs returns a peer's addresses, each with its ID at the end.
+func FullAddrs(id peer.ID, addrs []ma.Multiaddr) []api.Multiaddr {
+	full, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: id, Addrs: addrs})
+	if err != nil {
+		return nil
+	}
+	out := make([]api.Multiaddr, len(full))
+	for i, addr := range full {
+		out[i] = api.NewMultiaddrWithValue(addr)
+	}
+	return out
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -89,7 +90,7 @@ func TestKeystore(t *testing.T) {
 	if err := ks.Delete("b"); !errors.Is(err, keystore.ErrNoSuchKey) {
 		t.Errorf("delete twice: %v", err)
 	}
-	if err := ks.Put(strings.Repeat("n", consensus.MaxKeyBytes), key); !errors.Is(err,
+	if err := ks.Put(strings.Repeat("n", pinset.MaxKeyBytes), key); !errors.Is(err,
 		consensus.ErrInvalid) {
 		t.Errorf("put under too long a name: %v", err)
 	}

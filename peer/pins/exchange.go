@@ -16,9 +16,6 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Use adds or removes one reference from an owner to content.
-type Use = records.Use
-
 // Exchange commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes: all or none. The owner has one claim on a CID, whatever the
 // count. gained is the content whose count may rise; Exchange fetches and pins it on this peer
@@ -29,8 +26,8 @@ type Use = records.Use
 // holders that an acknowledgement needs. pause releases the lock until resume is called.
 func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 	pause func(context.Context) (resume func()),
-	decide func(context.Context) ([]Use, []consensus.Op, error)) (await func(context.Context) error,
-	err error) {
+	decide func(context.Context) ([]records.Use, []consensus.Op, error)) (
+	await func(context.Context) error, err error) {
 	var local []api.Pin
 	defer func() {
 		if err != nil {
@@ -102,7 +99,7 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 
 // claimUses returns the changed pins of the content whose use count changes for an owner.
 func (p *Pinset) claimUses(ctx context.Context, owner string,
-	uses []Use) (changed []consensus.Entry, err error) {
+	uses []records.Use) (changed []consensus.Entry, err error) {
 	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
 	uploaded, anew := make(map[api.Cid]bool), make(map[api.Cid]bool)
 	var order []api.Cid

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // The leader removes expired pins. A pin that is renewed while the leader removes it stays.
@@ -19,7 +19,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 	over, renewed, later, endless := &pins[0], &pins[1], &pins[2], &pins[3]
 	over.ExpireAt, renewed.ExpireAt, later.ExpireAt = now.Add(-time.Minute), now.Add(-time.Minute),
 		now.Add(time.Hour)
-	if err := r.CommitPins(t.Context(), backup.Pins(pins...), nil); err != nil {
+	if err := r.CommitPins(t.Context(), pintest.Unowned(pins...), nil); err != nil {
 		t.Fatal(err)
 	}
 	cids := []api.Cid{over.Cid, renewed.Cid, later.Cid, endless.Cid}
@@ -28,7 +28,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 		t.Fatalf("the leader wants to remove %d pins, %v; want 2", len(ops), err)
 	}
 	renewed.ExpireAt = time.Time{}
-	if err := r.CommitPins(t.Context(), backup.Pins(*renewed), nil); err != nil {
+	if err := r.CommitPins(t.Context(), pintest.Unowned(*renewed), nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.o.Consensus.CommitOnLeader(t.Context(), ops...); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // saved returns the lines of a backup, and the pins that are read from them.
@@ -54,7 +55,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 		t.Fatalf("saved %s", want)
 	}
 	for what, before := range map[string][]backup.Pin{"an empty cluster": nil,
-		"a cluster with other owners": backup.Pins(pins...)} {
+		"a cluster with other owners": pintest.Unowned(pins...)} {
 		if err := fresh.CommitPins(t.Context(), before, nil); err != nil {
 			t.Fatal(err)
 		}

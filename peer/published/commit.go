@@ -12,10 +12,10 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/peer/names"
-	"github.com/underlay/underlay/peer/pins"
 )
 
 // change is one change of a name.
@@ -46,7 +46,7 @@ func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
 	}
 	var s step
 	var tried bool
-	decide := func(ctx context.Context) (_ []pins.Use, ops []consensus.Op, err error) {
+	decide := func(ctx context.Context) (_ []records.Use, ops []consensus.Op, err error) {
 		if tried && c.record != nil { // only the caller can make a newer record
 			return nil, nil, consensus.ErrConflict
 		}
@@ -122,7 +122,7 @@ func (p *Published) attempt(ctx context.Context, c change, owner string) (s step
 // exchange is pins.Exchange. Only new content needs the node's pin lock, so that no garbage
 // collection delays a takedown.
 func (p *Published) exchange(ctx context.Context, c change,
-	decide func(context.Context) ([]pins.Use, []consensus.Op, error)) (
+	decide func(context.Context) ([]records.Use, []consensus.Op, error)) (
 	await func(context.Context) error, err error) {
 	claimant := consensus.ForName + c.of.key.Name.String()
 	if c.gained == nil {
@@ -200,18 +200,18 @@ func (p *Published) updateRecord(ctx context.Context, s *step) ([]consensus.Op, 
 func (s *step) unchanged() bool { return reflect.DeepEqual(s.before.Name, s.after) }
 
 // uses returns the changes of the claims on the versions.
-func (s *step) uses() (uses []pins.Use) {
+func (s *step) uses() (uses []records.Use) {
 	had, has := contentOf(s.before.stored.Value), contentOf(s.after)
 	anew := s.before.Account != s.after.Account || s.before.Label != s.after.Label
 	for c := range has {
 		uploaded := s.request.Uploaded && slices.Contains(s.gained, c)
 		if !had[c] || anew || uploaded {
-			uses = append(uses, pins.Use{Cid: c, Name: s.after.Label, Anew: had[c], Uploaded: uploaded})
+			uses = append(uses, records.Use{Cid: c, Name: s.after.Label, Anew: had[c], Uploaded: uploaded})
 		}
 	}
 	for c := range had {
 		if !has[c] {
-			uses = append(uses, pins.Use{Cid: c, Less: true})
+			uses = append(uses, records.Use{Cid: c, Less: true})
 		}
 	}
 	return uses

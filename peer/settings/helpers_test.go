@@ -23,6 +23,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 )
@@ -133,7 +134,7 @@ func (c *fakeCluster) CommitAtomic(_ context.Context,
 	}
 	c.index++
 	for _, op := range ops {
-		if op.Kind == consensus.OpDelValue {
+		if op.Kind == pinset.OpDelValue {
 			delete(c.values, op.Value.Key)
 			continue
 		}

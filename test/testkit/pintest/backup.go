@@ -1,0 +1,16 @@
+package pintest
+
+import (
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/backup"
+)
+
+// Unowned returns pins as a backup without owners has them.
+func Unowned(pins ...api.Pin) []backup.Pin {
+	all := make([]backup.Pin, len(pins))
+	for i, p := range pins {
+		all[i].Pin = p
+	}
+	return all
+}
