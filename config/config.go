@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -38,47 +39,31 @@ type Gateway struct {
 	Listen string
 	// Hosts are in addition to kubo's Gateway.PublicGateways. A leading *. matches one label. * alone
 	// matches all hosts that have no other entry.
-	Hosts                 map[string]Host
-	RootRedirect          string
-	CodecConversion       bool
-	RoutingAPI            bool
-	TrustedProxies        []string
-	TrustedHeaders        []string
-	UnlimitedClients      []string
-	ClientRate            int
-	ClientBurst           int
-	ClientRequests        int
-	ClientConnections     int
-	MaxConnections        int
-	MaxConcurrentRequests int
-	RetrievalTimeout      time.Duration
-	MaxRequestDuration    time.Duration
-	MinSendRate           int
-	MaxReadPause          time.Duration
-	MaxPathLength         int
-	MaxPathDepth          int
-	MaxHeaderBytes        int
-	MaxFileSize           int
-	MaxResponseSize       int
-	MaxRangeFileSize      int
-	MaxDirectoryEntries   int
-	PinnedOnly            bool
-	PublicURL             weburl.URL
-	SitesDomain           string
-	DNSServer             string
-	TLSListen             string
-	ACMEDirectory         weburl.URL
-	ACMEEmail             string
-	ACMERootsFile         string
-	LandingPage           string
-	RobotsFile            string
-	DenylistDir           string
-	Denylists             []weburl.URL
-	DenylistInterval      time.Duration
-	DeniedStatus          int
-	PurgeURL              weburl.URL
-	PurgeTokenFile        string
-	CacheMiB              int
+	Hosts            map[string]Host
+	RootRedirect     string
+	CodecConversion  bool
+	RoutingAPI       bool
+	TrustedProxies   []string
+	TrustedHeaders   []string
+	UnlimitedClients []string
+	gatewayconf.Limits
+	PinnedOnly       bool
+	PublicURL        weburl.URL
+	SitesDomain      string
+	DNSServer        string
+	TLSListen        string
+	ACMEDirectory    weburl.URL
+	ACMEEmail        string
+	ACMERootsFile    string
+	LandingPage      string
+	RobotsFile       string
+	DenylistDir      string
+	Denylists        []weburl.URL
+	DenylistInterval time.Duration
+	DeniedStatus     int
+	PurgeURL         weburl.URL
+	PurgeTokenFile   string
+	CacheMiB         int
 }
 
 // API configures the private listeners.

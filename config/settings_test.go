@@ -43,6 +43,9 @@ func TestTableMatchesStruct(t *testing.T) {
 func leaves(v reflect.Value, prefix string) (names []string, pointers []any) {
 	for i := range v.NumField() {
 		switch f := v.Type().Field(i); {
+		case f.Anonymous: // its fields belong to the same section
+			n, p := leaves(v.Field(i), prefix)
+			names, pointers = append(names, n...), append(pointers, p...)
 		case f.Type.Kind() == reflect.Struct:
 			n, p := leaves(v.Field(i), prefix+f.Name+".")
 			names, pointers = append(names, n...), append(pointers, p...)

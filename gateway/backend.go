@@ -83,7 +83,7 @@ func readBlocks(o Options, blocks, near blockservice.BlockService, records routi
 		return c, fmt.Errorf("make gateway backend of cached blocks: %w", err)
 	}
 	return content.Options{Blocks: allowed, Near: cached, ForBlocks: o.ForBlocks,
-		Backend: limits.Backend(all, allowed, o.Limits.PathDepth)}, nil
+		Backend: limits.Backend(all, allowed, o.Limits.MaxPathDepth)}, nil
 }
 
 // newCache returns the cache of popular files.
@@ -93,5 +93,5 @@ func newCache(o Options, blocks blockservice.BlockService) (*hot.Cache, error) {
 		generation = func() uint64 { return o.Policy.Generation() + o.Removals() }
 	}
 	return hot.New(hot.Options{Blocks: blocks, Local: blocks.Blockstore(), Memory: o.CacheBytes,
-		Timeout: o.Limits.Retrieval, Generation: generation})
+		Timeout: o.Limits.RetrievalTimeout, Generation: generation})
 }

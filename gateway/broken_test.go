@@ -48,7 +48,7 @@ func TestContentThatStopsIsCut(t *testing.T) {
 	if err := node.Blockstore.DeleteBlock(t.Context(), file.Links()[9].Cid); err != nil {
 		t.Fatal(err)
 	}
-	g := start(t, Options{Node: node, Limits: Limits{Retrieval: time.Second / 5}})
+	g := start(t, Options{Node: node, Limits: Limits{RetrievalTimeout: time.Second / 5}})
 	for name, ofHTTP2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2": true} {
 		transport := &http.Transport{Protocols: new(http.Protocols)}
 		transport.Protocols.SetUnencryptedHTTP2(ofHTTP2)
@@ -88,7 +88,7 @@ func TestFirstBlockThatDoesNotCome(t *testing.T) {
 		if err := node.Blockstore.DeleteBlock(t.Context(), file.Links()[0].Cid); err != nil {
 			t.Fatal(err)
 		}
-		g := start(t, Options{Node: node, Limits: Limits{Retrieval: time.Second / 5}})
+		g := start(t, Options{Node: node, Limits: Limits{RetrievalTimeout: time.Second / 5}})
 		for _, query := range []string{"?filename=a.mp4", "", "?format=car", "?format=tar"} {
 			resp, err := http.Get(g.url + root.String() + query)
 			if err != nil {

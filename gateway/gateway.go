@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -64,8 +65,9 @@ type Options struct {
 	// RobotsFile is served as /robots.txt; empty: it asks crawlers to leave content alone.
 	RobotsFile string
 
-	Trust  Trust // proxies whose headers name the client
-	Limits Limits
+	Trust     Trust // proxies whose headers name the client
+	Limits    Limits
+	Unlimited []netip.Prefix // clients without limits per client
 	// Removals changes after content was removed from this peer, which invalidates the cache of
 	// popular files. nil: never.
 	Removals func() uint64
@@ -103,8 +105,8 @@ type Gateway struct {
 
 // New returns a gateway on the listener l, which it owns from then on. It serves nothing before
 // Serve. Before Open it returns 503 for everything except /healthz. The caller must call Close,
-// also after Serve has returned. New uses only the options Trust, Limits, Observe, ShutdownTimeout
-// and Logger.
+// also after Serve has returned. New uses only the options Trust, Limits, Unlimited, Observe,
+// ShutdownTimeout and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	o = o.withDefaults()
 	g := &Gateway{ready: newReadiness(), grace: o.ShutdownTimeout, log: o.Logger}
@@ -118,7 +120,7 @@ func New(l net.Listener, o Options) *Gateway {
 		Tunnels:           true,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    o.Limits.HeaderBytes,
+		MaxHeaderBytes:    o.Limits.MaxHeaderBytes,
 		WriteTimeout:      o.Limits.writeTimeout(),
 		Connections:       g.connections(o.Limits),
 		Grace:             o.ShutdownTimeout,

@@ -79,7 +79,7 @@ func TestDrainIsBounded(t *testing.T) {
 func TestConcurrentRequestsAreLimited(t *testing.T) {
 	node := newNode(t, false, nil)
 	root := add(t, node, files.NewBytesFile(noise(48<<20)))
-	g := start(t, Options{Node: node, Limits: Limits{Concurrent: 1},
+	g := start(t, Options{Node: node, Limits: Limits{MaxConcurrentRequests: 1},
 		ShutdownTimeout: 50 * time.Millisecond})
 	eventually(t, "a second request is refused while the first is sent", func() bool {
 		// On a slow machine the second request may come so late that this one gives way.

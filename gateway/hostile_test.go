@@ -24,8 +24,8 @@ import (
 
 // bounded returns the limits of the default settings.
 func bounded() Limits {
-	return Limits{Concurrent: 1024, Retrieval: 30 * time.Second, SendRate: 4096,
-		DirectoryEntries: 10_000}
+	return Limits{MaxConcurrentRequests: 1024, RetrievalTimeout: 30 * time.Second, MinSendRate: 4096,
+		MaxDirectoryEntries: 10_000}
 }
 
 // parent stores a node with its own data and links to children, and claims the given size for each.
@@ -165,9 +165,9 @@ func TestSizeLimits(t *testing.T) {
 		edit(&l)
 		return Options{Node: node, Limits: l}
 	}
-	files := start(t, limits(func(l *Limits) { l.FileSize = 1 << 20 }))
-	all := start(t, limits(func(l *Limits) { l.ResponseSize = 1 << 20 }))
-	ranges := start(t, limits(func(l *Limits) { l.RangeFileSize = 1 << 20 }))
+	files := start(t, limits(func(l *Limits) { l.MaxFileSize = 1 << 20 }))
+	all := start(t, limits(func(l *Limits) { l.MaxResponseSize = 1 << 20 }))
+	ranges := start(t, limits(func(l *Limits) { l.MaxRangeFileSize = 1 << 20 }))
 	for _, c := range []struct {
 		name, url, ranges string
 		want              int
@@ -219,10 +219,9 @@ func TestClientsAreLimited(t *testing.T) {
 	node := newNode(t, false, nil)
 	root := add(t, node, files.NewBytesFile([]byte("content")))
 	l := bounded()
-	l.ClientRate, l.ClientBurst, l.Unlimited = 1, 5, prefixes(t, "127.0.0.1/32")
-	g := start(t,
-		Options{Node: node, Limits: l, Trust: forwarded.Options{Proxies: prefixes(t, "127.0.0.0/8"),
-			Headers: []string{forwarded.For}}})
+	l.ClientRate, l.ClientBurst = 1, 5
+	g := start(t, Options{Node: node, Limits: l, Unlimited: prefixes(t, "127.0.0.1/32"),
+		Trust: forwarded.Options{Proxies: prefixes(t, "127.0.0.0/8"), Headers: []string{forwarded.For}}})
 	count := func(path, client string) map[int]int {
 		seen := make(map[int]int)
 		for range 50 {

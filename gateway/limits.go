@@ -12,74 +12,47 @@ import (
 
 	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
 // Trust defines the proxies whose headers name the client.
 type Trust = forwarded.Options
 
-// Limits bound the load on the gateway. 0 means no limit unless noted.
-type Limits struct {
-	// Unlimited clients have no limits per client.
-	Unlimited         []netip.Prefix
-	ClientRate        int // requests a second, on average
-	ClientBurst       int // requests at once
-	ClientRequests    int // running requests
-	ClientConnections int
-	MaxConnections    int // connections of all clients
-
-	// Retrieval bounds the wait for the first byte and for more content to send, Duration a whole
-	// answer, and Concurrent the requests that wait for content or send it. 0 selects the node's
-	// Gateway settings.
-	Retrieval  time.Duration
-	Duration   time.Duration
-	Concurrent int
-
-	SendRate  int           // bytes a second that a client must read on average
-	ReadPause time.Duration // how long a client may stop reading; 0: 1 min
-
-	PathLength  int // bytes of a request's address; 0: 8 KiB
-	PathDepth   int // parts of its path; 0: 256
-	HeaderBytes int // bytes of its header; 0: 16 KiB
-
-	// FileSize and ResponseSize bound files and pages, and content in any format, in bytes.
-	FileSize, ResponseSize int64
-	// RangeFileSize bounds the files of which ranges are served. 0 selects the node's Gateway
-	// settings.
-	RangeFileSize    int64
-	DirectoryEntries int // entries in the listing of a directory
-}
+// Limits bound the load on the gateway.
+type Limits gatewayconf.Limits
 
 // withDefaults replaces 0 by the default for limits that have one.
 func (l Limits) withDefaults() Limits {
-	if l.ReadPause <= 0 {
-		l.ReadPause = time.Minute
+	if l.MaxReadPause <= 0 {
+		l.MaxReadPause = time.Minute
 	}
-	if l.PathLength <= 0 {
-		l.PathLength = 8 << 10
+	if l.MaxPathLength <= 0 {
+		l.MaxPathLength = 8 << 10
 	}
-	if l.PathDepth <= 0 {
-		l.PathDepth = 256
+	if l.MaxPathDepth <= 0 {
+		l.MaxPathDepth = 256
 	}
-	if l.HeaderBytes <= 0 {
-		l.HeaderBytes = 16 << 10
+	if l.MaxHeaderBytes <= 0 {
+		l.MaxHeaderBytes = 16 << 10
 	}
 	return l
 }
 
 // withNodeSettings replaces 0 by the node's settings for limits that follow them.
 func (l Limits) withNodeSettings(gw kubo.Gateway) Limits {
-	if l.Retrieval <= 0 {
-		l.Retrieval = gw.RetrievalTimeout.WithDefault(kubo.DefaultRetrievalTimeout)
+	if l.RetrievalTimeout <= 0 {
+		l.RetrievalTimeout = gw.RetrievalTimeout.WithDefault(kubo.DefaultRetrievalTimeout)
 	}
-	if l.Duration <= 0 {
-		l.Duration = gw.MaxRequestDuration.WithDefault(kubo.DefaultMaxRequestDuration)
+	if l.MaxRequestDuration <= 0 {
+		l.MaxRequestDuration = gw.MaxRequestDuration.WithDefault(kubo.DefaultMaxRequestDuration)
 	}
-	if l.Concurrent <= 0 {
-		l.Concurrent = int(gw.MaxConcurrentRequests.WithDefault(int64(kubo.DefaultMaxConcurrentRequests)))
+	if l.MaxConcurrentRequests <= 0 {
+		l.MaxConcurrentRequests = int(gw.MaxConcurrentRequests.WithDefault(
+			int64(kubo.DefaultMaxConcurrentRequests)))
 	}
-	if l.RangeFileSize <= 0 {
-		l.RangeFileSize = int64(gw.MaxRangeRequestFileSize.WithDefault(
+	if l.MaxRangeFileSize <= 0 {
+		l.MaxRangeFileSize = int(gw.MaxRangeRequestFileSize.WithDefault(
 			uint64(kubo.DefaultMaxRangeRequestFileSize)))
 	}
 	return l
@@ -87,8 +60,8 @@ func (l Limits) withNodeSettings(gw kubo.Gateway) Limits {
 
 // isUnlimited reports whether an address has no limits per client. A connection without an address
 // did not come over a network.
-func (l Limits) isUnlimited(a netip.Addr) bool {
-	return !a.IsValid() || slices.ContainsFunc(l.Unlimited,
+func (o *Options) isUnlimited(a netip.Addr) bool {
+	return !a.IsValid() || slices.ContainsFunc(o.Unlimited,
 		func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
@@ -99,7 +72,7 @@ func (g *Gateway) connections(l Limits) httpserver.Bounds {
 		Each:  l.ClientConnections,
 		Key: func(a netip.Addr) (key netip.Addr, each, total bool) {
 			o := g.options.Load()
-			return forwarded.Client{Addr: a}.Key(), !o.Limits.isUnlimited(a), !o.Trust.IsProxy(a)
+			return forwarded.Client{Addr: a}.Key(), !o.isUnlimited(a), !o.Trust.IsProxy(a)
 		},
 	}
 }
@@ -111,29 +84,30 @@ const beforeContent = 20 * time.Second
 // writeTimeout returns the timeout of answers that are not paced: the wait for content and a
 // reader's pause together.
 func (l Limits) writeTimeout() time.Duration {
-	if l.SendRate <= 0 {
+	if l.MinSendRate <= 0 {
 		return 0
 	}
-	return beforeContent + cmp.Or(l.Retrieval, kubo.DefaultRetrievalTimeout) + l.ReadPause
+	return beforeContent + cmp.Or(l.RetrievalTimeout, kubo.DefaultRetrievalTimeout) + l.MaxReadPause
 }
 
 // clients returns the step that enforces the limits per client.
-func (l Limits) clients(trust Trust, refused func(limits.Kind)) step {
-	o := limits.ClientOptions{
+func (o *Options) clients(refused func(limits.Kind)) step {
+	l := o.Limits
+	each := limits.ClientOptions{
 		Client: func(r *http.Request) (netip.Addr, bool) {
-			c := trust.Client(r)
-			return c.Key(), !c.Proxy && !l.isUnlimited(c.Addr)
+			c := o.Trust.Client(r)
+			return c.Key(), !c.Proxy && !o.isUnlimited(c.Addr)
 		},
 		Rate:       float64(l.ClientRate),
 		Burst:      l.ClientBurst,
 		Concurrent: l.ClientRequests,
-		PathLength: l.PathLength,
-		PathDepth:  l.PathDepth,
-		LeastPace:  float64(l.SendRate),
-		Grace:      l.ReadPause,
+		PathLength: l.MaxPathLength,
+		PathDepth:  l.MaxPathDepth,
+		LeastPace:  float64(l.MinSendRate),
+		Grace:      l.MaxReadPause,
 		Refused:    refused,
 	}
-	return func(next http.Handler) http.Handler { return limits.Clients(o, next) }
+	return func(next http.Handler) http.Handler { return limits.Clients(each, next) }
 }
 
 // work returns the step that bounds the concurrent work of the content handler. When stop ends, no
@@ -141,12 +115,12 @@ func (l Limits) clients(trust Trust, refused func(limits.Kind)) step {
 func (l Limits) work(stop context.Context, trust Trust, refused func(limits.Kind)) step {
 	o := limits.WorkOptions{
 		Client:     func(r *http.Request) netip.Addr { return trust.Client(r).Key() },
-		Concurrent: l.Concurrent,
-		Retrieval:  l.Retrieval,
-		Duration:   l.Duration,
+		Concurrent: l.MaxConcurrentRequests,
+		Retrieval:  l.RetrievalTimeout,
+		Duration:   l.MaxRequestDuration,
 		Send:       l.writeTimeout(),
 		Stop:       stop,
-		MaxBytes:   l.ResponseSize,
+		MaxBytes:   int64(l.MaxResponseSize),
 		Refused:    refused,
 	}
 	return func(next http.Handler) http.Handler { return limits.Work(o, next) }

@@ -58,7 +58,7 @@ func TestPagesNameTheMissingPart(t *testing.T) {
 
 func TestTimeoutHasAReason(t *testing.T) {
 	g := start(t, Options{Node: newNode(t, true, nil),
-		Limits: Limits{Retrieval: 200 * time.Millisecond}})
+		Limits: Limits{RetrievalTimeout: 200 * time.Millisecond}})
 	for _, path := range []string{"/ipfs/" + absent, "/ipfs/" + absent + "/dir/"} {
 		got := ask(t, "GET", g.url+path, "Accept", accepts)
 		page := string(got.body)
@@ -102,7 +102,7 @@ func TestListingOfAShardedDirectory(t *testing.T) {
 			t.Fatalf("status %d: entry %d is missing or out of order", got.StatusCode, n)
 		}
 	}
-	short, at := start(t, Options{Node: node, Limits: Limits{DirectoryEntries: 3}}),
+	short, at := start(t, Options{Node: node, Limits: Limits{MaxDirectoryEntries: 3}}),
 		"127.0.0.1/ipfs/"+root.Cid().String()+"/"
 	short.expect(t, at, ">entry 0000<", ">entry 0001<", `"?after=entry%200002"`, "!entry 0003")
 	short.expect(t, at+"?after=entry%201996", "!>entry 1996<", ">entry 1997<",

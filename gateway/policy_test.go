@@ -418,7 +418,7 @@ func TestErrorsAreNotCacheable(t *testing.T) {
 		}
 	}
 	waits := start(t, Options{Node: newNode(t, true, nil),
-		Limits: Limits{Retrieval: time.Second / 10}})
+		Limits: Limits{RetrievalTimeout: time.Second / 10}})
 	if got := ask(t, "GET", waits.url+"/ipfs/"+absent); got.StatusCode != http.StatusGatewayTimeout ||
 		got.Header.Get("Cache-Control") != "no-store" {
 		t.Errorf("missing content: %s, %v", got.Status, got.Header)

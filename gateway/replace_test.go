@@ -34,7 +34,7 @@ func TestOptionsAreReplaced(t *testing.T) {
 	if cacheHits(t, metrics) == 0 {
 		t.Error("no cache hits after refused options")
 	}
-	use, err := g.Replace(Options{Node: node, Metrics: metrics, Limits: Limits{PathLength: 500}})
+	use, err := g.Replace(Options{Node: node, Metrics: metrics, Limits: Limits{MaxPathLength: 500}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,13 +56,13 @@ func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return through(http.HandlerFunc(serve),
-		headers(cfg.Gateway.HTTPHeaders),         // pages of other origins can read every answer
-		identifyClient(o),                        // client, host and scheme are right behind any proxy
-		onOneHost,                                // each host has one canonical name
-		ready.answer,                             // balancers get an answer however busy the gateway is
-		c.Pages.Errors,                           // errors have the client's format, and are not cached
-		o.Limits.clients(o.Trust, refused.count), // each client has limits
-		o.Domains,                                // certificate challenges, domain checks, HTTPS
+		headers(cfg.Gateway.HTTPHeaders), // pages of other origins can read every answer
+		identifyClient(o),                // client, host and scheme are right behind any proxy
+		onOneHost,                        // each host has one canonical name
+		ready.answer,                     // balancers get an answer however busy the gateway is
+		c.Pages.Errors,                   // errors have the client's format, and are not cached
+		o.clients(refused.count),         // each client has limits
+		o.Domains,                        // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup.
 		unless(func(w http.ResponseWriter, r *http.Request) bool {
 			return hosts.servesFiles(r.Host) && files.Known(w, r, content.Origin{})
@@ -90,7 +90,7 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 		return c, err
 	}
 	c.Config, c.Policy, c.Published = settings(cfg, o), o.Policy, o.Published
-	c.Entries, c.Fixed = o.Limits.DirectoryEntries, canonical(cfg.Gateway.HTTPHeaders)
+	c.Entries, c.Fixed = o.Limits.MaxDirectoryEntries, canonical(cfg.Gateway.HTTPHeaders)
 	c.Pages, err = pages.New(pages.Options{Landing: o.LandingPage, Redirect: rootRedirect(o, cfg),
 		Robots: o.RobotsFile, PlainErrors: c.Config.DisableHTMLErrors,
 		Diagnostics: c.Config.DiagnosticServiceURL, Yield: limits.Yield, Logger: o.Logger})

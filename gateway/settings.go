@@ -18,10 +18,10 @@ func settings(cfg *config.Config, o Options) boxo.Config {
 		// Programs still read it, although Ipfs-Uri has replaced it.
 		DeprecatedXIpfsPath: gw.DeprecatedXIpfsPath.WithDefault(true),
 		// Package limits bounds concurrent requests and the wait for content.
-		MaxRequestDuration:          o.Limits.Duration,
-		MaxRangeRequestFileSize:     o.Limits.RangeFileSize,
-		MaxDeserializedResponseSize: o.Limits.FileSize,
-		MaxUnixFSDAGResponseSize:    o.Limits.ResponseSize,
+		MaxRequestDuration:          o.Limits.MaxRequestDuration,
+		MaxRangeRequestFileSize:     int64(o.Limits.MaxRangeFileSize),
+		MaxDeserializedResponseSize: int64(o.Limits.MaxFileSize),
+		MaxUnixFSDAGResponseSize:    int64(o.Limits.MaxResponseSize),
 		DiagnosticServiceURL: gw.DiagnosticServiceURL.WithDefault(
 			config.DefaultDiagnosticServiceURL),
 		MetricsRegistry: o.BoxoMetrics,

@@ -25,7 +25,8 @@ func incomplete(t *testing.T, block int) (g *running, path string) {
 	}
 	return start(t, Options{
 		Node: node, ShutdownTimeout: time.Second,
-		Limits: Limits{Retrieval: time.Second, SendRate: 1 << 10, ReadPause: time.Nanosecond},
+		Limits: Limits{RetrievalTimeout: time.Second, MinSendRate: 1 << 10,
+			MaxReadPause: time.Nanosecond},
 	}), root.String()
 }
 
@@ -58,7 +59,7 @@ func TestStoppingEndsWithAStatus(t *testing.T) {
 	node := newNode(t, true, nil)
 	absent := add(t, newNode(t, false, nil), files.NewBytesFile([]byte("nobody here has this")))
 	g := start(t, Options{Node: node, ShutdownTimeout: time.Second,
-		Limits: Limits{Retrieval: time.Minute}})
+		Limits: Limits{RetrievalTimeout: time.Minute}})
 	answered := make(chan error, 1)
 	var got *http.Response
 	go func() {

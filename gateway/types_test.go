@@ -82,7 +82,7 @@ func TestTypeOfFileWithoutBeginning(t *testing.T) {
 	if err := node.Blockstore.DeleteBlock(t.Context(), file.Links()[0].Cid); err != nil {
 		t.Fatal(err)
 	}
-	g := start(t, Options{Node: node, Limits: Limits{Retrieval: 20 * time.Second}})
+	g := start(t, Options{Node: node, Limits: Limits{RetrievalTimeout: 20 * time.Second}})
 	for range 2 {
 		got := ask(t, "GET", g.url+root.String(), "Range", "bytes=300000-300009")
 		if got.StatusCode != 206 || got.Header.Get("Content-Type") != "application/octet-stream" ||

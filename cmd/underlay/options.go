@@ -233,35 +233,13 @@ func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 	return gateway.Options{
 		Trust: gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
 			Headers: c.Gateway.TrustedHeaders},
-		Limits:          gatewayLimits(c.Gateway),
+		Limits:          gateway.Limits(c.Gateway.Limits),
+		Unlimited:       config.Prefixes(c.Gateway.UnlimitedClients),
 		CacheBytes:      int64(c.Gateway.CacheMiB) << 20,
 		ShutdownTimeout: c.ShutdownTimeout / 2,
 		Logger:          d.log(logging.Gateway),
 		Observe: func(h http.Handler) http.Handler {
 			return d.meter.Gateway(d.requests("gateway", true, h))
 		},
-	}
-}
-
-func gatewayLimits(g config.Gateway) gateway.Limits {
-	return gateway.Limits{
-		Unlimited:         config.Prefixes(g.UnlimitedClients),
-		ClientRate:        g.ClientRate,
-		ClientBurst:       g.ClientBurst,
-		ClientRequests:    g.ClientRequests,
-		ClientConnections: g.ClientConnections,
-		MaxConnections:    g.MaxConnections,
-		Retrieval:         g.RetrievalTimeout,
-		Duration:          g.MaxRequestDuration,
-		Concurrent:        g.MaxConcurrentRequests,
-		SendRate:          g.MinSendRate,
-		ReadPause:         g.MaxReadPause,
-		PathLength:        g.MaxPathLength,
-		PathDepth:         g.MaxPathDepth,
-		HeaderBytes:       g.MaxHeaderBytes,
-		FileSize:          int64(g.MaxFileSize),
-		ResponseSize:      int64(g.MaxResponseSize),
-		RangeFileSize:     int64(g.MaxRangeFileSize),
-		DirectoryEntries:  g.MaxDirectoryEntries,
 	}
 }

@@ -1,0 +1,31 @@
+// Package gatewayconf has the settings that package config reads and package gateway applies.
+// Neither imports the other.
+package gatewayconf
+
+import "time"
+
+// Limits bound the load on the gateway. 0 means no limit unless noted; "node" stands for the node's
+// Gateway setting. The fields have the names and the order of the settings.
+type Limits struct {
+	ClientRate        int // requests a second, on average
+	ClientBurst       int // requests at once
+	ClientRequests    int // running requests
+	ClientConnections int
+	MaxConnections    int // connections of all clients
+
+	MaxConcurrentRequests int           // that wait for content or send it; 0: node
+	RetrievalTimeout      time.Duration // for the first byte and for more content to send; 0: node
+	MaxRequestDuration    time.Duration // for a whole answer; 0: node
+
+	MinSendRate  int           // bytes a second that a client must read on average
+	MaxReadPause time.Duration // how long a client may stop reading; 0: 1 min
+
+	MaxPathLength  int // bytes of a request's address; 0: 8 KiB
+	MaxPathDepth   int // parts of its path; 0: 256
+	MaxHeaderBytes int // bytes of its header; 0: 16 KiB
+
+	MaxFileSize         int // bytes of a file or page
+	MaxResponseSize     int // bytes of content in any format
+	MaxRangeFileSize    int // bytes of a file of which ranges are served; 0: node
+	MaxDirectoryEntries int // entries in the listing of a directory
+}
