@@ -21,15 +21,11 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/memlimit"
-	"github.com/underlay/underlay/internal/tracing"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/members"
 )
 
-const (
-	recentLog     = 1 << 20         // bytes kept for reports
-	tracesTimeout = 2 * time.Second // for the last traces
-)
+const recentLog = 1 << 20 // bytes kept for reports
 
 // process has the state of one run of "underlay daemon". It outlives a peer that leaves its cluster
 // and starts again.
@@ -64,13 +60,13 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		Keep: recentLog})
 	logs.Capture()
 	logger := logs.Logger(logging.Main)
-	traces, err := tracing.Start(ctx, conf.Name, version(), logger)
+	tracer, stopTracing, err := startTracing(ctx, conf.Name, logger)
 	if err != nil {
 		return cli.UsageError{Err: err}
 	}
-	defer traces.Close(tracesTimeout)
+	defer stopTracing()
 	pr := &process{environment: env, settings: newSettings(conf, load, logger), logger: logger,
-		logs: logs, tracer: traces.Tracer, hangups: hangups}
+		logs: logs, tracer: tracer, hangups: hangups}
 	ctx, pr.stop = context.WithCancel(ctx)
 	defer pr.stop()
 	if pr.watch, err = openWatch(ctx, conf, logger); err != nil {
