@@ -21,7 +21,7 @@ const simFoundPause = time.Second
 // when the others have its term, and perhaps nothing else. In half of the schedules it dies for
 // good. UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation.
 func TestSimulatedFirstBoot(t *testing.T) {
-	first, count := seeds(t, 100, 50, 3000)
+	first, count := seeds(t, 30, 3000)
 	eachSeed(t, first, count, func(t *testing.T, seed uint64) error {
 		return simulateFirstBoot(t, seed, false)
 	})

@@ -26,7 +26,7 @@ import (
 //
 // UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation.
 func TestSimulatedRestore(t *testing.T) {
-	first, count := seeds(t, 30, 20, 5000)
+	first, count := seeds(t, 30, 5000)
 	var mu sync.Mutex
 	var total restoreStats
 	t.Run("seeds", func(t *testing.T) {

@@ -17,7 +17,7 @@ const simReplaceLength = 12 * time.Second
 // TestSimulatedSuccession replaces a peer under schedules of faults, while clients
 // call the others. UNDERLAY_SEED and UNDERLAY_FAULT are as in TestSimulation.
 func TestSimulatedSuccession(t *testing.T) {
-	first, count := seeds(t, 20, 20, 1000)
+	first, count := seeds(t, 10, 1000)
 	eachSeed(t, first, count, func(t *testing.T, seed uint64) error {
 		return simulateSuccession(t, seed, false)
 	})

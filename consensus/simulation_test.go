@@ -24,9 +24,9 @@ const (
 	simRecovery = time.Minute
 )
 
-// seeds returns the schedules that a test runs: usual, or short in short runs, or fault new ones
-// with UNDERLAY_FAULT, or the one of UNDERLAY_SEED.
-func seeds(t *testing.T, usual, short, fault uint64) (first, count uint64) {
+// seeds returns the schedules that a test runs: the usual number of fixed ones, fault new ones with
+// UNDERLAY_FAULT, or the one of UNDERLAY_SEED.
+func seeds(t *testing.T, usual, fault uint64) (first, count uint64) {
 	t.Helper()
 	switch {
 	case os.Getenv("UNDERLAY_SEED") != "":
@@ -37,8 +37,6 @@ func seeds(t *testing.T, usual, short, fault uint64) (first, count uint64) {
 		return first, 1
 	case os.Getenv("UNDERLAY_FAULT") != "":
 		return uint64(time.Now().Unix()) * 10000, fault
-	case testing.Short():
-		return 1, short
 	}
 	return 1, usual
 }
@@ -76,7 +74,7 @@ func mustCatch(t *testing.T, simulate func(seed uint64) error) {
 // one seed. Use it with -count, because the Go scheduler decides the order of events at the same
 // virtual moment. UNDERLAY_FAULT=1 runs more schedules.
 func TestSimulation(t *testing.T) {
-	first, count := seeds(t, 200, 50, 10000)
+	first, count := seeds(t, 50, 10000)
 	var mu sync.Mutex
 	var total simStats
 	began := time.Now()

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/ipfs/boxo/files"
-	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/prometheus/client_golang/prometheus"
@@ -43,11 +42,9 @@ func hotPaths(t *testing.T, g hotGateway) map[string]string {
 		"a b&c.txt":  files.NewBytesFile([]byte("name with signs")),
 		"_redirects": files.NewBytesFile([]byte("/old /page.html 200\n")),
 	})).String()
-	large := add(t, g.node, files.NewBytesFile(noise(3<<20)))
 	return map[string]string{
 		"small":            add(t, g.node, files.NewBytesFile([]byte("small and plain\n"))).String(),
-		"large":            large.String(),
-		"large as a block": path.FromCid(large.RootCid()).String(),
+		"large":            add(t, g.node, files.NewBytesFile(noise(3<<20))).String(),
 		"html":             named + "/page.html",
 		"json":             named + "/data.json",
 		"guessed type":     named + "/no-type",

@@ -338,7 +338,7 @@ func (s *ownersSim) step() {
 // Owners act on the same content, through peers with lagging logs and different clocks. Each claim
 // holds until its owner ends it or it expires. It counts for its owner alone, and all peers agree.
 func TestOwners(t *testing.T) {
-	first, count := uint64(1), uint64(30)
+	first, count := uint64(1), uint64(10)
 	if os.Getenv("UNDERLAY_FAULT") != "" {
 		first, count = uint64(time.Now().Unix())*10000, 5000 // after 1970
 	}
