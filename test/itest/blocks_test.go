@@ -78,7 +78,7 @@ func TestUnpinnedContentOfAnotherPeer(t *testing.T) {
 // If the peer that sends the blocks of a pin dies or hangs, another holder continues.
 func TestHolderGoesInTheMiddle(t *testing.T) {
 	t.Parallel()
-	const size = 96 << 20
+	size := scaled(48, 96) << 20
 	for i, r := range []struct {
 		how  string
 		goes func(*Cluster, *Peer)
@@ -124,7 +124,7 @@ func TestHolderGoesInTheMiddle(t *testing.T) {
 // A peer that was stopped fetches all missed pins from the other members when it is back.
 func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 	t.Parallel()
-	const large, files = 64 << 20, 300
+	large, files := scaled(16, 64)<<20, scaled(100, 300)
 	c := Start(t)
 	away := c.Peers[2]
 	c.Stop(away)

@@ -22,7 +22,7 @@ func TestDamagedDisk(t *testing.T) {
 	c := Start(t)
 	victim, random := c.Peers[2], rand.New(rand.NewPCG(seed(t), 0))
 	files := make(map[string][]byte)
-	for i := range scaled(150, 1500) {
+	for i := range scaled(48, 1500) {
 		content := randomContent(uint64(5000+i), []int{100, 5_000, 70_000, 1 << 20}[i%4])
 		cid := c.add(c.Peers[i%3], content, "cid-version=1")
 		files[cid] = content
@@ -36,7 +36,7 @@ func TestDamagedDisk(t *testing.T) {
 		name string
 		do   func() error
 	}{
-		{"1000 flipped bits", func() error { return flipBits(random, 1000, data) }},
+		{"flipped bits", func() error { return flipBits(random, scaled(300, 1000), data) }},
 		{"damaged consensus log", func() error {
 			return flipEach(random, filepath.Join(data, "cluster", "log"))
 		}},

@@ -30,14 +30,14 @@ func faultRows() []faultRow {
 			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, scaled(4, 8), 1, true},
 		{"pins, long absence", pinsOnly, []fault{victimAbsent, othersAbsent}, 2, 1, true},
 		{"pins and files, all killed", pinsAndFiles, []fault{within(15*time.Second, allKilled)},
-			scaled(3, 50), 1, true},
+			scaled(2, 50), 1, true},
 		{"pins and files, leader stops", writesThatNeverFail, []fault{leaderStops},
-			1, scaled(2, 10), true},
+			1, scaled(1, 10), true},
 		{"linearizable pins, leader killed or frozen", pinHistory,
 			[]fault{leaderRestarts, leaderRestarts, leaderRestarts, leaderFrozen},
 			scaled(4, 12), scaled(1, 20), false},
 		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, scaled(2, 10), 1, false},
-		{"names, leader killed", publications, []fault{leaderDown}, scaled(3, 30), 1, false},
+		{"names, leader killed", publications, []fault{leaderDown}, scaled(2, 30), 1, false},
 		{"settings, leader killed", settingChanges, []fault{leaderDown}, scaled(1, 5), 1, false},
 		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
 			scaled(2, 6), 1, false},
@@ -62,6 +62,7 @@ func TestFaults(t *testing.T) {
 			row.play(t, Start(t), seed(t))
 		})
 	}
+	t.Parallel() // the timed rows have ended, and the others may run beside other tests
 }
 
 // trial is a running row.

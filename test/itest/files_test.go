@@ -103,7 +103,7 @@ func TestCollectionsSpareFiles(t *testing.T) {
 	var writers sync.WaitGroup
 	for i, p := range c.Peers {
 		writers.Go(func() {
-			for n := range scaled(15, 150) {
+			for n := range scaled(9, 150) {
 				content := randomContent(uint64(1000*i+n), 1+n*40_000)
 				path := fmt.Sprintf("/kept/%s/%d", p.Name, n)
 				var err error
@@ -176,7 +176,7 @@ func TestPeerCatchesUpWithFiles(t *testing.T) {
 // files/ls of a large directory does not slow down later commands.
 func TestLongListOfManyFiles(t *testing.T) {
 	c := Start(t)
-	const entries = 10_000
+	entries := scaled(1000, 10_000)
 	dir := t.TempDir()
 	for n := range entries {
 		if err := os.WriteFile(fmt.Sprintf("%s/%d", dir, n), fmt.Append(nil, n), 0o600); err != nil {

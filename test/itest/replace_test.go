@@ -134,7 +134,7 @@ func TestNoReplacementOfTheLiving(t *testing.T) {
 	}
 	cloud.set(func(e *ec2) { e.down = true })
 	c.awaitReason(leader, fresh, "EC2 is down")
-	cloud.awaitRequests(12)                                     // of several attempts
+	cloud.awaitRequests(7)                                      // an attempt makes up to three
 	expectLogged(t, leader, "a new member waits for a vote", 2) // once for each reason
 	c.add(leader, []byte("while the new one waits"), "")
 

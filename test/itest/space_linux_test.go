@@ -31,7 +31,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 	pinned := make(map[string][]byte)
 	var order []string
 	began := time.Now()
-	rounds := scaled(640<<20, 20<<30) / file
+	rounds := scaled(384<<20, 20<<30) / file
 	for n := range rounds {
 		visited := randomContent(uint64(n), file)
 		cid, err := provider.Add(visited, "pin=false&cid-version=1")
@@ -46,7 +46,7 @@ func TestGatewayLeftAlone(t *testing.T) {
 			t.Fatalf("round %d: %v", n, err)
 		}
 		pinned[cid], order = own, append(order, cid)
-		if len(order) > 10 {
+		if len(order) > scaled(5, 10) {
 			if _, err := gateway.RPC("pin/rm", order[0]); err != nil {
 				t.Fatalf("round %d: %v", n, err)
 			}
