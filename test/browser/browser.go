@@ -28,6 +28,10 @@ import (
 // stepTimeout is how long one step may take.
 const stepTimeout = time.Minute
 
+// headlessShell is Debian's Chromium without the user interface, which needs less processor time.
+// Its script in /usr/bin does not pass signals on.
+const headlessShell = "/usr/lib/chromium/chromium-headless-shell"
+
 // Tab is a tab of a real browser.
 type Tab struct {
 	T   testing.TB
@@ -51,7 +55,10 @@ type record struct {
 // test, or fails it in CI.
 func Open(t testing.TB, more ...chromedp.ExecAllocatorOption) *Tab {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
+	path, err := exec.LookPath(headlessShell)
+	if err != nil {
+		path, err = exec.LookPath("chromium")
+	}
 	if err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal(err)
