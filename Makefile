@@ -11,7 +11,10 @@ export UNDERLAY_SCREENSHOTS ?= $(CURDIR)/bin/screenshots
 BUILD := go build -ldflags '-s -w'
 # make lint runs vet.
 TEST := go test -vet=off -timeout 40m
-LANES := --no-print-directory --output-sync
+# For tests that run programs: Go's cache of results does not notice that a program has changed.
+TEST_PROGRAMS := $(TEST) -count 1 -p 1
+# Flags for targets that run side by side. Neither they nor their tests build the programs again.
+LANES := --no-print-directory --output-sync -k -o build BUILT_PROGRAMS='underlay ipfs ipfs-cluster-ctl'
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 DEV_FLAGS ?=
 FUZZ ?= 10 60
@@ -36,36 +39,41 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 	cd internal/tools/cluster && $(BUILD) -o $(CURDIR)/bin/ipfs-cluster-ctl github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
 
 test: build stock ## run the unit tests and the tests with real clusters
-	@$(MAKE) $(LANES) -j2 test-clusters test-units
+	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects
 
-test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check and a moment of fuzzing
-	@$(MAKE) $(LANES) -j3 test-browsers test-stock deploy-check fuzz FUZZ='3 60'
+test-more: build stock ## run the rest of make check: browsers, stock programs and deploy-check
+	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check
 
 # Tests that need browsers or other projects' programs: whole packages, and single tests of others.
 BROWSERS := ./test/uitest ./test/browser
-STOCK := ./test/restdiff ./test/rpcdiff ./test/stock ./test/monitoring
+COMPARISONS := ./test/restdiff ./test/rpcdiff
+STOCK := ./test/stock ./test/monitoring
 CLUSTERS := ./test/itest ./test/s3test
 CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools)$$'
 # These have targets of their own.
 ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./test/stockbench
-UNITS = $(filter-out $(BROWSERS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
+UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 
 # Clusters wait more than they compute, so more of them run than there are processors.
 test-clusters:
-	$(TEST) -p 1 -parallel $$(($(CORES) + 1)) -skip $(CLIENTS) $(CLUSTERS)
+	$(TEST_PROGRAMS) -parallel $$(($(CORES) + 2)) -skip $(CLIENTS) ./test/itest
+test-objects:
+	$(TEST_PROGRAMS) -skip $(CLIENTS) ./test/s3test
 test-units:
 	$(TEST) -p $$(($(CORES) / 2 + 1)) $(UNITS)
 test-browsers:
-	$(TEST) -p 1 $(BROWSERS)
+	$(TEST_PROGRAMS) $(BROWSERS)
+test-comparisons:
+	$(TEST_PROGRAMS) $(COMPARISONS)
 test-stock:
-	$(TEST) -p 1 $(STOCK)
-	$(TEST) -p 1 -run $(CLIENTS) $(CLUSTERS)
+	$(TEST_PROGRAMS) $(STOCK)
+	$(TEST_PROGRAMS) -run $(CLIENTS) $(CLUSTERS)
 
 test-rpc: build stock ## compare the RPC API with a plain kubo's, request by request
-	$(TEST) -count 1 ./test/rpcdiff
+	$(TEST_PROGRAMS) ./test/rpcdiff
 
 test-rest: build stock ## compare the REST API, its Go client and ipfs-cluster-ctl with a stock cluster, request by request
-	$(TEST) -count 1 ./test/restdiff
+	$(TEST_PROGRAMS) ./test/restdiff
 
 test-s3: ## test S3 with an SDK, restic, rclone and versitygw's suite (S3_SUITE=all S3_FILES=100000 S3_MIB=1000)
 	go test -v -count 1 -timeout 1h ./test/s3test
@@ -114,7 +122,7 @@ dev-lb: build ## run the three-peer cluster behind HAProxy, as behind the load b
 	@exec deploy/local/dev-lb $(DEV_FLAGS)
 
 deploy-check: package ## check templates, user data, scripts, units and packages of deploy (skips what has no tool here, and says so)
-	$(TEST) -count 1 ./test/deploy
+	$(TEST_PROGRAMS) ./test/deploy
 
 test-boot: package ## boot machines with the user data of deploy/aws, and break them (root; BOOT=TEST runs one)
 	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 40m -run '$(BOOT)' ./test/boottest

@@ -43,7 +43,8 @@ func root() string {
 	return dir
 }
 
-// Program builds the program of a package, and returns its path in the folder bin.
+// Program builds the program of a package, and returns its path in the folder bin. It skips the
+// programs named in BUILT_PROGRAMS, because even a build without changes takes seconds.
 func Program(t testing.TB, pkg string) string {
 	t.Helper()
 	path, err := build(pkg)
@@ -71,6 +72,9 @@ var building sync.Map
 func build(pkg string) (string, error) {
 	once, _ := building.LoadOrStore(pkg, sync.OnceValues(func() (string, error) {
 		out := filepath.Join(root(), "bin", filepath.Base(pkg))
+		if slices.Contains(strings.Fields(os.Getenv("BUILT_PROGRAMS")), filepath.Base(pkg)) {
+			return out, nil
+		}
 		return out, compile(moduleOf(pkg), pkg, out)
 	}))
 	return once.(func() (string, error))()
