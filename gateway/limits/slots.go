@@ -43,11 +43,18 @@ const (
 	searchPause = 10 * time.Millisecond
 	// overSharePause follows a slot for a client that had its share. Otherwise many would change hands
 	// at once.
-	overSharePause = 2 * time.Millisecond
+	overSharePause = 10 * time.Millisecond
 )
 
 // holder is a client with slots.
 type holder struct{ places int }
+
+func (h *holder) count() int {
+	if h == nil {
+		return 0
+	}
+	return h.places
+}
 
 // slot is a slot in use.
 type slot struct {
@@ -60,6 +67,13 @@ type slot struct {
 
 func (s *slot) touch() { s.progress.Store(time.Now().UnixNano()) }
 
+// heldBy returns the number of slots of a client.
+func (s *slots) heldBy(client netip.Addr) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.clients[client].count()
+}
+
 // take takes a slot for a client's request. If all are in use, it ends a stuck request with the
 // given cause. It prefers one of the client with the most slots, if that has more than this client
 // would have. It returns nil if no request is stuck. The caller must release the slot with give.
@@ -68,12 +82,8 @@ func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error
 	mine.touch()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	held := 0
-	if has := s.clients[client]; has != nil {
-		held = has.places
-	}
 	if s.most > 0 && s.taken.Len() >= s.most {
-		stuck := s.victim(held + 1)
+		stuck := s.victim(s.clients[client].count() + 1)
 		if stuck == nil {
 			return nil
 		}

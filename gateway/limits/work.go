@@ -16,8 +16,13 @@ import (
 // content is sent much sooner.
 const patience = 500 * time.Millisecond
 
-// queueTime is the longest time that a request waits for a slot.
-const queueTime = 200 * time.Millisecond
+// A request waits for a slot for at most queueTime, and queuePerSlot longer for each slot that its
+// client holds, up to maxQueueTime. That is backpressure on clients that retry at once.
+const (
+	queueTime    = 200 * time.Millisecond
+	queuePerSlot = 400 * time.Millisecond
+	maxQueueTime = 4 * time.Second
+)
 
 // WorkOptions bound concurrent work. 0 means no limit.
 type WorkOptions struct {
@@ -127,8 +132,10 @@ func (k *work) place(r *http.Request, a *answer) *slot {
 	if mine := k.slots.take(client, a.giveWay, k.yields); mine != nil {
 		return mine
 	}
+	longest := min(queueTime+queuePerSlot*time.Duration(k.slots.heldBy(client)), maxQueueTime)
 	select {
-	case <-time.After(rand.N(queueTime)):
+	case <-time.After(rand.N(longest)):
+	case <-k.Stop.Done():
 	case <-a.ctx.Done():
 	}
 	return k.slots.take(client, a.giveWay, k.yields)
