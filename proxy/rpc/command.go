@@ -85,16 +85,15 @@ func withQuery(r *http.Request, query url.Values) *http.Request {
 // checkOptions refuses misspelled options, which kubo ignores: with cid_version=1 it would add a
 // file as version 0.
 func checkOptions(next http.Handler) http.Handler {
+	known := make(map[string][]string) // kubo builds a command's list anew for each call
+	for _, command := range Commands() {
+		options, _ := corecommands.Root.GetOptions(strings.Split(command, "/")) // the command exists
+		known[command] = slices.Collect(maps.Keys(options))
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.RawQuery != "" {
-			options, err := corecommands.Root.GetOptions(strings.Split(commandOf(r), "/"))
-			if err != nil {
-				options = nil // kubo reports the unknown command
-			}
-			if err := fault.CheckNames(r, slices.Collect(maps.Keys(options))); err != nil {
-				writeFailure(w, err)
-				return
-			}
+		if err := fault.CheckNames(r, known[commandOf(r)]); err != nil {
+			writeFailure(w, err)
+			return
 		}
 		next.ServeHTTP(w, r)
 	})
