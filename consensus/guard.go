@@ -153,7 +153,7 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	}
 	asked := g.answers.begin()
 	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
-	back := g.notices.reached(id, err == nil)
+	g.notices.reached(id, err == nil)
 	if err != nil || !resp.Success {
 		return err
 	}
@@ -161,9 +161,7 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	if !isHeartbeat(req) {
 		g.notices.acknowledged(id, target, *req)
 	}
-	if back || !isHeartbeat(req) {
-		g.announce()
-	}
+	g.announce()
 	return nil
 }
 

@@ -34,17 +34,16 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.PrevLogEntry == 0 && len(req.Entries) == 0
 }
 
-// reached records whether a call has reached a member, and reports whether it is back after a
-// failure. It may have restarted then, and forgotten the commit index.
-func (n *notices) reached(id raft.ServerID, ok bool) (back bool) {
+// reached records whether a call has reached a member. After a failure the member may have
+// restarted, and forgotten the commit index.
+func (n *notices) reached(id raft.ServerID, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.followers[id]; f != nil {
-		if back, f.lost = ok && f.lost, !ok; back {
+		if f.lost = !ok; f.lost {
 			f.notice.LeaderCommitIndex = 0
 		}
 	}
-	return back
 }
 
 // acknowledged records a successful append.
