@@ -41,8 +41,8 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 test: build stock ## run the unit tests and the tests with real clusters
 	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects
 
-test-more: build stock ## run the rest of make check: browsers, stock programs and deploy-check
-	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check
+test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check and a moment of fuzzing
+	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check fuzz FUZZ='2 600'
 
 # Tests that need browsers or other projects' programs: whole packages, and single tests of others.
 BROWSERS := ./test/uitest ./test/browser
