@@ -51,7 +51,7 @@ STOCK := ./test/stock ./test/monitoring
 CLUSTERS := ./test/itest ./test/s3test
 CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools)$$'
 # These have targets of their own.
-ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./test/stockbench
+ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 
 # Clusters wait more than they compute, so more of them run than there are processors.
@@ -101,7 +101,7 @@ bench-files: ## compare the files commands through three peers with a plain sing
 bench-gateway: ## compare the gateway with a bare net/http server, nginx and a plain kubo (BENCH_ROUNDS=5)
 bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
-	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./test/stockbench
+	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
 bench-s3: ## compare S3 with the gateway and with SeaweedFS (BENCH_OBJECTS=5000 BENCH_MIB=100 BENCH_KEYS=1000000)
 	go test -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test

@@ -7,6 +7,7 @@ module=$(go list -m)
 # Every top folder, and the others that its packages may import.
 declare -A allowed=(
 	[api]=""
+	[bench]=""
 	[cmd]="api client config consensus gateway internal peer proxy"
 	[client]="api internal"
 	[config]="internal"

@@ -1,4 +1,4 @@
-package stockbench
+package bench
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-const bareServerPackage = "github.com/underlay/underlay/test/stockbench/bareserver"
+const bareServerPackage = "github.com/underlay/underlay/bench/bareserver"
 
 // workVariable limits BenchmarkGateway to the kinds of work with this prefix.
 const workVariable = "BENCH_WORK"

@@ -1,4 +1,4 @@
-package stockbench
+package bench
 
 import (
 	"bufio"
@@ -82,7 +82,7 @@ func copyPins(b *testing.B, from, to string) {
 // memoryDir returns a temporary directory, in memory if possible.
 func memoryDir(b *testing.B) string {
 	b.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "stockbench-")
+	dir, err := os.MkdirTemp("/dev/shm", "underlay-bench-")
 	if err != nil {
 		return b.TempDir()
 	}

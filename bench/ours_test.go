@@ -1,4 +1,4 @@
-package stockbench
+package bench
 
 import (
 	"bufio"
