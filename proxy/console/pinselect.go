@@ -93,10 +93,15 @@ func (c *call) selected() (s selection, err error) {
 	return s, err
 }
 
+// WholeProject reports whether the search has a project and no other filter.
+func (s pinSearch) WholeProject() bool {
+	return s.Project != "" && s.Text+s.State+s.CID+s.Name+s.Meta == ""
+}
+
 // title describes the results of a search in the list of removals.
 func (s pinSearch) title() string {
 	switch {
-	case s.Project != "":
+	case s.WholeProject():
 		return "Project " + s.Project
 	case s.Text != "":
 		return "Search results for " + s.Text
