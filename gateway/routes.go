@@ -64,7 +64,7 @@ func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 		o.clients(refused.count),         // each client has limits
 		o.Domains,                        // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup.
-		unless(func(w http.ResponseWriter, r *http.Request) bool {
+		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return hosts.servesFiles(r.Host) && files.Known(w, r, content.Origin{})
 		}),
 		onCleanPath,                        // before host names become a part of paths
@@ -73,7 +73,7 @@ func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 		names.locate,                       // from here on, all requests have a content path
 		o.Policy.Wrap,                      // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
-		unless(func(w http.ResponseWriter, r *http.Request) bool {
+		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return !hosts.servesFiles(r.Host) && files.Known(w, r, originOf(r))
 		}),
 		o.Limits.work(ready.stopping, o.Trust, refused.count), // concurrent requests are bounded
@@ -98,8 +98,8 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 	return c, err
 }
 
-// unless passes on the requests that a function has not handled.
-func unless(answered func(http.ResponseWriter, *http.Request) bool) step {
+// shortCircuit passes on the requests that a function has not handled.
+func shortCircuit(answered func(http.ResponseWriter, *http.Request) bool) step {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !answered(w, r) {

@@ -103,7 +103,7 @@ func (a *application) commit() error {
 	if err := a.batch.Commit(pebble.NoSync); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Guards }) {
+	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Flushed }) {
 		if _, err := a.db.AsyncFlush(); err != nil {
 			return err
 		}

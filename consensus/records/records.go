@@ -53,8 +53,8 @@ type Record[T any] struct {
 	Revision uint64
 }
 
-// Get returns the record with an ID, linearizably unless ctx is stale. Without one the revision is
-// 0.
+// Get returns the record with an ID, linearizably unless ctx allows stale reads. A missing record
+// has revision 0.
 func (t Table[T]) Get(ctx context.Context, id string) (Record[T], error) {
 	value, err := t.State.Value(ctx, t.Prefix+id)
 	if errors.Is(err, state.ErrNotFound) {

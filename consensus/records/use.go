@@ -8,11 +8,11 @@ import (
 
 // Use adds or removes one reference from an owner's records to content.
 type Use struct {
-	Cid  api.Cid
-	Name string // of the pin
-	Less bool
-	// Anew adds no reference. It gives the claim this name, and the account that pays now.
-	Anew bool
+	Cid     api.Cid
+	Name    string // of the pin
+	Release bool   // removes the reference
+	// Relabel adds no reference. It gives the claim this name, and the account that pays now.
+	Relabel bool
 	// Uploaded ends the claim of the caller on the content, if that ends within an hour anyway: it
 	// only protected an upload.
 	Uploaded bool

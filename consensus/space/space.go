@@ -10,12 +10,12 @@ import "strings"
 // Space is a kind of replicated values.
 type Space struct {
 	Name string
-	// Guards restricts access. Such values are flushed to the disk at once: after a crash a peer needs
+	// Flushed values reach the disk at once, because they restrict access. After a crash a peer needs
 	// them before it has a leader, without which raft cannot replay the log.
-	Guards bool
-	// Usual values exist in every cluster that has seen any use. A restore replaces them without being
-	// forced to.
-	Usual bool
+	Flushed bool
+	// Overwritten values are replaced by a restore even without force, because every cluster in use
+	// has some.
+	Overwritten bool
 	// Initial values exist in every new cluster, which counts as empty with them.
 	Initial bool
 	// Unsaved values are not in backups.
@@ -57,29 +57,29 @@ const (
 // All returns all spaces.
 func All() []Space {
 	return []Space{
-		{Name: Access, Guards: true, Usual: true},
+		{Name: Access, Flushed: true, Overwritten: true},
 		{Name: Address},
-		{Name: Audit, Usual: true, Initial: true},
+		{Name: Audit, Overwritten: true, Initial: true},
 		{Name: Bucket},
-		{Name: By, Usual: true, Initial: true, Unsaved: true},
-		{Name: Cert, Usual: true, Sealed: true},
-		{Name: Deny, Guards: true, Urgent: true},
+		{Name: By, Overwritten: true, Initial: true, Unsaved: true},
+		{Name: Cert, Overwritten: true, Sealed: true},
+		{Name: Deny, Flushed: true, Urgent: true},
 		{Name: Files},
 		{Name: IPNS},
 		{Name: Key, Sealed: true},
-		{Name: Move, Usual: true, Unsaved: true, Sealed: true},
+		{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
 		{Name: Name, Urgent: true},
-		{Name: NameLog, Usual: true},
+		{Name: NameLog, Overwritten: true},
 		{Name: NameOwner},
-		{Name: Node, Usual: true},
+		{Name: Node, Overwritten: true},
 		{Name: Object},
 		{Name: PSA},
 		{Name: Public},
-		{Name: Purge, Usual: true, Unsaved: true},
+		{Name: Purge, Overwritten: true, Unsaved: true},
 		{Name: Record},
-		{Name: Removed, Usual: true},
-		{Name: Secret, Usual: true, Initial: true, Unsaved: true},
-		{Name: Self, Usual: true, Sealed: true},
+		{Name: Removed, Overwritten: true},
+		{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},
+		{Name: Self, Overwritten: true, Sealed: true},
 		{Name: Setting, Sealed: true},
 	}
 }

@@ -228,7 +228,7 @@ func (p *Others) meetMembers(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, other := range members {
 		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
-		p.bar(other)
+		p.syncBan(other)
 		known := p.at(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||
 			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID)) {
@@ -254,8 +254,8 @@ func (p *Others) isNew(id peer.ID) bool {
 	return p.Fetching(id) || !slices.Contains(p.o.Consensus.Voters(), id)
 }
 
-// bar excludes or admits the nodes of a member, as its record says.
-func (p *Others) bar(other member) {
+// syncBan excludes or admits the nodes of a member, as its record says.
+func (p *Others) syncBan(other member) {
 	p.mu.Lock()
 	var nodes []peer.ID
 	for _, a := range p.peers {

@@ -148,7 +148,7 @@ func (p *Pinset) factors(ctx context.Context, o api.PinOptions) (low, high int, 
 	if (low < 0) != (high < 0) || low > high || low < -1 {
 		return low, high, badPin("replication of %d to %d peers is impossible", low, high)
 	}
-	if o.ReplicationFactorMin <= 1 { // the client has not chosen the default
+	if o.ReplicationFactorMin <= 1 { // defaults are not checked against the cluster's size
 		return low, high, nil
 	}
 	members, err := p.o.Consensus.Peers(ctx)

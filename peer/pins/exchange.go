@@ -107,11 +107,11 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if _, seen := more[u.Cid]; !seen {
 			order = append(order, u.Cid)
 		}
-		if u.Less {
+		if u.Release {
 			more[u.Cid]--
 			continue
 		}
-		if more[u.Cid]++; u.Anew {
+		if more[u.Cid]++; u.Relabel {
 			more[u.Cid]--
 			anew[u.Cid] = true
 		}

@@ -206,12 +206,13 @@ func (s *step) uses() (uses []records.Use) {
 	for c := range has {
 		uploaded := s.request.Uploaded && slices.Contains(s.gained, c)
 		if !had[c] || anew || uploaded {
-			uses = append(uses, records.Use{Cid: c, Name: s.after.Label, Anew: had[c], Uploaded: uploaded})
+			uses = append(uses, records.Use{Cid: c, Name: s.after.Label, Relabel: had[c],
+				Uploaded: uploaded})
 		}
 	}
 	for c := range had {
 		if !has[c] {
-			uses = append(uses, records.Use{Cid: c, Less: true})
+			uses = append(uses, records.Use{Cid: c, Release: true})
 		}
 	}
 	return uses

@@ -48,7 +48,7 @@ func (c *change) claim(content Content, key string) {
 	c.use(content, records.Use{Name: strings.ToValidUTF8(name[:min(len(name), maxPinName)], "")})
 }
 
-func (c *change) release(content Content) { c.use(content, records.Use{Less: true}) }
+func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
 
 // exchange stores content, unless store is nil, and commits the change that decide collects. decide
 // may be called several times.
@@ -136,6 +136,6 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 		return err
 	}
 	return b.eachRecord(ctx, func(c *change, r records.Record[Content]) {
-		c.use(r.Value, records.Use{Anew: true})
+		c.use(r.Value, records.Use{Relabel: true})
 	})
 }

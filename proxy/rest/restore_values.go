@@ -38,7 +38,7 @@ func (j *restoreJob) values(ctx context.Context) error {
 	err := j.pinset.EachValue(ctx, func(key string, _ []byte) error {
 		of := space.Of(key)
 		switch {
-		case !j.force && !of.Usual:
+		case !j.force && !of.Overwritten:
 			return fault.With(http.StatusConflict, errValuesExist)
 		case of.Name == space.Access:
 			credentials = append(credentials, key)

@@ -22,8 +22,8 @@ const (
 	bulkPatience = 3 * time.Second
 	// window is the number of blocks of one call that are fetched concurrently, and so are in memory.
 	window = 32
-	// portion is the number of blocks after which the wider network is asked for the missing ones.
-	portion = 128
+	// batchSize is the number of blocks after which the wider network is asked for the missing ones.
+	batchSize = 128
 )
 
 // session fetches related blocks. It asks the member that had the last one first.
@@ -59,7 +59,7 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 		defer close(out)
 		var widely sync.WaitGroup
 		defer widely.Wait()
-		for part := range slices.Chunk(cids, portion) {
+		for part := range slices.Chunk(cids, batchSize) {
 			if ctx.Err() != nil {
 				return
 			}
