@@ -186,7 +186,7 @@ func TestSuccessionOfAnOldRecord(t *testing.T) {
 }
 
 // A machine that comes back with an empty disk, as another member, takes the place of the old one
-// at once, with and without slots. So the cluster survives the loss of the next disk.
+// at once, with and without slots, so the cluster survives the loss of the next disk.
 func TestSuccessionOfAWipedDisk(t *testing.T) {
 	for name, slot := range map[string]string{"slot": "s2", "no slot": ""} {
 		t.Run(name, func(t *testing.T) {

@@ -113,7 +113,7 @@ func TestVoteIsStoredWhole(t *testing.T) {
 	}
 }
 
-// lateStore delays writes of the current term until a vote is stored. So a heartbeat meets raft's
+// lateStore delays writes of the current term until a vote is stored, so a heartbeat meets raft's
 // main loop on its way to the next term.
 type lateStore struct {
 	*raft.InmemStore

@@ -157,7 +157,7 @@ func TestMorePeersThanExpectedFoundOneCluster(t *testing.T) {
 	}
 }
 
-// A founder asked the others for their votes, and died before it replicated anything. So they know
+// A founder asked the others for their votes, and died before it replicated anything, so they know
 // only a term. They still found the cluster, also after a restart.
 func TestTermIsNoCluster(t *testing.T) {
 	options, _ := trio(t)

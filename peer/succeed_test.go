@@ -101,7 +101,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	}
 }
 
-// A copy of a data directory may lack later votes and entries. So a peer on the copy ends while the
+// A copy of a data directory may lack later votes and entries, so a peer on the copy ends while the
 // original runs, and otherwise joins as a new member.
 func TestCopyJoinsAnew(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 4)

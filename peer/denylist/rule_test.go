@@ -117,7 +117,7 @@ func TestCheck(t *testing.T) {
 }
 
 // A path from a browser or an access log would deny nothing, because rules contain names without
-// encoding. So it is refused, and the error has the correct path.
+// encoding, so it is refused, and the error has the correct path.
 func TestCheckRefusesWebAddresses(t *testing.T) {
 	for text, use := range map[string]string{
 		"/my%20file.txt":           "/my file.txt",

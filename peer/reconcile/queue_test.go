@@ -176,7 +176,7 @@ func TestQueueTakeWaits(t *testing.T) {
 	})
 }
 
-// Two additions may leave one token. So the worker that it wakes must wake the next.
+// Two additions may leave one token, so the worker that it wakes must wake the next.
 func TestQueuePassesTheWakeUpOn(t *testing.T) {
 	q := newQueue()
 	a, b := testCid(1), testCid(2)

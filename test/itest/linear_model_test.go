@@ -35,7 +35,7 @@ type linearOutput struct {
 // linearModel describes the correct answers about one CID's pin. The state is the pin's name, or ""
 // without a pin.
 //
-// A write with an unknown outcome may take effect at any time after its call, or never. So it
+// A write with an unknown outcome may take effect at any time after its call, or never, so it
 // returns at the end of time, and is legal in every state.
 func linearModel() porcupine.Model {
 	return porcupine.Model{

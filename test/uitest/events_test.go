@@ -97,7 +97,7 @@ func pauses(b *browser.Tab, c *itest.Cluster) string {
 	return made
 }
 
-// goesOn kills each peer in turn while it adds pins. So it also kills the peer that sends the
+// goesOn kills each peer in turn while it adds pins, so it also kills the peer that sends the
 // events.
 func goesOn(b *browser.Tab, c *itest.Cluster, want []string) []string {
 	for i, killed := range c.Peers {
