@@ -92,20 +92,15 @@ func TestExpectedPeersFoundACluster(t *testing.T) {
 // cluster. The others found it, and admit that peer when it is back.
 func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 	options, _ := trio(t)
-	var died atomic.Bool
+	var died, stopped atomic.Bool
 	dead := make(chan string, 1)
 	for i := range options {
 		options[i].FoundingReached = func(context.Context) error {
 			if died.CompareAndSwap(false, true) {
 				dead <- options[i].Name
 			}
-			select {
-			case name := <-dead: // stays dead
-				dead <- name
-				if name == options[i].Name {
-					return errors.New("dead")
-				}
-			default:
+			if !stopped.Load() { // the others wait too, or they would replicate to the dying one
+				return errors.New("not yet")
 			}
 			return nil
 		}
@@ -115,12 +110,12 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 		peers[o.Name] = startPeer(t, o)
 	}
 	name := <-dead
-	dead <- name
 	first := peers[name]
 	if first.consensus.HasState() {
 		t.Error("the one that named the first members has founded the cluster")
 	}
 	first.stop()
+	stopped.Store(true)
 	rest := make([]*running, 0, 3)
 	for n, r := range peers {
 		if n != name {
