@@ -21,6 +21,7 @@ func FuzzRecords(f *testing.F) {
 		[]byte(
 			`{"name":"one","version":"v","slot":"a","machine":"1/eu/i-1","addrs":["/ip4/192.0.2.1/tcp/1"]}`))
 	f.Add([]byte(`{"addrs":[null]}`))
+	f.Add([]byte(`{"addrs":[]}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		member := func(r *bufio.Reader) (member, error) {
 			record, err := io.ReadAll(r)
@@ -28,7 +29,7 @@ func FuzzRecords(f *testing.F) {
 				return member{}, err
 			}
 			m, err := decodeMember(consensus.MemberRecord{Record: record})
-			slices.SortFunc(m.Addrs, func(a, b ma.Multiaddr) int {
+			m.Addrs = slices.SortedFunc(slices.Values(m.Addrs), func(a, b ma.Multiaddr) int {
 				return strings.Compare(a.String(), b.String())
 			})
 			return m, err
