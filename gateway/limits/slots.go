@@ -75,8 +75,8 @@ func (s *slots) heldBy(client netip.Addr) int {
 }
 
 // take takes a slot for a client's request. If all are in use, it ends a stuck request with the
-// given cause. It prefers one of the client with the most slots, if that has more than this client
-// would have. It returns nil if no request is stuck. The caller must release the slot with give.
+// given cause. It prefers one of the client with the most slots, if that has far more than this
+// client would have. It returns nil if no request is stuck. The caller must call give.
 func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error) *slot {
 	mine := &slot{client: client, end: end}
 	mine.touch()
@@ -112,7 +112,7 @@ func (s *slots) victim(share int) *slot {
 		return nil
 	}
 	greedy := s.longest(now.Add(-s.patience/greedyDivisor), func(one *slot) int {
-		if n := one.of.places; n > share {
+		if n := one.of.places; n > share+share/2 { // near equals would only take turns
 			return n
 		}
 		return 0
