@@ -53,9 +53,14 @@ document.addEventListener('click', async event => {
 document.addEventListener('click', ({ target }) => {
   for (const menu of document.querySelectorAll('.menu[open]')) menu.open = menu.contains(target)
 })
-document.addEventListener('toggle', ({ target }) => {
-  if (target.matches('.menu[open]')) target.querySelector('input[type=text]')?.select()
-}, true)
+// The event "toggle" would not do: it can follow the first keys, and the next one replaces them.
+const selectText = menu => menu.querySelector('input[type=text]')?.select()
+document.querySelectorAll('.menu[open]').forEach(selectText)
+new MutationObserver(changes => {
+  for (const { target, oldValue } of changes) {
+    if (oldValue === null && target.matches('.menu[open]')) selectText(target)
+  }
+}).observe(document, { subtree: true, attributeFilter: ['open'], attributeOldValue: true })
 document.addEventListener('keydown', ({ key, target }) => {
   const menu = target.closest('.menu[open]')
   if (key !== 'Escape' || !menu) return
