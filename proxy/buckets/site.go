@@ -55,8 +55,8 @@ func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
 		taken = taken || other.ID != b.ID && other.Site.On && other.Site.IPNS == name.IPNS
 	}
 	if taken {
-		return fault.With(http.StatusConflict, fmt.Errorf("the published name %s is in use; take "+
-			"that website down, or choose another bucket", name.Label))
+		return fault.Errorf(http.StatusConflict, "the published name %s is in use; take "+
+			"that website down, or choose another bucket", name.Label)
 	}
 	return err
 }

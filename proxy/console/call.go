@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -116,9 +115,9 @@ func withLeader(handle handler) handler {
 
 // noLeader is the error of requests that need a leader while there is none.
 func noLeader(o wire.Overview) error {
-	return fault.With(http.StatusServiceUnavailable, fmt.Errorf("the cluster has no leader, so this "+
+	return fault.Errorf(http.StatusServiceUnavailable, "the cluster has no leader, so this "+
 		"is not possible now. %d of %s answer; a leader needs more than half of them", o.Answering(),
-		human.Plural(len(o.Peers), "peer")))
+		human.Plural(len(o.Peers), "peer"))
 }
 
 // withForm parses a form without files before it calls handle.
@@ -173,5 +172,5 @@ func (c *call) can(path string, need access.Scopes) bool {
 
 // badRequest returns an error with the HTTP status 400.
 func badRequest(format string, args ...any) error {
-	return fault.With(http.StatusBadRequest, fmt.Errorf(format, args...))
+	return fault.Errorf(http.StatusBadRequest, format, args...)
 }

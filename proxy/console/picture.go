@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"image"
 	"image/color"
 	_ "image/gif" // decoder
@@ -97,7 +96,7 @@ func shrink(file []byte, side int) ([]byte, error) {
 		whole, _, err = image.Decode(bytes.NewReader(file))
 	}
 	if err != nil {
-		return nil, fault.With(http.StatusUnsupportedMediaType, fmt.Errorf("scale the image: %w", err))
+		return nil, fault.Errorf(http.StatusUnsupportedMediaType, "scale the image: %w", err)
 	}
 	whole = rotate(file, whole)
 	bounds := whole.Bounds()

@@ -52,8 +52,8 @@ func (c *call) storeMissing(wanted api.Cid) error {
 		return fmt.Errorf("decode the CID of the upload: %w", err)
 	}
 	if !root.Hash.Equals(wanted) {
-		return fault.With(http.StatusConflict, fmt.Errorf("%s has other content: its CID is %s. If the "+
-			"original was added with special options, upload it as a CAR file", name, root.Hash))
+		return fault.Errorf(http.StatusConflict, "%s has other content: its CID is %s. If the "+
+			"original was added with special options, upload it as a CAR file", name, root.Hash)
 	}
 	return nil
 }

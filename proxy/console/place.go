@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -99,7 +98,7 @@ func (pl place) crumbs(p string) (above []link) {
 // checkFree returns an error if a path exists, or is not in a folder.
 func (pl place) checkFree(p string) error {
 	if _, err := pl.stat(p); err == nil {
-		return fault.With(http.StatusConflict, fmt.Errorf("%s already exists", p))
+		return fault.Errorf(http.StatusConflict, "%s already exists", p)
 	} else if fault.Status(err) != http.StatusNotFound {
 		return err
 	}
@@ -111,7 +110,7 @@ func (pl place) checkFree(p string) error {
 }
 
 func noSuchPath(p string) error {
-	return fault.With(http.StatusNotFound, fmt.Errorf("%s does not exist", p))
+	return fault.Errorf(http.StatusNotFound, "%s does not exist", p)
 }
 
 // path returns the parameter "path" of the form or the URL, or a default.

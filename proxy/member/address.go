@@ -105,15 +105,15 @@ func Find(ctx context.Context, peers Peers, name string) (peer.ID, error) {
 		switch {
 		case called != name:
 		case found != "":
-			return "", fault.With(http.StatusBadRequest, fmt.Errorf("several peers are called %q; use an "+
-				"ID instead", name))
+			return "", fault.Errorf(http.StatusBadRequest, "several peers are called %q; use an "+
+				"ID instead", name)
 		default:
 			found = id
 		}
 	}
 	if found == "" {
-		return "", fault.With(http.StatusBadRequest, fmt.Errorf("no peer of the cluster has the name "+
-			"or ID %q", name))
+		return "", fault.Errorf(http.StatusBadRequest, "no peer of the cluster has the name "+
+			"or ID %q", name)
 	}
 	return found, nil
 }

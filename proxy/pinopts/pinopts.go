@@ -46,7 +46,7 @@ func PlainTimes(q url.Values, now time.Time) error {
 	if text := q.Get("expire-in"); text != "" {
 		d, err := human.ParseDuration(text)
 		if err != nil {
-			return fault.With(http.StatusBadRequest, fmt.Errorf("parameter expire-in invalid: %w", err))
+			return fault.Errorf(http.StatusBadRequest, "parameter expire-in invalid: %w", err)
 		}
 		q.Set("expire-in", d.String())
 		if d >= time.Second && q.Get("expire-at") == "" { // IPFS Cluster refuses a shorter time
@@ -59,7 +59,7 @@ func PlainTimes(q url.Values, now time.Time) error {
 			err = fmt.Errorf("%s is in the past", at.Format(time.RFC3339))
 		}
 		if err != nil {
-			return fault.With(http.StatusBadRequest, fmt.Errorf("parameter expire-at invalid: %w", err))
+			return fault.Errorf(http.StatusBadRequest, "parameter expire-at invalid: %w", err)
 		}
 		q.Set("expire-at", at.Format(time.RFC3339Nano))
 	}
