@@ -165,7 +165,7 @@ func warnOfOpenSecrets(conf config.Config, logger *slog.Logger) {
 	}
 }
 
-// othersRead reports whether users who are neither the file's owner nor in its group can read it.
+// othersRead reports whether a file is world-readable, and reachable through its directories.
 func othersRead(file string) bool {
 	path := absolute(file)
 	info, err := os.Stat(path)

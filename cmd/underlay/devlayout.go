@@ -63,7 +63,7 @@ func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.It
 const portStep = 100
 
 // newDevPeer returns peer n, counted from 0. Without a base port the first one has the default
-// ports. scheme is that of its private APIs.
+// ports. Its private APIs use scheme.
 func newDevPeer(dir string, n, base int, scheme string) devPeer {
 	name, shift := "peer"+strconv.Itoa(n+1), base+n*portStep
 	gateway, private, swarm := shift, shift, shift

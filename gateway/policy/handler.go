@@ -50,7 +50,7 @@ type Denied struct {
 	Verdict
 }
 
-// Error returns only what the public may know. Boxo's gateway recognizes denied content by this
+// Error contains only public information. Boxo's gateway recognizes denied content by this
 // text, even if a wrapper has kept only the text.
 func (d *Denied) Error() string { return d.What + " is blocked and cannot be provided" }
 

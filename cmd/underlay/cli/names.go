@@ -79,8 +79,8 @@ func namesLogCommand(g *globals) *cobra.Command {
 	})
 }
 
-// accountNames returns a function that maps account IDs to names. Callers who may not list
-// accounts get the ID.
+// accountNames returns a lookup from account IDs to names. Without the right to list accounts, it
+// returns the ID.
 func (s *session) accountNames(ctx context.Context) func(string) string {
 	all, _ := s.api.Accounts(ctx)
 	names := make(map[string]string)
