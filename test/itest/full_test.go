@@ -31,6 +31,10 @@ func TestFullPeer(t *testing.T) {
 		_, err := small.Add(randomContent(1, 9<<20), "pin=false")
 		return asRefusal(err)
 	})
+	// Small writes would still fit into that space, each in the place of an earlier unpinned one.
+	c.Stop(small)
+	small.env = append(small.env, "UNDERLAY_STORAGE_MAX=70MB")
+	c.RestartReady(small)
 	small.refusesWrites(t)
 	for cid, content := range files {
 		if got, err := small.Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(got, content) {
