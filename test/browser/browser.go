@@ -49,6 +49,7 @@ type record struct {
 	bytes     float64             // received over the network, headers and compression included
 	clicks    int                 // not guarded: only the test's goroutine clicks
 	signIn    string              // the form to sign in with; not guarded either
+	noScripts bool                // nor is this
 }
 
 // Open starts a browser, which runs until the test ends. If Chromium is not installed, it skips the
@@ -69,6 +70,7 @@ func Open(t testing.TB, more ...chromedp.ExecAllocatorOption) *Tab {
 		chromedp.UserDataDir(t.TempDir()),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Flag("disable-quic", true),
 		chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("allow-pre-commit-input", true), // or it drops input until a page is painted
 		chromedp.Flag("autoplay-policy", "no-user-gesture-required"),
 		chromedp.WSURLReadTimeout(stepTimeout))
 	options = append(options, more...)

@@ -36,6 +36,20 @@ func TestClickWhileElementIsReplaced(t *testing.T) {
 	}
 }
 
+// A click reaches its element once, although the page puts another one under the mouse.
+func TestClickWhileElementMoves(t *testing.T) {
+	const page = `<body><script>let clicked = ''</script>
+		<button id=other onclick="clicked += 'other '" hidden style="height: 200px">Other</button>
+		<div><button id=go onclick="clicked += 'go '">Go</button></div>
+		<script>addEventListener('pointerdown', () => { other.hidden = false })</script>`
+	b := browser.Open(t)
+	b.Goto(serve(t, page), 1280, "light")
+	b.Click("#go")
+	if got := browser.Evaluate[string](b, "clicked"); got != "go " {
+		t.Errorf("clicked: %q", got)
+	}
+}
+
 // serve returns the URL of a page.
 func serve(t *testing.T, page string) string {
 	t.Helper()

@@ -3,10 +3,11 @@ package browser
 import (
 	"context"
 	"fmt"
-	"strings"
 
+	"github.com/chromedp/cdproto/dom"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
 
@@ -14,8 +15,13 @@ import (
 func (b *Tab) Choose(selector string, paths ...string) {
 	b.T.Helper()
 	b.clicks++ // a user clicks to open the dialog
-	b.Loaded()
-	b.onElement(selector, chromedp.SetUploadFiles(selector, paths))
+	b.await(selector, `return ''`)
+	field := Evaluate[*runtime.RemoteObject](b, fmt.Sprintf("document.querySelector(%q)", selector))
+	b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, dom.SetFileInputFiles,
+			dom.SetFileInputFilesParams{Files: paths, ObjectID: field.ObjectID})
+		return err
+	}))
 }
 
 // Loaded waits for the page with its scripts.
@@ -28,6 +34,7 @@ func (b *Tab) Loaded() {
 // Drop drops local files and folders on an element.
 func (b *Tab) Drop(selector string, paths ...string) {
 	b.T.Helper()
+	b.await(selector, `return ''`)
 	at := Evaluate[[]float64](b, fmt.Sprintf(`(() => {
 		const element = document.querySelector(%q)
 		element.scrollIntoView({block: 'start'})
@@ -52,6 +59,7 @@ func (b *Tab) Drop(selector string, paths ...string) {
 func (b *Tab) NoScripts() {
 	b.T.Helper()
 	set := func(off bool) {
+		b.noScripts = off
 		b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 			_, err := chromedp.Call(ctx, emulation.SetScriptExecutionDisabled,
 				emulation.SetScriptExecutionDisabledParams{Value: off})
@@ -60,53 +68,4 @@ func (b *Tab) NoScripts() {
 	}
 	set(true)
 	b.T.Cleanup(func() { set(false) })
-}
-
-// Click clicks on an element.
-func (b *Tab) Click(selector string) {
-	b.T.Helper()
-	b.clicks++
-	b.onElement(selector, chromedp.Click(selector))
-}
-
-// onElement runs a step, and repeats it if the page has replaced its element meanwhile.
-func (b *Tab) onElement(selector string, step chromedp.Action[chromedp.Void]) {
-	b.T.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
-	defer cancel()
-	for {
-		err := chromedp.Do(ctx, step)
-		if err == nil {
-			return
-		}
-		if !strings.Contains(err.Error(), "Could not find node with given id") {
-			b.T.Fatalf("use %s: %v", selector, err)
-		}
-	}
-}
-
-// Clicks returns the number of clicks since its last call.
-func (b *Tab) Clicks() int {
-	n := b.clicks
-	b.clicks = 0
-	return n
-}
-
-// Type types into an element.
-func (b *Tab) Type(selector, text string) {
-	b.T.Helper()
-	b.onElement(selector, chromedp.SendKeys(selector, text))
-}
-
-// TabTo presses the tab key until an element has the focus.
-func (b *Tab) TabTo(selector string) {
-	b.T.Helper()
-	const most = 60
-	for range most {
-		if Evaluate[bool](b, fmt.Sprintf("document.activeElement.matches(%q)", selector)) {
-			return
-		}
-		b.Key("\t")
-	}
-	b.T.Fatalf("the tab key does not reach %s", selector)
 }
