@@ -39,6 +39,7 @@ func eventsCommand(g *globals) *cobra.Command {
 	return g.reading(cmd, func(ctx context.Context, s *session, _ []string) error {
 		f.s, f.names = s, make(map[string]string)
 		if s.forPeople() {
+			f.accountName = s.accountNames(ctx)
 			ids, _ := members(ctx, s) // on failure IDs are printed instead of names
 			for _, id := range ids {
 				f.names[id.ID.String()] = id.Peername
@@ -55,6 +56,7 @@ type follower struct {
 	left                int // events until the end; not positive: no limit
 	started             bool
 	names               map[string]string // of the peers, by ID
+	accountName         func(id string) string
 }
 
 func (f *follower) run(ctx context.Context) error {
@@ -102,8 +104,8 @@ func (f *follower) line(e client.Event, raw []byte) error {
 	if peer == e.Name { // membership events have the name already
 		peer = ""
 	}
-	if e.By != "" {
-		by = "by " + e.By
+	if e.By != "" && f.s.forPeople() {
+		by = "by " + f.accountName(e.By)
 	}
 	return f.s.result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),
 		fmt.Sprintf("%s  %-10s  %s", e.At.Local().Format(time.DateTime), e.Type,
