@@ -223,7 +223,8 @@ func (g *Guard) admit(r *http.Request, need Scopes) (Identity, *refusal) {
 	}
 	if fault == nil && !who.May(r.URL.Path, need) {
 		if who.kubo == nil {
-			return who, refuse(http.StatusForbidden, "%s lacks the scope %s", who, need)
+			return who, refuse(http.StatusForbidden, "%s lacks the scope %s", who,
+				need&^who.Scopes.full())
 		}
 		fault = refuse(http.StatusForbidden, "kubo's API.Authorizations do not allow %s to use this path",
 			who.Name)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -194,14 +195,15 @@ func (a accessAPI) update(r *http.Request, key string,
 
 func (k collection) remove(r *http.Request) (any, error) {
 	key, absent := k.prefix+r.PathValue("id"), false
-	consensus.Describe(r.Context(), "revoke %s", &credential{key: key})
 	err := k.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
 		c := b.byKey[key]
 		if absent = c == nil; absent {
 			// An earlier attempt may have removed it without a response. An empty change still waits until
 			// all peers have applied the removal.
-			return nil, nil
+			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
+			return nil, k.refuseName(b, r.PathValue("id"))
 		}
+		consensus.Describe(r.Context(), "revoke %s", c)
 		if err := k.mayLose(b, c, r); err != nil {
 			return nil, err
 		}
@@ -217,6 +219,22 @@ func (k collection) remove(r *http.Request) (any, error) {
 		return nil, noCredential(key)
 	}
 	return nil, err
+}
+
+// refuseName returns an error with the IDs of the credentials that have a name, if there are any.
+func (k collection) refuseName(b *snapshot, name string) error {
+	var ids []string
+	for key, c := range b.byKey {
+		if id, ok := strings.CutPrefix(key, k.prefix); ok && c.Name == name {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	slices.Sort(ids)
+	return refuse(http.StatusNotFound, "%q is a name, and nothing was revoked; give the ID: %s", name,
+		strings.Join(ids, " or "))
 }
 
 // mayLose refuses to remove the last credential with the scope admin, unless the request has force.

@@ -3,6 +3,7 @@ package access
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 )
@@ -85,6 +86,17 @@ func TestRevokingOneself(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	id, token := r.token(adminToken, `"admin"`)
 	r.want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, token, "")
+}
+
+// A token's name in the place of its ID revokes nothing, and the error has the ID.
+func TestRevokingByName(t *testing.T) {
+	r := newRigs(t, 1, withAdmin)[0]
+	id, token := r.token(adminToken, `"read"`)
+	if got := r.want(http.StatusNotFound, "DELETE", "/access/tokens/test", adminToken,
+		""); !strings.Contains(got, id) {
+		t.Errorf("the error lacks the ID %s: %s", id, got)
+	}
+	r.want(http.StatusOK, "GET", "/access/self", token, "")
 }
 
 // Endless requests end when their credential expires. Others may go on.
