@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -63,10 +64,10 @@ func (c *Consensus) awaitRound(ctx context.Context, r *round) error {
 		return r.err
 	case <-ctx.Done():
 	}
-	switch {
+	switch leader, _ := c.leaders.refresh(); {
 	case c.isClosing():
 		return ErrClosed
-	case outer.Err() != nil:
+	case errors.Is(outer.Err(), context.Canceled), outer.Err() != nil && leader != "":
 		return outer.Err()
 	}
 	return c.noLeader(ctx.Err())

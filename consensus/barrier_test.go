@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"testing"
@@ -26,4 +27,15 @@ func TestQueuedBarrierKeepsItsTimeout(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+// A caller with a shorter timeout learns the cause too.
+func TestBarrierReportsMissingLeader(t *testing.T) {
+	m := openPeers(t, 1, func(*Options) {}).peers[0]
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if err := m.Barrier(ctx); !errors.Is(err, ErrNoLeader) ||
+		!errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("barrier: %v", err)
+	}
 }

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -143,6 +144,9 @@ func askLeader[R any](ctx context.Context, c *Consensus, method string, args any
 func (c *Consensus) noLeader(err error) error {
 	if c.isClosing() {
 		return ErrClosed
+	}
+	if errors.Is(err, context.DeadlineExceeded) { // %.0w wraps it without its text
+		return fmt.Errorf("%w; most of its peers must run and reach each other%.0w", ErrNoLeader, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNoLeader, err)
 }
