@@ -135,6 +135,9 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 		if wrapped, ok := errors.AsType[*url.Error](err); ok { // it repeats method and URL
 			err = wrapped.Err
 		}
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the peer may only be busy
+			return nil, fmt.Errorf("no answer from %s%.0w: %w", c.URL(), ErrUnreachable, err)
+		}
 		return nil, fmt.Errorf("%w at %s: %w", ErrUnreachable, c.URL(), err)
 	}
 	if resp.StatusCode < 300 {

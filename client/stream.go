@@ -10,11 +10,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 )
 
 const (
-	streamError = "X-Stream-Error" // the trailer with errors that follow the first line
-	maxLine     = 16 << 20         // bytes
+	streamError  = "X-Stream-Error"  // the trailer with errors that follow the first line
+	streamStatus = "X-Stream-Status" // the trailer with the status of a single such error
+	maxLine      = 16 << 20          // bytes
 )
 
 // stream sends a request and calls f for each JSON line of the response, until f fails. Errors in
@@ -75,6 +77,9 @@ func (c *Client) parse(line []byte, item any) (err error) {
 
 // trailer returns the errors that follow the body.
 func trailer(resp *http.Response) error {
+	if status, err := strconv.Atoi(resp.Trailer.Get(streamStatus)); err == nil {
+		return &Error{Status: status, Message: resp.Trailer.Get(streamError)}
+	}
 	var faults []error
 	for _, text := range resp.Trailer.Values(streamError) {
 		if text != "" {

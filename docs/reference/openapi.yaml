@@ -6,9 +6,9 @@ info:
     The routes that this API has beside those of IPFS Cluster v1.1.6, which all work as they do there.
 
     A stream is JSON objects, one a line. An empty one is answered by 204; an error in its middle is in
-    the trailer `X-Stream-Error`. Every error has the form of `Error`. Reads show every change that was
-    acknowledged before them on any peer. With `consistency=stale` they show the state of this peer, also
-    without a leader.
+    the trailer `X-Stream-Error`, and its status in `X-Stream-Status`. Every error has the form of
+    `Error`. Reads show every change that was acknowledged before them on any peer. With
+    `consistency=stale` they show the state of this peer, even without a leader.
 servers:
   - url: http://127.0.0.1:9095
   - url: http://127.0.0.1:9094

@@ -91,6 +91,9 @@ func (r request) version(n wire.Name) (wire.Version, error) {
 			return wire.Version{Cid: old.Cid, Path: old.Path, File: old.File}, nil
 		}
 	}
+	if r.Return == wire.ReturnPrevious {
+		return v, invalid("%s has no earlier version; \"underlay names log\" lists them", n.Label)
+	}
 	return v, invalid("%s has no such version; \"underlay names log\" lists them", n.Label)
 }
 

@@ -24,6 +24,9 @@ const RetryAfter = "1"
 // StreamError is the trailer for an error after the first byte of a response.
 const StreamError = "X-Stream-Error"
 
+// StreamStatus is the trailer of the REST API with the status that such an error would have had.
+const StreamStatus = "X-Stream-Status"
+
 // With attaches an HTTP status to err without changing its text.
 func With(status int, err error) error { return httperr.With(status, err) }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strconv"
 
 	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
@@ -58,8 +59,12 @@ func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
 		w.Header().Set(fault.StreamError, "") // browsers need the trailer in any case
 		return nil
 	}
-	for _, e := range split(err) {
+	errs := split(err)
+	for _, e := range errs {
 		w.Header().Add(fault.StreamError, e.Error())
+	}
+	if len(errs) == 1 {
+		w.Header().Set(http.TrailerPrefix+fault.StreamStatus, strconv.Itoa(fault.Status(err)))
 	}
 	a.Logger.Warn("REST stream failed", "method", r.Method, "path", r.URL.Path, "sent", lines.sent,
 		"error", err)

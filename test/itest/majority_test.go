@@ -60,6 +60,12 @@ func TestWithoutMajority(t *testing.T) {
 		expect(command, "no leader", 30*time.Second,
 			func() (any, error) { return alone.RPC(command, block) })
 	}
+	shell := c.shell()
+	asking.Go(func() { // the error follows the first line of the response
+		if out := shell.run("five", "add", "--api", alone.API, "-"); out.code != 4 {
+			t.Errorf("underlay add without a quorum: %+v, want exit code 4", out)
+		}
+	})
 	d := dagShape{seed: 5, roots: 2, branches: 1, leaves: 2, size: 1000}
 	if _, err := alone.importDAG(d, ""); strings.Count(fmt.Sprint(err), "no leader") != d.roots {
 		t.Errorf("dag import without a leader: %v, want an error for each of %d roots", err, d.roots)

@@ -49,6 +49,37 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
+// publish uploads nothing if the credential may add content, but not publish it.
+func TestPublishWithoutScope(t *testing.T) {
+	_, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/access/self":
+			fmt.Fprint(w, `{"kind":"token","scopes":["add"]}`)
+		case "/names/doc":
+			w.WriteHeader(http.StatusNotFound)
+		default:
+			t.Errorf("unexpected %s %s", r.Method, r.URL.Path)
+		}
+	}, "publish", "doc.go")
+	if code != exitUnauthorized || !strings.Contains(stderr, "publish:doc") {
+		t.Errorf("exit code %d, %q", code, stderr)
+	}
+}
+
+// Errors tell a wrong port and a slow answer from a peer that is down.
+func TestWrongPortAndSlowAnswer(t *testing.T) {
+	if _, stderr, _ := command(t, http.NotFound, "peers", "ls"); !strings.Contains(stderr,
+		"is not the API of a peer") {
+		t.Errorf("another server: %q", stderr)
+	}
+	_, stderr, code := command(t, func(_ http.ResponseWriter, r *http.Request) {
+		<-r.Context().Done()
+	}, "peers", "ls", "--timeout=50ms")
+	if code != exitUnreachable || !strings.Contains(stderr, "no answer from") {
+		t.Errorf("a slow peer: exit code %d, %q", code, stderr)
+	}
+}
+
 // A truncated list is an error, with and without a trailer.
 func TestTruncatedList(t *testing.T) {
 	const pin = `{"cid":"bafkqab3jnzwgs3tfmq","name":"a","type":"pin"}` + "\n"

@@ -14,6 +14,9 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
+// operator is the account of changes without a credential.
+const operator = "cluster"
+
 func namesCommand(g *globals) *cobra.Command {
 	return family(&cobra.Command{
 		Use:   "names",
@@ -83,7 +86,7 @@ func namesLogCommand(g *globals) *cobra.Command {
 // returns the ID.
 func (s *session) accountNames(ctx context.Context) func(string) string {
 	all, _ := s.api.Accounts(ctx)
-	names := make(map[string]string)
+	names := map[string]string{"": operator}
 	for _, a := range all {
 		names[a.ID] = a.Name
 	}
@@ -149,7 +152,7 @@ func namesGiveCommand(g *globals) *cobra.Command {
 		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
 		return s.changeName(ctx, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
-			owner := cmp.Or(n.Account, "cluster")
+			owner := cmp.Or(n.Account, operator)
 			all, _ := s.api.Buckets(ctx) // only for the warning
 			for _, b := range all {
 				if b.Website == n.IPNS && b.Account != owner {
@@ -171,7 +174,9 @@ func (s *session) changeName(ctx context.Context, name string, change wire.NameR
 	return s.result(n, n.Label, done(n))
 }
 
-func leadsAgain(n wire.Name) string { return n.Label + " leads to " + n.Current().Cid + " again" }
+func leadsNow(n wire.Name) string {
+	return n.Label + " now leads to " + cmp.Or(n.Current().Cid, n.Current().Path)
+}
 
 func namesRollbackCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
@@ -183,12 +188,12 @@ func namesRollbackCommand(g *globals) *cobra.Command {
 		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 1 || args[1] == wire.ReturnPrevious {
-			return s.changeName(ctx, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, leadsAgain)
+			return s.changeName(ctx, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, leadsNow)
 		}
 		if err := s.replaceNames(ctx, args[1:]); err != nil {
 			return err
 		}
-		return s.changeName(ctx, args[0], wire.NameRequest{Return: args[1]}, leadsAgain)
+		return s.changeName(ctx, args[0], wire.NameRequest{Return: args[1]}, leadsNow)
 	})
 }
 
@@ -271,7 +276,7 @@ func namesUpCommand(g *globals) *cobra.Command {
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
-		return s.changeName(ctx, args[0], wire.NameRequest{Gone: new(false)}, leadsAgain)
+		return s.changeName(ctx, args[0], wire.NameRequest{Gone: new(false)}, leadsNow)
 	})
 }
 

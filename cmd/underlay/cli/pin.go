@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 	"maps"
 	"net/http"
 	"net/url"
@@ -179,7 +180,12 @@ func pinUpdateCommand(g *globals) *cobra.Command {
 func fromInput(args []string) bool { return len(args) == 1 && args[0] == "-" }
 
 // about adds the name of the object to an error.
-func about(name string, err error) error { return fmt.Errorf("%s: %w", name, err) }
+func about(name string, err error) error {
+	if strings.HasPrefix(err.Error(), name+" ") {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}
 
 func pinRecoverCommand(g *globals) *cobra.Command {
 	var wait, all bool

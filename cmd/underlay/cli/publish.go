@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -113,6 +115,12 @@ func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name s
 
 // uploadFor adds a file or folder for a name. Its own pin expires soon, because the name pins it.
 func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (string, error) {
+	if self, err := s.api.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
+		!slices.Contains(self.Scopes, "pin") && !slices.Contains(self.Scopes, "admin") {
+		// The upload would succeed, and could not be removed when the name is refused.
+		return "", &client.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("nothing was "+
+			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
+	}
 	o := addOptions{recursive: true, hidden: hidden}
 	query := map[string][]string{"name": {name}, "expire-in": {"1h"}, "cid-version": {"1"},
 		"raw-leaves": {"true"}, "recursive": {"true"}}

@@ -57,8 +57,11 @@ func (s *session) finish(err error) error {
 	return s.explain(cmp.Or(err, s.out.err))
 }
 
-// noRoute is the API's message for unknown paths.
-const noRoute = "not found"
+// Messages for unknown paths.
+const (
+	noRoute     = "not found"          // of the API
+	otherServer = "404 page not found" // of the gateway, and of other servers in Go
+)
 
 // explain adds a remedy to an error.
 func (s *session) explain(err error) error {
@@ -70,6 +73,9 @@ func (s *session) explain(err error) error {
 		return interrupted(err)
 	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
 		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
+	case answer != nil && answer.Message == otherServer:
+		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
+			s.api.URL(), s.source)
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
 		return fmt.Errorf("%w\nYou have no running peer on this machine. Start one with "+
 			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)
