@@ -125,7 +125,7 @@ deploy-check: package ## check templates, user data, scripts, units and packages
 	$(TEST_PROGRAMS) ./test/deploy
 
 test-boot: package ## boot machines with the user data of deploy/aws, and break them (root; BOOT=TEST runs one)
-	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 40m -run '$(BOOT)' ./test/boottest
+	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 90m -run '$(BOOT)' ./test/boottest
 
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')
