@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/policy"
 )
 
@@ -26,6 +27,7 @@ type locator struct {
 	hosts     hostRules
 	conf      boxo.Config
 	published func(ctx context.Context, address string) (Name, bool)
+	sites     string       // see Options.SitesDomain
 	others    http.Handler // for requests that are not for content
 }
 
@@ -69,7 +71,11 @@ func (l locator) locate(next http.Handler) http.Handler {
 			ctx = t.passed
 			origin, served = l.hosts.origin(ctx)
 		}
-		switch {
+		switch _, domain, _ := strings.Cut(hostOnly(r.Host), "."); {
+		case r.URL.Path == "/" && domain != "" && domain == l.sites: // not the gateway's front page
+			why := pages.Unpublished(errors.New("nothing is published at " + r.Host))
+			pages.Explain(w, why)
+			http.Error(w, why.Error(), http.StatusNotFound)
 		case !isContentPath(r.URL.Path):
 			l.others.ServeHTTP(w, r)
 		case !served:

@@ -61,7 +61,8 @@ func newShop(t *testing.T) *shop {
 		c.Gateway.HTTPHeaders = map[string][]string{"referrer-policy": {"origin"}}
 	})
 	s.running = start(t, Options{Node: s.node, Policy: s.policy, Published: s.at,
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return s }})
+		SitesDomain: "sites.test",
+		NamesOver:   func(namesys.NameSystem) namesys.NameSystem { return s }})
 	return s
 }
 
@@ -113,6 +114,11 @@ func (r *running) expect(t *testing.T, address string, wanted ...string) {
 			}
 		}
 	}
+}
+
+// The address of a removed name does not show the gateway's front page.
+func TestUnknownSite(t *testing.T) {
+	newShop(t).expect(t, "removed.sites.test/", "404 Not Found", "nothing is published")
 }
 
 func TestWebsiteOfAName(t *testing.T) {

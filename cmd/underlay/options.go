@@ -205,7 +205,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.LandingPage, o.RobotsFile, o.RootRedirect = g.LandingPage, g.RobotsFile, g.RootRedirect
 	o.CodecConversion, o.RoutingAPI = g.CodecConversion, g.RoutingAPI
 	o.Policy, o.Metrics, o.BoxoMetrics = d.policy, d.meter.Registry, d.meter.Boxo
-	o.Published, o.ForBlocks = d.publishedName, blocks.ForVisitor
+	o.Published, o.SitesDomain, o.ForBlocks = d.publishedName, g.SitesDomain, blocks.ForVisitor
 	o.Hosts = make(map[string]gateway.Host)
 	for name, h := range g.Hosts {
 		o.Hosts[name] = gateway.Host{Kind: gateway.Kind(h.Kind), DNSLink: h.ServesDNSLink(),

@@ -86,7 +86,7 @@ func WebsiteMistake(err error) error {
 }
 
 // Unpublished explains that a name leads nowhere.
-func Unpublished(err error) error {
+func Unpublished(err error) *Cause {
 	return &Cause{err, http.StatusNotFound, explained("Nothing is published at this address",
 		"The name does not exist, or was removed.", "Check the spelling.",
 		"Ask the person who sent you the link.")}
