@@ -15,8 +15,11 @@ const Max = 63
 // Of makes a label of a title: "Price list 2027" becomes price-list-2027. It is empty if the title
 // has no letter or digit that a label can have.
 func Of(title string) string {
+	// These letters are not made of a plain letter and an accent.
+	spelled := strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d",
+		"ł", "l", "þ", "th", "ı", "i")
 	var b strings.Builder
-	for _, r := range norm.NFKD.String(strings.ToLower(title)) {
+	for _, r := range norm.NFKD.String(spelled.Replace(strings.ToLower(title))) {
 		switch {
 		case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
 			b.WriteRune(r)

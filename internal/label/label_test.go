@@ -9,6 +9,7 @@ func TestOf(t *testing.T) {
 	for title, want := range map[string]string{
 		"Price list 2027":        "price-list-2027",
 		"  Über uns!  ":          "uber-uns",
+		"Größe Łódź":             "grosse-lodz",
 		"a--b__c":                "a-b-c",
 		"日本":                     "",
 		"":                       "",
