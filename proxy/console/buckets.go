@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"mime"
 	"mime/multipart"
+	"net/http"
 	"net/url"
 	"path"
 	"strings"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 const (
@@ -39,6 +42,7 @@ type bucketsData struct {
 	Prefix        string
 	Above         []link
 	Website, Next string
+	TakenDown     string // page of the website's name, if that is taken down
 }
 
 // objectRow is a bucket or folder, which has a Page, or an object.
@@ -96,9 +100,25 @@ func bucketPage(c *call) error {
 		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
 	}
 	if name, err := b.Website(c.ctx); err == nil && b.Site.On {
-		d.Website = name.Address(c.gateway())
+		if d.Website = name.Address(c.gateway()); name.Gone != nil {
+			d.Website, d.TakenDown = "", namePath(name.IPNS)
+		}
 	}
 	return c.show("buckets", title, d)
+}
+
+// bucketOf returns the bucket that is published as a name, if the user sees one.
+func (c *call) bucketOf(n wire.Name) string {
+	if c.o.Buckets == nil {
+		return ""
+	}
+	all, _ := c.o.Buckets.List(c.ctx) // only for a notice
+	for _, b := range all {
+		if b.Shown().Website == n.IPNS {
+			return b.Name
+		}
+	}
+	return ""
 }
 
 func createBucket(c *call) error {
@@ -146,7 +166,12 @@ func uploadObjects(c *call) error {
 		if part.Header.Get("Content-Type") == emptyFolder {
 			o.Key += "/"
 		}
-		_, err := b.Put(c.ctx, o, buckets.FromReader(incoming{part}), nil)
+		_, err := b.Put(c.ctx, o, buckets.FromReader(incoming{part}), func(old buckets.Object) error {
+			if old.Exists() && b.Versioning != "Enabled" {
+				return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", o.Key)
+			}
+			return nil
+		})
 		return err
 	}
 	if err := c.upload.eachFile(put); err != nil {

@@ -176,6 +176,10 @@ func TestFilesChange(t *testing.T) {
 			"/ui/files?path=%2Fd"},
 		"remove folder": {"remove", url.Values{"path": {"/d"}, "folder": {"1"}}, 303,
 			"files/rm?arg=%2Fd&recursive=true", "/ui/files"},
+		"remove what was seen": {"remove", url.Values{"path": {"/d/f"}, "seen": {exampleCID}}, 303,
+			"files/rm?arg=%2Fd%2Ff", "/ui/files?path=%2Fd"},
+		"remove what has changed": {"remove", url.Values{"path": {"/d"}, "folder": {"1"},
+			"seen": {exampleCID}}, 409, "has changed since", ""},
 		"remove root": {"remove", url.Values{"path": {"/"}, "folder": {"1"}}, 400, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,6 +234,19 @@ func TestFilesUpload(t *testing.T) {
 		if w := post(c, "/ui/files/upload?"+url.Values{"path": {p}}.Encode(), kind,
 			body); w.Code != http.StatusBadRequest {
 			t.Errorf("into %q: %d", p, w.Code)
+		}
+	}
+}
+
+// An upload replaces neither a folder with a file, nor content that its page has not shown.
+func TestFilesReplaceRefuses(t *testing.T) {
+	for p, status := range map[string]int{"/d": http.StatusBadRequest, "/d/f": http.StatusConflict} {
+		f := &fake{commands: commands{tree: map[string]int{"/d": 1, "/d/f": 0}}}
+		kind, body := form(sent{field: "seen", content: "an earlier CID"},
+			sent{field: "file", name: "new", content: "x"})
+		if w := post(newConsole(t, f), "/ui/files/replace?path="+p, kind, body); w.Code != status ||
+			len(f.commands.asked) > 0 {
+			t.Errorf("%s: %d, commands %q, want %d and none", p, w.Code, f.commands.asked, status)
 		}
 	}
 }

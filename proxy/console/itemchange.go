@@ -1,10 +1,12 @@
 package console
 
 import (
+	"net/http"
 	"path"
 	"strings"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // changed opens the page of a path after a change. The page of a name offers to undo the change.
@@ -97,10 +99,25 @@ func removeItem(c *call, pl place, p string) (next string, err error) {
 	if p == "/" {
 		return "", errRoot()
 	}
-	if _, err := pl.stat(p); err != nil {
+	if err := c.checkUnchanged(pl, p); err != nil {
 		return "", err
 	}
 	return path.Dir(p), pl.remove(p, c.form.Get("folder") != "")
+}
+
+// checkUnchanged returns an error if a path does not exist, or no longer has the content that the
+// page of the form has shown.
+func (c *call) checkUnchanged(pl place, p string) error {
+	now, err := pl.stat(p)
+	if seen := c.form.Get("seen"); err == nil && seen != "" && seen != now.Hash {
+		return outdated(pl.called(p))
+	}
+	return err
+}
+
+func outdated(what string) error {
+	return fault.Errorf(http.StatusConflict, "%q has changed since you opened the page; reload it, "+
+		"and try again", what)
 }
 
 // uploadInto adds an upload to the folder p. Entries appear only when they are complete.
@@ -111,14 +128,19 @@ func uploadInto(c *call, pl place, p string) (next string, err error) {
 
 // replaceItem replaces a file or folder with an upload.
 func replaceItem(c *call, pl place, p string) (next string, err error) {
+	if old, err := pl.stat(p); err == nil && old.isFolder() && c.isOneFile() {
+		return "", badRequest("%q is a folder; choose a folder to replace it, or add the file to it",
+			pl.called(p))
+	}
 	return p, c.uploadTo(pl, p, pl.swap)
 }
 
 // uploadTo calls store if the path p exists.
 func (c *call) uploadTo(pl place, p string, store func(p string) error) error {
 	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
+	c.upload.public = pl.name != nil
 	if p != "/" {
-		if _, err := pl.stat(p); err != nil {
+		if err := c.checkUnchanged(pl, p); err != nil {
 			return err
 		}
 	}

@@ -29,6 +29,7 @@ type nameData struct {
 	KeptFor            string                    // in days
 	About              map[string]contents.About // of the versions, by CID
 	Changes            []*historyLine
+	Bucket             string // whose website it is
 	CanManage, CanDeny bool
 }
 
@@ -56,6 +57,7 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	if n.KeepFor > 0 {
 		p.KeptFor = strconv.FormatFloat(n.KeepFor.Hours()/24, 'f', -1, 64)
 	}
+	p.Bucket = c.bucketOf(n)
 	var cids []string
 	for _, v := range n.Versions {
 		cids = append(cids, v.Cid)
@@ -78,6 +80,9 @@ func domainsPage(c *call, pl place) error {
 func changeName(c *call, pl place) error {
 	do, value := c.form.Get("do"), c.field("value")
 	req, err := nameRequest(*pl.name, do, value, c.form)
+	if err == nil && do == "undo" {
+		err = c.checkLatest(pl, value)
+	}
 	change := func(label string) error {
 		req.Label = label
 		_, err := c.o.Names.Change(c.ctx, pl.name.IPNS, req)
@@ -85,6 +90,8 @@ func changeName(c *call, pl place) error {
 	}
 	switch {
 	case err != nil:
+	case do == "return" && pl.name.Gone != nil:
+		err = takenDown()
 	case do == "delete":
 		if err = c.o.Names.Remove(c.ctx, pl.name.IPNS); err == nil {
 			return c.done(pinsRoot, "deleted")
@@ -98,6 +105,16 @@ func changeName(c *call, pl place) error {
 		return err
 	}
 	return c.changed(pl, "/")
+}
+
+// checkLatest returns an error unless undo reverts the latest change of a name.
+func (c *call) checkLatest(pl place, undo string) error {
+	changes, err := c.o.Names.History(c.ctx, pl.name.IPNS, 1)
+	if err == nil && (len(changes) == 0 || c.nameLines(changes, c.o.Pins.Now())[0].Undo != undo) &&
+		c.mayManage(pl.name.Account) { // or the change fails with a better reason
+		return outdated(pl.Title)
+	}
+	return err
 }
 
 // nameRequest returns the request for an action.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"strings"
@@ -85,6 +86,29 @@ func TestUnusualNames(t *testing.T) {
 				t.Errorf("%s, %s %q: %d, changed %q", what, do, value, w.Code, f.names.asked)
 			}
 		}
+	}
+}
+
+// Forms of a page that was opened before a name was taken down do not bring it back.
+func TestOutdatedFormsOfAName(t *testing.T) {
+	f := &fake{names: names{all: []wire.Name{{IPNS: "k", Gone: &wire.Takedown{},
+		Versions: []wire.Version{{Cid: exampleCID}}}},
+		changes: []wire.NameChange{{IPNS: "k", Undo: &wire.NameRequest{Gone: new(false)}}}}}
+	c := newConsole(t, f)
+	kind, body := form(sent{field: "file", name: "new/file", content: "x"})
+	for what, w := range map[string]*httptest.ResponseRecorder{
+		"replace": post(c, "/ui/names/k/replace?path=/", kind, body),
+		"restore": postForm(c, "/ui/names/k", url.Values{"do": {"return"}, "value": {exampleCID}}),
+		"undo": postForm(c, "/ui/names/k",
+			url.Values{"do": {"undo"}, "value": {`{"return":"previous"}`}}),
+	} {
+		if w.Code != http.StatusConflict || len(f.names.asked) > 0 {
+			t.Errorf("%s: %d, changed %q", what, w.Code, f.names.asked)
+		}
+	}
+	latest := url.Values{"do": {"undo"}, "value": {`{"gone":false}`}}
+	if w := postForm(c, "/ui/names/k", latest); w.Code != http.StatusSeeOther {
+		t.Errorf("undo of the latest change: %d", w.Code)
 	}
 }
 

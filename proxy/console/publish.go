@@ -29,17 +29,22 @@ func sameContent() error {
 	return fault.With(http.StatusConflict, errors.New("the new version has the same content"))
 }
 
+// takenDown refuses a new version, which would bring the name back.
+func takenDown() error {
+	return fault.With(http.StatusConflict, errors.New("it is taken down; bring it back first"))
+}
+
 // addWhole stores an upload under one CID, and returns the request that publishes it. Several files
 // need the field "wrap", and become a folder.
 func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	form := c.upload
-	top, _, isFolder := strings.Cut(form.first, "/")
+	top, _, _ := strings.Cut(form.first, "/")
 	req, tops := wire.NameRequest{Title: top, Uploaded: true}, 0
 	wrap := c.form.Get("wrap") != ""
 	options.Set("wrap-with-directory", strconv.FormatBool(wrap))
 	if form.onTop = onlyOne(); wrap {
 		form.onTop = func(string) error { tops++; return nil }
-	} else if !isFolder && form.next.Header.Get("Content-Type") != emptyFolder {
+	} else if c.isOneFile() {
 		req.File, req.Title = top, titleOf(top)
 	}
 	err := c.feedAdder(options, func(o api.AddedOutput) {
@@ -51,12 +56,19 @@ func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	return req, err
 }
 
+// isOneFile reports whether the upload is a single file.
+func (c *call) isOneFile() bool {
+	return c.form.Get("wrap") == "" && !strings.Contains(c.upload.first, "/") &&
+		c.upload.next.Header.Get("Content-Type") != emptyFolder
+}
+
 // titleOf returns the name of a file without its extension.
 func titleOf(file string) string { return cmp.Or(strings.TrimSuffix(file, path.Ext(file)), file) }
 
 // publishUpload gives an upload a new name.
 func publishUpload(c *call) error {
 	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
+	c.upload.public = true
 	req, err := c.addWhole(temporaryPin())
 	if err != nil {
 		return err
@@ -102,6 +114,9 @@ func withFreeLabel(title string, try func(label string) error) error {
 
 // replaceName publishes an upload as the next version of a name, or as a preview.
 func (c *call) replaceName(n wire.Name) error {
+	if n.Gone != nil {
+		return takenDown()
+	}
 	req, err := c.addWhole(temporaryPin())
 	if err != nil {
 		return err

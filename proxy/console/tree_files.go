@@ -75,6 +75,9 @@ func (c filesTree) swap(p string) error {
 		return err
 	}
 	err := c.addInto(temporary)
+	if err == nil { // an upload takes long
+		err = c.checkUnchanged(c.filesPlace(), p)
+	}
 	if err == nil {
 		err = c.mv(p, temporary+"/.old")
 	}

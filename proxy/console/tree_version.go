@@ -2,7 +2,6 @@ package console
 
 import (
 	"crypto/rand"
-	"errors"
 	"net/http"
 	"path"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/ipfs/go-cid"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/proxy/fault"
 )
 
 const (
@@ -101,8 +99,8 @@ func (v version) upload(to func(top string) string) error {
 
 // publish publishes a version with other CIDs at some paths. An empty one removes its path.
 func (v version) publish(edits map[string]string) error {
-	if v.name.Gone != nil { // a new version would bring it back
-		return fault.With(http.StatusConflict, errors.New("it is taken down; bring it back first"))
+	if v.name.Gone != nil {
+		return takenDown()
 	}
 	top, err := v.stat("/")
 	if err != nil {

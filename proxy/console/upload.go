@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/textproto"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -33,6 +34,7 @@ type upload struct {
 	onTop func(name string) error
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder string
+	public bool // hidden files in folders are left out
 	begun  bool // some files may be stored
 
 	parts   *multipart.Reader
@@ -180,7 +182,7 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 		if top, _, _ := strings.Cut(name, "/"); name != "" && top != last {
 			last, err = top, u.onTop(top)
 		}
-		if err == nil && name != "" {
+		if err == nil && name != "" && !(u.public && isHidden(name)) {
 			err = f(name, part)
 		}
 		if err != nil {
@@ -192,6 +194,13 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 			return unreadable(err)
 		}
 	}
+}
+
+// isHidden reports whether a path has a part such as .git or .env below its top.
+func isHidden(name string) bool {
+	return slices.ContainsFunc(strings.Split(name, "/")[1:], func(part string) bool {
+		return strings.HasPrefix(part, ".") && part != ".well-known"
+	})
 }
 
 func copyFile(form *multipart.Writer, name string, file *multipart.Part) error {

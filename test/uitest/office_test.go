@@ -260,8 +260,12 @@ func (o office) addsDomain() {
 	const host = "festival.example.org"
 	site := website(o.T, "first edition")
 	site["harbour-festival/_redirects"] = []byte("/plan /programme.html 301\n/tickets\n")
+	site["harbour-festival/.git/config"] = []byte("private")
+	site["harbour-festival/.well-known/security.txt"] = []byte("contact")
 	o.Choose("#upload-folder", filepath.Join(writeTree(o.T, site), "harbour-festival"))
 	o.did("Anna published harbour-festival")
+	o.visitorsGet("/ipns/harbour-festival/.git/config", 404, "")
+	o.visitorsGet("/ipns/harbour-festival/.well-known/security.txt", 200, "contact")
 	o.sees("#warnings", "_redirects, line 2")
 	o.Click("#host")
 	o.Key("https://Festival.example.org/")
