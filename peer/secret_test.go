@@ -3,9 +3,12 @@ package peer
 import (
 	"bytes"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+
+	wire "github.com/underlay/underlay/api"
 )
 
 // The cluster takes a new secret while it runs, by a request or by the settings of one peer. A
@@ -49,4 +52,9 @@ func TestClusterSecretChanges(t *testing.T) {
 	peers[1] = startPeer(t, options[1])
 	peers[1].awaitReady()
 	wantSecret("all peers have the secret of the settings", options[1].Secret, self)
+	entries, err := peers[0].Audit().Entries(t.Context(), wire.AuditQuery{Limit: 10})
+	if err != nil || len(entries) != 1 || !strings.Contains(entries[0].What, "cluster.secret") ||
+		entries[0].Via != peers[1].ID().String() {
+		t.Errorf("the audit log has %+v, %v, want the change by the settings", entries, err)
+	}
 }

@@ -116,7 +116,9 @@ func (s *Secrets) offer(ctx context.Context) error {
 		"cluster.secret of this peer yet; retrying", Works: "the cluster has the new secret"}
 	for pause.For(ctx, offerPause) {
 		if now := s.now.Load(); now.Offered {
-			err := s.change(ctx, now.Secrets[0])
+			audited := consensus.WithAction(ctx, &consensus.Action{
+				What: "adopt a changed cluster.secret from the settings of a peer"})
+			err := s.change(audited, now.Secrets[0])
 			if errors.Is(err, errSame) {
 				err = s.follow()
 			}
@@ -179,12 +181,10 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		if err != nil {
 			return nil, err
 		}
-		old := s.now.Load().ring
-		switch {
-		case stored.Revision > 0:
-			old, err = stored.Value.open(old.Secrets)
-		case old.Offered:
-			old.Secrets, old.Late, old.Offered = old.Secrets[1:], old.Late-1, false
+		mine := s.now.Load().ring
+		old := mine.withdrawn()
+		if stored.Revision > 0 {
+			old, err = stored.Value.open(mine.Secrets)
 		}
 		if err != nil {
 			return nil, err
@@ -224,6 +224,7 @@ func (s *Secrets) checkReleases(ctx context.Context) error {
 		return nil
 	}
 	slices.Sort(older)
-	return refused(fmt.Errorf("%s has just joined or runs an earlier release; upgrade it, or remove "+
-		"it if it is gone for good", strings.Join(older, ", ")))
+	return refused(fmt.Errorf("some members have just joined or run an earlier release: %s; retry "+
+		"in a moment, upgrade them, or remove those that are gone for good",
+		strings.Join(older, ", ")))
 }

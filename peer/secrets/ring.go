@@ -47,6 +47,28 @@ func (r ring) offering(secret []byte) ring {
 	return r
 }
 
+// withdrawn returns the ring without an offered secret.
+func (r ring) withdrawn() ring {
+	if r.Offered {
+		r.Secrets, r.Late, r.Offered = r.Secrets[1:], r.Late-1, false
+	}
+	return r
+}
+
+// resembles reports whether a secret shares half of its bytes with one of the ring. Random secrets
+// never do, so it is a mistyped copy.
+func (r ring) resembles(secret []byte) bool {
+	return slices.ContainsFunc(r.Secrets, func(known []byte) bool {
+		same := 0
+		for i := range min(len(known), len(secret)) {
+			if known[i] == secret[i] {
+				same++
+			}
+		}
+		return same >= len(secret)/2
+	})
+}
+
 // position returns the position of a secret in the ring, or -1.
 func (r ring) position(secret []byte) int { return position(r.Secrets, secret) }
 

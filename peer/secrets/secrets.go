@@ -61,7 +61,8 @@ type opened struct {
 }
 
 // Open returns the secrets of a peer's last run. configured is the one in its settings. If the
-// cluster has never had it, this peer uses it from now on, and offers it to the cluster.
+// cluster has never had it, this peer uses it from now on, and offers it to the cluster, unless it
+// looks mistyped.
 func Open(o Options, configured []byte) (*Secrets, error) {
 	s := &Secrets{o: o, Network: link.NewSecrets(configured)}
 	var r ring
@@ -78,10 +79,16 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 			return nil, err
 		}
 	}
+	if r.position(configured) != 0 && len(r.Secrets) > 1 { // the settings no longer offer it
+		r = r.withdrawn()
+	}
 	switch at := r.position(configured); {
 	case at > 0:
 		o.Logger.Warn("cluster.secret is outdated, because the cluster has a new secret; this peer "+
 			"uses the new one. Copy it to the settings", "from", o.SecretFile)
+	case at < 0 && r.resembles(configured):
+		o.Logger.Error("cluster.secret looks mistyped; this peer keeps the cluster's secret. Copy it "+
+			"to the settings", "from", o.SecretFile)
 	case at < 0:
 		o.Logger.Warn("cluster.secret has changed; this peer gives the new secret to the whole cluster")
 		r = r.offering(configured)
@@ -117,6 +124,12 @@ func (s *Secrets) use(r ring) error {
 	s.now.Store(next)
 	s.Network.Use(r.Secrets[0], r.Secrets[1:1+r.Late]...)
 	return nil
+}
+
+// First returns the oldest known secret. It identifies the cluster across changes of the secret.
+func (s *Secrets) First() []byte {
+	all := s.now.Load().Secrets
+	return all[len(all)-1]
 }
 
 // Seal encrypts a value for its key. See seal.Sealer.

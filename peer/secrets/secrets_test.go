@@ -219,3 +219,21 @@ func TestBackups(t *testing.T) {
 		}
 	}
 }
+
+// A mistyped secret is not offered to the cluster, and corrected settings withdraw an offer.
+func TestSlipsInSettings(t *testing.T) {
+	f, dir := newFleet(t), t.TempDir()
+	mistyped := secret(1)
+	mistyped[7] = 0x10
+	for i, start := range []struct{ configured, want []byte }{
+		{secret(1), secret(1)}, {mistyped, secret(1)}, {secret(2), secret(2)}, {secret(2), secret(2)},
+		{secret(3), secret(3)}, {secret(1), secret(1)},
+	} {
+		s := f.open(dir, start.configured)
+		now, offers := s.now.Load(), !bytes.Equal(start.want, secret(1))
+		if !bytes.Equal(s.Network.Current(), start.want) || now.Offered != offers ||
+			len(now.Secrets) != 1+now.Late || !bytes.Equal(s.First(), secret(1)) {
+			t.Errorf("start %d: %+v, want the secret %x", i, now.ring, start.want)
+		}
+	}
+}
