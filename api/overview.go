@@ -107,6 +107,7 @@ const (
 	AlertBehind   = "behind"   // a peer has not applied the latest changes
 	AlertExpiry   = "expiry"   // a certificate expires soon
 	AlertVersion  = "version"  // peers run different versions
+	AlertSecret   = "secret"   // the settings of a peer lack the secret in use
 )
 
 // Verdict summarizes the state of the cluster in words.

@@ -34,6 +34,9 @@ type Vitals struct {
 
 	// Expiring has the certificates that expire within two weeks and are not being renewed.
 	Expiring []Certificate `json:"expiring,omitempty"`
+
+	// SecretDiffers reports that the secret in the peer's settings is not the one in use.
+	SecretDiffers bool `json:"secret_differs,omitempty"`
 }
 
 // Certificate says when a TLS certificate expires.
@@ -81,6 +84,8 @@ type DiskVitals struct {
 	Cached uint64 `json:"cached"`
 	// Damaged is the number of damaged or lost blocks that no other peer has sent yet.
 	Damaged uint64 `json:"damaged"`
+	// Repaired is the number of damaged or lost blocks that were replaced since the peer's start.
+	Repaired uint64 `json:"repaired,omitempty"`
 	// FullIn is the number of seconds until the disk is full, at the rate of the last days; 0: unknown
 	// or never.
 	FullIn int64 `json:"full_in"`
@@ -109,6 +114,8 @@ type BlockCheck struct {
 	Checked int64  `json:"checked"` // bytes
 	Total   int64  `json:"total"`
 	Damaged int64  `json:"damaged"` // blocks that are damaged or lost now
+	// Repaired is the number of damaged or lost blocks that were replaced during the check.
+	Repaired int64 `json:"repaired,omitempty"`
 }
 
 // Links lists the connections of a peer and its node by peer ID.

@@ -69,7 +69,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	}
 	v.Disk = wire.DiskVitals{
 		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
-		Cached:  uint64(space.Cached),
+		Cached: uint64(space.Cached), Repaired: uint64(space.Repaired),
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
 	}
 	return v, nil
@@ -227,6 +227,7 @@ func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 func (p *Peer) Verify(ctx context.Context, repair bool, report func(wire.BlockCheck)) error {
 	id := p.ID().String()
 	return p.keeper.Verify(ctx, repair, func(v ipfs.Verification) {
-		report(wire.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged})
+		report(wire.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged,
+			Repaired: v.Repaired})
 	})
 }

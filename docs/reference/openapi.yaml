@@ -1051,6 +1051,7 @@ components:
         checked: { type: integer, description: Bytes. }
         total: { type: integer }
         damaged: { type: integer, description: Damaged or lost blocks. }
+        repaired: { type: integer, description: Blocks that were repaired during the check. }
     Error:
       type: object
       required: [code, message]
@@ -1206,7 +1207,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, disk, blocks, public, nodes, setaside, behind, expiry, version] }
+              kind: { type: string, enum: [leader, down, vote, pins, disk, blocks, public, nodes, setaside, behind, expiry, version, secret] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1262,6 +1263,7 @@ components:
             free: { type: integer, description: Bytes left for pins and files. }
             cached: { type: integer, description: "Bytes that only visitors have read. They make room when space is needed." }
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
+            repaired: { type: integer, description: Blocks that were repaired since the peer's start. }
             full_in: { type: integer, description: "Seconds until the space is full, at the rate of the last days; 0: unknown or never." }
         memory:
           type: object
@@ -1299,6 +1301,7 @@ components:
               use: { type: string, enum: [api, client_ca, gateway] }
               name: { type: string, description: "The file, or the gateway's host." }
               end: { type: string, format: date-time }
+        secret_differs: { type: boolean, description: The secret in its settings is not the one in use. }
         unmet:
           type: array
           description: Names of the peers whose IPFS nodes are out of reach of its own.

@@ -49,10 +49,11 @@ func (k *Keeper) Limit(l blocks.Limits) {
 
 // Space describes the space and the health of a node's blocks.
 type Space struct {
-	Cached  int64 // bytes that are removed when space is needed
-	Room    int64 // bytes that pins and files may still take
-	Missing int64 // damaged or lost blocks
-	Damaged int64 // damaged blocks found since the start
+	Cached   int64 // bytes that are removed when space is needed
+	Room     int64 // bytes that pins and files may still take
+	Missing  int64 // damaged or lost blocks
+	Damaged  int64 // damaged blocks found since the start
+	Repaired int64 // blocks repaired since the start
 	// FullIn is when the room is used up at the rate of the last days; 0: unknown, or never.
 	FullIn time.Duration
 }
@@ -66,7 +67,7 @@ func (k *Keeper) Space() (Space, error) {
 	room, err := k.store.Room()
 	return Space{
 		Cached: stats.Cached, Room: room, Missing: stats.Missing, Damaged: stats.Damaged,
-		FullIn: k.growth.fullIn(time.Now(), stats.Kept, room),
+		Repaired: stats.Repaired, FullIn: k.growth.fullIn(time.Now(), stats.Kept, room),
 	}, err
 }
 

@@ -42,7 +42,8 @@ func (k *Keeper) scrub(ctx context.Context, every time.Duration) error {
 // Verification is the progress of a check of all blocks.
 type Verification struct {
 	packs.Progress
-	Damaged int64 // currently damaged or lost blocks
+	Damaged  int64 // currently damaged or lost blocks
+	Repaired int64 // blocks repaired during the check
 }
 
 // Verify reads all blocks from the disk. With repair it then waits until the damaged ones are
@@ -52,10 +53,11 @@ func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verifica
 		return ErrNoStore
 	}
 	var last packs.Progress
+	before := k.store.Stats().Repaired
 	report := func() int64 {
-		missing := k.store.Stats().Missing
-		progress(Verification{last, missing})
-		return missing
+		now := k.store.Stats()
+		progress(Verification{last, now.Missing, now.Repaired - before})
+		return now.Missing
 	}
 	asFastAsPossible := func(ctx context.Context, _ int) error { return ctx.Err() }
 	err := k.store.Verify(ctx, asFastAsPossible, func(p packs.Progress) { last = p; report() })

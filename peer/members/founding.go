@@ -53,7 +53,8 @@ func (p *Others) begin(ctx context.Context) error {
 		case refusedSince.IsZero():
 			refusedSince = time.Now()
 		case time.Since(refusedSince) > secretGrace:
-			return fmt.Errorf("cluster.secret or cluster.peers: %w", err)
+			return fmt.Errorf("cluster.secret or cluster.peers: %w; each member has the current "+
+				"secret in cluster/secret of its data directory", err)
 		}
 		if !pause.For(ctx, interval) {
 			return nil

@@ -18,8 +18,13 @@ import (
 const joinInterval = time.Second
 
 // ErrRemoved reports a peer that an operator removed from its cluster.
-var ErrRemoved = errors.New("this peer was removed from its cluster; to let it in again, POST " +
-	"/peers with its ID on a member")
+var ErrRemoved = errors.New("this peer was removed from its cluster")
+
+// removed returns ErrRemoved with the remedy. refusal names the member that reported it.
+func removed(id peer.ID, refusal string) error {
+	return fmt.Errorf("%w (%s); to let it in again, run \"underlay peers add %s\" on a member",
+		ErrRemoved, refusal, id)
+}
 
 // stayMember joins the cluster whenever this peer is not a member, because it is new or was away
 // for too long. It returns ErrRemoved if an operator has removed this peer, and ErrMoves if this
@@ -59,7 +64,7 @@ func (p *Others) askToJoin(ctx context.Context, via peer.ID) error {
 		return fmt.Errorf("%w: ask %s to let this peer in: %w", errWaiting, via, err)
 	}
 	if reply.Refused != "" {
-		return fmt.Errorf("%w (%s)", ErrRemoved, reply.Refused)
+		return removed(p.o.Host.ID(), reply.Refused)
 	}
 	p.noteMembers(via, reply.Members)
 	return nil

@@ -116,7 +116,7 @@ func retireVia(ctx context.Context, h host.Host, member peer.AddrInfo, successor
 		return fmt.Errorf("ask the peer at %v: %w", member.Addrs, err)
 	}
 	if reply.Refused != "" {
-		return fmt.Errorf("%w (%s)", ErrRemoved, reply.Refused)
+		return removed(h.ID(), reply.Refused)
 	}
 	return nil
 }

@@ -128,6 +128,9 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 			return nil // another call has stored it
 		default:
 			class = min(class, now.class) // a visitor may have repaired a kept block
+			if now.damaged {
+				s.counts.repaired.Add(1)
+			}
 			if err := b.forget(block.Hash, now); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import "sync/atomic"
 type counts struct {
 	damaged  atomic.Int64
 	rebuilds atomic.Int64
+	repaired atomic.Int64
 	missing  atomic.Int64 // entries that are marked as damaged
 }
 
@@ -18,6 +19,7 @@ type Stats struct {
 	Damaged  int64 // faults found since the start
 	Rebuilds int64 // rebuilds of the index since the start
 	Missing  int64 // currently damaged or lost blocks
+	Repaired int64 // damaged or lost blocks that were put again since the start
 }
 
 // Used returns how many bytes the store takes on the disk.
@@ -26,7 +28,7 @@ func (s Stats) Used() int64 { return s.Kept + s.Cached + s.Index }
 // Stats returns the store's statistics.
 func (s *Store) Stats() Stats {
 	all := Stats{Damaged: s.counts.damaged.Load(), Rebuilds: s.counts.rebuilds.Load(),
-		Missing: s.counts.missing.Load()}
+		Missing: s.counts.missing.Load(), Repaired: s.counts.repaired.Load()}
 	if x, release, err := s.acquire(); err == nil {
 		all.Index = int64(x.db.Metrics().DiskSpaceUsage())
 		release()

@@ -69,6 +69,9 @@ func TestVerifyFindsDamage(t *testing.T) {
 	if n := s.Stats().Missing; n != 0 {
 		t.Errorf("%d blocks are missing in the end", n)
 	}
+	if n := s.Stats().Repaired; n != 3+19 {
+		t.Errorf("%d blocks count as repaired", n)
+	}
 }
 
 // Each pack is checked once in the given time. A restart continues the round.
