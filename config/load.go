@@ -3,7 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -39,6 +41,7 @@ func Load(opts LoadOptions) (Config, error) {
 		l.loadFlags(opts.Flags)
 	}
 	l.config.expandPaths(opts.Getenv)
+	l.hidePastedSecrets()
 	l.config.sources = l.sources
 	if fileErr != nil {
 		// The file's values are unknown, so a check could report false faults.
@@ -147,6 +150,25 @@ func noteSources(sources map[string]string, path string, value any, source func(
 	}
 	for k, v := range m {
 		noteSources(sources, path+"."+k, v, source)
+	}
+}
+
+// secretShape matches secrets and tokens, but hardly any name of a file.
+var secretShape = regexp.MustCompile(`^[A-Za-z0-9+=_-]{32,}$`)
+
+// hidePastedSecrets refuses a secret in the place of its file's name, before a message repeats it.
+func (l *loader) hidePastedSecrets() {
+	for _, s := range l.config.table() {
+		name, _ := s.field.(*string)
+		if !strings.HasSuffix(s.Path, "secret_file") && !strings.HasSuffix(s.Path, "token_file") ||
+			!secretShape.MatchString(*name) {
+			continue
+		}
+		if _, err := os.Stat(*name); err != nil {
+			*name = redacted
+			l.faults.addFrom(l.sources[s.Path], s.Path, "names no file, and looks like the secret "+
+				"itself; put the secret into a file, and the file's path here")
+		}
 	}
 }
 
