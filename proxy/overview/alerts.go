@@ -30,15 +30,23 @@ func (o draft) alerts() []wire.Alert {
 			Repair: "Start the peers that are down, or repair the network between them. If most of them " +
 				"are lost for good, run \"underlay recover-majority\" on a remaining one."})
 	}
+	var otherSecret []string
 	for _, p := range o.Peers {
-		if p.Answers() {
-			all = append(all, o.alertsOf(p)...)
+		if !p.Answers() {
+			all = append(all, o.downAlert(p))
 			continue
 		}
-		all = append(all, wire.Alert{Grave: true, Kind: wire.AlertDown, Peer: p.ID, Since: p.Seen,
-			Text: fmt.Sprintf("%s does not answer.", p.Label()),
-			Repair: "Start it, or check its log and its network. If it is lost for good, remove it, so " +
-				"that other peers take over its pins."})
+		all = append(all, o.alertsOf(p)...)
+		if p.SecretDiffers {
+			otherSecret = append(otherSecret, p.Label())
+		}
+	}
+	if len(otherSecret) > 0 {
+		all = append(all, wire.Alert{Kind: wire.AlertSecret,
+			Text: "The secret in use differs from the settings of " + strings.Join(otherSecret, ", ") +
+				". New peers and new backups need the secret in use.",
+			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
+				"file, and reload the peer. Keep a copy for your backups."})
 	}
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
@@ -47,6 +55,23 @@ func (o draft) alerts() []wire.Alert {
 	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(all, func(a, b wire.Alert) int { return rank[a.Grave] - rank[b.Grave] })
 	return all
+}
+
+// downAlert describes a peer that does not answer. After the loss of its disk, a new member has its
+// name.
+func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
+	a := wire.Alert{Grave: true, Kind: wire.AlertDown, Peer: p.ID, Since: p.Seen,
+		Text: fmt.Sprintf("%s does not answer.", p.Label()),
+		Repair: "Start it, or check its log and its network. If it is lost for good, remove it, so " +
+			"that other peers take over its pins."}
+	if slices.ContainsFunc(o.Peers, func(other wire.PeerOverview) bool {
+		return other.Name == p.Name && other.Answers()
+	}) {
+		a.Text = fmt.Sprintf("%s does not answer, but another member with that name does.", p.Label())
+		a.Repair = "If its disk was replaced, wait: the new member takes its place. Otherwise start " +
+			"it, or run \"underlay peers rm " + p.ID + "\"."
+	}
+	return a
 }
 
 // alertsOf lists the problems of a peer that answers.

@@ -156,3 +156,28 @@ func TestLatestTermDecides(t *testing.T) {
 		t.Errorf("alerts: %+v", o.Alerts)
 	}
 }
+
+// Alerts name other versions, other secrets, and a member that a new one replaces.
+func TestAlertsAboutDifferences(t *testing.T) {
+	p := join(t, "a", "b", "b", "c")
+	p[1].vitals.Version = "2"
+	p[0].vitals.SecretDiffers, p[3].vitals.SecretDiffers = true, true
+	p[0].look(t)
+	p[0].member.Reach(p[2].member, "")
+	testkit.Eventually(t, proxytest.Patience, "the old peer counts as down", func() bool {
+		return p[0].look(t).Answering() == 3
+	})
+	texts := make(map[string]string)
+	for _, a := range p[0].look(t).Alerts {
+		texts[a.Kind] += a.Text + " " + a.Repair
+	}
+	for kind, want := range map[string]string{
+		wire.AlertVersion: "b runs version 2, but a runs version 1",
+		wire.AlertSecret:  "the settings of a, c.",
+		wire.AlertDown:    "underlay peers rm " + p[2].member.ID().String(),
+	} {
+		if !strings.Contains(texts[kind], want) {
+			t.Errorf("alert %s: %q, want %q", kind, texts[kind], want)
+		}
+	}
+}
