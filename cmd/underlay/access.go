@@ -85,6 +85,31 @@ func (d *daemon) readSecrets() (err error) {
 	return err
 }
 
+// checkAccess returns the faults in the files with secrets and certificates. It only warns of
+// unreadable files and of missing credentials, because the peer may have them at its start.
+func (e environment) checkAccess(conf config.Config) (faults error) {
+	check := func(_ any, err error) {
+		if errors.As(err, new(*fs.PathError)) {
+			e.warn(fmt.Errorf("%w; the peer does not start unless it can read this file", err))
+		} else {
+			faults = errors.Join(faults, err)
+		}
+	}
+	check(conf.Cluster.ReadSecret())
+	check(conf.API.ReadAdminToken())
+	check(conf.API.ReadMetricsToken())
+	check(conf.Access.OIDC.ReadClientSecret())
+	check(conf.Gateway.ReadACMERoots())
+	if conf.API.TLSCert != "" && conf.API.TLSKey != "" {
+		check(certificates(conf.API).Open(slog.New(slog.DiscardHandler)))
+	}
+	if !accessTerms(conf, tokens{}).Open && conf.API.AdminToken == "" && ownTokenFile(conf) == "" {
+		e.warn(fmt.Errorf("%w. Otherwise the peer starts only if its cluster already has credentials",
+			errNobody(conf)))
+	}
+	return faults
+}
+
 func certificates(conf config.API) tlsfiles.Files {
 	return tlsfiles.Files{Cert: conf.TLSCert, Key: conf.TLSKey, ClientCA: conf.TLSClientCA}
 }

@@ -15,29 +15,48 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
-	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/runfile"
 )
 
 // announce writes a run file, by which the command line of the same user finds the peer. Without
 // such a file it returns nil, and users need --api.
-func (d *daemon) announce() io.Closer {
+func (d *daemon) announce() *runfile.Entry {
 	if d.lookup == nil || len(runfile.Dirs(d.lookup)) == 0 {
 		return nil
 	}
-	conf := d.conf
-	entry, err := runfile.Announce(runfile.Dirs(d.lookup)[0], runfile.Peer{
-		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: clusterOf(conf),
+	entry, err := runfile.Announce(runfile.Dirs(d.lookup)[0], d.announced())
+	if err != nil {
+		d.logger.Warn("commands need --api to find this peer", "error", err)
+	}
+	return entry
+}
+
+// announced returns the content of the run file.
+func (d *daemon) announced() runfile.Peer {
+	conf := *d.settings.now.Load()
+	return runfile.Peer{
+		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: d.clusterID(),
 		API:      apiScheme(conf) + reachable(d.listeners.api.Addr()),
 		CertFile: absolute(conf.API.TLSCert), TokenFile: absolute(ownTokenFile(conf)),
 		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+d.listeners.gateway.Addr().String()),
-	})
-	if err != nil {
-		d.logger.Warn("commands need --api to find this peer", "error", err)
-		return nil
 	}
-	return entry
+}
+
+// reannounce updates the run file.
+func (d *daemon) reannounce() {
+	if d.runFile != nil {
+		_ = d.runFile.Update(d.announced()) // keepAnnounced retries
+	}
+}
+
+// keepAnnounced updates the run file until ctx ends, because a new member learns the cluster's
+// first secret only after it has joined.
+func (d *daemon) keepAnnounced(ctx context.Context) error {
+	for pause.For(ctx, time.Second) {
+		d.reannounce()
+	}
+	return nil
 }
 
 // absolute returns the absolute form of a path, if it is not empty and has one.
@@ -48,12 +67,12 @@ func absolute(path string) string {
 	return path
 }
 
-// clusterOf returns an identifier that is equal for peers with the same secret. Without a secret in
-// the settings, the peer is a cluster of its own.
-func clusterOf(conf config.Config) string {
-	of := []byte("data directory " + conf.DataDir)
-	if secret, err := conf.Cluster.Secret.Bytes(); err == nil && len(secret) > 0 {
-		of = append([]byte("underlay cluster of secret "), secret...)
+// clusterID returns an identifier that is equal for all members, and survives a change of the
+// secret. Without a secret in the settings, the peer is a cluster of its own.
+func (d *daemon) clusterID() string {
+	of := []byte("data directory " + d.conf.DataDir)
+	if d.conf.Cluster.Secret != "" {
+		of = append([]byte("underlay cluster of secret "), d.peer.API().Secrets.First()...)
 	}
 	sum := sha256.Sum256(of)
 	return hex.EncodeToString(sum[:8])

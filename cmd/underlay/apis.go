@@ -76,7 +76,7 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 	}
 	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
 	d.moves = p.NewMoves(s3.Mover{Buckets: d.buckets})
-	vitals := overview.New(self{p, gatewayURL(d.conf.Gateway), d.expiry}, p, d.copies)
+	vitals := overview.New(self{p, gatewayURL(d.conf.Gateway), d.expiry, d.settings}, p, d.copies)
 	links := member.NewSurvey(p, "/node/links", time.Second, p.Links)
 	hours := member.NewSurvey(p, "/node/hour", history.Interval/2,
 		func(context.Context) (history.Hour, error) { return d.meter.History.Hour(), nil })
@@ -130,17 +130,19 @@ func (d *daemon) rpcOptions() rpc.Options {
 	return o
 }
 
-// self adds the gateway's URL and the expiring certificates to the vitals of this peer.
+// self completes the vitals of this peer with facts about its settings and certificates.
 type self struct {
 	*peer.Peer
-	gateway string // URL
-	expiry  *expiry
+	gateway  string // URL
+	expiry   *expiry
+	settings *settings
 }
 
 // Vitals implements overview.Self.
 func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
 	v.Gateway, v.Expiring = s.gateway, s.expiry.soon()
+	v.SecretDiffers = s.settings.secretDiffers(s.API().Secrets.Network.Current())
 	return v, err
 }
 

@@ -51,8 +51,8 @@ func devCommand(env environment) *cobra.Command {
 		"the end)")
 	cmd.Flags().IntVar(&o.peers, "peers", 3, "`number` of peers")
 	cmd.Flags().IntVar(&o.basePort, "base-port", 0, "use other ports, from `P` upwards. Peer n "+
-		"listens on P+100(n-1)+80 (gateway), +95 (API), +94 (REST API), +97 (pinning service), +96 and "+
-		"+1 (peers)")
+		"listens on P+100(n-1)+80 (gateway), +95 (API), +94 (REST API), +97 (pinning service), +98 "+
+		"(S3), +96 and +1 (peers)")
 	cmd.Flags().StringVar(&o.config, "config", "", "settings `file` in YAML for all peers")
 	cmd.Flags().BoolVar(&o.public, "public", false, "join the public IPFS network")
 	return cmd

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 // settings are the settings of a running peer, and can be reloaded.
 type settings struct {
 	now    atomic.Pointer[config.Config]
+	latest atomic.Pointer[config.Config] // with the values that wait for a restart
 	read   func() (config.Config, error)
 	logger *slog.Logger
 }
@@ -30,11 +32,23 @@ func newSettings(conf config.Config, read func() (config.Config, error),
 	logger *slog.Logger) *settings {
 	s := &settings{read: read, logger: logger}
 	s.now.Store(&conf)
+	s.latest.Store(&conf)
 	return s
 }
 
 // drainDelay returns the time between the start of a stop and the end of the listeners.
 func (s *settings) drainDelay() time.Duration { return s.now.Load().DrainDelay }
+
+// secretDiffers reports whether the settings name a secret that is unreadable or not in use.
+func (s *settings) secretDiffers(inUse []byte) bool {
+	cluster := s.latest.Load().Cluster
+	if info, err := os.Stat(cluster.SecretFile); err == nil && !info.Mode().IsRegular() {
+		return false // a pipe cannot be read again
+	}
+	secret, err := cluster.ReadSecret()
+	raw, _ := secret.Bytes() // none if it is empty
+	return err != nil || secret != "" && !bytes.Equal(raw, inUse)
+}
 
 // shown returns the settings for the console.
 func (s *settings) shown() (list []console.Setting, err error) {
@@ -74,6 +88,7 @@ func (s *settings) reload(prepare preparer) {
 		return
 	}
 	s.now.Store(&now)
+	s.latest.Store(&next)
 	use()
 	s.logger.Info("reloaded the settings and the files that they name", "changed", changed)
 	if len(waiting) > 0 {
@@ -111,6 +126,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 			_ = logging.SetLevels(now.Log.Level, now.Log.Levels) // already validated
 		}
 		d.peer.Tune(tuning(now))
+		d.reannounce()
 		useAccess()
 		d.policy.Replace(d.policyOptions(now))
 		useGateway()

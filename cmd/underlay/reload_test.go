@@ -124,3 +124,20 @@ func TestReloadOnSignals(t *testing.T) {
 		t.Errorf("delays %v, %v", r.delays, err)
 	}
 }
+
+// The secret's file is read each time, unless it is a pipe.
+func TestSecretDiffers(t *testing.T) {
+	dir, inUse := t.TempDir(), []byte(strings.Repeat("\x11", 32))
+	if err := errors.Join(syscall.Mkfifo(dir+"/pipe", 0o600),
+		os.WriteFile(dir+"/same", []byte(strings.Repeat("11", 32)), 0o600),
+		os.WriteFile(dir+"/other", []byte(newSecret()), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string]bool{"": false, dir + "/pipe": false, dir + "/same": false,
+		dir + "/other": true, dir + "/missing": true} {
+		s := newSettings(config.Config{Cluster: config.Cluster{SecretFile: file}}, nil, nil)
+		if got := s.secretDiffers(inUse); got != want {
+			t.Errorf("file %q differs: %t, want %t", file, got, want)
+		}
+	}
+}

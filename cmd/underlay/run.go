@@ -96,7 +96,8 @@ func configCommand(env environment) *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			env.warnOfVariables()
 			conf, err := load()
-			return errors.Join(conf.WriteYAML(env.stdout), wrongSettings(err))
+			printed := conf.WriteYAML(env.stdout)
+			return errors.Join(printed, wrongSettings(errors.Join(err, env.checkAccess(conf))))
 		},
 	}
 	load = withConfig(cmd, env)
@@ -125,9 +126,11 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 // warnOfVariables warns of environment variables that are probably misspelled settings.
 func (e environment) warnOfVariables() {
 	for _, warning := range config.UnknownVariables(e.environ, cli.Variables()...) {
-		fmt.Fprintln(e.stderr, "underlay: warning:", warning)
+		e.warn(warning)
 	}
 }
+
+func (e environment) warn(warning any) { fmt.Fprintln(e.stderr, "underlay: warning:", warning) }
 
 func wrongSettings(err error) error {
 	if err == nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/denylist"
@@ -39,6 +40,7 @@ type daemon struct {
 	policy    *policy.Policy
 	denylist  *denylist.Denylist
 	apis
+	runFile *runfile.Entry // nil: none
 }
 
 // task runs until its context ends.
@@ -90,8 +92,8 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	d.meter.Watch(d.peer)
 	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
 	d.meter.WatchCertificates(d.expiry.all)
-	if entry := d.announce(); entry != nil {
-		defer joinClose(&err, "run file", entry)
+	if d.runFile = d.announce(); d.runFile != nil {
+		defer joinClose(&err, "run file", d.runFile)
 	}
 	inside, clients := d.tasks(ending), append(d.servers(), gatewayServes)
 	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
@@ -110,7 +112,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 	}
 	tasks := []task{
 		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.registry.Serve,
-		d.expiry.Serve, d.copies.Serve, d.moves.Serve, d.greet,
+		d.expiry.Serve, d.copies.Serve, d.moves.Serve, d.greet, d.keepAnnounced,
 		func(ctx context.Context) error { return duty.Serve(ctx, p.Office(), d.logger, d.duties()...) },
 		proxy.NewServer(calls, nil, d.requests("members", false, members),
 			d.conf.ShutdownTimeout/4, d.logger).Serve,

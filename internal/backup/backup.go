@@ -42,6 +42,15 @@ var (
 	ErrIncomplete = errors.New("not a complete pin")
 )
 
+// magic begins every backup.
+const magic = `{"underlay_backup":`
+
+// Begins reports whether r begins like a backup of any version. The rest may be damaged.
+func Begins(r io.Reader) bool {
+	start, _ := io.ReadAll(io.LimitReader(r, 64)) // enough for UTF-16; unreadable data is no backup
+	return bytes.HasPrefix(textfile.Plain(start), []byte(magic))
+}
+
 // header is the first line.
 type header struct {
 	Version int       `json:"underlay_backup"`
@@ -150,7 +159,7 @@ func (r *reader) take(line []byte) error {
 	switch {
 	case r.ended:
 		return fmt.Errorf("%w: lines after the end", ErrDamaged)
-	case r.number == 1 && bytes.HasPrefix(line, []byte(`{"underlay_backup":`)):
+	case r.number == 1 && bytes.HasPrefix(line, []byte(magic)):
 		return r.header(line)
 	case r.number == 1:
 		r.summary.Stock = true

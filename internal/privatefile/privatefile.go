@@ -20,6 +20,9 @@ func Write(path string, data []byte) error {
 // Create is Write for content that a function writes.
 func Create(path string, write func(io.Writer) error) error {
 	tmp, err := os.CreateTemp(filepath.Dir(path), ".tmp-*")
+	if failed, ok := errors.AsType[*os.PathError](err); ok {
+		failed.Path = filepath.Dir(path) // the temporary name means nothing to users
+	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -31,7 +32,7 @@ type Peer struct {
 	DataDir string `json:"data_dir"`
 	API     string `json:"api"` // URL
 	PID     int    `json:"pid"`
-	// Cluster is equal for peers with the same secret, but does not reveal the secret.
+	// Cluster is equal for the members of a cluster, and does not reveal their secret.
 	Cluster string `json:"cluster"`
 	// TokenFile is a file with a token for the API, for users who can read it; empty: none.
 	TokenFile string `json:"token_file,omitempty"`
@@ -92,6 +93,9 @@ func Dirs(getenv func(string) (string, bool)) []string {
 type Entry struct {
 	path string
 	lock *flock.Flock
+
+	mu      sync.Mutex
+	written Peer
 }
 
 var errTaken = errors.New("another process runs this peer")
@@ -110,11 +114,25 @@ func Announce(dir string, p Peer) (*Entry, error) {
 		return nil, fmt.Errorf("announce the peer in %s: %w", dir, cmp.Or(context.Cause(ctx), err))
 	}
 	e := &Entry{path: path, lock: lock}
-	raw, _ := json.Marshal(p) // strings and numbers always encode
-	if err := privatefile.Write(path, append(raw, '\n')); err != nil {
+	if err := e.Update(p); err != nil {
 		return nil, errors.Join(fmt.Errorf("announce the peer in %s: %w", dir, err), e.Close())
 	}
 	return e, nil
+}
+
+// Update rewrites the file if p has changed. Any goroutine may call it before Close.
+func (e *Entry) Update(p Peer) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if p == e.written {
+		return nil
+	}
+	raw, _ := json.Marshal(p) // strings and numbers always encode
+	err := privatefile.Write(e.path, append(raw, '\n'))
+	if err == nil {
+		e.written = p
+	}
+	return err
 }
 
 // fileName returns the file's name, which is the same for every start of a peer.

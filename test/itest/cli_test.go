@@ -117,7 +117,7 @@ func (u *commandLine) masks() []struct{ pattern, with string } {
 		{`, term \d+`, ", TERM"},
 		{`entry \d+; the log ends at \d+`, "ENTRIES"},
 		{`last contact \d+ ms ago`, "last contact AGE"},
-		{`Leader  (this peer|PEER, last contact AGE|peer\d \(term \d+\))`, "Leader  WHO"},
+		{`Leader  (this peer|PEER, last contact AGE|peer\d)`, "Leader  WHO"},
 		{`Role  \w+, TERM`, "Role  ROLE"},
 		{`"state":"\w+"`, `"state":"STATE"`},
 		{`"leader":(true|false)`, `"leader":BOOL`},
@@ -259,15 +259,16 @@ func TestCommandLineCluster(t *testing.T) {
 		u.say(args...)
 	}
 	u.compare("cluster")
+	u.sparesOtherFiles()
+	u.seesRepair(c, c.Peers[1])
 
 	removed := c.Peers[2]
-	u.must("peers", "rm", removed.Name)
+	u.expect(0, "has 2 members left", "peers", "rm", removed.Name)
 	c.AwaitEnd(removed)
 	if got := u.must("peers", "ls"); strings.Contains(got, removed.ID) {
 		t.Errorf("a removed peer is still a member: %s", got)
 	}
-	if got := u.must("peers", "add", removed.ID); !strings.Contains(got, "may join") {
-		t.Errorf("peers add: %s, want may join", got)
-	}
-	c.RestartReady(removed)
+	c.must(nil, contains(removed.log(t), "peers add "+removed.ID))
+	u.rotatesSecret(t, c, removed)
+	u.findsNewToken(t, c.Peers[0])
 }

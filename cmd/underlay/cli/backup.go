@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/human"
@@ -59,6 +60,9 @@ func sendBackup(ctx context.Context, s *session, path string, how client.Restore
 	defer file.Close()
 	summary, err := backup.Read(file, backup.Visitor{})
 	switch {
+	case !stock && errors.Is(err, backup.ErrDamaged) && summary.Taken.IsZero():
+		return fmt.Errorf("%s is not a backup of underlay, or its first line is damaged; if it is "+
+			"compressed or encrypted, unpack it first", path)
 	case err != nil:
 		return fmt.Errorf("%s: %w", path, err)
 	case stock && !summary.Stock:
@@ -86,7 +90,7 @@ func backupCommand(g *globals) *cobra.Command {
 		Long: "Save the pins, keys, names and settings of the cluster to a file, or to standard output " +
 			"with -. In a directory or bucket, the file's name has the time and this host's name. The " +
 			"backup has all changes that any peer has acknowledged so far. It has no blocks. Its secrets " +
-			"are sealed with the cluster's secret.",
+			"are sealed with the cluster's secret. An existing file is replaced only if it is a backup.",
 		Example: "  underlay backup pins.backup\n" +
 			"  underlay backup --keep=168 /var/backups/underlay",
 		Args: cobra.ExactArgs(1),
@@ -145,6 +149,9 @@ func (s *session) backup(ctx context.Context, to string, keep int) error {
 
 // saveBackup downloads a backup, and checks that it is complete.
 func (s *session) saveBackup(ctx context.Context, path string) (pins int, err error) {
+	if err := checkReplaceable(path, "backup", backup.Begins); err != nil {
+		return 0, err
+	}
 	state, err := s.api.Backup(ctx)
 	if err != nil {
 		return 0, err
@@ -156,7 +163,40 @@ func (s *session) saveBackup(ctx context.Context, path string) (pins int, err er
 		}
 		return nil
 	})
+	if err == nil {
+		s.warnOfSecret(ctx)
+	}
 	return pins, err
+}
+
+// warnOfSecret warns if the secret in the settings would not open a new backup.
+func (s *session) warnOfSecret(ctx context.Context) {
+	seen, _ := s.api.Overview(ctx) // the backup is good without it
+	for _, a := range seen.Alerts {
+		if a.Kind == wire.AlertSecret {
+			s.note("warning: %s %s", printable(a.Text), printable(a.Repair))
+		}
+	}
+}
+
+// checkReplaceable refuses a destination that exists, unless it is an empty file or an earlier
+// download of this kind.
+func checkReplaceable(path, kind string, isKind func(io.Reader) bool) error {
+	info, err := os.Lstat(path)
+	if path == "-" || err != nil || info.Mode().IsRegular() && info.Size() == 0 {
+		return nil // download reports other errors
+	}
+	if info, err = os.Stat(path); err == nil && info.Mode().IsRegular() {
+		file, err := os.Open(path)
+		if err != nil {
+			return fmt.Errorf("check the file before replacing it: %w", err)
+		}
+		defer file.Close()
+		if isKind(file) {
+			return nil
+		}
+	}
+	return usagef("%s exists and is not a %s; remove it, or choose another name", path, kind)
 }
 
 // download copies a body to a private file, or to standard output for "-", while check reads it. A

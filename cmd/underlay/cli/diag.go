@@ -27,6 +27,12 @@ func diagCommand(g *globals) *cobra.Command {
 		if len(args) > 0 {
 			file = args[0]
 		}
+		if err := checkReplaceable(file, "report", func(r io.Reader) bool {
+			_, err := diag.Check(r)
+			return err == nil
+		}); err != nil {
+			return err
+		}
 		report, err := s.api.Diagnosis(ctx, cpu)
 		if err != nil {
 			return err

@@ -9,6 +9,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/internal/human"
 )
 
 func peersCommand(g *globals) *cobra.Command {
@@ -142,8 +144,14 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		self, _ := s.api.ID(ctx) // first, because this peer may be the removed one
 		if err := s.api.RemovePeer(ctx, id); err != nil {
 			return err
+		}
+		left := slices.DeleteFunc(self.ClusterPeers, func(p peer.ID) bool { return p.String() == id })
+		if n := len(left); n == 1 || n == 2 {
+			s.note("the cluster has %s left, so any failure stops all changes; add a peer",
+				human.Plural(n, "member"))
 		}
 		return s.result(removal{ID: id, Removed: true}, "", "removed "+id)
 	})

@@ -122,6 +122,8 @@ type peerOverview struct {
 	Pins       map[string]int `json:"pins"` // by status
 	RepoSize   *uint64        `json:"repo_size,omitempty"`
 	StorageMax *uint64        `json:"storage_max,omitempty"`
+	// Repaired is the number of damaged blocks that the peer has replaced since its start.
+	Repaired uint64 `json:"repaired,omitempty"`
 }
 
 func showOverview(ctx context.Context, s *session) error {
@@ -171,7 +173,7 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 
 func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 	o := peerOverview{ID: p.ID, Name: p.Name, Version: p.Version, Leader: leads, Error: p.Error,
-		Waiting: p.Waiting, Pins: make(map[string]int)}
+		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int)}
 	if p.Error == "" {
 		most := p.Disk.Used + p.Disk.Free
 		o.Voter, o.Applied, o.Behind, o.RepoSize, o.StorageMax = &p.Consensus.Voter, &p.Consensus.Applied,
@@ -216,7 +218,7 @@ func (o overview) print(s *session) {
 	leader, asked := "none (no quorum)", o.Asked
 	for _, p := range o.Peers {
 		if p.Leader {
-			leader = fmt.Sprintf("%s (term %d)", printable(p.Name), o.Term)
+			leader = printable(p.Name)
 		}
 		if p.ID == o.Asked {
 			asked = printable(p.Name)
@@ -267,6 +269,9 @@ func (p peerOverview) cells() []string {
 	}
 	if p.Waiting != "" {
 		state = "up; no vote: " + p.Waiting
+	}
+	if p.Repaired > 0 {
+		state += "; has repaired " + human.Plural(int(p.Repaired), "damaged block")
 	}
 	var pinned, waiting, failing int
 	for status, n := range p.Pins {

@@ -63,10 +63,14 @@ func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) err
 			faults = append(faults, fmt.Errorf("%s: blocks are damaged", nameOf(p)))
 		}
 		damaged := strconv.FormatInt(last.Damaged, 10)
+		found := damaged
+		if last.Repaired > 0 {
+			found = fmt.Sprintf("%d, %d repaired", last.Damaged+last.Repaired, last.Repaired)
+		}
 		s.row(struct {
 			wire.BlockCheck
 			Error string `json:"error,omitempty"`
-		}{last, fault}, p.ID.String()+" "+damaged, nameOf(p), human.Size(uint64(last.Checked)), damaged,
+		}{last, fault}, p.ID.String()+" "+damaged, nameOf(p), human.Size(uint64(last.Checked)), found,
 			fault)
 	}
 	return errors.Join(faults...)

@@ -51,7 +51,8 @@ func (c collector) Collect(to chan<- prometheus.Metric) { c(to) }
 // raft sends this peer's part in the consensus.
 func (to sink) raft(s consensus.Stats) {
 	const members = "Members of the cluster, by whether they have a vote."
-	to.gauge("underlay_raft_term", float64(s.Term), "Term of the consensus.")
+	to.gauge("underlay_raft_term", float64(s.Term),
+		"Term of the consensus. It follows the clock, and does not count elections.")
 	to.flag("underlay_raft_is_leader", s.Leader != "" && s.Leader == s.ID, "1 on the leader, else 0.")
 	to.flag("underlay_raft_has_leader", s.Leader != "", "1 if this peer knows the leader, else 0.")
 	to.counter("underlay_raft_leader_changes_total", float64(s.LeaderChanges),

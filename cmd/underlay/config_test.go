@@ -1,0 +1,46 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// "underlay config" reports the faults that would stop a peer, and never prints a secret.
+func TestConfigChecksFiles(t *testing.T) {
+	dir, secret := t.TempDir(), newSecret()
+	for name, text := range map[string]string{"empty": "", "short": "abc", "good": secret} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lookup := func(name string) (string, bool) {
+		return map[string]string{"HOME": dir}[name], name == "HOME"
+	}
+	for _, c := range []struct {
+		args string
+		code int
+		want string // on standard error; empty: nothing
+	}{
+		{"--cluster-secret-file ~/good", 0, ""},
+		{"--cluster-secret-file ~/missing", 0, "warning: cluster.secret_file"},
+		{"--cluster-secret-file ~/empty", 2, "has 0"},
+		{"--cluster-secret-file ~/short", 2, "has 3"},
+		{"--cluster-secret-file " + secret, 2, "looks like the secret itself"},
+		{"--api-admin-token-file " + secret, 2, "looks like the secret itself"},
+		{"--api-metrics-token-file ~/short", 2, "api.metrics_token_file"},
+		{"--api-tls-cert ~/short --api-tls-key ~/short", 2, "certificate"},
+		{"--api-listen 0.0.0.0:1", 0, "warning: api.listen"},
+		{"--api-listen 0.0.0.0:1 --api-admin-token-file ~/good", 0, ""},
+	} {
+		var out, errs bytes.Buffer
+		code := run(t.Context(), strings.Fields("config "+c.args), environment{stdout: &out,
+			stderr: &errs, lookup: lookup})
+		if got := errs.String(); code != c.code || !strings.Contains(got, c.want) ||
+			c.want == "" && got != "" || strings.Contains(out.String()+got, secret) {
+			t.Errorf("%s: exit code %d, %q, want %d, %q and no secret", c.args, code, got, c.code, c.want)
+		}
+	}
+}
