@@ -1,17 +1,18 @@
 // Package pinlist reads lists of pins as people and services write them: a CID on each line, JSON
-// lines, a JSON array, or a table with a header. Lines that begin with # are comments.
+// lines, a JSON array, a saved JSON response, or a table with a header. Lines that begin with # are
+// comments.
 package pinlist
 
 import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,7 +34,8 @@ type Entry struct {
 	api.PinOptions
 	Timestamp   time.Time  `json:"timestamp,omitzero"`
 	Allocations []string   `json:"allocations,omitempty"`
-	CAR         string     `json:"car,omitempty"` // path or URL of a file with the blocks
+	CAR         string     `json:"car,omitempty"`       // path or URL of a file with the blocks
+	CARBytes    int64      `json:"car_bytes,omitempty"` // its size, in the list of an export
 	Published   *Published `json:"published,omitempty"`
 	Shard       bool       `json:"-"` // a part of another pin of IPFS Cluster
 }
@@ -53,31 +55,43 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	if start, _ := in.Peek(1); string(start) == "[" {
 		return readArray(&lineCounter{in, skipped + 1}, defaults, f)
 	}
+	if start, _ := in.Peek(256); responseStart.Match(start) {
+		return readResponses(in, defaults, f)
+	}
 	var columns *table
 	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the line numbers
 	lines := textfile.Lines(io.MultiReader(blank, in))
 	begun := false // until then a header may come, after a title
-	for number := 1; lines.Scan(); number++ {
-		line := strings.TrimSpace(lines.Text())
-		if isComment(line) {
+	for number, more := 1, lines.Scan(); more; number++ {
+		text := lines.Text()
+		line := strings.TrimSpace(text)
+		more = lines.Scan()
+		// The first cell of a row may begin like a comment.
+		doubtful := isComment(line) && columns != nil && columns.cid > 0 && columns.isRow(text)
+		if isComment(line) && !doubtful {
 			continue
 		}
 		if !begun {
 			if _, err := pasted.Path(line); err == nil || line[0] == '{' {
 				begun = true
-			} else if columns = header(lines.Text()); columns != nil {
+			} else if columns = header(text); columns != nil {
 				begun = true
 				continue
 			}
 		}
 		e := Entry{Number: number, PinOptions: defaults}
 		switch {
+		case doubtful:
+			e.Err = errors.New("the row begins like a comment; put its first cell in quotes, or remove it")
 		case columns != nil:
-			e.Err = columns.read(&e, lines.Text())
+			for ; more && columns.continues(text, lines.Text()); more = lines.Scan() {
+				text, number = text+"\n"+lines.Text(), number+1
+			}
+			e.Err = columns.read(&e, text)
 		case line[0] == '{':
-			e.Err = explain(e.decode([]byte(line)), []byte(lines.Text()))
+			e.Err = explain(e.decode([]byte(line)), []byte(text))
 		default:
-			e.readPlain(line)
+			e.Err = e.readPlain(line)
 		}
 		if err := f(e); err != nil {
 			return err
@@ -163,20 +177,84 @@ func readArray(in *lineCounter, defaults api.PinOptions, f func(Entry) error) er
 	return nil
 }
 
-// readPlain reads a CID, the location of a CAR file, or a line of `ipfs pin ls --names`.
-func (e *Entry) readPlain(line string) {
+// responseStart matches a listing of Pinata, of a pinning service, or of `ipfs pin ls --enc=json`.
+var responseStart = regexp.MustCompile(`^\s*{\s*("count"\s*:\s*\d+\s*,\s*)?"(rows|results|Keys)"`)
+
+// readResponses reads such listings, one page after the other.
+func readResponses(in io.Reader, defaults api.PinOptions, f func(Entry) error) error {
+	number, total := 0, 0
+	for pages := json.NewDecoder(in); pages.More(); {
+		var page struct {
+			Count         int
+			Rows, Results []json.RawMessage
+			Keys          map[string]json.RawMessage
+		}
+		if err := pages.Decode(&page); err != nil {
+			return fmt.Errorf("read the JSON after item %d: %w", number, err)
+		}
+		total = max(total, page.Count)
+		keys := slices.Sorted(maps.Keys(page.Keys))
+		for i, raw := range slices.Concat(make([]json.RawMessage, len(keys)), page.Rows, page.Results) {
+			number++
+			e := Entry{Number: number, PinOptions: defaults}
+			if i < len(keys) {
+				e.Cid, raw = keys[i], page.Keys[keys[i]]
+			}
+			var kind struct{ Type string }
+			if json.Unmarshal(raw, &kind) == nil && kind.Type == "indirect" { // its root is listed
+				continue
+			}
+			e.Err = explain(e.decode(raw), raw)
+			if err := f(e); err != nil {
+				return err
+			}
+		}
+	}
+	if number < total {
+		return fmt.Errorf("the list has only %d of %d pins; append its other pages", number, total)
+	}
+	return nil
+}
+
+// readPlain reads the location of a CAR file, a CID with an optional name, or a line of `ipfs add`
+// or `ipfs pin ls --names`.
+func (e *Entry) readPlain(line string) error {
 	if f := strings.SplitN(line+" ", " ", 3); f[1] == "recursive" || f[1] == "direct" {
 		e.Cid, e.Mode = f[0], api.PinModeFromString(f[1])
 		e.Name = cmp.Or(strings.TrimSpace(f[2]), e.Name)
-		return
+		return nil
 	}
 	line, _, _ = strings.Cut(strings.ReplaceAll(line, "\t#", " #"), " #")
-	line = strings.TrimSpace(line)
-	if file, _, _ := strings.Cut(line, "?"); IsCAR(file) {
-		e.CAR = line
-	} else {
-		e.Cid = line
+	e.Cid = strings.TrimSpace(line)
+	words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t,;", r) })
+	named := len(words) > 1 && isCID(words[0])
+	if file, _, _ := strings.Cut(e.Cid, "?"); IsCAR(file) && !named {
+		e.Cid, e.CAR = "", e.Cid
+		return nil
 	}
+	if len(words) < 2 || words[0] == "added" || words[1] == "indirect" {
+		return nil
+	}
+	switch cids := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !isCID(w) }); {
+	case len(slices.Compact(cids)) > 1:
+		return errors.New("the line has several CIDs; put each on its own line")
+	case len(cids) > 0 && !isCID(e.Cid):
+		return errors.New("a table needs a header that calls one column cid, such as cid,name")
+	case named:
+		_, rest, _ := strings.Cut(e.Cid, words[0])
+		if name := nameColumn.FindStringSubmatch(rest); name != nil && name[1] != "-" {
+			e.Name = cmp.Or(name[1], e.Name)
+		}
+	}
+	return nil
+}
+
+// nameColumn finds the name after a CID. Listings have further columns behind it.
+var nameColumn = regexp.MustCompile(`^[,;]?\s+\|?\s*(.*?)(?:\t|  | ?\| |$)`)
+
+func isCID(text string) bool {
+	_, err := pasted.CID(text)
+	return err == nil
 }
 
 // IsCAR reports whether a name has the suffix of CAR files.
@@ -212,9 +290,12 @@ func (e *Entry) decode(raw []byte) error {
 	if err := json.Unmarshal(raw, &o); err != nil {
 		return err
 	}
-	e.Cid = string(cmp.Or(o.Cid, o.PinHash, o.IpfsHash, o.Root, o.Hash))
+	e.Cid = string(cmp.Or(o.Cid, o.PinHash, o.IpfsHash, o.Root, o.Hash, link(e.Cid)))
 	if e.Cid == "" && o.Pin != nil {
 		return e.decode(o.Pin)
+	}
+	if e.Cid == "" && e.CAR == "" {
+		return errors.New("the object has no field cid")
 	}
 	if o.PinHash != "" { // Pinata
 		name, _ := o.Metadata["name"].(string)
@@ -231,6 +312,8 @@ func (e *Entry) decode(raw []byte) error {
 		e.Mode = api.PinModeFromString(o.Mode)
 	case o.Mode != "":
 		return fmt.Errorf("the mode %q is neither recursive nor direct", o.Mode)
+	case o.Type == "direct": // kubo
+		e.Mode = api.PinModeDirect
 	}
 	return nil
 }
@@ -249,53 +332,4 @@ func (e *Entry) AddMetadata(more map[string]any) {
 		}
 		e.Metadata[key] = text
 	}
-}
-
-// table has the separator and the columns of a CSV file; -1: none.
-type table struct {
-	comma     rune
-	cid, name int
-}
-
-// header returns nil unless a line names a column of CIDs.
-func header(line string) *table {
-	plain := strings.NewReplacer("_", "", " ", "")
-	for _, comma := range ",;\t" {
-		t := &table{comma: comma}
-		cells, _ := t.cells(plain.Replace(strings.ToLower(line))) // then it is no header
-		column := func(names ...string) int {
-			for _, name := range names {
-				if i := slices.Index(cells, name); i >= 0 {
-					return i
-				}
-			}
-			return -1
-		}
-		t.cid = column("cid", "ipfspinhash", "ipfshash", "rootcid", "root", "hash")
-		if t.name = column("name", "filename", "title"); t.cid >= 0 {
-			return t
-		}
-	}
-	return nil
-}
-
-func (t *table) cells(line string) ([]string, error) {
-	r := csv.NewReader(strings.NewReader(line))
-	r.Comma, r.TrimLeadingSpace = t.comma, t.comma != '\t'
-	cells, err := r.Read()
-	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
-		return nil, parse.Err // its line number is always 1
-	}
-	return cells, err
-}
-
-func (t *table) read(e *Entry, line string) error {
-	cells, err := t.cells(line)
-	if t.cid < len(cells) {
-		e.Cid = strings.TrimSpace(cells[t.cid])
-	}
-	if 0 <= t.name && t.name < len(cells) {
-		e.Name = cmp.Or(cells[t.name], e.Name)
-	}
-	return err
 }
