@@ -219,6 +219,7 @@ func (p *Peer) openReconciler(context.Context) error {
 		Workers: p.opts.PinWorkers, Logger: p.logger,
 	})
 	p.pins.CollectOnlyIf(p.reconciler.Checked)
+	p.pins.WhenDamaged(p.reconciler.Hint)
 	return nil
 }
 

@@ -237,10 +237,44 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 		}
 	}
 	mend(1, "pinned")
+	if held, err := pins.Has(t.Context(), pinOf(lost, -1)); held || err != nil {
+		t.Errorf("the pin of a lost block is held: %t, %v", held, err)
+	}
 	if err := pins.Unpin(t.Context(), lost.Cid()); err != nil {
 		t.Fatal(err)
 	}
 	mend(0, "unpinned")
+}
+
+// Pins that share a lost block are not held until it is back. Their other blocks stay.
+func TestDamagedPinsAreNotHeld(t *testing.T) {
+	node, ctx := newNode(t), t.Context()
+	k, pins := newKeeper(t, node)
+	tr, whole := addTree(t, node, "damaged"), addTree(t, node, "whole")
+	above := new(merkledag.ProtoNode)
+	inlined := cid.NewCidV1(cid.Raw, multihash.Multihash{multihash.IDENTITY, 0})
+	if err := errors.Join(above.AddNodeLink("shared", tr.root), node.DAG.Add(ctx, above),
+		pins.PinLocally(ctx, pinOf(above, -1)), pins.PinLocally(ctx, pinOf(tr.root, -1)),
+		pins.PinLocally(ctx, pinOf(whole.root, -1)),
+		pins.PinLocally(ctx, api.PinCid(api.NewCid(inlined))),
+		k.store.Store.Delete(tr.left.Cid().Hash())); err != nil {
+		t.Fatal(err)
+	}
+	found := cid.NewSet()
+	pins.WhenDamaged(found.Add)
+	if err := pins.FindDamaged(ctx, func(cid.Cid) {}); err != nil || found.Len() != 2 ||
+		!found.Has(above.Cid()) || !found.Has(tr.root.Cid()) {
+		t.Errorf("got the damaged pins %v, %v", found.Keys(), err)
+	}
+	if status, err := pins.Status(ctx, above.Cid()); status != api.IPFSPinStatusRecursive {
+		t.Errorf("collections do not spare the damaged pin: %v, %v", status, err)
+	}
+	if err := pins.PinLocally(ctx, pinOf(above, -1)); err != nil {
+		t.Fatal(err)
+	}
+	if held, err := pins.Has(ctx, pinOf(above, -1)); !held {
+		t.Errorf("a pin is not held after it was pinned again: %v", err)
+	}
 }
 
 // A CID may contain a small block, which then is in no store.

@@ -56,6 +56,8 @@ type Pins struct {
 	protected Keys          // may be nil
 	named     reach.Rule    // the origins to which the node connects
 	locks     cidLocks
+	damaged   sync.Map      // has the CIDs of local pins that lack blocks, see FindDamaged
+	refetch   func(cid.Cid) // may be nil
 }
 
 // NewPins returns the local pins of a node that Open has opened. named selects the origins of pins
@@ -102,8 +104,11 @@ func statusOf(mode pin.Mode) api.IPFSPinStatus {
 	}
 }
 
-// Has reports whether the node has a local pin that fulfils the given one.
+// Has reports whether the node has a local pin that fulfils the given one, without known damage.
 func (p *Pins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
+	if _, damaged := p.damaged.Load(wanted.Cid.Cid); damaged {
+		return false, nil
+	}
 	status, err := p.Status(ctx, wanted.Cid.Cid)
 	return err == nil && status == statusOf(wantedMode(wanted)), err
 }
@@ -206,11 +211,15 @@ func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 
 // PinLocally pins blocks that are here. The caller holds the pin lock and the CID's lock.
 func (p *Pins) PinLocally(ctx context.Context, wanted api.Pin) error {
+	p.damaged.Delete(wanted.Cid.Cid)
 	return p.pinner.PinWithMode(ctx, wanted.Cid.Cid, wantedMode(wanted), "")
 }
 
 // Unpin removes the local pin if there is one. The caller holds the pin lock and the CID's lock.
-func (p *Pins) Unpin(ctx context.Context, c cid.Cid) error { return p.pinner.table.remove(ctx, c) }
+func (p *Pins) Unpin(ctx context.Context, c cid.Cid) error {
+	p.damaged.Delete(c)
+	return p.pinner.table.remove(ctx, c)
+}
 
 // Each calls f for every recursive and direct local pin until f fails.
 func (p *Pins) Each(ctx context.Context, f func(cid.Cid, api.IPFSPinStatus) error) error {

@@ -2,10 +2,13 @@ package ipfs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -63,6 +66,9 @@ func (k *Keeper) repair(ctx context.Context) error {
 	if err == nil && first && last.left > 0 {
 		k.log.Error("pinned blocks are damaged here and no other peer sends them", "blocks", last.left)
 	}
+	if last.left > 0 {
+		err = errors.Join(err, k.pins.FindDamaged(ctx, func(cid.Cid) {}))
+	}
 	return err
 }
 
@@ -98,4 +104,37 @@ func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
 		return fmt.Errorf("find out which missing blocks are needed: %w", err)
 	}
 	return k.store.ForgetMissing(generation)
+}
+
+// WhenDamaged sets the function that fetches a damaged pin again. Call it before any other use.
+func (p *Pins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
+
+// FindDamaged calls found for each local pin that lacks a block. Has denies such a pin until it is
+// pinned again. It stays in the table, so that collections spare its other blocks.
+func (p *Pins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
+	whole := cid.NewSet() // blocks with links, and with all their descendants
+	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
+		seen := cid.NewSet()
+		wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || !whole.Has(c) && seen.Visit(c) }
+		err := Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
+			if c.Type() == cid.Raw || mode == api.IPFSPinStatusDirect {
+				seen.Remove(c)
+				_, err := p.node.Blockstore.GetSize(ctx, c)
+				return nil, err
+			}
+			node, err := p.local.Get(ctx, c)
+			if err != nil {
+				return nil, err
+			}
+			return Links(node), nil
+		})
+		if !ipld.IsNotFound(err) {
+			return errors.Join(err, seen.ForEach(func(c cid.Cid) error { whole.Add(c); return nil }))
+		}
+		if _, known := p.damaged.Swap(root, true); !known && p.refetch != nil {
+			p.refetch(root)
+		}
+		found(root)
+		return nil
+	})
 }

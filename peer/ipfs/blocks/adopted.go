@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,6 +64,10 @@ func openAdopted(o Options, to *packs.Store) *Adopted {
 		a.repos[dir], err = repo, errors.Join(err, failed)
 	}
 	a.used.Store(len(dirs) > 0)
+	missing, _ := to.Missing(math.MaxInt) // the repair reports the error
+	for _, b := range missing {
+		_, _ = a.get(b.Hash) // finds the damaged copies again
+	}
 	if err != nil {
 		a.lost.Store(true)
 		a.log.Error("an adopted repository is unreadable; adopt it again, or release it", "list", a.file,
