@@ -46,6 +46,7 @@ type MoveRequest struct {
 
 	BlocksOnly bool `json:"blocks_only,omitempty"` // serves a repository's blocks, and nothing else
 	Release    bool `json:"release,omitempty"`     // copies them, so that it may be deleted
+	Lost       bool `json:"lost,omitempty"`        // lets a release forget a missing repository
 
 	// These select what is exported.
 	Name    string `json:"name,omitempty"`    // pins whose name has this prefix
@@ -70,6 +71,7 @@ type MoveStatus struct {
 	Place    string    `json:"place"` // the source or target, without credentials
 	Peer     string    `json:"peer"`  // ID of the member that runs it
 	PeerName string    `json:"peer_name"`
+	PeerDown bool      `json:"peer_down,omitempty"` // the move waits until that member is back
 	DryRun   bool      `json:"dry_run,omitempty"`
 	Release  bool      `json:"release,omitempty"`
 	State    string    `json:"state"`

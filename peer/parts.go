@@ -131,6 +131,6 @@ func (p *Peer) NewMoves(buckets moves.Buckets) *moves.Moves {
 		Dials: p.opts.Dials, State: p.consensus, Sealer: p.secrets, Node: p.node, Local: p.pins,
 		Pinset: p.pinset, Keys: p.keys, Names: p.names, Published: p.published, Files: p.files,
 		Settings: p.settings, Logger: p.logger, Recover: p.API().Recover,
-		Account: p.opts.Sites.Account, Buckets: buckets,
+		Account: p.opts.Sites.Account, Buckets: buckets, Connected: p.others.Connected,
 	})
 }

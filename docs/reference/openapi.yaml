@@ -389,6 +389,7 @@ paths:
                 s3: { type: object, description: "endpoint, region, key, secret and session.", additionalProperties: { type: string } }
                 blocks_only: { type: boolean }
                 release: { type: boolean }
+                lost: { type: boolean, description: Lets a release forget a missing repository. }
                 name: { type: string }
                 label: { type: string }
                 account: { type: string }
@@ -961,6 +962,7 @@ components:
         place: { type: string, description: "The source or target, without credentials." }
         peer: { type: string }
         peer_name: { type: string }
+        peer_down: { type: boolean, description: The move waits until its peer is back. }
         dry_run: { type: boolean }
         release: { type: boolean }
         state: { type: string, enum: [waiting, reading, securing, releasing, done, stopped, failed] }

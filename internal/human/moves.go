@@ -29,7 +29,12 @@ func Move(m wire.MoveStatus) string {
 	add(m.Pending, fmt.Sprintf("%d to fetch", m.Pending))
 	add(m.Incomplete, fmt.Sprintf("%d incomplete", m.Incomplete))
 	add(m.Refused, fmt.Sprintf("%d refused", m.Refused))
-	if parts == nil {
+	switch {
+	case m.PeerDown:
+		parts = append(parts, "paused while "+m.PeerName+" is down")
+	case parts == nil && m.Kind == wire.MoveRepo && m.State == wire.MoveDone:
+		return "only blocks"
+	case parts == nil:
 		return "no pins"
 	}
 	return strings.Join(parts, ", ")

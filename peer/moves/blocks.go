@@ -132,6 +132,9 @@ func eachBlock(ctx context.Context, in *car.BlockReader, f func(blocks.Block) er
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return fmt.Errorf("it is truncated in block %d; copy or download it again", n)
+		}
 		if err != nil {
 			return fmt.Errorf("read block %d: %w", n, err)
 		}

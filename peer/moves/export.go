@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 
@@ -26,7 +27,21 @@ import (
 // listPattern matches the lists of exports. Each selection has its own, so they can share a folder.
 const listPattern = "pins*.ndjson"
 
-// export writes a CAR file for each root that has none yet, and then the list.
+// directSuffix follows the CID in the name of the file of a direct pin.
+const directSuffix = ".block.car"
+
+func isList(name string) bool {
+	matches, _ := path.Match(listPattern, path.Base(name)) // the pattern is valid
+	return matches
+}
+
+// isExported reports whether a file has a name that an export could have given it.
+func isExported(name string) bool {
+	_, err := cid.Decode(strings.TrimSuffix(strings.TrimSuffix(path.Base(name), directSuffix), ".car"))
+	return isList(name) || err == nil && pinlist.IsCAR(name)
+}
+
+// export writes a CAR file for each root that has no whole one yet, and then the list.
 func (r *run) export(ctx context.Context) error {
 	to, err := r.openFolder(ctx, r.request.To)
 	if err != nil {
@@ -36,23 +51,27 @@ func (r *run) export(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("list %s: %w", r.request.To, err)
 	}
-	slices.Sort(had)
 	entries, err := r.selected(ctx)
 	if err != nil {
 		return err
 	}
+	entries = slices.DeleteFunc(entries, func(e *pinlist.Entry) bool { // the bucket may be our own
+		name, below := strings.CutPrefix(e.Name, strings.TrimSuffix(r.request.To, "/")+"/")
+		_, there := had[name]
+		return below && there && isBucket(e.Name) && isExported(name)
+	})
+	whole := listedWhole(ctx, to, had)
 	byFile := make(map[string][]*pinlist.Entry)
 	for _, e := range entries {
 		name := e.Cid + ".car"
 		if e.Mode == api.PinModeDirect {
-			name = e.Cid + ".block.car"
+			name = e.Cid + directSuffix
 		}
 		byFile[name] = append(byFile[name], e)
 	}
 	if err := r.withWorkers(ctx, func(ctx context.Context) error {
 		for name, users := range byFile {
-			_, known := slices.BinarySearch(had, name)
-			r.work.Go(func() error { return r.exportFile(ctx, to, name, known, users) })
+			r.work.Go(func() error { return r.exportFile(ctx, to, name, had[name], whole[name], users) })
 			if ctx.Err() != nil {
 				break
 			}
@@ -75,11 +94,47 @@ func (r *run) export(ctx context.Context) error {
 	})
 }
 
-// exportFile writes a CAR file. If it is complete, the entries get its name.
-func (r *run) exportFile(ctx context.Context, to folder, name string, known bool,
+// listedWhole returns the files that still have the size that a list records.
+func listedWhole(ctx context.Context, in folder, sizes map[string]int64) map[string]bool {
+	whole := make(map[string]bool)
+	for name := range sizes {
+		if isList(name) && path.Dir(name) == "." {
+			_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // else the files are measured
+				whole[e.CAR] = whole[e.CAR] || e.CARBytes > 0 && e.CARBytes == sizes[e.CAR]
+				return nil
+			})
+		}
+	}
+	return whole
+}
+
+// counter counts the bytes that it writes.
+type counter struct {
+	io.Writer
+	bytes int64
+}
+
+func (c *counter) Write(p []byte) (int, error) {
+	c.bytes += int64(len(p))
+	return c.Writer.Write(p)
+}
+
+// exportFile writes a CAR file, unless the existing one is known to be whole or has the right size.
+// If it is complete, the entries get its name.
+func (r *run) exportFile(ctx context.Context, to folder, name string, size int64, known bool,
 	users []*pinlist.Entry) error {
 	c, err := cid.Decode(users[0].Cid)
-	write := func(w io.Writer) error { return r.writeCAR(ctx, w, pinOf(c, *users[0])) }
+	pin := pinOf(c, *users[0])
+	write := func(w io.Writer) error {
+		file := &counter{Writer: w}
+		defer func() { size = file.bytes }()
+		return r.writeCAR(ctx, file, pin, r.copied)
+	}
+	if err == nil && !known && size > 0 {
+		wanted := &counter{Writer: io.Discard}
+		err = r.writeCAR(ctx, wanted, pin, func(int) {})
+		known = wanted.bytes == size
+	}
 	switch {
 	case err != nil || known:
 	case r.dry:
@@ -94,7 +149,7 @@ func (r *run) exportFile(ctx context.Context, to folder, name string, known bool
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	for _, e := range users {
-		if e.CAR = name; e.Published != nil {
+		if e.CAR, e.CARBytes = name, size; e.Published != nil {
 			r.count(&r.now.Names, known)
 		} else {
 			r.count(&r.now.Pins, known)
@@ -104,7 +159,13 @@ func (r *run) exportFile(ctx context.Context, to folder, name string, known bool
 }
 
 // writeCAR fetches blocks that other members hold. This peer only caches them.
-func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin) error {
+func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied func(int)) error {
+	if r.dry && r.checkComplete(ctx, pin) != nil { // a dry run does not search the network
+		s, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid})
+		if err == nil && s[0].Wanted() > 0 && s[0].Held() == 0 {
+			return missing{errUnheld}
+		}
+	}
 	out, err := storage.NewWritable(w, []cid.Cid{pin.Cid.Cid}, car.WriteAsCarV1(true),
 		car.UseWholeCIDs(true))
 	if err != nil {
@@ -124,7 +185,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin) error {
 		if err != nil && pin.MaxDepth != 0 {
 			return nil, missing{fmt.Errorf("decode block %s: %w", c, err)}
 		}
-		r.copied(len(b.RawData()))
+		copied(len(b.RawData()))
 		return links, out.Put(ctx, c.KeyString(), b.RawData())
 	})
 }

@@ -78,6 +78,21 @@ func topFolder(ctx context.Context, dag ipld.DAGService, s *kuborepo.State) ([]*
 	return dir.Links(ctx)
 }
 
+// topOfFiles returns the CIDs of the entries in the cluster's top folder.
+func (r *run) topOfFiles(ctx context.Context) (map[cid.Cid]bool, error) {
+	tree, release, err := r.o.Files.Read(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	all := make(map[cid.Cid]bool)
+	return all, tree.GetDirectory().ForEachEntry(ctx, func(e mfs.NodeListing) error {
+		c, err := cid.Decode(e.Hash)
+		all[c] = true
+		return err
+	})
+}
+
 // link makes one change of the files, and returns the result of linkOne for each entry.
 func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
 	results []error, err error) {

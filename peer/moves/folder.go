@@ -25,8 +25,8 @@ import (
 
 // folder is a directory, or a prefix in a bucket.
 type folder interface {
-	// list returns the files at any depth.
-	list(ctx context.Context) ([]string, error)
+	// list returns the files at any depth, with their sizes.
+	list(ctx context.Context) (map[string]int64, error)
 	open(ctx context.Context, name string) (io.ReadCloser, error)
 	// create makes a file that appears whole or not at all.
 	create(ctx context.Context, name string, write func(io.Writer) error) error
@@ -58,17 +58,21 @@ func (r *run) openFolder(ctx context.Context, place string) (folder, error) {
 
 type directory string
 
-func (d directory) list(ctx context.Context) (names []string, err error) {
-	err = fs.WalkDir(os.DirFS(string(d)), ".", func(name string, e fs.DirEntry, err error) error {
+func (d directory) list(ctx context.Context) (map[string]int64, error) {
+	sizes := make(map[string]int64)
+	err := fs.WalkDir(os.DirFS(string(d)), ".", func(name string, e fs.DirEntry, err error) error {
 		if name == "lost+found" {
 			return fs.SkipDir
 		}
 		if err == nil && !e.IsDir() {
-			names = append(names, name)
+			sizes[name] = 0
+			if info, err := e.Info(); err == nil { // opening it reports the error
+				sizes[name] = info.Size()
+			}
 		}
 		return cmp.Or(err, ctx.Err())
 	})
-	return names, err
+	return sizes, err
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
@@ -108,7 +112,8 @@ type bucket struct {
 
 func (b *bucket) key(name string) *string { return aws.String(b.prefix + name) }
 
-func (b *bucket) list(ctx context.Context) (names []string, err error) {
+func (b *bucket) list(ctx context.Context) (map[string]int64, error) {
+	sizes := make(map[string]int64)
 	pages := s3.NewListObjectsV2Paginator(b.s3,
 		&s3.ListObjectsV2Input{Bucket: b.name, Prefix: &b.prefix})
 	for pages.HasMorePages() {
@@ -118,11 +123,11 @@ func (b *bucket) list(ctx context.Context) (names []string, err error) {
 		}
 		for _, object := range page.Contents {
 			if key := aws.ToString(object.Key); !strings.HasSuffix(key, "/") {
-				names = append(names, strings.TrimPrefix(key, b.prefix))
+				sizes[strings.TrimPrefix(key, b.prefix)] = aws.ToInt64(object.Size)
 			}
 		}
 	}
-	return names, nil
+	return sizes, nil
 }
 
 func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {

@@ -13,13 +13,10 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
-	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/repo/common"
 	"github.com/ipfs/kubo/repo/fsrepo"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
@@ -32,6 +29,10 @@ func (r *run) adoptRepo(ctx context.Context) (err error) {
 	}
 	var adopted bool
 	r.repo, adopted = tier.Repo(dir)
+	if adopted && !kuborepo.Is(dir) && !r.request.Lost {
+		return fmt.Errorf("the repository %s is missing, and nothing was copied; put it back, or give "+
+			"up its blocks with --release --lost", dir)
+	}
 	if r.request.Release && (!adopted || !kuborepo.Is(dir)) {
 		return r.release(ctx, adopted)
 	}
@@ -51,10 +52,10 @@ func (r *run) adoptRepo(ctx context.Context) (err error) {
 	if !r.dry {
 		r.update(func(m *move) { m.Identity = r.repo.Identity.PeerID })
 	}
-	if !r.request.BlocksOnly {
-		if err := r.readRepo(ctx); err != nil {
-			return err
-		}
+	if r.request.BlocksOnly {
+		r.note("the pins, keys and files stay behind until you adopt it without --blocks-only")
+	} else if err := r.readRepo(ctx); err != nil {
+		return err
 	}
 	r.note("the blocks stay in %s; keep it until you have released it", dir)
 	return r.awaitHolders(ctx)
@@ -77,34 +78,6 @@ func (r *run) serveRepo() (owned bool, err error) {
 		return false, nil
 	}
 	return true, r.o.Local.Adopted().Add(r.repo)
-}
-
-func (r *run) release(ctx context.Context, adopted bool) error {
-	dir := r.request.From
-	switch {
-	case !adopted && r.resumed: // only the end was not saved
-		return nil
-	case !adopted:
-		return fmt.Errorf("%s has released %s already, or has never adopted it; in that case adopt it "+
-			"first", r.o.Name, dir)
-	case r.dry && r.repo == nil:
-		return nil
-	case r.dry:
-		return r.repo.Each(ctx, func(hash multihash.Multihash) error {
-			size, err := r.repo.Size(hash)
-			r.copied(max(size, 0))
-			return err
-		})
-	}
-	r.update(func(m *move) { m.State = wire.MoveReleasing })
-	err := r.o.Local.Adopted().Release(ctx, dir, r.copied, func(hash multihash.Multihash) {
-		_ = r.report(ctx, "block "+cid.NewCidV1(cid.Raw, hash).String(), "", // Release watches ctx
-			errors.New("it is damaged; if a pin needs it, it comes from another member"))
-	})
-	if err == nil {
-		r.note("%s no longer uses %s; you may delete it", r.o.Name, dir)
-	}
-	return err
 }
 
 // readRepo takes the settings last, because a policy among them may back up the files.

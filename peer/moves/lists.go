@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/url"
 	"path"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pinlist"
 )
@@ -42,9 +44,17 @@ func (r *run) readFile(ctx context.Context) error {
 			return r.readCAR(ctx, in, pinlist.Entry{CAR: place})
 		}
 	}
-	return pinlist.Read(in, api.PinOptions{}, func(e pinlist.Entry) error {
+	for _, mark := range []string{"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\xfd7zXZ"} {
+		if bytes.HasPrefix(head, []byte(mark)) {
+			return errors.New("the file is compressed; unpack it first")
+		}
+	}
+	empty := errors.New("the list is empty")
+	err = pinlist.Read(in, api.PinOptions{}, func(e pinlist.Entry) error {
+		empty = nil
 		return r.take(ctx, e, r.open)
 	})
+	return cmp.Or(err, empty)
 }
 
 // open opens a path or URL, which may be relative to the source. A list from the web therefore
@@ -77,6 +87,11 @@ func pinOf(c cid.Cid, e pinlist.Entry) api.Pin {
 // take adopts an entry of a list.
 func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 	c, err := pasted.CID(e.Cid)
+	if errors.Is(err, pasted.ErrNoContent) { // its advice includes paths
+		err = fmt.Errorf("%q is not a CID", e.Cid)
+	} else if err != nil {
+		err = fmt.Errorf("%w; \"underlay pin add\" takes paths", err)
+	}
 	switch {
 	case e.Err != nil || err != nil && (e.CAR == "" || e.Cid != ""):
 		return r.report(ctx, fmt.Sprintf("line %d", e.Number), e.Name, cmp.Or(e.Err, err))
@@ -115,7 +130,11 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 	if c, err := pasted.CID(e.Cid); err == nil {
 		roots = []cid.Cid{c}
 	} else {
-		e.Name = cmp.Or(e.Name, strings.TrimSuffix(path.Base(redacted(e.CAR)), ".car"))
+		name := path.Base(redacted(e.CAR))
+		if len(roots) == 1 && name == roots[0].String()+directSuffix {
+			name, e.Mode = roots[0].String(), api.PinModeDirect
+		}
+		e.Name = cmp.Or(e.Name, strings.TrimSuffix(name, ".car"))
 	}
 	partial := func(c cid.Cid) bool { return r.checkComplete(ctx, pinOf(c, e)) != nil }
 	if len(roots) == 0 || slices.ContainsFunc(roots, partial) {
@@ -193,42 +212,66 @@ func (r *run) readFolder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	names, err := from.list(ctx)
+	sizes, err := from.list(ctx)
 	if err != nil {
 		return fmt.Errorf("list %s: %w", r.request.From, err)
 	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(name string) bool {
+		return strings.HasPrefix(path.Base(name), "._") // macOS keeps attributes in them
+	})
+	objects, _ := from.(*bucket)
+	if objects != nil && len(names) == 0 && pinlist.IsCAR(r.request.From) { // a single object
+		names = make([]string, 1)
+		objects.prefix, names[0] = path.Split(strings.TrimSuffix(objects.prefix, "/"))
+	}
 	unpack, taken := r.request.Kind == wire.MoveFolder, make(map[string]bool)
 	for _, name := range names {
-		if isList, _ := path.Match(listPattern, path.Base(name)); isList && unpack {
-			if err := r.readExport(ctx, from, name, taken); err != nil {
+		if isList(name) && unpack {
+			taken[name] = true
+			if err := readExport(ctx, from, name, func(e pinlist.Entry) error {
+				taken[e.CAR] = true
+				return r.take(ctx, e, from.open)
+			}); err != nil {
 				return fmt.Errorf("read %s: %w", name, err)
 			}
 		}
 	}
-	objects, _ := from.(*bucket)
+	var skipped, unlisted []string
 	for _, name := range names {
 		switch {
 		case taken[name]:
 		case unpack && pinlist.IsCAR(name):
+			if isExported(name) {
+				unlisted = append(unlisted, name)
+			}
 			err = r.take(ctx, pinlist.Entry{CAR: name}, from.open)
 		case objects != nil:
 			r.work.Go(func() error { return r.report(ctx, name, "", r.takeObject(ctx, objects, name)) })
 		default:
-			continue
+			skipped = append(skipped, name)
 		}
-		if taken[name] = true; err != nil || ctx.Err() != nil {
+		if err != nil || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-	if len(taken) == 0 {
+	r.noteFiles(skipped, "skipped, because only names that end with .car are read. Unpack or "+
+		"rename any CAR files among them")
+	r.noteFiles(unlisted, "pinned without the original name, because no pins.ndjson lists it. An "+
+		"export is unfinished, or the pin was removed; adopt the list itself to take only its pins")
+	if len(skipped) == len(names) {
 		return fmt.Errorf("%s has no CAR files, and is not a kubo repository", r.request.From)
 	}
 	return nil
 }
 
-// readExport reads a list, and marks it and its files as taken.
-func (r *run) readExport(ctx context.Context, from folder, list string,
-	taken map[string]bool) error {
+func (r *run) noteFiles(names []string, text string) {
+	if len(names) > 0 {
+		r.note("%s, such as %s: %s", human.Plural(len(names), "file"), names[0], text)
+	}
+}
+
+// readExport calls f for each entry of an export's list, with the path of its file in the folder.
+func readExport(ctx context.Context, from folder, list string, f func(pinlist.Entry) error) error {
 	file, err := from.open(ctx, list)
 	if err != nil {
 		return err
@@ -238,13 +281,11 @@ func (r *run) readExport(ctx context.Context, from folder, list string,
 	if err != nil {
 		return err
 	}
-	taken[list] = true
 	return pinlist.Read(bytes.NewReader(text), api.PinOptions{}, func(e pinlist.Entry) error {
 		if e.CAR != "" {
 			e.CAR = path.Join(path.Dir(list), path.Base(e.CAR))
-			taken[e.CAR] = true
 		}
-		return r.take(ctx, e, from.open)
+		return f(e)
 	})
 }
 

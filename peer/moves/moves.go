@@ -7,8 +7,8 @@
 //
 // Not promised: that another member continues a move, because its paths are local.
 //
-// Start reading at run.go. The sources are in kubo.go, lists.go and services.go; export.go is the
-// way out.
+// Start reading at run.go. The sources are in kubo.go, lists.go and services.go. release.go lets go
+// of a repository, and export.go is the way out.
 package moves
 
 import (
@@ -73,6 +73,8 @@ type Options struct {
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
 	// Recover makes the holders of a pin try again at once.
 	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
+	// Connected reports whether this peer reaches another member.
+	Connected func(peer.ID) bool
 }
 
 // Buckets lists and stores the objects of S3, see s3.Mover.
@@ -184,9 +186,16 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	all, err := m.all(ctx)
 	list := make([]wire.MoveStatus, len(all))
 	for i, r := range all {
-		list[i] = r.Value.MoveStatus
+		list[i] = m.shown(r.Value.MoveStatus)
 	}
 	return list, err
+}
+
+// shown completes a status, because a peer cannot record that it is down.
+func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
+	id, err := peer.Decode(s.Peer)
+	s.PeerDown = err == nil && !s.Ended() && id != m.o.ID && !m.o.Connected(id)
+	return s
 }
 
 func noMove(id string) error {
@@ -199,7 +208,7 @@ func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
 	if err == nil && r.Revision == 0 {
 		err = noMove(id)
 	}
-	return r.Value.MoveStatus, err
+	return m.shown(r.Value.MoveStatus), err
 }
 
 // Stop ends a move of any member within seconds. Adopted items stay.

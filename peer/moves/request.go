@@ -16,6 +16,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
@@ -89,6 +90,8 @@ func check(r wire.MoveRequest) error {
 	switch {
 	case r.S3.Endpoint != "" && !isWeb(r.S3.Endpoint):
 		return errors.New("s3.endpoint: must be a URL such as https://s3.example.org")
+	case r.Lost && !r.Release:
+		return errors.New("lost applies only to a release")
 	case r.To == "" && r.Name+r.Label+r.Account != "":
 		return errors.New("name, label and account select only for an export")
 	case r.To != "" && !isBucket(r.To) && !filepath.IsAbs(r.To):
@@ -116,6 +119,9 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 	case filepath.IsAbs(r.From):
 		kind, err := m.kindOfPath(r)
 		return []string{kind}, err
+	}
+	if _, err := pasted.CID(r.From); err == nil {
+		return nil, fmt.Errorf("%s is a CID; pin it with \"underlay pin add\"", r.From)
 	}
 	conf, err := m.o.Node.Repo.Config()
 	if err != nil {

@@ -97,6 +97,10 @@ func (r *run) do(ctx context.Context) (err error) {
 	}
 	defer r.o.Local.ProtectNew(ctx)() // blocks come before their pins
 	if err := r.pinAll(ctx, source); err != nil {
+		answered := errors.As(err, new(interface{ HTTPStatus() int })) && !transient(err)
+		if answered && isWeb(r.request.From) && r.request.Token == "" {
+			r.note("a pinning service needs its token in UNDERLAY_SOURCE_TOKEN, or --kind service")
+		}
 		return err
 	}
 	return r.awaitHolders(ctx)
@@ -157,6 +161,8 @@ func (r *run) note(format string, args ...any) {
 
 // missing reports content that lacks blocks.
 type missing struct{ error }
+
+var errUnheld = errors.New("no reachable peer has all its blocks")
 
 // fatal is an error that ends the move, because every further item would fail too.
 type fatal struct{ error }

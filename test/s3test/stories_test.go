@@ -275,6 +275,15 @@ func export(t *testing.T, c *cluster, operator user) {
 	must(operator.put(t, b, "a", []byte("changed")))(t)
 	refused(adopt())(t, "2 of them there already, 1 refused")
 	same(t, "the changed object", must(operator.get(t, b, "a"))(t), []byte("changed"))
+
+	env := []string{"AWS_ENDPOINT_URL=" + c.url, "AWS_ACCESS_KEY_ID=" + operator.key.ID,
+		"AWS_SECRET_ACCESS_KEY=" + operator.key.Secret}
+	for _, want := range []string{"3 pins", "3 pins, 3 of them there already"} {
+		if out := must(run(t, env, itest.Underlay(t), "export", "--name=s3://exported/",
+			"s3://exported/out", "--api", c.Peers[0].API))(t); !strings.Contains(out, ": "+want) {
+			t.Errorf("an export into its own bucket: got %q, want %q", out, want)
+		}
+	}
 }
 
 func expire(t *testing.T, u user, bucket *string, prefix string) (any, error) {

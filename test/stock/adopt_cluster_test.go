@@ -38,14 +38,14 @@ func TestAdoptCluster(t *testing.T) {
 	op := operator{t: t, on: c.Peers[0]}
 	op.fails("kubo is running", "adopt", old.Hosts[0].Repo())
 	for i, h := range old.Hosts[:2] {
-		operator{t: t, on: c.Peers[i]}.move("no pins", "adopt", "--blocks-only", h.Repo())
+		operator{t: t, on: c.Peers[i]}.move("only blocks", "adopt", "--blocks-only", h.Repo())
 	}
 	op.move("3 pins", "adopt", old.Hosts[1].REST())
 	stop := keepReading(t, c.Peers, append(cids, cids[0])) // four, so that each peer reads each
 	for i, h := range old.Hosts {
 		h.Stop()
 		if op := (operator{t: t, on: c.Peers[i]}); i < 2 {
-			op.move("no pins", "adopt", "--release", h.Repo())
+			op.move("only blocks", "adopt", "--release", h.Repo())
 		} else {
 			op.fails("never adopted", "adopt", "--release", h.Repo())
 		}
@@ -67,6 +67,18 @@ func TestAdoptCluster(t *testing.T) {
 	export := old.Hosts[0].Dir + "/export.json"
 	old.Hosts[0].Service("state", "export", "-f", export)
 	op.move("3 pins, 3 of them there already", "adopt", export)
+
+	nowhere, last := textBlock("nowhere").Cid().String(), c.Peers[2]
+	operator{t: t, on: last}.must("adopt", "--no-wait",
+		writeFile(t, t.TempDir(), "list", []byte(nowhere)))
+	c.Kill(last)
+	itest.Eventually(t, 2*time.Minute, func() error {
+		if out, _, err := op.run("moves"); !strings.Contains(out, last.Name+" is down") {
+			return fmt.Errorf("got the moves %s, %v", out, err)
+		}
+		return nil
+	})
+	c.RestartReady(last)
 }
 
 // pinOnly pins content that one host holds. It uses the HTTP client of a peer.

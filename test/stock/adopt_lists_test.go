@@ -87,6 +87,16 @@ func exportStory(t *testing.T, from, to operator) {
 	from.fails("matches", "export", "--name=nothing", dir)
 	from.move("2 pins, 1 name, 2 of them there already", "export", "--account=cluster", dir)
 	from.move("2 pins, 1 name, 3 of them there already", "export", dir)
+	for _, lists := range []string{"kept", "removed"} {
+		check(t, os.Truncate(filepath.Join(dir, report+".car"), 1000))
+		to.fails("is truncated", "adopt", "--dry-run", filepath.Join(dir, report+".car"))
+		if all, _ := filepath.Glob(filepath.Join(dir, "*.ndjson")); lists == "removed" {
+			for _, list := range all {
+				check(t, os.Remove(list))
+			}
+		}
+		from.move("2 pins, 1 name, 2 of them there already", "export", dir)
+	}
 	newRepo(t, "flatfs").ipfs("", "dag", "import", filepath.Join(dir, report+".car"))
 
 	to.move("2 pins, 1 name", "adopt", filepath.Join(dir, "pins.ndjson"))
@@ -112,6 +122,19 @@ func carStory(t *testing.T, _, to operator) {
 		t.Errorf("copied %d bytes, and planned %d", done.Bytes, planned.Bytes)
 	}
 	to.expectPin(root.Cid().String(), "a")
+
+	unfinished := t.TempDir()
+	top, _, _ := testkit.Tree(t, "direct")
+	writeFile(t, unfinished, top.Cid().String()+".block.car",
+		testkit.CAR([]cid.Cid{top.Cid()}, []blocks.Block{top}))
+	writeFile(t, unfinished, "._x.car", []byte("attributes"))
+	to.fails("unpack it", "adopt", writeFile(t, unfinished, "x.car.gz", []byte("\x1f\x8b\x08")))
+	if notes := fmt.Sprint(to.move("1 pin", "adopt", unfinished).Notes); !strings.Contains(notes,
+		"x.car.gz: skipped") || !strings.Contains(notes, "no pins.ndjson lists it") {
+		t.Errorf("got the notes %s", notes)
+	}
+	to.fails("is empty", "adopt", writeFile(t, unfinished, "empty", nil))
+	to.fails("pin add", "adopt", top.Cid().String())
 
 	writeFile(t, dir, "new.car", testkit.TextCAR("by URL"))
 	writeFile(t, dir, "list", []byte("new.car\na.car\n"+filepath.Join(dir, "a.car")))
@@ -154,6 +177,7 @@ func bucketStory(t *testing.T, from, to operator) {
 		Key: new("my/photo.jpg"), Metadata: map[string]string{"cid": photo}})
 	check(t, err)
 	to.with(env...).move("1 pin", "adopt", "s3://moving/out")
+	to.with(env...).move("1 pin, 1 of them there already", "adopt", "s3://moving/out/"+large+".car")
 	to.with(env...).move("1 pin", "adopt", "s3://moving/my", "--gateway", from.on.Gateway)
 	_, err = store.PutObject(t.Context(), &s3.PutObjectInput{Bucket: new("moving"),
 		Key: new("filebase/site.car"), Metadata: map[string]string{"cid": itest.InlineCID("site")}})
@@ -175,11 +199,13 @@ func serviceStory(t *testing.T, from, to operator) {
 	}
 	to.expectPin(c, "requested")
 	to.fails("ipfs pin remote", "adopt", "unknown")
+	to.fails("UNDERLAY_SOURCE_TOKEN", "adopt", from.on.PSA)
 }
 
 func stopStory(t *testing.T, _, to operator) {
 	list := writeFile(t, t.TempDir(), "list", []byte(textBlock("nowhere").Cid().String()))
 	to.move("1 pin, 1 incomplete", "adopt", "--patience=1s", list)
+	to.fails("no reachable peer", "export", "--dry-run", t.TempDir())
 	id := to.must("adopt", "--no-wait", "-q", "--patience=1h", list)
 	if again := to.must("adopt", "--no-wait", "-q", "--patience=1h", list); again != id {
 		t.Errorf("the same request is the move %s and the move %s", id, again)

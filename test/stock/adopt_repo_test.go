@@ -131,7 +131,7 @@ func TestAdoptRepository(t *testing.T) {
 	pins := strings.Count(strings.Join(before, "\n"), "pin ls")
 	all := fmt.Sprintf("%d pins, 1 item of the files, 2 keys, 2 names, 1 setting", pins)
 	measure(t, p, "dry run", func() { op.move(all, "adopt", "--dry-run", old.dir) })
-	op.move("no pins", "adopt", "--blocks-only", old.dir)
+	op.move("only blocks", "adopt", "--blocks-only", old.dir)
 	stop := keepReading(t, c.Peers, roots)
 	measure(t, p, "adoption", func() { op.move(all, "adopt", old.dir) })
 	after := answers(func(args ...string) string {
@@ -146,7 +146,7 @@ func TestAdoptRepository(t *testing.T) {
 	if packed, err := p.NodeRPC("refs/local"); err != nil || strings.Count(packed, "\n") > 9 {
 		t.Errorf("blocks were copied: %v %.500s", err, packed)
 	}
-	measure(t, p, "release", func() { op.move("no pins", "adopt", "--release", old.dir) })
+	measure(t, p, "release", func() { op.move("only blocks", "adopt", "--release", old.dir) })
 	stop()
 	if old.state() != untouched {
 		t.Error("the repository has changed")
@@ -188,12 +188,14 @@ func TestAdoptEveryDatastore(t *testing.T) {
 			t.Errorf("%s: got %+v; only the first key may become self", store, m)
 		}
 		check(t, op.on.PinnedOn(root, 1))
-		op.move("no pins", "adopt", "--release", old.dir)
+		op.move("only blocks", "adopt", "--release", old.dir)
 		if got, err := op.on.RPC("cat", root); got != "stored in "+store || old.state() != untouched {
 			t.Errorf("%s: got %q, %v, or the repository has changed", store, got, err)
 		}
 	}
 	adoptEarlierVersions(t, op)
+	releaseListsLosses(t, op)
+	releaseDamaged(t, op)
 
 	old := newRepo(t, "flatfs")
 	roots := old.fill(3, 2, 20)
@@ -206,12 +208,58 @@ func TestAdoptEveryDatastore(t *testing.T) {
 			t.Errorf("%s with a missing and a damaged block: got %+v", how, m)
 		}
 	}
-	c.Kill(op.on)
+	c.Stop(op.on) // a kill may lose the latest local pins
 	check(t, os.Rename(old.dir, old.dir+".moved"))
 	c.RestartReady(op.on)
-	op.move("no pins", "adopt", "--release", old.dir)
+	op.fails("is missing", "adopt", "--release", old.dir)
+	op.move("2 incomplete", "adopt", "--release", "--lost", old.dir) // one is from releaseDamaged
 	writeFile(t, old.dir+".moved", "version", []byte("11\n"))
 	op.fails("migrate it", "adopt", old.dir+".moved")
+}
+
+// releaseListsLosses releases a repository with content that the cluster has not taken.
+func releaseListsLosses(t *testing.T, op operator) {
+	old := newRepo(t, "flatfs")
+	root := old.fill(1, 2, 30)[0]
+	old.ipfs("", "key", "gen", "left")
+	old.ipfs("theirs", "files", "write", "--create", "/both")
+	check(t, op.on.WriteFile("/both", []byte("ours")))
+	release := func(want string, deletable bool) {
+		t.Helper()
+		m := op.move(want, "adopt", "--release", old.dir)
+		if strings.Contains(fmt.Sprint(m.Notes), "may delete") != deletable {
+			t.Errorf("got the notes %q after %q", m.Notes, want)
+		}
+	}
+	op.move("only blocks", "adopt", "--blocks-only", old.dir)
+	release("3 refused", false)
+	m := op.move("2 pins, 2 keys, 1 of them there already, 1 refused", "adopt", old.dir)
+	release("1 refused", false)
+	op.must("pin", "add", "--wait", m.Problems[0].What)
+	op.move("only blocks", "adopt", "--blocks-only", old.dir)
+	release("only blocks", true)
+
+	old.ipfs("", "files", "rm", "/both")
+	op.move("2 pins, 2 keys, 4 of them there already", "adopt", old.dir)
+	op.must("pin", "rm", root)
+	release("only blocks", false)
+}
+
+// releaseDamaged releases a repository with a damaged leaf, which an adoption does not read.
+func releaseDamaged(t *testing.T, op operator) {
+	old := newRepo(t, "flatfs")
+	root := old.fill(1, 2, 40)[0]
+	leaf := cid.MustParse(old.ipfs("", "refs", root))
+	check(t, os.WriteFile(old.blockFile(leaf), []byte("damaged"), 0o600))
+	op.move("2 pins, 1 key, 1 of them there already", "adopt", old.dir)
+	check(t, os.Rename(old.dir, old.dir+".away"))
+	op.fails("is missing", "adopt", "--release", old.dir)
+	check(t, os.Rename(old.dir+".away", old.dir))
+	m := op.move("1 incomplete, 1 refused", "adopt", "--release", old.dir)
+	if m.Problems[1].What != root || strings.Contains(fmt.Sprint(m.Notes), "may delete") ||
+		op.on.PinnedOn(root, 1) == nil {
+		t.Errorf("the damaged pin is not named, or counts as held: %+v", m)
+	}
 }
 
 // The peer is killed at ADOPT_KILLS moments of an adoption and as many of a release.

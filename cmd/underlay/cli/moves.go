@@ -42,6 +42,7 @@ func adoptCommand(g *globals) *cobra.Command {
 	f.BoolVar(&r.BlocksOnly, "blocks-only", false, "only serve the blocks of a repository")
 	f.BoolVar(&r.Release, "release", false, "copy the blocks of an adopted repository, so that you "+
 		"can delete it")
+	f.BoolVar(&r.Lost, "lost", false, "with --release: forget a repository that is gone for good")
 	return g.moving(cmd, &r, func(s *session, args []string) error {
 		r.Token = variable(s.Lookup, "UNDERLAY_SOURCE_TOKEN")
 		return setSource(&r, s.Stdin, args)
@@ -54,7 +55,8 @@ func exportCommand(g *globals) *cobra.Command {
 		Use:   "export FOLDER",
 		Short: "Write pins and names as CAR files with a list",
 		Long: "Write pins, published names and the files as CAR files with a list, to a folder on the " +
-			"peer's machine or to s3://BUCKET/PREFIX. Repeating the command writes only missing files.",
+			"peer's machine or to s3://BUCKET/PREFIX. Repeating the command writes only missing or " +
+			"truncated files.",
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&r.Name, "name", "", "only pins whose name has this `prefix`")
@@ -94,8 +96,8 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 		return err
 	}
 	file, err := os.Open(args[0])
-	if r.From = args[0]; err == nil || strings.ContainsAny(r.From, "/.") { // else a service
-		r.From = absolute(r.From)
+	if r.From = args[0]; err == nil || r.Release || strings.ContainsAny(r.From, "/.") {
+		r.From = absolute(r.From) // otherwise it may be a service
 	}
 	if err != nil {
 		return nil // the peer may have it
@@ -161,16 +163,19 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 
 // followMove shows the progress of a move until it ends.
 func followMove(ctx context.Context, s *session, id string) error {
-	for last := ""; ; pause.For(ctx, 200*time.Millisecond) {
+	for last, down := "", false; ; pause.For(ctx, 200*time.Millisecond) {
 		m, err := s.api.Move(ctx, id)
 		if err != nil {
 			if last != "" {
-				s.note("the peer continues; \"underlay moves --stop %s\" stops it", id)
+				s.note("the move continues while its peer is up; \"underlay moves --stop %s\" stops it", id)
 			}
 			return err
 		}
 		if m.Ended() {
 			return showMove(ctx, s, m)
+		}
+		if m.PeerDown && !down {
+			s.note("%s is down; the move continues when it is back", printable(m.PeerName))
 		}
 		text := human.Move(m)
 		if s.bar.show(m.State, 0, 0, text); s.json && m.State+text != last {
@@ -178,7 +183,7 @@ func followMove(ctx context.Context, s *session, id string) error {
 				return err
 			}
 		}
-		last = m.State + text
+		last, down = m.State+text, m.PeerDown
 	}
 }
 
