@@ -113,11 +113,11 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 	case old.id == consensus.ByCluster:
 		return next, invalid("the cluster's account has no other name or quota")
 	case w.Name != "" && w.Name != old.Name:
-		if err := checkName(w.Name, tokenNames); err != nil {
-			return next, err
-		}
 		if other, err := b.knownAccount(w.Name); other != nil || err != nil {
 			return next, refuse(http.StatusConflict, "name: %q is taken, or has the form of an ID", w.Name)
+		}
+		if err := checkName(w.Name, tokenNames); err != nil {
+			return next, err
 		}
 		next.Name = w.Name
 	}

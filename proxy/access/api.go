@@ -249,15 +249,24 @@ func (c *credential) applyEnd(w wire.GrantRequest, now time.Time) error {
 // tokenNames are the characters besides letters and digits in names of tokens and accounts.
 const tokenNames = " ._-@:/+"
 
-// checkName allows letters, digits and some other characters.
-func checkName(name, allowed string) error {
+// isName reports whether a name has letters, digits and some other characters, and can be an
+// element of a path.
+func isName(name, allowed string) bool {
 	forbidden := strings.ContainsFunc(name, func(c rune) bool {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 		return !letter && !strings.ContainsRune(allowed, c)
 	})
-	if name == "" || len(name) > 64 || forbidden {
-		return invalid("name: must be 1 to 64 letters, digits and %s",
+	return name != "" && name != "." && name != ".." && len(name) <= 64 && !forbidden
+}
+
+// checkName checks the name of a credential or an account.
+func checkName(name, allowed string) error {
+	if !isName(name, allowed) {
+		return invalid(`name: must be 1 to 64 letters, digits and %s, but not "." or ".."`,
 			strings.Join(strings.Split(allowed, ""), " "))
+	}
+	if shown := strings.TrimSpace(name); shown == "Operator" || shown == consensus.ByCluster {
+		return invalid("name: %q stands for the operator of the cluster; choose another", shown)
 	}
 	return nil
 }

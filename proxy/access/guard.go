@@ -137,6 +137,10 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		who, fault := g.admit(r, need)
 		if fault == nil && row.Shared && g.registry.tenants() { // admit has refreshed the registry
 			if need = Admin; !who.May(r.URL.Path, need) {
+				if opensPage(r) && r.URL.Path == consolePath {
+					http.Redirect(w, r, tenantsPage, http.StatusSeeOther)
+					return
+				}
 				fault = refuse(http.StatusForbidden, "%s lacks the scope admin, which this request needs "+
 					"because it concerns all tenants", who)
 			}

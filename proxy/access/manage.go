@@ -247,6 +247,6 @@ func (a accessAPI) mayLose(b *snapshot, c *credential, r *http.Request) error {
 	if c.isS3() || !c.Scopes.allows(Admin) || c.expired(now) || b.admins(now, c.key) {
 		return nil
 	}
-	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; use "+
-		"force=true to remove it", c)
+	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; "+
+		"create another one first, or use force=true to remove it", c)
 }

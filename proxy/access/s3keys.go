@@ -75,7 +75,7 @@ func (a accessAPI) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) 
 
 func checkS3Key(w wire.S3KeyRequest) error {
 	switch {
-	case checkName(w.ID, "._-") != nil || w.ID == consensus.ByCluster ||
+	case !isName(w.ID, "._-") || w.ID == consensus.ByCluster ||
 		strings.HasPrefix(w.ID, "ASIA"):
 		return invalid("id: must be 1 to 64 letters, digits and . _ -, and neither be cluster nor " +
 			"begin with ASIA, as temporary keys do")
@@ -83,7 +83,7 @@ func checkS3Key(w wire.S3KeyRequest) error {
 		return invalid("secret: must have 8 to 128 bytes")
 	case w.Password != "":
 		return invalid("password: an S3 key has none")
-	case w.Bucket != "" && checkName(w.Bucket, ".-") != nil:
+	case w.Bucket != "" && !isName(w.Bucket, ".-"):
 		return invalid("bucket: must be the name of a bucket, without s3://")
 	}
 	return nil

@@ -23,6 +23,8 @@ const (
 	SignInPath = consolePath + "sign-in"
 	// AccountPath is the page of one's own account. Below it people sign out.
 	AccountPath = consolePath + "account"
+	// tenantsPage is the first page for tenants, who cannot open the overview.
+	tenantsPage = consolePath + "buckets"
 )
 
 const (

@@ -29,6 +29,10 @@ func TestTenantsBelongToTheCluster(t *testing.T) {
 	one.want(http.StatusBadRequest, "PUT", "/access/tenants", admin, `{}`)
 	one.want(http.StatusOK, "PUT", "/access/tenants", admin, `{"on": true}`)
 	other.want(http.StatusForbidden, "POST", "/api/v0/refs/local", reader, "")
+	w := other.browse("GET", "/ui/", other.signIn("", reader))
+	if to := w.Header().Get("Location"); to != "/ui/buckets" {
+		t.Errorf("the first page of a tenant: %d, sent to %q", w.Code, to)
+	}
 	one.want(http.StatusOK, "PUT", "/access/tenants", admin, `{"on": false}`)
 	other.want(passed, "POST", "/api/v0/refs/local", reader, "")
 }
