@@ -29,14 +29,14 @@ func WriteKubo(w http.ResponseWriter, status int, err error) {
 	_ = json.NewEncoder(w).Encode(cmds.Errorf(code, "%s", err))
 }
 
-// KuboOf returns the error in a failed response of the RPC API.
+// KuboOf returns the error in a failed response of the RPC API or the REST API.
 func KuboOf(resp *http.Response) error {
 	const most = 64 << 10
 	body, err := io.ReadAll(io.LimitReader(resp.Body, most))
 	if err != nil {
 		return fmt.Errorf("read its answer: %w", err)
 	}
-	var failure cmds.Error
+	var failure struct{ Message string } // matches "message" too
 	if json.Unmarshal(body, &failure) == nil && failure.Message != "" {
 		return With(resp.StatusCode, errors.New(failure.Message))
 	}
