@@ -57,6 +57,18 @@ func (o Owner) Sees(e Entry) bool {
 	return slices.ContainsFunc(e.Claims, func(c Claim) bool { return o.May(See, APin, AccountOf(c)) })
 }
 
+// Edits returns the claim that changes when the owner edits a pin: its own, or else the only claim,
+// if that is an account's and the owner may change it.
+func (o Owner) Edits(claims []Claim) (_ Claim, ok bool) {
+	for _, c := range claims {
+		sole := len(claims) == 1 && !belongsToThing(c)
+		if c.Owner == o.Name || sole && o.May(Change, AClaim, c.Owner) {
+			return c, true
+		}
+	}
+	return Claim{}, false
+}
+
 // Files returns the account whose tree of files the owner uses. It is empty for the shared tree.
 func (o Owner) Files() string {
 	if o.May(Change, AFile, Anybody) {

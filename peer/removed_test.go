@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/removal"
 )
 
 // One undo restores all pins of a removal, with their options and owners. Pins that were made again
@@ -37,7 +39,7 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if err != nil || len(before) != 2 {
 		t.Fatalf("claims %+v, %v", before, err)
 	}
-	id, err := a.BeginRemoval(ctx, "project p", len(cids))
+	id, err := a.BeginRemoval(ctx, removal.Removal{Title: "project p", Pins: 7, Successor: "next"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,12 +54,19 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if _, err := a.Pin(ctx, cids[1], api.PinOptions{Name: "again"}); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := a.BeginRemoval(ctx, removal.Removal{Title: "refused", Pins: 1}); err != nil {
+		t.Fatal(err)
+	}
 	latest, err := a.Removals(ctx, 10)
-	if err != nil || len(latest) != 1 || latest[0].ID != id || latest[0].Title != "project p" {
+	if err != nil || len(latest) != 1 || latest[0].ID != id || latest[0].Title != "project p" ||
+		latest[0].Pins != 3 {
 		t.Errorf("removals %+v, %v", latest, err)
 	}
-	if n, err := a.UndoRemoval(ctx, id); n != 3 || err != nil {
-		t.Errorf("undo: %d pins, %v", n, err)
+	if latest, err := a.Removals(alice, 10); err != nil || len(latest) > 0 {
+		t.Errorf("she is offered the removals %+v, %v", latest, err)
+	}
+	if r, err := a.UndoRemoval(ctx, id); r.Pins != 3 || r.Successor != "next" || err != nil {
+		t.Errorf("undo: %+v, %v", r, err)
 	}
 	for i, want := range []string{"pin 0", "again", "pin 2"} {
 		pin, err := a.PinGet(ctx, cids[i])
@@ -68,5 +77,47 @@ func TestRemovalsAreUndone(t *testing.T) {
 	}
 	if _, err := a.UndoRemoval(ctx, id); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the second undo: %v", err)
+	}
+	root, _ := r.addTree("edited")
+	editsAddNoClaim(t, r.API(), api.NewCid(root.Cid()))
+}
+
+// editsAddNoClaim checks that an administrator edits the owner's claim, and that others cannot.
+func editsAddNoClaim(t *testing.T, a API, c api.Cid) {
+	as := func(o consensus.Owner) context.Context { return consensus.WithOwner(t.Context(), o) }
+	ann := as(consensus.Owner{Name: "user ann", Confined: true, MaxPins: 5})
+	bob := as(consensus.Owner{Name: "user bob", Confined: true})
+	admin := as(consensus.Owner{Name: "user ada", MaxPins: 5})
+	if _, err := a.Pin(ann, c, api.PinOptions{Name: "hers"}); err != nil {
+		t.Fatal(err)
+	}
+	edit := func(ctx context.Context) error {
+		for { // measuring the pin may change its revision
+			_, revision, err := a.PinRevision(ctx, c)
+			if err == nil {
+				_, err = a.RepinAt(ctx, c, api.PinOptions{Name: "edited"}, revision)
+			}
+			if !errors.Is(err, consensus.ErrConflict) {
+				return err
+			}
+		}
+	}
+	if err := edit(bob); err == nil {
+		t.Error("bob has edited her pin")
+	}
+	if err := edit(admin); err != nil {
+		t.Error(err)
+	}
+	if got, err := a.Claims(admin, c); err != nil || len(got) != 1 || got[0].Pin.Name != "edited" {
+		t.Errorf("claims %+v, %v", got, err)
+	}
+	if got, err := a.Owners(bob, c); err != nil || len(got) != 1 || got[0].Owner != "user ann" ||
+		got[0].Pin.Defined() {
+		t.Errorf("bob sees the owners %+v, %v", got, err)
+	}
+	for account, want := range map[string]uint64{"user ann": 1, "user ada": 0} {
+		if used, err := a.peer.consensus.Usage(admin, account); err != nil || used.Pins != want {
+			t.Errorf("%s uses %+v, %v", account, used, err)
+		}
 	}
 }

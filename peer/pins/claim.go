@@ -22,7 +22,7 @@ import (
 	"github.com/underlay/underlay/peer/placement"
 )
 
-// notYours refuses to unpin content that only other owners have pinned.
+// notYours refuses to unpin or edit content that only other owners have pinned.
 func notYours(c api.Cid) error {
 	return httperr.With(http.StatusForbidden, fmt.Errorf(
 		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))

@@ -94,22 +94,31 @@ func (p *Pinset) decide(ctx context.Context, entry consensus.Entry,
 	return p.Claim(ctx, entry, who.Name, p.added(ctx, pin, mine, held))
 }
 
-// RepinAt is Pin on condition that the pin has the given revision. Otherwise the error is
-// consensus.ErrConflict.
+// RepinAt changes the options of a pin that has the given revision. Otherwise the error is
+// consensus.ErrConflict. It never adds a claim; consensus.Owner.Edits selects the one to change.
 func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	revision uint64) (api.Pin, error) {
 	entry, err := p.unchanged(ctx, c, revision)
 	if err != nil {
 		return api.Pin{}, err
 	}
-	who := consensus.OwnerOf(ctx).Name
-	if entry, err = p.Claim(ctx, entry, who, api.PinWithOpts(c, opts)); err != nil {
+	who := consensus.OwnerOf(ctx)
+	claim, ok := who.Edits(entry.Claims)
+	switch {
+	case !ok:
+		return api.Pin{}, notYours(c)
+	case claim.Owner == who.Name:
+		claim = who.ClaimOf(who.Name)
+	default: // it must not count for the caller
+		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
+	}
+	if entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, opts)); err != nil {
 		return api.Pin{}, err
 	}
 	if _, err := p.commitOne(ctx, entry.Op()); err != nil {
 		return api.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
 	}
-	return entry.As(who, p.o.Now()), nil
+	return entry.As(claim.Owner, p.o.Now()), nil
 }
 
 // unchanged returns a pin if it has the given revision.

@@ -138,13 +138,27 @@ func (p *Pinset) entryNow(ctx context.Context, c api.Cid) (consensus.Entry, erro
 // Claims returns the claims on a CID that the owner of ctx may see. The error is state.ErrNotFound
 // when there is no pin.
 func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
+	return p.visibleClaims(ctx, c, consensus.AClaim)
+}
+
+// Owners is Claims without their options. It includes all accounts whose pins are visible.
+func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
+	claims, err := p.visibleClaims(ctx, c, consensus.APin)
+	for i := range claims {
+		claims[i].Pin = api.Pin{}
+	}
+	return claims, err
+}
+
+func (p *Pinset) visibleClaims(ctx context.Context, c api.Cid,
+	as consensus.Thing) ([]consensus.Claim, error) {
 	entry, err := p.entryNow(ctx, c)
 	who := consensus.OwnerOf(ctx)
 	if err == nil && !who.Sees(entry) {
 		return nil, state.ErrNotFound
 	}
 	return slices.DeleteFunc(entry.Claims, func(c consensus.Claim) bool {
-		return !who.May(consensus.See, consensus.AClaim, consensus.AccountOf(c))
+		return !who.May(consensus.See, as, consensus.AccountOf(c))
 	}), err
 }
 

@@ -30,6 +30,8 @@ const (
 	removalsAtOnce = 64
 	// removedSweep bounds the old values that a new removal deletes.
 	removedSweep = 1000
+	// removedCounted bounds the pins that Removals reads. Larger removals show their planned size.
+	removedCounted = 200
 )
 
 // removedPin is the stored form of a pin.
@@ -41,11 +43,11 @@ type removedPin struct {
 // removalID returns the start of the IDs of removals at a time.
 func removalID(at time.Time) string { return fmt.Sprintf("%012x", 1<<48-at.UnixMilli()) }
 
-// BeginRemoval starts a removal for Remove, and deletes old ones.
-func (p *Pinset) BeginRemoval(ctx context.Context, title string, pins int) (id string, err error) {
+// BeginRemoval starts a removal for Remove, and deletes old ones. It sets the ID and the time.
+func (p *Pinset) BeginRemoval(ctx context.Context, r removal.Removal) (id string, err error) {
 	now := p.o.Now()
-	id = removalID(now) + strings.ToLower(rand.Text()[:6])
-	data, err := json.Marshal(removal.Removal{Title: title, At: now.UTC(), Pins: pins})
+	id, r.At = removalID(now)+strings.ToLower(rand.Text()[:6]), now.UTC()
+	data, err := json.Marshal(r)
 	if err != nil {
 		return "", fmt.Errorf("begin removal: %w", err)
 	}
@@ -108,7 +110,7 @@ func claimsGone(entry, rest consensus.Entry) (gone []consensus.Claim) {
 	return gone
 }
 
-// Removals lists the latest removals that can be undone.
+// Removals lists the latest removals that have removed pins, and that the owner of ctx can undo.
 func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Removal, err error) {
 	for from := removedSpace; len(latest) < limit; {
 		found, err := p.o.Consensus.ValuesBetween(ctx, from, removedSpace+endOfKeys, 1)
@@ -117,68 +119,99 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Remo
 		}
 		id, _, isPin := strings.Cut(strings.TrimPrefix(found[0].Key, removedSpace), "/")
 		from = removedSpace + id + "0" // "0" sorts after "/", so after all its pins
-		var r removal.Removal
 		if isPin {
 			continue // a removal without a title is being deleted
 		}
+		values, err := p.o.Consensus.ValuesBetween(ctx, removedSpace+id+"/", from, removedCounted)
+		if err != nil {
+			return latest, err
+		}
+		gone, err := restorable(ctx, values)
+		if err != nil || len(gone) == 0 {
+			continue
+		}
+		r := removal.Removal{ID: id}
 		if err := json.Unmarshal(found[0].Data, &r); err != nil {
 			return latest, fmt.Errorf("read removal %s: %w", id, err)
 		}
-		r.ID = id
+		if len(gone) < removedCounted {
+			r.Pins = countPins(gone)
+		}
 		latest = append(latest, r)
 	}
 	return latest, nil
 }
 
-// UndoRemoval pins the content of a removal again with all options, and returns the number of pins.
-// It keeps pins that were made again since. Owners can undo only the removal of claims that they
-// may change. Restored claims of other owners no longer count for a quota.
-func (p *Pinset) UndoRemoval(ctx context.Context, id string) (pins int, err error) {
+// restorable decodes the pins of a removal. It fails unless the owner of ctx may restore them all.
+func restorable(ctx context.Context, values []consensus.Value) ([]removedPin, error) {
+	who, gone := consensus.OwnerOf(ctx), make([]removedPin, len(values))
+	for i, value := range values {
+		if err := json.Unmarshal(value.Data, &gone[i]); err != nil {
+			return nil, fmt.Errorf("read removed pin %s: %w", value.Key, err)
+		}
+		for _, claim := range gone[i].Claims {
+			if !who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim)) {
+				return nil, notYours(gone[i].Cid)
+			}
+		}
+	}
+	return gone, nil
+}
+
+// countPins counts CIDs, because the pin of several owners may have been removed in several steps.
+func countPins(gone []removedPin) int {
+	seen := make(map[api.Cid]bool)
+	for _, pin := range gone {
+		seen[pin.Cid] = true
+	}
+	return len(seen)
+}
+
+// UndoRemoval pins the content of a removal again with all options, and returns the removal. It
+// keeps pins that were made again since. Owners can undo only the removal of claims that they may
+// change. Restored claims of other owners no longer count for a quota.
+func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r removal.Removal, err error) {
 	if id == "" || strings.Contains(id, "/") {
-		return 0, badPin("%q is not the ID of a removal", id)
+		return r, badPin("%q is not the ID of a removal", id)
 	}
-	values, err := p.o.Consensus.Values(ctx, removedSpace+id+"/")
+	key := removedSpace + id
+	values, err := p.o.Consensus.Values(ctx, key) // the title, then the pins
 	if err != nil {
-		return 0, err
+		return r, err
 	}
-	forget := []consensus.Op{consensus.DelValueOp(removedSpace + id)}
-	if len(values) == 0 {
-		return 0, errors.Join(fmt.Errorf("removal %s: %w", id, state.ErrNotFound),
-			p.commitEach(ctx, forget))
+	if len(values) < 2 || values[0].Key != key {
+		return r, fmt.Errorf("removal %s: %w", id, state.ErrNotFound)
+	}
+	if err := json.Unmarshal(values[0].Data, &r); err != nil {
+		return r, fmt.Errorf("read removal %s: %w", id, err)
+	}
+	values = values[1:]
+	gone, err := restorable(ctx, values)
+	if err != nil {
+		return r, err
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(removalsAtOnce)
-	for _, value := range values {
+	for i, pin := range gone {
 		g.Go(func() error {
-			return request.Run(gctx, func() error { return p.pinAgain(gctx, value) })
+			return request.Run(gctx, func() error { return p.pinAgain(gctx, pin, values[i].Key) })
 		})
 	}
 	if err := g.Wait(); err != nil {
-		return 0, err
+		return r, err
 	}
-	seen := make(map[string]bool) // the pin of several owners may have been removed in several steps
-	for _, value := range values {
-		seen[strings.Split(value.Key, "/")[2]] = true
-	}
-	return len(seen), p.commitEach(ctx, forget)
+	r.ID, r.Pins = id, countPins(gone)
+	return r, p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(key)})
 }
 
-// pinAgain restores a pin of a removal, and deletes it there.
-func (p *Pinset) pinAgain(ctx context.Context, value consensus.Value) error {
-	var gone removedPin
-	if err := json.Unmarshal(value.Data, &gone); err != nil {
-		return fmt.Errorf("read removed pin %s: %w", value.Key, err)
-	}
-	who := consensus.OwnerOf(ctx)
+// pinAgain restores a pin of a removal, and deletes its key there.
+func (p *Pinset) pinAgain(ctx context.Context, gone removedPin, key string) error {
 	for _, claim := range gone.Claims {
-		if !who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim)) {
-			return notYours(gone.Cid)
-		}
 		if err := p.claimAgain(ctx, gone.Cid, claim); err != nil {
 			return err
 		}
 	}
-	return p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(value.Key)})
+	return p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(key)})
 }
 
 // claimAgain restores a claim, unless its owner has made a new one or it would have expired.

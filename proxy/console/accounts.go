@@ -13,11 +13,14 @@ const accountsRoot = adminRoot + "/accounts"
 // The routes of the API for accounts.
 const accountsRoute, tenantsRoute = "/access/accounts", "/access/tenants"
 
-func accountsPage(c *call) error {
-	var d struct {
+func accountsPage(c *call) error { return c.showAccounts(noticeOf(c.r)) }
+
+func (c *call) showAccounts(done notice) error {
+	d := struct {
+		Done     notice
 		Accounts []wire.Account
 		Tenants  wire.Tenants
-	}
+	}{Done: done}
 	for route, into := range map[string]any{accountsRoute: &d.Accounts, tenantsRoute: &d.Tenants} {
 		if err := c.callAPI(http.MethodGet, route, nil, into); err != nil {
 			return err
@@ -28,7 +31,7 @@ func accountsPage(c *call) error {
 
 // changeAccounts renames an account, hands over its content, or switches tenants on or off.
 func changeAccounts(c *call) (err error) {
-	form, done := c.form, "Saved."
+	form := c.form
 	route := accountsRoute + "/" + url.PathEscape(form.Get("id"))
 	switch {
 	case form.Get("tenants") == "on", form.Get("tenants") == "off":
@@ -39,7 +42,9 @@ func changeAccounts(c *call) (err error) {
 	case form.Has("to"):
 		var given wire.Given
 		err = c.callAPI(http.MethodPost, route+"/give", wire.GiveRequest{To: form.Get("to")}, &given)
-		done = "Handed over (" + given.Summary() + ")."
+		if err == nil {
+			return c.showAccounts(notice{Text: "Handed over (" + given.Summary() + ")."})
+		}
 	default:
 		wanted := wire.AccountRequest{Name: c.field("name")}
 		err = c.callAPI(http.MethodPut, route, wanted, nil)
@@ -47,5 +52,5 @@ func changeAccounts(c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.done(accountsRoot, done)
+	return c.done(accountsRoot, "saved")
 }

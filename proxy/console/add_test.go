@@ -32,6 +32,16 @@ type adder struct {
 
 const exampleCID = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 
+// examplePin returns the pin of an upload.
+func examplePin(t *testing.T) api.Pin {
+	t.Helper()
+	c, err := api.DecodeCid(exampleCID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return api.PinCid(c)
+}
+
 // Add implements console.Adder.
 func (a *adder) Add(_ context.Context, options url.Values, form *multipart.Reader,
 	added func(api.AddedOutput)) error {

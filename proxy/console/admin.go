@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // adminRoot is the path of the Admin page. The routes of its forms are below it.
@@ -16,6 +18,7 @@ const adminRoot = Root + "admin"
 // adminData is the input of the template for the Admin page.
 type adminData struct {
 	Open        bool // no credentials are required yet
+	Done        notice
 	Rights      []right
 	Credentials []credential
 	NewToken    *wire.Grant // the page shows it only once
@@ -52,6 +55,11 @@ func (c *call) showAdmin(d adminData) error {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	d.Rights, d.Open = rights(), len(d.Credentials) == 0 && c.isAnonymous()
+	d.Done = noticeOf(c.r)
+	if q := c.r.URL.Query(); q.Get("done") == "user" && slices.ContainsFunc(d.Credentials,
+		func(one credential) bool { return one.Kind == "user" && one.Name == q.Get("name") }) {
+		d.Done.Text = q.Get("name") + " can sign in now."
+	}
 	return c.show("admin", "Admin", d)
 }
 
@@ -61,9 +69,9 @@ func (c *call) isAnonymous() bool {
 	return kind == access.KindAnybody || kind == access.KindCertificate
 }
 
-// backToAdmin redirects to a section of the page, with a message.
-func (c *call) backToAdmin(text, section string) error {
-	return c.seeOther(withQuery(adminRoot, url.Values{"done": {text}}) + "#" + section)
+// backToAdmin redirects to a section of the page, with the notice of an action.
+func (c *call) backToAdmin(action, section string) error {
+	return c.seeOther(adminRoot + "?done=" + action + "#" + section)
 }
 
 // createToken creates a token, and shows it with commands that use it.
@@ -86,7 +94,7 @@ func createUser(c *call) error {
 			http.SetCookie(c.w, session)
 		}
 	}
-	return c.backToAdmin(created.Name+" can sign in now.", "access")
+	return c.backToAdmin("user&name="+url.QueryEscape(created.Name), "access")
 }
 
 // revoke revokes a token or deletes a user.
@@ -95,21 +103,22 @@ func revoke(c *call) error {
 	if c.form.Get("kind") == "user" {
 		route = usersRoute
 	}
-	return c.delete(route, " no longer has access.", "access")
+	return c.delete(route, "revoked", "access")
 }
 
 // removeMember removes a peer from the cluster.
 func removeMember(c *call) error {
-	return c.delete("/peers", " is no longer a member.", "members")
+	return c.delete("/peers", "left", "members")
 }
 
-// delete deletes the resource below route that the form names. The message begins with its name.
-func (c *call) delete(route, message, section string) error {
+// delete deletes the resource below route that the form names.
+func (c *call) delete(route, action, section string) error {
 	route += "/" + url.PathEscape(c.form.Get("id"))
 	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
-		return err
+		text, _, _ := strings.Cut(err.Error(), ", or use force=true") // the console cannot force
+		return fault.Errorf(fault.Status(err), "%s", text)
 	}
-	return c.backToAdmin(c.form.Get("name")+message, section)
+	return c.backToAdmin(action, section)
 }
 
 // collect runs a garbage collection on all peers.

@@ -126,9 +126,9 @@ func TestButtons(t *testing.T) {
 	}{
 		"/ui/retry": {nil, "POST /pins/recover", "/ui/"},
 		"/ui/admin/revoke": {url.Values{"kind": {"user"}, "id": {"a/b"}, "name": {"a/b"}},
-			"DELETE /access/users/a/b", "/ui/admin?done=a%2Fb+no+longer+has+access.#access"},
+			"DELETE /access/users/a/b", "/ui/admin?done=revoked#access"},
 		"/ui/admin/members": {url.Values{"id": {"q"}, "name": {"peer2"}}, "DELETE /peers/q",
-			"/ui/admin?done=peer2+is+no+longer+a+member.#members"},
+			"/ui/admin?done=left#members"},
 	} {
 		api := &clusterAPI{t: t}
 		w := postForm(newConsole(t, withLeader(api)), path, test.form)
@@ -195,7 +195,8 @@ func TestFailedAdminForms(t *testing.T) {
 		"revoke": "Admin", "members": "Admin", "collect": "Admin", "accounts": "Accounts"} {
 		w := postForm(c, "/ui/admin/"+action, url.Values{"id": {"7"}, "name": {"ada"}})
 		if page := w.Body.String(); w.Code != http.StatusConflict ||
-			strings.Count(page, "not today") != 1 || !strings.Contains(page, "<h1>"+heading+"</h1>") {
+			strings.Count(page, "not today") != 1 || !strings.Contains(page, "Error: not today") ||
+			!strings.Contains(page, "<h1>"+heading+"</h1>") {
 			t.Errorf("%s: %d %s", action, w.Code, page)
 		}
 	}
@@ -204,5 +205,37 @@ func TestFailedAdminForms(t *testing.T) {
 	if page := w.Body.String(); w.Code != http.StatusConflict ||
 		!strings.Contains(page, "not today") || !strings.Contains(page, `value="/typed"`) {
 		t.Errorf("moves: %d %s", w.Code, page)
+	}
+}
+
+// The console cannot force a revocation, so it does not advise that.
+func TestLastAdminStays(t *testing.T) {
+	c := newConsole(t, withLeader(&clusterAPI{t: t,
+		refuse: "create another one first, or use force=true to remove it"}))
+	w := postForm(c, "/ui/admin/revoke", url.Values{"id": {"7"}})
+	if w.Code != http.StatusConflict ||
+		!strings.Contains(w.Body.String(), "Error: create another one first<") {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
+// A link cannot put its own text into a notice.
+func TestNoticesAreFixed(t *testing.T) {
+	c := newConsole(t, withLeader(&clusterAPI{t: t, answers: map[string]string{
+		"GET /access/tenants": `{}`, "GET /access/users": `[{"name": "bob"}]`}}))
+	for path, shown := range map[string]bool{"?done=Call": false, "/accounts?done=Call": false,
+		"?done=user&name=Call": false, "?done=user&name=bob": true, "?done=revoked": true,
+		"?done=left": true, "/accounts?done=saved": true} {
+		if strings.Contains(get(c, "/ui/admin"+path).Body.String(), `id="done"`) != shown {
+			t.Errorf("%s has a notice: %t", path, !shown)
+		}
+	}
+}
+
+func TestExportNeedsAFolder(t *testing.T) {
+	kind, body := form(sent{field: "to", content: " "})
+	w := post(newConsole(t, withLeader(&clusterAPI{t: t})), "/ui/admin/moves", kind, body)
+	if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "to export to") {
+		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }

@@ -66,13 +66,27 @@ func errorPage(c *call) error {
 	return c.show("error", title, advice)
 }
 
+// errorText returns the text of an error. For a quota it omits the steps that led to it.
+func errorText(err error) string {
+	if quota, ok := errors.AsType[*consensus.QuotaError](err); ok {
+		return quota.Error()
+	}
+	return err.Error()
+}
+
 // explain returns the heading of the error page for an HTTP status, and the next step.
 func explain(status int) (title, advice string) {
 	switch status {
 	case http.StatusNotFound:
 		return "Not found", "Check the address, or search for it in Content."
+	case http.StatusUnauthorized:
+		return "Not signed in", "Sign in, and try again."
+	case http.StatusInsufficientStorage:
+		return "Not enough room", "Remove some content, or ask an administrator for more room."
 	case http.StatusForbidden:
 		return "Not allowed", "Ask an administrator for access."
+	case http.StatusTooManyRequests:
+		return "Too many attempts", "Wait a minute, and try again."
 	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return "Not available", "Try again in a moment. The overview shows what is wrong."
 	case http.StatusBadRequest, http.StatusConflict:

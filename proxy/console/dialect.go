@@ -8,14 +8,28 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// refusedPage is the page for users without access. It has no style, because the stylesheets need
-// access too.
+// refusedPage is the page for requests that the guard refuses. The script for uploads shows the
+// element "outcome" in its own page.
 const refusedPage = `<!DOCTYPE html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
-<title>Access denied - underlay</title>
-<main><h1>Access denied</h1><p>{{.}}</p><p><a href="` + Root + `">Try again</a>, or ask an
-administrator for access.</p></main></html>
+<title>{{.Title}} - underlay</title>
+<main><h1>{{.Title}}</h1><div id="outcome">
+<p class="notice grave" role="alert">{{.Text}} {{.Advice}}</p>
+<p>{{range .Links}}<a class="button" href="{{.Path}}">{{.Title}}</a> {{end}}</p></div></main></html>
 `
+
+// waysOut returns links to the pages that help after a refusal.
+func waysOut(status int) []link {
+	signIn := link{Path: access.SignInPath, Title: "Sign in"}
+	switch status {
+	case http.StatusUnauthorized:
+		return []link{signIn}
+	case http.StatusForbidden: // tenants can open these
+		return []link{{Path: bucketsRoot, Title: "Buckets"},
+			{Path: access.AccountPath, Title: "Your account"}, signIn}
+	}
+	return []link{{Path: Root, Title: "Overview"}}
+}
 
 // Dialect refuses requests for the console with an HTML page, and all others in the given dialect.
 func Dialect(others access.Dialect) access.Dialect {
@@ -29,7 +43,12 @@ func Dialect(others access.Dialect) access.Dialect {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(status)
-		_ = page.Execute(w, text) // fails only if the browser has disconnected
+		if status == http.StatusUnauthorized && r.Header.Get("Authorization") == "" {
+			text = "you are signed out" // instead of advice for programs
+		}
+		title, advice := explain(status)
+		_ = page.Execute(w, map[string]any{"Title": title, "Text": sentence(text), "Advice": advice,
+			"Links": waysOut(status)}) // fails only if the browser has disconnected
 	}
 }
 

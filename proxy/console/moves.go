@@ -57,6 +57,9 @@ func (c *call) readMove() (m wire.MoveRequest, err error) {
 		}
 		m.List = string(raw)
 	}
+	if m.To == "" && c.form.Has("to") {
+		return m, badRequest("enter the folder or the bucket to export to")
+	}
 	if m.To == "" && (m.From == "") == (m.List == "") {
 		return m, badRequest("either enter a source or choose a list")
 	}

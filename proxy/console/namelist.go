@@ -75,7 +75,7 @@ func (c *call) versionPins(names []wire.Name) map[api.Cid]bool {
 			if err != nil || n.Plain {
 				continue
 			}
-			claims, err := c.o.Pins.Claims(consensus.WithStale(c.ctx), cid)
+			claims, err := c.o.Pins.Owners(consensus.WithStale(c.ctx), cid)
 			if err == nil && !slices.ContainsFunc(claims, isOwnClaim) {
 				only[cid] = true
 			}

@@ -15,7 +15,8 @@ type notice struct {
 	Bad        bool
 }
 
-// noticeOf returns the notice for the action in the query of a URL.
+// noticeOf returns the notice for the action in the query of a URL. Anybody can write a link, so
+// no text comes from there.
 func noticeOf(r *http.Request) notice {
 	q := r.URL.Query()
 	n, err := strconv.Atoi(q.Get("n"))
@@ -38,6 +39,12 @@ func noticeOf(r *http.Request) notice {
 	case "replaced":
 		return notice{Text: "New version uploaded. You can undo this to restore the old one.",
 			Undo: q.Get("undo")}
+	case "saved":
+		return notice{Text: "Saved."}
+	case "revoked":
+		return notice{Text: "Access revoked."}
+	case "left":
+		return notice{Text: "The peer is no longer a member."}
 	case "deleted":
 		return notice{Text: "Deleted, with all its versions."}
 	case "mended":

@@ -66,14 +66,17 @@ type pinData struct {
 	Peers      []pinPeer
 
 	CanPin, CanAdd bool
-	Stuck          bool // no peer has the complete content
+	Removable      bool
+	Fixed          error // why the user cannot edit or replace it
+	Stuck          bool  // no peer has the complete content
 	Change         pinChange
 	Fault          string // of the last action
 }
 
 // Replaceable reports whether the user can upload a new version.
 func (d pinData) Replaceable() bool {
-	return d.CanAdd && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive && len(d.Names) == 0
+	return d.CanAdd && d.Fixed == nil && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive &&
+		len(d.Names) == 0
 }
 
 // pinPeer is the state of the pin on one peer.
@@ -105,6 +108,7 @@ func pinPage(c *call, pin pinned) error {
 	d.addStatus(*found[0], about.Bytes)
 	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
 		cid := pin.Cid.String()
+		d.Fixed, d.Removable = c.checkEditable(pin.Cid), c.mayRemove(pin.Cid)
 		d.Link, _ = c.links(cid, pin.Name, isFolder(about.Kind))
 		if at := (located{entry{Hash: cid}, c.pinPlace(d.Title(), cid), "/"}); !d.Stuck {
 			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more
@@ -152,14 +156,16 @@ func percent(part, whole uint64) int {
 	return int(max(1, min(99, part*100/whole)))
 }
 
-// failureText explains why an action has changed nothing. It is empty without an error.
+// failureText explains why an action has failed. It is empty without an error.
 func failureText(err error) string {
 	switch {
 	case err == nil:
 		return ""
+	case errors.Is(err, errOldStays):
+		return sentence(err.Error())
 	case errors.Is(err, consensus.ErrConflict):
 		return "Another user has changed this pin since you opened the page, so your change was not " +
 			"saved. Check the current values, and save again."
 	}
-	return "Nothing was changed: " + err.Error() + "."
+	return "Nothing was changed: " + errorText(err) + "."
 }

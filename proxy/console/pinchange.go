@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/pinopts"
 )
@@ -100,19 +101,20 @@ func changePin(c *call, pin pinned) error {
 		return err
 	}
 	if _, err := c.o.Pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
-		return err
+		return c.explainRefusal(pin.Cid, err)
 	}
 	return c.done(pin.Path(), "changed")
 }
 
 // unpinPage asks the user to confirm the removal of a pin.
 func unpinPage(c *call, pin pinned) error {
-	return c.show("unpin", "Remove from the cluster",
-		pinData{pinned: pin, CanPin: c.can(pin.Path(), access.Pin), Fault: failureText(c.failed)})
+	return c.show("unpin", "Remove from the cluster", pinData{pinned: pin,
+		CanPin: c.can(pin.Path(), access.Pin), Removable: c.mayRemove(pin.Cid),
+		Fixed: c.checkEditable(pin.Cid), Fault: failureText(c.failed)})
 }
 
 func unpin(c *call, pin pinned) error {
-	undo, err := c.removePin(pin, nameOr(pin.Name, pin.Cid))
+	undo, err := c.removePin(pin, removal.Removal{Title: nameOr(pin.Name, pin.Cid)})
 	if err != nil {
 		return err
 	}
@@ -120,9 +122,10 @@ func unpin(c *call, pin pinned) error {
 }
 
 // removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
-func (c *call) removePin(pin pinned, title string) (undo string, err error) {
-	if undo, err = c.o.Pins.BeginRemoval(c.ctx, title, 1); err != nil {
+func (c *call) removePin(pin pinned, r removal.Removal) (undo string, err error) {
+	r.Pins = 1
+	if undo, err = c.o.Pins.BeginRemoval(c.ctx, r); err != nil {
 		return "", err
 	}
-	return undo, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision)
+	return undo, c.explainRefusal(pin.Cid, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision))
 }

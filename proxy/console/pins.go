@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -32,7 +31,7 @@ type Pins interface {
 	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
-	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
+	Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
 
 	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
 	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
@@ -40,10 +39,10 @@ type Pins interface {
 	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),
 		err error)
 
-	BeginRemoval(ctx context.Context, title string, pins int) (id string, err error)
+	BeginRemoval(ctx context.Context, r removal.Removal) (id string, err error)
 	Remove(ctx context.Context, removal string, c api.Cid, revision uint64) error
 	Removals(ctx context.Context, limit int) ([]removal.Removal, error)
-	UndoRemoval(ctx context.Context, id string) (pins int, err error)
+	UndoRemoval(ctx context.Context, id string) (removal.Removal, error)
 }
 
 // Contents describes pinned content.
@@ -167,21 +166,6 @@ func notPinned(c api.Cid, err error) error {
 		return fault.With(http.StatusNotFound, errors.New(c.String()+" is not pinned"))
 	}
 	return err
-}
-
-// ownersOf names the accounts that own claims on a pin. It omits the cluster itself.
-func (c *call) ownersOf(cid api.Cid) string {
-	claims, err := c.o.Pins.Claims(consensus.WithStale(c.ctx), cid)
-	if err != nil {
-		return "" // the pin has just been removed
-	}
-	var names []string
-	for _, claim := range claims {
-		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {
-			names = append(names, c.who(account))
-		}
-	}
-	return strings.Join(names, ", ")
 }
 
 // pinPath returns the path of a pin's page.

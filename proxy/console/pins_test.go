@@ -37,6 +37,7 @@ type pins struct {
 	asked     []string
 	scanned   int
 	owner     string // of all pins
+	successor string // of the last removal
 }
 
 // scanKey returns the position of a pin in the order of a query.
@@ -128,8 +129,11 @@ func (*pins) Look(_ context.Context, cids []api.Cid) map[api.Cid]contents.About 
 	return all
 }
 
-// Claims implements console.Pins.
-func (f *pins) Claims(context.Context, api.Cid) ([]consensus.Claim, error) {
+// Owners implements console.Pins.
+func (f *pins) Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
+	if _, _, err := f.PinRevision(ctx, c); err != nil {
+		return nil, err
+	}
 	return []consensus.Claim{{Owner: f.owner}}, nil
 }
 
@@ -188,8 +192,9 @@ func (f *pins) PinPath(_ context.Context, path string, o api.PinOptions) (api.Pi
 }
 
 // BeginRemoval implements console.Pins.
-func (f *pins) BeginRemoval(_ context.Context, title string, n int) (string, error) {
-	f.asked = append(f.asked, fmt.Sprintf("removal of %d: %s", n, title))
+func (f *pins) BeginRemoval(_ context.Context, r removal.Removal) (string, error) {
+	f.successor = r.Successor
+	f.asked = append(f.asked, fmt.Sprintf("removal of %d: %s", r.Pins, r.Title))
 	return "removal1", nil
 }
 
@@ -210,9 +215,9 @@ func (f *pins) Removals(context.Context, int) ([]removal.Removal, error) {
 }
 
 // UndoRemoval implements console.Pins.
-func (f *pins) UndoRemoval(_ context.Context, id string) (int, error) {
+func (f *pins) UndoRemoval(_ context.Context, id string) (removal.Removal, error) {
 	f.asked = append(f.asked, "undo "+id)
-	return 3, f.fails
+	return removal.Removal{Pins: 3, Successor: f.successor}, f.fails
 }
 
 // script is a name that runs a script if a page does not escape it.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/pinquery"
@@ -48,6 +49,9 @@ func changeSelected(c *call) error {
 		if errs := request.Each(c.ctx, s.cids, act); len(errs) > 0 {
 			err = fmt.Errorf("%d of %s not changed: %w", len(errs), human.Plural(len(s.cids), "pin"),
 				errs[0])
+			if len(errs) == len(s.cids) {
+				result.Del("undo")
+			}
 		}
 	}
 	if c.failed = err; err != nil {
@@ -139,14 +143,10 @@ func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
 func (c *call) action(s selection, result url.Values) (pinAction, error) {
 	switch c.form.Get("do") {
 	case "remove":
-		id, err := c.o.Pins.BeginRemoval(c.ctx, s.title, len(s.cids))
+		id, err := c.o.Pins.BeginRemoval(c.ctx, removal.Removal{Title: s.title, Pins: len(s.cids)})
 		result.Set("undo", id)
 		return func(cid api.Cid) error {
-			err := c.o.Pins.Remove(c.ctx, id, cid, 0)
-			if errors.Is(err, clusterstate.ErrNotFound) {
-				return nil // another user has removed it
-			}
-			return err
+			return c.explainRefusal(cid, c.o.Pins.Remove(c.ctx, id, cid, 0))
 		}, err
 	case "retry":
 		return func(cid api.Cid) error {
@@ -205,14 +205,14 @@ func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
 		change(&o)
 		_, err = c.o.Pins.RepinAt(c.ctx, cid, o, revision)
 		if !errors.Is(err, consensus.ErrConflict) || try == maxAttempts {
-			return err
+			return c.explainRefusal(cid, err)
 		}
 	}
 }
 
-// undo restores the pins of a removal.
+// undo restores the pins of a removal, and removes the pin that has replaced them.
 func undo(c *call) error {
-	n, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
+	r, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {
 		err = fault.With(http.StatusNotFound, errors.New("cannot undo this removal: it is too old, or "+
 			"already undone"))
@@ -220,5 +220,10 @@ func undo(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.seeOther(pinsRoot + "?" + url.Values{"done": {"undone"}, "n": {fmt.Sprint(n)}}.Encode())
+	if r.Successor != "" {
+		if err := c.removeSuccessor(r.Successor); err != nil {
+			return fmt.Errorf("the old version is restored, but the new one stays: %w", err)
+		}
+	}
+	return c.seeOther(fmt.Sprintf("%s?done=undone&n=%d", pinsRoot, r.Pins))
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -141,14 +142,16 @@ func (c *call) show(name, title string, data any) error {
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.o.Version}
 	if name != "signin" {
-		v.Path, v.CanAdd = section(c.r.URL.Path), c.can(Root+"add", access.Add)
+		tenant := consensus.OwnerOf(c.ctx).Apart // the other pages show the things of all accounts
+		v.Path, v.CanAdd = section(c.r.URL.Path), !tenant && c.can(Root+"add", access.Add)
 		v.User = access.IdentityOf(c.ctx)
 		v.Nav = slices.DeleteFunc(navigation(), func(l link) bool {
-			return l.Path == adminRoot && !c.can(adminRoot, access.Admin)
+			return tenant && l.Path != bucketsRoot ||
+				l.Path == adminRoot && !c.can(adminRoot, access.Admin)
 		})
 	}
 	if c.failed != nil {
-		v.Form.Fault = c.failed.Error()
+		v.Form.Fault = errorText(c.failed)
 		c.status = fault.Log(c.o.Logger, "console request failed", c.r, c.failed)
 		if c.status == http.StatusServiceUnavailable {
 			c.w.Header().Set("Retry-After", fault.RetryAfter)

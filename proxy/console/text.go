@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -105,10 +103,14 @@ func dict(pairs ...any) (map[string]any, error) {
 	return d, nil
 }
 
-// sentence turns an error text into a sentence, with a capital letter and a full stop.
+// sentence turns an error text into a sentence, with a capital letter and a full stop. A CID or a
+// name at its start keeps its spelling.
 func sentence(text string) string {
-	first, size := utf8.DecodeRuneInString(text)
-	text = string(unicode.ToUpper(first)) + text[size:]
+	word, _, _ := strings.Cut(text, " ")
+	if _, err := api.DecodeCid(word); err != nil && word != "" &&
+		strings.Trim(word, "abcdefghijklmnopqrstuvwxyz,") == "" {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
 	if strings.HasSuffix(text, ".") {
 		return text
 	}

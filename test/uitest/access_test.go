@@ -88,10 +88,13 @@ func endsWithCredential(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, "#stream", "You no longer have access.")
 }
 
-// offersPinActions checks that readers see the page of a pin without actions, and that their
-// changes are refused. An invalid credential gives no access.
+// offersPinActions checks that only owners see the actions of a pin, and that the changes of
+// readers are refused. An invalid credential gives no access.
 func offersPinActions(b *browser.Tab, c *itest.Cluster) {
-	cid := pin(b.T, c.Peers[0], "to be looked at")
+	cid, owner := pin(b.T, c.Peers[0], "to be looked at"), makeToken(b.T, c, "pin")
+	if status := tryAction(b.T, c.Peers[0].API+"/pins/"+cid, owner); status != http.StatusOK {
+		b.T.Fatalf("pin it for the owner: %d", status)
+	}
 	c.Acked(cid)
 	page := c.Peers[1].API + "/ui/pins/" + cid
 	for _, who := range []struct {
@@ -102,8 +105,9 @@ func offersPinActions(b *browser.Tab, c *itest.Cluster) {
 		{"a wrong credential", "wrong", 1, // the sign-in form
 			http.StatusUnauthorized, http.StatusUnauthorized},
 		{"a reader", makeToken(b.T, c, "read"), 0, http.StatusForbidden, http.StatusForbidden},
-		{"a user with the scope pin", makeToken(b.T, c, "pin"), 3, http.StatusBadRequest,
+		{"another user with the scope pin", makeToken(b.T, c, "pin"), 0, http.StatusBadRequest,
 			http.StatusSeeOther},
+		{"the owner", owner, 3, http.StatusBadRequest, http.StatusSeeOther},
 	} {
 		b.SignIn("anybody", who.token)
 		b.Goto(page, wide, "light")

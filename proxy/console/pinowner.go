@@ -1,0 +1,68 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// ownersOf names the accounts that own claims on a pin. It omits the cluster itself.
+func (c *call) ownersOf(cid api.Cid) string {
+	claims, _ := c.o.Pins.Owners(consensus.WithStale(c.ctx), cid) // none if it has just been removed
+	var names []string
+	for _, claim := range claims {
+		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {
+			names = append(names, c.who(account))
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// checkEditable returns an error unless the user can change the options of a pin, or replace it.
+func (c *call) checkEditable(cid api.Cid) error {
+	claims, err := c.o.Pins.Owners(c.ctx, cid)
+	if _, ok := consensus.OwnerOf(c.ctx).Edits(claims); ok || err != nil {
+		return notPinned(cid, err)
+	}
+	var owners []string
+	for _, claim := range claims {
+		owner := c.who(claim.Owner)
+		switch {
+		case strings.HasPrefix(claim.Owner, consensus.ForName):
+			owner = "a published name"
+		case strings.HasPrefix(claim.Owner, consensus.ForBucket):
+			owner = "a bucket"
+		case strings.HasPrefix(claim.Owner, consensus.ForRequest):
+			owner = "a request of the pinning service"
+		}
+		owners = append(owners, owner)
+	}
+	slices.Sort(owners)
+	return fault.Errorf(http.StatusForbidden, "the pin %s belongs to %s", short(cid.String()),
+		strings.Join(slices.Compact(owners), " and "))
+}
+
+// mayRemove reports whether the user can remove a claim on a pin. Those of names and buckets end
+// only with their versions and objects.
+func (c *call) mayRemove(cid api.Cid) bool {
+	claims, _ := c.o.Pins.Owners(c.ctx, cid) // none if it has just been removed
+	return slices.ContainsFunc(claims, func(claim consensus.Claim) bool {
+		return isOwnClaim(claim) && !strings.HasPrefix(claim.Owner, consensus.ForBucket) &&
+			consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim))
+	})
+}
+
+// explainRefusal improves the error of a change to a pin. It names the owners if they are the
+// reason.
+func (c *call) explainRefusal(cid api.Cid, err error) error {
+	if err != nil && fault.Status(err) == http.StatusForbidden {
+		return cmp.Or(c.checkEditable(cid), err)
+	}
+	return notPinned(cid, err)
+}
