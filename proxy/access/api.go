@@ -265,8 +265,5 @@ func checkName(name, allowed string) error {
 		return invalid(`name: must be 1 to 64 letters, digits and %s, but not "." or ".."`,
 			strings.Join(strings.Split(allowed, ""), " "))
 	}
-	if shown := strings.TrimSpace(name); shown == "Operator" || shown == consensus.ByCluster {
-		return invalid("name: %q stands for the operator of the cluster; choose another", shown)
-	}
 	return nil
 }
