@@ -298,3 +298,17 @@ func TestLostStoreIsMended(t *testing.T) {
 		t.Errorf("the store is still in doubt: %t, %v", doubtful, err)
 	}
 }
+
+func TestBlocksOfARunningFetchAreNotMissed(t *testing.T) {
+	node := newNode(t)
+	k, pins := newKeeper(t, node)
+	begun := makeTree(t, "begun")
+	if err := node.DAG.Add(t.Context(), begun.root); err != nil {
+		t.Fatal(err)
+	}
+	defer pins.HoldPart(begun.root.Cid())()
+	defer pins.HoldPart(makeTree(t, "absent").root.Cid())()
+	if err := k.markNeeded(t.Context()); err != nil || k.store.Stats().Missing != 0 {
+		t.Errorf("got %d missing blocks, %v, want none", k.store.Stats().Missing, err)
+	}
+}

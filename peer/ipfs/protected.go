@@ -43,14 +43,21 @@ func (p *Pins) Collecting() pin.Pinner { return collectingPinner{p.pinner, p.eac
 
 // eachProtected calls f for each block that collections spare without a pin of its own.
 func (p *Pins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {
-	if err := EachStored(ctx, p.local, p.pinner.holds.parts(), f); err != nil || p.protected == nil {
+	err := EachStored(ctx, p.local, p.pinner.holds.parts(), func(c cid.Cid) error {
+		// The keeper would report a block that is still being fetched as damaged.
+		if here, err := p.node.Blockstore.Has(blocks.ForVisitor(ctx), c); err == nil && !here {
+			return nil
+		}
+		return f(c)
+	})
+	if err != nil || p.protected == nil {
 		return err
 	}
 	return p.protected(ctx, f)
 }
 
-// EachStored calls visit for every block at or below the roots that local has. Others may be
-// missing.
+// EachStored calls visit for every block at or below the roots that local has, and for the missing
+// ones that these link to.
 func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	visit func(cid.Cid) error) error {
 	seen := cid.NewSet()
