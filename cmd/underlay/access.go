@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/tlsfiles"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/psa"
@@ -98,7 +99,7 @@ func (d *daemon) openAccess() (err error) {
 		return err
 	}
 	d.buckets = buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Names: p.Published(),
-		DAG: p.Node().DAG, Owner: d.registry.Owner})
+		DAG: p.Node().DAG, Owner: d.registry.Owner, ForReads: blocks.ForVisitor})
 	d.pinning = psa.New(psa.Options{State: p.Replicated(), Cluster: p.API(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API)})
 	terms := accessTerms(conf, d.tokens)

@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/metrics/history"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/moves"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
@@ -109,6 +110,7 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 func (d *daemon) rpcOptions() rpc.Options {
 	c, p := d.conf, d.peer
 	o := rpc.Options{
+		ForReads: blocks.ForVisitor,
 		Node:     p.Node(),
 		Repo:     filepath.Join(c.DataDir, "ipfs"),
 		Pinset:   p.API().Here(),
@@ -157,7 +159,8 @@ func (d *daemon) openS3() error {
 	counted := d.meter.S3(api.Target, api)
 	checked := health.Handler(d.ready, counted)
 	d.s3 = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if api.Target(r) == "object" { // on the host of a bucket, /healthz is a key
+		// On the host of a bucket, /healthz is a key. PUT /healthz asks for a bucket.
+		if api.Target(r) == "object" || r.Method == http.MethodPut {
 			counted.ServeHTTP(w, r)
 		} else {
 			checked.ServeHTTP(w, r)

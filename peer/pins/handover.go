@@ -14,6 +14,7 @@ const handOverPage = 64
 
 // HandOver gives all claims of an account to another one, and returns the number of their pins.
 // They count for the receiver's quota, even beyond its limit. The owner of ctx must have no quota.
+// from may also be the owner of a bucket's claims, to give only these.
 func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
 	err error) {
 	pins, err := p.o.Consensus.Pins(ctx)
@@ -41,7 +42,8 @@ func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) 
 func (p *Pinset) handedOver(ctx context.Context, c api.Cid, from string,
 	to consensus.Owner) ([]consensus.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
-	given := func(c consensus.Claim) bool { return consensus.AccountOf(c) == from }
+	ofAccount := func(c consensus.Claim) bool { return consensus.AccountOf(c) == from }
+	given := func(c consensus.Claim) bool { return ofAccount(c) || c.Owner == from }
 	if err != nil || !slices.ContainsFunc(entry.Claims, given) {
 		return nil, err
 	}
@@ -52,13 +54,13 @@ func (p *Pinset) handedOver(ctx context.Context, c api.Cid, from string,
 		}
 		claim := to.ClaimOf(old.Owner) // of a request, a name or the like
 		claim.Pin = old.Pin
-		if old.Owner == from {
+		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)
 			claim.Pin = consensus.Strictest(entry.Of(to.Name), old.Pin)
 		}
 		next = next.With(claim)
 	}
-	next = next.Without(given)
+	next = next.Without(ofAccount)
 	if !to.Limited() {
 		return next.Counting(nil), nil
 	}

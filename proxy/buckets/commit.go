@@ -3,6 +3,7 @@ package buckets
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -93,8 +94,8 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 	return err
 }
 
-// eachRecord commits the changes that f collects for each record of the bucket, in batches.
-func (b *Bucket) eachRecord(ctx context.Context, f func(*change, records.Record[Content])) error {
+// sweep deletes the records of a removed bucket in batches, and releases their content.
+func (b *Bucket) sweep(ctx context.Context) error {
 	all := table[Content](b.s.o.State, "")
 	for from := b.below(""); ; {
 		var page []consensus.Value
@@ -102,7 +103,8 @@ func (b *Bucket) eachRecord(ctx context.Context, f func(*change, records.Record[
 			page, err = b.s.o.State.ValuesBetween(ctx, from, b.below(last), batch)
 			found, faults := all.Read(page)
 			for _, r := range found {
-				f(c, r)
+				c.release(r.Value)
+				c.add(consensus.DelValueOp(r.ID).IfRevision(r.Revision), nil)
 			}
 			return errors.Join(err, faults)
 		})
@@ -113,17 +115,8 @@ func (b *Bucket) eachRecord(ctx context.Context, f func(*change, records.Record[
 	}
 }
 
-// sweep deletes the records of a removed bucket, and releases their content.
-func (b *Bucket) sweep(ctx context.Context) error {
-	return b.eachRecord(ctx, func(c *change, r records.Record[Content]) {
-		c.release(r.Value)
-		c.add(consensus.DelValueOp(r.ID).IfRevision(r.Revision), nil)
-	})
-}
-
-// Give hands the bucket and its website over to the account with a name or ID, whose quota must
-// have room. After a failure some content still counts for the earlier account, until Give is
-// retried.
+// Give hands the bucket and its website over to the account with a name or ID. The objects count
+// for its quota, even beyond the limit. The website must fit, or nothing changes.
 func (b *Bucket) Give(ctx context.Context, account string) error {
 	to, err := access.OwnerNamed(ctx, b.s.o.State, account)
 	if err == nil && b.Site.On {
@@ -135,7 +128,10 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	if err != nil {
 		return err
 	}
-	return b.eachRecord(ctx, func(c *change, r records.Record[Content]) {
-		c.use(r.Value, records.Use{Relabel: true})
-	})
+	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
+	if _, err := b.s.o.Pins.HandOver(unlimited, consensus.ForBucket+b.ID, to); err != nil {
+		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
+			b.Name, err)
+	}
+	return nil
 }

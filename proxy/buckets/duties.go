@@ -22,10 +22,15 @@ const (
 	quiet = 2 * time.Second
 	// maxDelay is the time after which it is due without a pause.
 	maxDelay = 5 * time.Minute
+	// After errNoRoom, a note rests for minRest plus restShare times the duration of the attempt.
+	minRest, restShare = 5 * time.Second, 20
 )
 
-// errLater keeps a note, which is due again after the next pause.
-var errLater = errors.New("the work has to wait")
+// These errors keep a note, which is due again after the next pause.
+var (
+	errLater  = errors.New("the work has to wait")
+	errNoRoom = errors.New("the work has to wait for room")
+)
 
 func (b *Bucket) note(kind string) consensus.Op { return consensus.SetValueOp(kind+b.Name, nil) }
 
@@ -60,9 +65,15 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 				waiting[note.Key] = was
 				continue
 			}
+			began := time.Now()
 			b, failed := s.Bucket(ctx, note.Key[len(kind):])
 			if failed == nil {
 				failed = work(b, ctx)
+			}
+			if errors.Is(failed, errNoRoom) {
+				rest := minRest + restShare*time.Since(began)
+				waiting[note.Key] = sighting{note.Revision, began, began.Add(rest)}
+				continue
 			}
 			if errors.Is(failed, errLater) {
 				continue

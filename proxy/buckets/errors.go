@@ -14,7 +14,7 @@ const (
 	ErrExists    Error = "a bucket has this name already; choose another"
 	ErrNotEmpty  Error = "the bucket is not empty; delete its objects and their versions first"
 	ErrLocked    Error = "the object has a legal hold; lift it first"
-	ErrBadName   Error = "the name of a bucket must have 3 to 63 small letters, digits, dots and hyphens"
+	ErrBadName   Error = "a bucket name needs 3 to 63 small letters, digits, single dots and hyphens"
 	ErrBadKey    Error = "the key of an object must be UTF-8, and not empty"
 	ErrLongKey   Error = "the key of an object must have at most 1024 bytes"
 	ErrBadID     Error = "this is not the ID of a version"

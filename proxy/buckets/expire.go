@@ -14,6 +14,7 @@ import (
 
 // Rule lets objects expire. A zero field has no effect.
 type Rule struct {
+	ID     string            `json:"id,omitempty"`
 	Prefix string            `json:"prefix,omitempty"`
 	Tags   map[string]string `json:"tags,omitempty"`
 	Above  *int64            `json:"above,omitempty"` // bytes
@@ -42,6 +43,21 @@ func (r Rule) selects(o Object) bool {
 
 func elapsed(days int, since, now time.Time) bool {
 	return days > 0 && !now.Before(since.AddDate(0, 0, days))
+}
+
+// Expiry returns the time at which the latest version of a key expires, and the ID of that rule.
+// The time is zero for an earlier version, and without a rule.
+func (b *Bucket) Expiry(o Object) (earliest time.Time, rule string) {
+	for _, r := range b.Rules {
+		at := r.Date
+		if r.Days > 0 {
+			at = o.Modified().AddDate(0, 0, r.Days)
+		}
+		if o.Latest && r.selects(o) && !at.IsZero() && (earliest.IsZero() || at.Before(earliest)) {
+			earliest, rule = at, r.ID
+		}
+	}
+	return earliest, rule
 }
 
 // ExpireSoon makes the leader apply the rules now, and not at its next round.

@@ -2,11 +2,14 @@ package buckets
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/files"
@@ -70,5 +73,15 @@ func TestShardedFolder(t *testing.T) {
 		"many": files.NewMapDirectory(many)}))
 	if check(t, err); got.Cid != want.Cid() {
 		t.Errorf("got %s, want %s", got, want.Cid())
+	}
+}
+
+func TestLostContentIsExplained(t *testing.T) {
+	b := OpenStore(t).Make(t, "lost", Settings{})
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	lost := Content{Cid: merkledag.NewRawNode([]byte("lost")).Cid().String(), Size: 4}
+	if _, err := b.Open(ctx, lost, 0, 4); !strings.Contains(fmt.Sprint(err), "no peer has sent") {
+		t.Errorf("got %v, want that no peer has the content", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -40,7 +41,8 @@ func OpenStore(t testing.TB) *Store {
 	t.Cleanup(func() { <-served; check(t, p.Close()) })
 	testkit.Eventually(t, time.Minute, "the peer is ready", func() bool { return p.Ready() == nil })
 	return New(Options{State: p.Replicated(), Pins: &clocked{API: p.API()}, Names: p.Published(),
-		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
+		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
+		ForReads: blocks.ForVisitor})
 }
 
 func check(t testing.TB, err error) {

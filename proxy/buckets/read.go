@@ -2,6 +2,7 @@ package buckets
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -48,7 +49,7 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64, files ...Con
 // Open returns a range of content. It fetches the first bytes, so that most failures come before an
 // answer begins.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
-	r, err := b.newReader(ctx, from, length, c)
+	r, err := b.newReader(b.s.o.ForReads(ctx), from, length, c)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +58,14 @@ func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.Re
 		return nil, err
 	}
 	return r, nil
+}
+
+func errUnread(c cid.Cid, err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("no peer has sent block %s: %w; its holders are down, or the content is "+
+			"lost and must be uploaded again", c, err)
+	}
+	return fmt.Errorf("read block %s: %w", c, err)
 }
 
 func (r *reader) get(c cid.Cid) (ipld.Node, error) {
@@ -85,7 +94,7 @@ func (r *reader) next() (leaf piece, from, to int64, err error) {
 			file, err = unixfs.ExtractFSNode(node)
 		}
 		if err != nil {
-			return p, 0, 0, fmt.Errorf("read block %s: %w", p.cid, err)
+			return p, 0, 0, errUnread(p.cid, err)
 		}
 		for i, link := range slices.Backward(node.Links()) {
 			r.todo = append(r.todo, piece{link.Cid, int64(file.BlockSize(i)), link.Size})
@@ -114,7 +123,7 @@ func (r *reader) fill() error {
 	if len(cids) == 1 { // needs no goroutines
 		leaf, err := r.get(cids[0])
 		if err != nil {
-			return fmt.Errorf("read block %s: %w", cids[0], err)
+			return errUnread(cids[0], err)
 		}
 		r.ready = append(r.ready, leaf.RawData()[parts[0][0]:parts[0][1]])
 		return nil
@@ -124,7 +133,7 @@ func (r *reader) fill() error {
 	for i, promise := range ipld.GetNodes(ctx, r.dag, cids) {
 		leaf, err := promise.Get(ctx)
 		if err != nil {
-			return fmt.Errorf("read block %s: %w", cids[i], err)
+			return errUnread(cids[i], err)
 		}
 		r.ready = append(r.ready, leaf.RawData()[parts[i][0]:parts[i][1]])
 	}

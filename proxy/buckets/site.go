@@ -3,12 +3,14 @@ package buckets
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/label"
 	"github.com/underlay/underlay/proxy/fault"
@@ -118,11 +120,16 @@ func (b *Bucket) republish(ctx context.Context) error {
 	var later error
 	switch {
 	case permanent(err):
-		problem, err = "its name was removed, or handed over to another account", nil
+		problem, err = `its name was removed, or handed over to another account; "aws s3 website" `+
+			"publishes the bucket again", nil
 	case name.Gone != nil:
-		problem, later = "its name was taken down", errLater
+		problem, later = `its name was taken down; "underlay names up" brings it back`, errLater
 	case err == nil:
-		if _, err = b.publish(ctx, name); permanent(err) {
+		_, err = b.publish(ctx, name)
+		if _, full := errors.AsType[*consensus.QuotaError](err); full {
+			problem, err, later = fmt.Sprintf(`%s; each kept version of the website counts, so run `+
+				`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), nil, errNoRoom
+		} else if permanent(err) {
 			problem, err = err.Error(), nil
 		}
 	}

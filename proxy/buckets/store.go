@@ -28,6 +28,7 @@ type Pins interface {
 		decide func(context.Context) ([]records.Use, []consensus.Op, error)) error
 	Stage(ctx context.Context, store storing) (release func(), err error)
 	Whole(ctx context.Context, c api.Cid) (bool, error)
+	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
 	Now() time.Time
 }
 
@@ -44,6 +45,8 @@ type Options struct {
 	Names Names
 	DAG   ipld.NodeGetter                      // reads from all members
 	Owner func(account string) consensus.Owner // returns an account with its quota
+	// ForReads marks reads whose fetched blocks are only cached, so that a full peer can serve them.
+	ForReads func(context.Context) context.Context
 }
 
 // Store has the buckets of a cluster. Any goroutine may use it.
@@ -141,6 +144,12 @@ func (s *Store) List(ctx context.Context) (list []*Bucket, err error) {
 func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 	if !validName(name) {
 		return fmt.Errorf("%.64q: %w", name, ErrBadName)
+	}
+	if strings.Contains(name, "..") { // an earlier release may have created it
+		_, err := s.Bucket(ctx, name)
+		if errors.Is(err, ErrNoBucket) {
+			return fmt.Errorf("%q: %w", name, ErrBadName)
+		}
 	}
 	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
 	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Pins.Now().UTC()

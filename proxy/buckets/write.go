@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -48,7 +49,7 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 	if _, err := allowed(ctx); err != nil { // before the client sends the content
 		return o, err
 	}
-	store := b.storing(from, &o.Content, o.Meta["import"] == "car")
+	store := b.storing(from, &o.Content, strings.EqualFold(o.Meta["import"], "car"))
 	err = b.commit(ctx, store, func(ctx context.Context, c *change) error {
 		if err := also(ctx, c); err != nil {
 			return err
@@ -108,6 +109,7 @@ func (c *change) push(ctx context.Context, head, o Object) (_ Object, err error)
 	}
 	c.claim(o.Content, o.Key)
 	c.setHead(o, head.revision)
+	o.Latest = true
 	return o, err
 }
 

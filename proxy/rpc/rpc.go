@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -36,6 +37,8 @@ type Options struct {
 	Listener net.Listener   // for clients
 	Logger   *slog.Logger
 	Logs     Logs // for log/tail; nil: kubo's own
+	// ForReads marks the context of commands that only read content. May be nil.
+	ForReads func(context.Context) context.Context
 }
 
 // API is kubo's RPC API under /api/v0/, for the whole cluster. A request that names a peer gets the
@@ -70,8 +73,8 @@ func New(o Options) (*API, error) {
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
-		return settings.use(consistency.With(
-			withAcks(announceUploads(o.Ahead, requirePinset(o.Pinset, files.use(next))))))
+		return markReads(o.ForReads, settings.use(consistency.With(
+			withAcks(announceUploads(o.Ahead, requirePinset(o.Pinset, files.use(next)))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectHere(kubo, o, uploadTimeout),
@@ -141,6 +144,15 @@ func byBlocks(own, cluster http.Handler) http.Handler {
 			return
 		}
 		own.ServeHTTP(w, r)
+	})
+}
+
+func markReads(mark func(context.Context) context.Context, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if mark != nil && traitsOf(commandOf(r)).reads {
+			r = r.WithContext(mark(r.Context()))
+		}
+		next.ServeHTTP(w, r)
 	})
 }
 

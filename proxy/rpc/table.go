@@ -10,6 +10,7 @@ type traits struct {
 	blocks   blocksUse
 	files    filesUse
 	settings settingsUse
+	reads    bool   // only reads content, so fetched blocks are only cached and need no room
 	keys     bool   // uses the cluster's keys
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset
@@ -61,7 +62,9 @@ func traitsOf(command string) traits {
 	case "block/rm", "pin/verify":
 		return traits{blocks: allBlocks, items: true}
 	case "block/get", "block/stat", "cat", "dag/export", "dag/get", "dag/resolve", "dag/stat", "get",
-		"ls", "object/diff", "pin/add", "refs", "resolve":
+		"ls", "object/diff", "refs", "resolve":
+		return traits{blocks: offlineBlocks, reads: true}
+	case "pin/add":
 		return traits{blocks: offlineBlocks}
 
 	case "files/ls", "files/read", "files/stat":

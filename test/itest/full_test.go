@@ -3,14 +3,21 @@ package itest
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
 )
 
 // TestFullPeer fills the storage of one peer with pins. The peer refuses all kinds of writes with
-// the reason, and its gateway still serves content, missing blocks included. After unpins it
+// the reason, and still serves content, missing blocks included. After unpins it
 // fetches the missing pins by itself.
 func TestFullPeer(t *testing.T) {
 	t.Parallel()
@@ -41,6 +48,8 @@ func TestFullPeer(t *testing.T) {
 			t.Errorf("gateway of the full peer: %d bytes of %d, %v", len(got), len(content), err)
 		}
 	}
+	last := order[len(order)-1]
+	c.readsThrough(t, small, last, files[last])
 	small.refusesWrites(t)
 	for _, cid := range order[:14] {
 		c.must(c.Peers[1].RPC("pin/rm", cid))
@@ -82,6 +91,33 @@ func TestFullCluster(t *testing.T) {
 	}
 	if _, err := alone.Upload("files/write?arg=/small&create=true", []byte("small")); err != nil {
 		t.Errorf("small write after a refused one: %v", err)
+	}
+}
+
+// readsThrough checks that a peer serves pinned content by RPC and as an S3 object.
+func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte) {
+	t.Helper()
+	if got, err := p.RPC("cat", cid); err != nil || got != string(content) {
+		t.Errorf("cat on %s: %d bytes of %d, %v", p.Name, len(got), len(content), err)
+	}
+	api, err := client.New(client.Options{URL: c.Peers[0].API})
+	c.must(nil, err)
+	defer api.Close()
+	key, err := api.CreateS3Key(t.Context(), wire.S3KeyRequest{})
+	c.must(nil, err)
+	at := func(p *Peer) *s3.Client {
+		return s3.New(s3.Options{BaseEndpoint: &p.S3, Region: key.Region, UsePathStyle: true,
+			Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})
+	}
+	name := new("object")
+	c.must(at(c.Peers[0]).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: name}))
+	c.must(at(c.Peers[0]).PutObject(t.Context(), &s3.PutObjectInput{Bucket: name, Key: name,
+		Body: bytes.NewReader(content)}))
+	object, err := at(p).GetObject(t.Context(), &s3.GetObjectInput{Bucket: name, Key: name})
+	c.must(nil, err)
+	defer object.Body.Close()
+	if got, err := io.ReadAll(object.Body); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("S3 on %s: %d bytes of %d, %v", p.Name, len(got), len(content), err)
 	}
 }
 

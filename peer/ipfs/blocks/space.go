@@ -116,7 +116,7 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 				if class == packs.Kept {
 					s.refused.Store(true)
 				}
-				return fmt.Errorf("%w in %s: %s", ErrFull, s.dir, s.remedy(bytes))
+				return fmt.Errorf("%w: %s", ErrFull, s.remedy(bytes))
 			}
 		}
 		s.stats, s.spent, exact = s.store.Stats(), bytes, true
