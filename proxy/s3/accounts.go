@@ -137,6 +137,7 @@ func ownerOf(b *buckets.Bucket) *types.Owner {
 
 // GetBucketPolicy returns the policy that the library evaluates. The library denies everything that
 // a policy does not allow, even to the owner, so the owner gets a statement that allows everything.
+// No other statement applies to the owner's requests for the policy itself.
 func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 	return within(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
 		stored, owner := b.Documents[docPolicy], principal(b.Account)
@@ -154,9 +155,28 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 		if err = errors.Join(err, json.Unmarshal([]byte(cmp.Or(stored, "{}")), &policy)); err != nil {
 			return nil, err
 		}
+		if c.isForPolicy() {
+			policy.Statement = nil
+		}
 		policy.Statement = append(policy.Statement, all)
 		return json.Marshal(policy)
 	})
+}
+
+// isForPolicy reports whether the request reads, replaces or deletes a policy.
+func (c *call) isForPolicy() bool {
+	return c.Target(c.r) == "bucket" && strings.TrimSuffix(c.r.URL.RawQuery, "=") == "policy" &&
+		slices.Contains([]string{http.MethodGet, http.MethodPut, http.MethodDelete}, c.r.Method)
+}
+
+// mayReadVersion authorizes the source of a copy that names a version. The library takes the
+// version for a part of the key, and so misses the statements about that key.
+func (c *call) mayReadVersion(b *buckets.Bucket, key string) error {
+	stored, err := aclOf(c, b)
+	acl, unread := auth.ParseACL(stored)
+	return cmp.Or(err, unread, auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: acl,
+		Acc: c.account(), AclPermission: auth.PermissionRead, Bucket: b.Name, Object: key,
+		Actions: []auth.Action{auth.GetObjectVersionAction}}))
 }
 
 func (store) PutBucketPolicy(ctx context.Context, name string, policy []byte) error {

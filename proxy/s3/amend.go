@@ -25,6 +25,7 @@ func (outcomes) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
 // around runs the library's route of a request, and then amends its answer.
 func around(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
+	c.routed = ctx
 	defer c.dropBody()
 	if err := ctx.Next(); err != nil {
 		return err

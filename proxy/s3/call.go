@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/gofiber/fiber/v3"
 	"github.com/valyala/fasthttp"
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
@@ -28,6 +29,7 @@ type call struct {
 	header http.Header // of the answer; the library's headers replace these
 	body   body
 	fast   fasthttp.RequestCtx
+	routed fiber.Ctx // valid while the library serves the request
 
 	key         access.S3Key    // zero: the request is anonymous
 	firstBucket *buckets.Bucket // later lookups of it cost nothing

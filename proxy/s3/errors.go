@@ -25,6 +25,10 @@ func errIncomplete(cause error) s3err.APIError {
 	return refusal(http.StatusBadRequest, "IncompleteBody", "The upload was cut off: %s.", cause)
 }
 
+func errTooLarge() s3err.APIError {
+	return refusal(http.StatusBadRequest, "EntityTooLarge", "The body of the request is too large.")
+}
+
 // translate converts an error of the store to an error of S3.
 func (c *call) translate(err error, bucket string) error {
 	if known, ok := errors.AsType[s3err.S3Error](err); ok {

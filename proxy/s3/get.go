@@ -40,6 +40,12 @@ func (c *call) object(b *buckets.Bucket, key, version string) (buckets.Object, e
 
 // checkRead checks the conditions of a read. Clients know times in whole seconds.
 func checkRead(o buckets.Object, when backend.PreConditions) error {
+	if matches(text(when.IfMatch), o) { // the library knows no lists
+		when.IfMatch = &o.ETag
+	}
+	if matchesWeakly(text(when.IfNoneMatch), o) {
+		when.IfNoneMatch = &o.ETag
+	}
 	if when.IfUnmodeSince != nil { // the library counts the same second as modified
 		when.IfUnmodeSince = new(when.IfUnmodeSince.Add(time.Nanosecond))
 	}

@@ -173,8 +173,12 @@ func (c *call) convert() s3err.S3Error {
 	if err := fast.Header.Read(bufio.NewReaderSize(head, head.Len())); err != nil {
 		return s3err.GetAPIError(s3err.ErrCannotParseHTTPRequest)
 	}
-	if r.ContentLength != 0 || r.Method == http.MethodPut {
-		fast.SetBodyStream(&c.body, int(r.ContentLength))
+	length, err := c.expandForm()
+	if err != nil {
+		return err
+	}
+	if length != 0 || r.Method == http.MethodPut {
+		fast.SetBodyStream(&c.body, int(length))
 	}
 	if r.ContentLength < 0 && r.Method == http.MethodPut { // the library insists on a length
 		fast.Header.Set("Content-Length", "0")
@@ -211,7 +215,7 @@ type body struct {
 func (b *body) Read(p []byte) (int, error) {
 	n, err := b.from.Read(p)
 	if b.left -= int64(n); b.left < 0 {
-		b.err = refusal(http.StatusBadRequest, "EntityTooLarge", "The body of the request is too large.")
+		b.err = errTooLarge()
 	} else if err != nil && err != io.EOF {
 		b.err = errIncomplete(err)
 	}

@@ -120,7 +120,7 @@ func (l lifecycleRule) parse() (r buckets.Rule, err error) {
 		return *n
 	}
 	r = buckets.Rule{
-		Prefix: l.Prefix, Tags: make(map[string]string), Days: number(l.Expiration.Days),
+		ID: l.ID, Prefix: l.Prefix, Tags: make(map[string]string), Days: number(l.Expiration.Days),
 		Date: l.Expiration.Date.UTC(), Markers: l.Expiration.ExpiredObjectDeleteMarker,
 		EarlierDays: number(l.NoncurrentVersionExpiration.NoncurrentDays),
 		EarlierKept: number(l.NoncurrentVersionExpiration.NewerNoncurrentVersions),

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +27,7 @@ const (
 	untyped        = "binary/octet-stream"
 	redirectHeader = "x-amz-website-redirect-location"
 	cidMeta        = "cid" // the metadata with the CID of an object
+	versionQuery   = "?versionId="
 )
 
 // objectFields has the fields that all requests for a new object share.
@@ -65,8 +68,15 @@ func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 
 func etag(c buckets.Content) *string { return new(`"` + c.ETag + `"`) }
 
-func matches(condition string, o buckets.Object) bool {
-	return o.Exists() && (condition == "*" || strings.Trim(condition, `"`) == o.ETag)
+// matches reports whether a list of ETags names a version. Weak ETags never match.
+func matches(list string, o buckets.Object) bool {
+	return o.Exists() && (list == "*" || slices.ContainsFunc(strings.Split(list, ","),
+		func(tag string) bool { return strings.Trim(tag, "\" \t") == o.ETag }))
+}
+
+// matchesWeakly is matches for If-None-Match, where weak ETags count too.
+func matchesWeakly(list string, o buckets.Object) bool {
+	return matches(strings.ReplaceAll(list, `W/"`, `"`), o)
 }
 
 // mayReplace checks the conditions of a write.
@@ -76,7 +86,7 @@ func (c *call) mayReplace(o buckets.Object) error {
 		return buckets.ErrNoKey
 	case match != "" && !matches(match, o):
 		return s3err.GetPreconditionFailedErr(s3err.ConditionIfMatch)
-	case matches(c.r.Header.Get("If-None-Match"), o):
+	case matchesWeakly(c.r.Header.Get("If-None-Match"), o):
 		return s3err.GetPreconditionFailedErr(s3err.ConditionIfNoneMatch)
 	}
 	return nil
@@ -95,6 +105,10 @@ func (c *call) put(b *buckets.Bucket, o buckets.Object, from buckets.Source) (
 func (c *call) stored(o buckets.Object) {
 	c.fast.Response.Header.Set("x-amz-meta-"+cidMeta, o.Root()) // there, so that CORS exposes it
 	c.set("x-amz-version-id", o.ID)
+	if at, rule := c.firstBucket.Expiry(o); !at.IsZero() {
+		c.set("x-amz-expiration", fmt.Sprintf("expiry-date=%q, rule-id=%q", at.Format(http.TimeFormat),
+			url.PathEscape(rule)))
+	}
 }
 
 func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
@@ -123,9 +137,14 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 // copySource returns the version that a copy reads, and its bucket.
 func (c *call) copySource(source, owner *string, when backend.PreConditions) (b *buckets.Bucket,
 	o buckets.Object, err error) {
-	name, key, version, err := backend.ParseCopySource(text(source))
+	path, version, _ := strings.Cut(text(source), versionQuery) // first, because a key may contain it
+	path, err = url.QueryUnescape(path)
+	name, key, _ := strings.Cut(path, "/")
 	if err == nil {
 		b, err = c.bucket(name)
+	}
+	if err == nil && version != "" {
+		err = c.mayReadVersion(b, key)
 	}
 	if err == nil {
 		o, err = b.Get(c.ctx, key, version)
@@ -175,7 +194,7 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 			return err
 		}
 		if in.MetadataDirective != types.MetadataDirectiveReplace {
-			if home == b && was.Key == o.Key && !strings.Contains(*in.CopySource, "versionId") {
+			if home == b && was.Key == o.Key && !strings.Contains(*in.CopySource, versionQuery) {
 				return s3err.GetAPIError(s3err.ErrInvalidCopyDest)
 			}
 			delete(was.Headers, redirectHeader)

@@ -26,6 +26,16 @@ func (u user) buckets(t *testing.T) (names string) {
 	return names
 }
 
+func (u user) setPolicy(t *testing.T, bucket *string, policy string) (any, error) {
+	return u.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: bucket, Policy: &policy})
+}
+
+// denial returns a policy that denies everything on some resources.
+func denial(resources ...string) string {
+	return `{"Statement": [{"Effect": "Deny", "Principal": "*", "Action": "s3:*",
+		"Resource": ["arn:aws:s3:::` + strings.Join(resources, `", "arn:aws:s3:::`) + `"]}]}`
+}
+
 func accounts(t *testing.T, c *cluster, other user) {
 	lost := c.newUser(t, "--for", "shop")
 	b, second := lost.makeBucket(t, "shop"), lost.makeBucket(t, "shop-two")
@@ -53,11 +63,18 @@ func accounts(t *testing.T, c *cluster, other user) {
 	refused(c.Peers[0].Do(http.MethodGet, c.url+"/shop/key"))(t, "AccessDenied")
 	policy := `{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
 		"Resource": "arn:aws:s3:::shop/*"}]}`
-	must(owner.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: b, Policy: &policy}))(t)
+	must(owner.setPolicy(t, b, policy))(t)
 	must(c.Peers[0].Do(http.MethodGet, c.url+"/shop/key"))(t)
 	must(owner.at(c.Peers[0].S3).put(t, b, "logged", nil))(t) // the policy does not lock the owner out
 	same(t, "the policy", *must(owner.GetBucketPolicy(t.Context(),
 		&s3.GetBucketPolicyInput{Bucket: b}))(t).Policy, policy)
+	repairPolicy(t, c, owner, reader)
+	notes := c.underlay(t, "s3", "key", "create", "--scope=add", "--bucket=shop", "--for=stranger")
+	contains(t, notes, "can only read", "belongs to")
+	notes = c.underlay(t, "s3", "key", "create", "--bucket=shop", "--for=shop")
+	if strings.Contains(notes, "belongs to") || strings.Contains(notes, "can only read") {
+		t.Errorf("got %q for the owner, want no warning", notes)
+	}
 
 	c.underlay(t, "account", "give", "shop", "cluster")
 	must(other.get(t, second, "key"))(t)
@@ -69,6 +86,25 @@ func accounts(t *testing.T, c *cluster, other user) {
 	}
 }
 
+func repairPolicy(t *testing.T, c *cluster, owner, reader user) {
+	b, second := new("shop"), new("shop-two")
+	must(owner.setPolicy(t, b, denial("shop/key")))(t)
+	refused(owner.copy(t, second, "copy", "shop/key?versionId=null"))(t, "AccessDenied")
+	must(owner.copy(t, second, "copy", "shop/logged?versionId=null"))(t)
+	for range 2 { // the owner can always repair the policy
+		must(owner.setPolicy(t, b, denial("shop", "shop/*")))(t)
+	}
+	must(owner.GetBucketPolicy(t.Context(), &s3.GetBucketPolicyInput{Bucket: b}))(t)
+	refused(owner.get(t, b, "key"))(t, "AccessDenied")
+	refused(owner.GetBucketAcl(t.Context(), &s3.GetBucketAclInput{Bucket: b}))(t, "AccessDenied")
+	stranger := c.newUser(t, "--for", "stranger")
+	for _, u := range []user{stranger, reader} {
+		refused(u.DeleteBucketPolicy(t.Context(), &s3.DeleteBucketPolicyInput{Bucket: b}))(t,
+			"AccessDenied")
+	}
+	must(owner.DeleteBucketPolicy(t.Context(), &s3.DeleteBucketPolicyInput{Bucket: b}))(t)
+}
+
 func quota(t *testing.T, c *cluster, _ user) {
 	u := c.newUser(t, "--for", "small", "--max-bytes", "1000")
 	b := u.makeBucket(t, "small")
@@ -78,7 +114,28 @@ func quota(t *testing.T, c *cluster, _ user) {
 	refused(u.put(t, b, "b", random(600)))(t, "QuotaExceeded")
 	refused(u.get(t, b, "b"))(t, "NoSuchKey")
 	c.underlay(t, "s3", "give", *b, "cluster")
-	must(u.put(t, u.makeBucket(t, "small-again"), "b", random(600)))(t)
+	again := u.makeBucket(t, "small-again")
+	must(u.put(t, again, "b", random(600)))(t)
+
+	tiny := c.newUser(t, "--for", "tiny", "--max-bytes", "100")
+	c.underlay(t, "s3", "give", *again, "tiny")
+	must(tiny.get(t, again, "b"))(t)
+	refused(tiny.put(t, again, "c", random(10)))(t, "has 600 of 100 bytes")
+	must(u.put(t, u.makeBucket(t, "small-third"), "b", random(1000)))(t)
+	must(tiny.remove(t, again, "b"))(t)
+	must(tiny.put(t, again, "c", random(100)))(t)
+}
+
+func websiteQuota(t *testing.T, c *cluster, _ user) {
+	u := c.newUser(t, "--for", "author", "--max-bytes", "25000")
+	b := u.makeBucket(t, "crowded")
+	must(u.put(t, b, "big", random(10000)))(t)
+	must(u.publish(t, b))(t)
+	must(u.put(t, b, "index.html", []byte("new")))(t)
+	c.awaitListed(t, "names set --keep")
+	c.underlay(t, "names", "set", "--keep=1", *b)
+	c.awaitListed(t, "/ipns/crowded")
+	same(t, "the page", string(must(c.Peers[1].Fetch("/ipns/crowded/"))(t)), "new")
 }
 
 // send sends the text of a request for a link to a peer, and returns the status and the body of the
@@ -162,6 +219,10 @@ func badRequests(t *testing.T, c *cluster, u user) {
 	refused(u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: b, Key: key,
 		SSECustomerAlgorithm: new("AES256")}))(t, "NotImplemented")
 	refused(u.get(t, b, *key))(t, "NoSuchKey")
+	for _, name := range []string{"a..b", "healthz"} {
+		refused(u.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}))(t,
+			"InvalidBucketName")
+	}
 	refused(u.PutBucketPolicy(t.Context(), &s3.PutBucketPolicyInput{Bucket: b,
 		Policy: new(strings.Repeat(" ", 4<<20+1))}))(t, "EntityTooLarge")
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
@@ -176,6 +177,28 @@ func (u user) get(t testing.TB, bucket *string, key string) ([]byte, error) {
 	return io.ReadAll(out.Body)
 }
 
+func (u user) copy(t testing.TB, bucket *string, key, source string) (any, error) {
+	return u.CopyObject(t.Context(), &s3.CopyObjectInput{Bucket: bucket, Key: &key,
+		CopySource: &source})
+}
+
+func (u user) publish(t testing.TB, bucket *string) (any, error) {
+	return u.PutBucketWebsite(t.Context(), &s3.PutBucketWebsiteInput{Bucket: bucket,
+		WebsiteConfiguration: &types.WebsiteConfiguration{
+			IndexDocument: &types.IndexDocument{Suffix: new("index.html")}}})
+}
+
+// awaitListed waits until `underlay s3 ls` shows a text.
+func (c *cluster) awaitListed(t *testing.T, want string) {
+	t.Helper()
+	itest.Eventually(t, 2*time.Minute, func() error {
+		if out := c.underlay(t, "s3", "ls"); !strings.Contains(out, want) {
+			return fmt.Errorf("got the buckets\n%s\nwant %q", out, want)
+		}
+		return nil
+	})
+}
+
 func (u user) remove(t testing.TB, bucket *string, key string) (any, error) {
 	return u.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: bucket, Key: &key})
 }
@@ -196,6 +219,15 @@ func same[T string | []byte](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if string(got) != string(want) {
 		t.Errorf("%s: got %.200q, want %.200q", what, got, want)
+	}
+}
+
+func contains(t testing.TB, got string, all ...string) {
+	t.Helper()
+	for _, want := range all {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	blocks "github.com/ipfs/go-block-format"
@@ -36,7 +37,9 @@ func TestStories(t *testing.T) {
 		{"content", content}, {"multipart", multipart}, {"one winner", oneWinner}, {"car", importCAR},
 		{"website", website}, {"expiry", expiry}, {"accounts", accounts}, {"quota", quota},
 		{"links", links}, {"bad requests", badRequests}, {"backup", backup}, {"empty body", emptyBody},
-		{"name of a website", websiteName}, {"export", export}, {"outage", outage},
+		{"name of a website", websiteName}, {"quota of a website", websiteQuota}, {"forms", forms},
+		{"copy source", copySource}, {"conditions", conditions}, {"export", export},
+		{"outage", outage},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, c, u) })
 	}
@@ -129,7 +132,7 @@ func importCAR(t *testing.T, c *cluster, u user) {
 	root, left, right := testkit.Tree(t, "archive")
 	put := func(all ...blocks.Block) (any, error) {
 		return u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: b, Key: new("tree"),
-			Metadata: map[string]string{"import": "car"},
+			Metadata: map[string]string{"import": "CAR"},
 			Body:     bytes.NewReader(testkit.CAR([]cid.Cid{root.Cid()}, all))})
 	}
 	refused(put(root, left))(t, "all its blocks")
@@ -167,9 +170,7 @@ func website(t *testing.T, c *cluster, u user) {
 	for key, data := range files {
 		must(u.put(t, b, key, data))(t)
 	}
-	must(u.PutBucketWebsite(t.Context(), &s3.PutBucketWebsiteInput{Bucket: b,
-		WebsiteConfiguration: &types.WebsiteConfiguration{
-			IndexDocument: &types.IndexDocument{Suffix: new("index.html")}}}))(t)
+	must(u.publish(t, b))(t)
 	want := strings.TrimSpace(itest.IPFS(t, "--api", itest.Multiaddr(c.Peers[0].API), "add", "-rQn",
 		"--cid-version=1", writeTree(t, files)))
 	same(t, "the website", must(c.api.Name(t.Context(), *b))(t).Current().Cid, want)
@@ -188,31 +189,18 @@ func website(t *testing.T, c *cluster, u user) {
 }
 
 func websiteName(t *testing.T, c *cluster, u user) {
-	publish := func(b *string) (any, error) {
-		return u.PutBucketWebsite(t.Context(), &s3.PutBucketWebsiteInput{Bucket: b,
-			WebsiteConfiguration: &types.WebsiteConfiguration{
-				IndexDocument: &types.IndexDocument{Suffix: new("index.html")}}})
-	}
-	listed := func(want string) {
-		itest.Eventually(t, time.Minute, func() error {
-			if out := c.underlay(t, "s3", "ls"); !strings.Contains(out, want) {
-				return fmt.Errorf("got the buckets\n%s\nwant %q", out, want)
-			}
-			return nil
-		})
-	}
 	c.underlay(t, "publish", "--name=by-hand", itest.InlineCID("mine"))
-	refused(publish(u.makeBucket(t, "by-hand")))(t, "in use")
+	refused(u.publish(t, u.makeBucket(t, "by-hand")))(t, "in use")
 	b, twin := u.makeBucket(t, "my-web"), u.makeBucket(t, "my.web")
-	must(publish(b))(t)
-	must(publish(b))(t)
-	refused(publish(twin))(t, "in use")
+	must(u.publish(t, b))(t)
+	must(u.publish(t, b))(t)
+	refused(u.publish(t, twin))(t, "in use")
 	c.underlay(t, "names", "down", *b)
-	refused(publish(twin))(t, "in use")
+	refused(u.publish(t, twin))(t, "in use")
 	must(u.put(t, b, "index.html", []byte("new")))(t)
-	listed("taken down")
+	c.awaitListed(t, "taken down")
 	c.underlay(t, "names", "up", *b)
-	listed("/ipns/my-web")
+	c.awaitListed(t, "/ipns/my-web")
 	same(t, "the page", string(must(c.Peers[1].Fetch("/ipns/my-web/"))(t)), "new")
 
 	c.newUser(t, "--for=heir")
@@ -221,7 +209,7 @@ func websiteName(t *testing.T, c *cluster, u user) {
 	}
 	c.underlay(t, "names", "rm", *b)
 	must(u.remove(t, b, "index.html"))(t)
-	listed("removed, or handed over")
+	c.awaitListed(t, "removed, or handed over")
 }
 
 func export(t *testing.T, c *cluster, operator user) {
@@ -280,7 +268,7 @@ func export(t *testing.T, c *cluster, operator user) {
 func expire(t *testing.T, u user, bucket *string, prefix string) (any, error) {
 	return u.PutBucketLifecycleConfiguration(t.Context(), &s3.PutBucketLifecycleConfigurationInput{
 		Bucket: bucket, LifecycleConfiguration: &types.BucketLifecycleConfiguration{
-			Rules: []types.LifecycleRule{{Status: "Enabled",
+			Rules: []types.LifecycleRule{{ID: new("old logs"), Status: "Enabled",
 				Filter: &types.LifecycleRuleFilter{Prefix: &prefix},
 				Expiration: &types.LifecycleExpiration{Date: new(time.Date(2020, 1, 1, 0, 0, 0, 0,
 					time.UTC))}}}}})
@@ -301,6 +289,11 @@ func expiry(t *testing.T, _ *cluster, u user) {
 		return nil
 	})
 	must(u.get(t, b, "kept"))(t)
+	written := must(u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: b, Key: new("logs/new")}))(t)
+	same(t, "the announced expiry", aws.ToString(written.Expiration),
+		`expiry-date="Wed, 01 Jan 2020 00:00:00 GMT", rule-id="old%20logs"`)
+	kept := must(u.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: b, Key: new("kept")}))(t)
+	same(t, "the expiry without a rule", aws.ToString(kept.Expiration), "")
 }
 
 func backup(t *testing.T, c *cluster, u user) {

@@ -135,6 +135,9 @@ func differences() map[string]string {
 			ListMultipartUploads_invalid_uploadId_marker ListMultipartUploads_delimiter_truncated`,
 		"keys are not paths: a/../b is another object than b": `
 			AccessControl_policy_normalizes_object_key_for_get_put_delete`,
+		"an encoded question mark in the source of a copy is part of the key, as in AWS": `
+			Versioning_CopyObject_encoded_versionid_separator_invalid_versionId
+			Versioning_UploadPartCopy_encoded_versionid_separator_invalid_versionId`,
 		"the attributes of a delete marker are refused like its content": `
 			Versioning_GetObjectAttributes_delete_marker`,
 	}

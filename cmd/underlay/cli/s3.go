@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -133,14 +134,15 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	if line := textfile.Lines(s.Stdin); r.ID != "" && line.Scan() {
 		r.Secret = strings.TrimSpace(line.Text())
 	}
-	if r.Bucket = bucketName(r.Bucket); r.Bucket != "" && r.For == "" {
+	var owner string // of the bucket, if it exists
+	if r.Bucket = bucketName(r.Bucket); r.Bucket != "" {
 		all, err := s.api.Buckets(ctx)
 		if err != nil {
 			return err
 		}
 		for _, b := range all {
 			if b.Name == r.Bucket {
-				r.For = b.Account
+				owner, r.For = b.Account, cmp.Or(r.For, b.Account)
 			}
 		}
 	}
@@ -148,6 +150,7 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	if err != nil {
 		return err
 	}
+	noteLimits(ctx, s, key, owner)
 	if key.Endpoint == "" { // without one, clients would send their data to Amazon
 		s.note("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"
@@ -171,6 +174,20 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	s.note("this key acts for the account %q; its secret is not shown again",
 		s.accountNames(ctx)(key.Account))
 	return nil
+}
+
+// noteLimits warns of a key that can do less than its flags suggest.
+func noteLimits(ctx context.Context, s *session, key wire.S3Key, bucketOwner string) {
+	if slices.Contains(key.Scopes, "admin") {
+		return
+	}
+	if slices.Contains(key.Scopes, "add") && !slices.Contains(key.Scopes, "pin") {
+		s.note("this key can only read; writing objects needs the scope pin")
+	}
+	if bucketOwner != "" && bucketOwner != key.Account {
+		s.note("the bucket %s belongs to %q; this key works only if a policy or an ACL allows it",
+			key.Bucket, s.accountNames(ctx)(bucketOwner))
+	}
 }
 
 const s3Variables = `export AWS_ACCESS_KEY_ID={id}
