@@ -19,6 +19,8 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/coreunix"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
@@ -42,7 +44,8 @@ func TestTree(t *testing.T) {
 			t.Errorf("%d leaves: got %+v, want %s of %d bytes", leaves, got, want.Cid(), size)
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
-		r, err := (&Bucket{s: New(Options{DAG: dag})}).Open(t.Context(), got, from, to-from)
+		b := &Bucket{s: New(Options{DAG: dag, ForReads: blocks.ForVisitor})}
+		r, err := b.Open(t.Context(), got, from, to-from)
 		check(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
 			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
