@@ -2,11 +2,14 @@ package buckets
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/files"
@@ -16,6 +19,8 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/coreunix"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
@@ -39,7 +44,8 @@ func TestTree(t *testing.T) {
 			t.Errorf("%d leaves: got %+v, want %s of %d bytes", leaves, got, want.Cid(), size)
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
-		r, err := (&Bucket{s: New(Options{DAG: dag})}).Open(t.Context(), got, from, to-from)
+		b := &Bucket{s: New(Options{DAG: dag, ForReads: blocks.ForVisitor})}
+		r, err := b.Open(t.Context(), got, from, to-from)
 		check(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
 			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
@@ -70,5 +76,15 @@ func TestShardedFolder(t *testing.T) {
 		"many": files.NewMapDirectory(many)}))
 	if check(t, err); got.Cid != want.Cid() {
 		t.Errorf("got %s, want %s", got, want.Cid())
+	}
+}
+
+func TestLostContentIsExplained(t *testing.T) {
+	b := OpenStore(t).Make(t, "lost", Settings{})
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	lost := Content{Cid: merkledag.NewRawNode([]byte("lost")).Cid().String(), Size: 4}
+	if _, err := b.Open(ctx, lost, 0, 4); !strings.Contains(fmt.Sprint(err), "no peer has sent") {
+		t.Errorf("got %v, want that no peer has the content", err)
 	}
 }
