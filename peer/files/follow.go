@@ -1,18 +1,24 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"syscall"
 	"time"
 
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
@@ -42,7 +48,8 @@ func (f *Files) fetchAll(ctx context.Context) error {
 			f.pause(ctx, followPause)
 			return nil
 		}
-		if ctx.Err() == nil && !errors.Is(err, errUnsure) {
+		// A full peer has an alert of its own.
+		if ctx.Err() == nil && !errors.Is(err, errUnsure) && !errors.Is(err, syscall.ENOSPC) {
 			f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
 		}
 		if !f.pause(ctx, retryPause) {
@@ -72,7 +79,12 @@ func (s *system) follow(ctx context.Context, now tree) error {
 	if now.Revision == before.Revision {
 		return nil
 	}
-	added, unsure, err := s.added(swap.Bulk(ctx), before.Root, now.Root)
+	// A collection waits for this call, so it must not wait for one.
+	ctx = blocks.WithoutWaiting(swap.Bulk(ctx))
+	added, unsure, err := s.added(ctx, before.Root, now.Root)
+	if errors.Is(err, syscall.ENOSPC) && s.awaited.Swap(false) {
+		return cmp.Or(s.findPartial(ctx, before, now), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -80,6 +92,34 @@ func (s *system) follow(ctx context.Context, now tree) error {
 		return errUnsure
 	}
 	return s.settle(ctx, now, added)
+}
+
+// findPartial protects the local blocks of a tree that does not fit, so that a collection can make
+// room. It reads the missing directories from the members, and stores nothing.
+func (s *system) findPartial(ctx context.Context, before, now tree) error {
+	ctx = blocks.ForVisitor(ctx)
+	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
+	d := &difference{old: s.blocks.links,
+		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+			links, err := s.blocks.links(ctx, c)
+			if !ipld.IsNotFound(err) || c.Type() == cid.Raw {
+				return links, err
+			}
+			block, err := fetch(ctx, source, quorum, c)
+			if err != nil {
+				return nil, err
+			}
+			return ipfs.DecodeLinks(block)
+		}}
+	found, err := d.find(ctx, before.Root, now.Root)
+	if err != nil {
+		return err
+	}
+	s.held.setPartial(partial{now, slices.DeleteFunc(found, func(c cid.Cid) bool {
+		has, err := s.blocks.Has(ctx, c)
+		return err == nil && !has
+	})})
+	return nil
 }
 
 // errCollected reports that a collection has removed blocks of a tree before it was complete.
@@ -104,8 +144,9 @@ func (s *system) settle(ctx context.Context, now tree, added []cid.Cid) error {
 	return s.held.set(ctx, now)
 }
 
-// CatchUp returns when this peer has the trees that it has applied. An earlier collection could
-// remove blocks that no other peer has, because a directory above them is missing here.
+// CatchUp returns when this peer has the trees that it has applied, or is full and knows which of
+// their blocks it has. An earlier collection could remove blocks that no other peer has, because a
+// directory above them is missing here.
 func (f *Files) CatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, catchUpLimit, ErrBehind)
 	defer cancel()
@@ -115,9 +156,10 @@ func (f *Files) CatchUp(ctx context.Context) error {
 func (s *system) catchUp(ctx context.Context, now tree) error {
 	for {
 		grew := s.held.grew.Next()
-		if s.held.now().Revision >= now.Revision {
+		if s.held.covers(now.Revision) {
 			return nil
 		}
+		s.awaited.Store(true)
 		wake.One(s.wake)
 		select {
 		case <-grew:

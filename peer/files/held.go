@@ -35,7 +35,14 @@ type held struct {
 	mu       sync.Mutex
 	tree     tree
 	expected []expectation
-	grew     wake.All // when tree changes
+	partial  partial
+	grew     wake.All // when tree or partial changes
+}
+
+// partial has the local blocks of a later tree, for which a full peer has no room.
+type partial struct {
+	tree
+	cids []cid.Cid
 }
 
 // expectation is the blocks for a tree that may replace the one of revision base.
@@ -98,7 +105,7 @@ func (h *held) set(ctx context.Context, t tree) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tree = t
+	h.tree, h.partial = t, partial{}
 	old := time.Now().Add(-expectLimit)
 	// Blocks for an earlier revision are part of this tree, or of none.
 	h.expected = slices.DeleteFunc(h.expected,
@@ -107,12 +114,32 @@ func (h *held) set(ctx context.Context, t tree) error {
 	return nil
 }
 
-// all returns the blocks to protect: the root with everything below it, and single blocks.
-func (h *held) all() (root cid.Cid, single []cid.Cid) {
+// setPartial protects the local blocks of a later tree, until a tree is complete.
+func (h *held) setPartial(p partial) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.partial = p
+	h.grew.Wake()
+}
+
+// covers reports whether all protects every local block of the tree of a revision.
+func (h *held) covers(revision uint64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return max(h.tree.Revision, h.partial.Revision) >= revision
+}
+
+// all returns the blocks to protect while a tree is committed: roots with everything below them,
+// and single blocks.
+func (h *held) all(now tree) (roots, single []cid.Cid) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range h.expected {
 		single = append(single, e.cids...)
 	}
-	return h.tree.Root, single
+	roots = []cid.Cid{h.tree.Root}
+	if h.partial.Root != now.Root { // else its missing blocks would count as lost
+		roots = append(roots, now.Root)
+	}
+	return roots, append(single, h.partial.cids...)
 }

@@ -41,8 +41,7 @@ func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
 
 // alive returns the roots of all trees in use, and single blocks received from other peers.
 func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
-	root, single := s.held.all()
-	roots = append(roots, root, now.Root)
+	roots, single = s.held.all(now)
 	s.mu.Lock()
 	w := s.writer
 	if w == nil {

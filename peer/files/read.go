@@ -6,6 +6,8 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // view is a snapshot of the tree that several readers share.
@@ -69,7 +71,7 @@ func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, erro
 		v.users.Add(1)
 		return v, nil
 	}
-	rootCtx, cancel := context.WithCancel(s.ctx)
+	rootCtx, cancel := context.WithCancel(blocks.ForVisitor(s.ctx)) // needs no room
 	defer context.AfterFunc(ctx, cancel)()
 	root, err := s.openRoot(rootCtx, c, nil, func(error) {})
 	if err != nil {

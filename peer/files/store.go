@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ipfs/boxo/blockstore"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -39,26 +40,33 @@ func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	return ipfs.Links(node), nil
 }
 
-// linksAnywhere is links for a block that may have to be fetched from a member. The error satisfies
-// ipld.IsNotFound when quorum members, this one included, lack the block. It is errUnsure when
-// another peer may have it.
+// linksAnywhere is links for a block that may have to be fetched from a member. Its errors are
+// those of fetch.
 func (s *store) linksAnywhere(ctx context.Context, source *swap.Source, quorum int,
 	c cid.Cid) ([]cid.Cid, error) {
 	links, err := s.links(ctx, c)
 	if !ipld.IsNotFound(err) {
 		return links, err
 	}
-	block, absent, fetchErr := source.Get(ctx, c)
-	switch {
-	case fetchErr != nil:
-		return nil, fetchErr
-	case block == nil && absent+1 < quorum:
-		return nil, errUnsure
-	case block == nil:
-		return nil, err
+	block, err := fetch(ctx, source, quorum, c)
+	if err == nil {
+		err = s.Put(ctx, block)
 	}
-	if err := s.Put(ctx, block); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return s.links(ctx, c)
+}
+
+// fetch gets a block from the members. The error satisfies ipld.IsNotFound when quorum members,
+// this one included, lack the block. It is errUnsure when another peer may have it.
+func fetch(ctx context.Context, source *swap.Source, quorum int, c cid.Cid) (blocks.Block, error) {
+	block, absent, err := source.Get(ctx, c)
+	switch {
+	case err != nil || block != nil:
+		return block, err
+	case absent+1 < quorum:
+		return nil, errUnsure
+	}
+	return nil, ipld.ErrNotFound{Cid: c}
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -25,7 +26,8 @@ type system struct {
 	viewing sync.Mutex
 	views   map[bool]*view // the latest ones, for partial and for full reads
 
-	held *held
+	held    *held
+	awaited atomic.Bool // a collection waits for this peer to catch up
 }
 
 // idOf returns the ID of an account's own system. The operator's is the shared one.

@@ -8,8 +8,13 @@ import (
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange/offline"
 	"github.com/ipfs/boxo/ipld/merkledag"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	prime "github.com/ipld/go-ipld-prime"
+	cidlink "github.com/ipld/go-ipld-prime/linking/cid"
+	"github.com/ipld/go-ipld-prime/multicodec"
+	"github.com/ipld/go-ipld-prime/traversal"
 )
 
 // LocalDAG returns the nodes in a store. It never fetches a block.
@@ -23,6 +28,33 @@ func Links(node ipld.Node) (targets []cid.Cid) {
 		targets = append(targets, link.Cid)
 	}
 	return targets
+}
+
+// DecodeLinks returns the links in a block.
+func DecodeLinks(b blocks.Block) (links []cid.Cid, err error) {
+	switch b.Cid().Type() {
+	case cid.Raw:
+		return nil, nil
+	case cid.DagProtobuf:
+		node, err := merkledag.DecodeProtobufBlock(b)
+		if err != nil {
+			return nil, err
+		}
+		return Links(node), nil
+	}
+	decoder, err := multicodec.LookupDecoder(b.Cid().Type())
+	if err != nil {
+		return nil, err
+	}
+	node, err := prime.Decode(b.RawData(), decoder)
+	if err != nil {
+		return nil, err
+	}
+	found, err := traversal.SelectLinks(node)
+	for _, link := range found {
+		links = append(links, link.(cidlink.Link).Cid)
+	}
+	return links, err
 }
 
 // Walk visits the blocks at and below root, depth first. It skips a block and its descendants

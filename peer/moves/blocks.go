@@ -8,15 +8,10 @@ import (
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/verifcid"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/ipld/go-car/v2"
-	"github.com/ipld/go-ipld-prime"
-	cidlink "github.com/ipld/go-ipld-prime/linking/cid"
-	"github.com/ipld/go-ipld-prime/multicodec"
-	"github.com/ipld/go-ipld-prime/traversal"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/peer/ipfs"
@@ -29,32 +24,6 @@ func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, erro
 		return err
 	}
 	return ipfs.Walk(ctx, pin.Cid.Cid, cid.NewSet().Visit, visit)
-}
-
-func linksOf(b blocks.Block) (links []cid.Cid, err error) {
-	switch b.Cid().Type() {
-	case cid.Raw:
-		return nil, nil
-	case cid.DagProtobuf:
-		node, err := merkledag.DecodeProtobufBlock(b)
-		if err != nil {
-			return nil, err
-		}
-		return ipfs.Links(node), nil
-	}
-	decoder, err := multicodec.LookupDecoder(b.Cid().Type())
-	if err != nil {
-		return nil, err
-	}
-	node, err := ipld.Decode(b.RawData(), decoder)
-	if err != nil {
-		return nil, err
-	}
-	found, err := traversal.SelectLinks(node)
-	for _, link := range found {
-		links = append(links, link.(cidlink.Link).Cid)
-	}
-	return links, err
 }
 
 func isInline(c cid.Cid) bool { return c.Prefix().MhType == multihash.IDENTITY }
@@ -86,7 +55,7 @@ func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	if err != nil {
 		return nil, missing{fmt.Errorf("block %s is missing or damaged", c)}
 	}
-	return linksOf(b)
+	return ipfs.DecodeLinks(b)
 }
 
 // checkComplete returns nil if this peer has all blocks of a pin.
@@ -106,7 +75,7 @@ func (r *run) store(ctx context.Context, b blocks.Block) error {
 		return err
 	}
 	if r.dry {
-		links, err := linksOf(b)
+		links, err := ipfs.DecodeLinks(b)
 		if _, again := r.dryLinks.LoadOrStore(string(b.Cid().Hash()), links); again || err != nil {
 			return err
 		}
@@ -196,7 +165,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 		if !linked[string(b.Cid().Hash())] {
 			return fmt.Errorf("block %s is not a part of it", b.Cid())
 		}
-		links, err := linksOf(b)
+		links, err := ipfs.DecodeLinks(b)
 		expect(links...)
 		return errors.Join(err, r.store(ctx, b))
 	}); err != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/pinlist"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -181,7 +182,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 		if err != nil {
 			return nil, missing{fmt.Errorf("no peer has sent block %s: %w", c, err)}
 		}
-		links, err := linksOf(b)
+		links, err := ipfs.DecodeLinks(b)
 		if err != nil && pin.MaxDepth != 0 {
 			return nil, missing{fmt.Errorf("decode block %s: %w", c, err)}
 		}

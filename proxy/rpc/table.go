@@ -68,7 +68,7 @@ func traitsOf(command string) traits {
 		return traits{blocks: offlineBlocks}
 
 	case "files/ls", "files/read", "files/stat":
-		return traits{files: filesRead}
+		return traits{files: filesRead, reads: true}
 	case "files/mkdir", "files/write", "files/cp", "files/mv", "files/chcid":
 		return traits{files: filesChanged, flush: true}
 	case "files/rm", "files/chmod", "files/touch", "files/flush":

@@ -2,6 +2,7 @@ package itest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -50,6 +51,11 @@ func TestFullPeer(t *testing.T) {
 	}
 	last := order[len(order)-1]
 	c.readsThrough(t, small, last, files[last])
+	// The peer has no room for this change, and must still free the blocks of removed pins.
+	c.must(c.Peers[0].RPC("files/cp", "/ipfs/"+last, "/last"))
+	if got, err := small.ReadFile("/last"); err != nil || got != string(files[last]) {
+		t.Errorf("files/read on the full peer: %d bytes of %d, %v", len(got), len(files[last]), err)
+	}
 	small.refusesWrites(t)
 	for _, cid := range order[:14] {
 		c.must(c.Peers[1].RPC("pin/rm", cid))
@@ -63,7 +69,7 @@ func TestFullPeer(t *testing.T) {
 			}
 		}
 		_, err := small.Add([]byte("there is room again"), "cid-version=1")
-		return err
+		return cmp.Or(err, c.checkFilesHeld())
 	})
 }
 
