@@ -39,7 +39,7 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if err != nil || len(before) != 2 {
 		t.Fatalf("claims %+v, %v", before, err)
 	}
-	id, err := a.BeginRemoval(ctx, removal.Removal{Title: "project p", Pins: 7, Successor: "next"})
+	id, err := a.BeginRemoval(ctx, removal.Removal{Title: "project p", Pins: 7})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if latest, err := a.Removals(alice, 10); err != nil || len(latest) > 0 {
 		t.Errorf("she is offered the removals %+v, %v", latest, err)
 	}
-	if r, err := a.UndoRemoval(ctx, id); r.Pins != 3 || r.Successor != "next" || err != nil {
+	if r, err := a.UndoRemoval(ctx, id); r.Pins != 3 || err != nil {
 		t.Errorf("undo: %+v, %v", r, err)
 	}
 	for i, want := range []string{"pin 0", "again", "pin 2"} {

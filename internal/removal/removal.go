@@ -9,6 +9,4 @@ type Removal struct {
 	Title string    `json:"title"`
 	At    time.Time `json:"at"`
 	Pins  int       `json:"pins"`
-	// Successor is the CID of the pin that has replaced the removed one, if any.
-	Successor string `json:"successor,omitempty"`
 }

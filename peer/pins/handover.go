@@ -14,7 +14,7 @@ const handOverPage = 64
 
 // HandOver gives all claims of an account to another one, and returns the number of their pins.
 // They count for the receiver's quota, even beyond its limit. The owner of ctx must have no quota.
-// from may also be the owner of a bucket's claims, to give only these.
+// from may also name a bucket, as consensus.ForBucket and its ID.
 func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
 	err error) {
 	pins, err := p.o.Consensus.Pins(ctx)
@@ -70,7 +70,7 @@ func (p *Pinset) handedOver(ctx context.Context, c api.Cid, from string,
 		charge.Bytes = max(charge.Bytes, before.Bytes)
 	}
 	if charge.Bytes == 0 && to.MaxBytes > 0 {
-		charge.Bytes, _, _ = p.o.Node.Size(ctx, next.Pin, 0) // as far as this peer has the blocks
+		charge.Bytes, _, _ = p.o.Node.Size(ctx, next.Pin, 0) // 0 unless this peer has all blocks
 	}
 	return next.Counting([]consensus.Counted{charge}), err
 }

@@ -233,7 +233,7 @@ func (k collection) refuseName(b *snapshot, name string) error {
 		return nil
 	}
 	slices.Sort(ids)
-	return refuse(http.StatusNotFound, "%q is a name, and nothing was revoked; give the ID: %s", name,
+	return refuse(http.StatusNotFound, "%q is a name, not an ID; use %s", name,
 		strings.Join(ids, " or "))
 }
 

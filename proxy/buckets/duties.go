@@ -22,11 +22,11 @@ const (
 	quiet = 2 * time.Second
 	// maxDelay is the time after which it is due without a pause.
 	maxDelay = 5 * time.Minute
-	// After errNoRoom, a note rests for minRest plus restShare times the duration of the attempt.
-	minRest, restShare = 5 * time.Second, 20
+	// The backoff after errNoRoom is minBackoff, plus backoffFactor times the attempt's duration.
+	minBackoff, backoffFactor = 5 * time.Second, 20
 )
 
-// These errors keep a note, which is due again after the next pause.
+// These errors keep a note for a retry: after the next pause, or after the backoff.
 var (
 	errLater  = errors.New("the work has to wait")
 	errNoRoom = errors.New("the work has to wait for room")
@@ -71,8 +71,8 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 				failed = work(b, ctx)
 			}
 			if errors.Is(failed, errNoRoom) {
-				rest := minRest + restShare*time.Since(began)
-				waiting[note.Key] = sighting{note.Revision, began, began.Add(rest)}
+				backoff := minBackoff + backoffFactor*time.Since(began)
+				waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}
 				continue
 			}
 			if errors.Is(failed, errLater) {

@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipld/go-ipld-prime/datamodel"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pasted"
@@ -44,7 +45,7 @@ type addData struct {
 	CanPin bool
 	Halted string            // why the cluster accepts no content now
 	Stored int               // stored files and folders
-	Roots  []row             // pinned content; the page lists up to maxShown
+	Roots  []row             // pinned content, up to maxShown
 	More   int               // further roots
 	Files  []api.AddedOutput // stored files and folders, up to maxShown
 
@@ -70,12 +71,12 @@ func add(c *call) error {
 	var d addData
 	c.failed = c.feedAdder(options, func(o api.AddedOutput) { d.note(c, o) })
 	if c.failed != nil { // the roots before the failure may be pinned
-		d.Roots = slices.DeleteFunc(d.Roots, func(root row) bool {
+		c.ctx = consensus.WithStale(c.ctx) // the leader may be gone
+		d.More, d.Roots = 0, slices.DeleteFunc(d.Roots, func(root row) bool {
 			cid, err := parseCID(root.CID)
 			return err != nil || c.checkEditable(cid) != nil
 		})
 	}
-	d.Roots, d.More = d.Roots[:min(len(d.Roots), maxShown)], max(0, len(d.Roots)-maxShown)
 	return c.showAdd(d)
 }
 
@@ -137,7 +138,11 @@ func (d *addData) note(c *call, o api.AddedOutput) {
 			root.Name = cmp.Or(c.form.Get("name"), "Folder with all files")
 		}
 		root.Open, _ = c.links(root.CID, o.Name, o.Name == "" || o.Name == d.folder)
-		d.Roots = append(d.Roots, root)
+		if len(d.Roots) < maxShown {
+			d.Roots = append(d.Roots, root)
+		} else {
+			d.More++
+		}
 	}
 	if len(d.Files) < maxShown && o.Name != "" {
 		d.Files = append(d.Files, o)
@@ -162,7 +167,7 @@ func pinByCID(c *call) error {
 	defer cancel()
 	pin, err := c.o.Pins.PinPath(adding.With(ctx), wanted.String(), o)
 	if _, ok := errors.AsType[datamodel.ErrWrongKind](err); ok {
-		return fault.Errorf(http.StatusNotFound, "the path %s leads through a file", wanted)
+		return fault.Errorf(http.StatusNotFound, "%s does not exist: a part of it is not a folder", wanted)
 	} else if err != nil {
 		return err
 	}

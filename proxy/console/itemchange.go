@@ -106,7 +106,7 @@ func removeItem(c *call, pl place, p string) (next string, err error) {
 }
 
 // checkUnchanged returns an error if a path does not exist, or no longer has the content that the
-// page of the form has shown.
+// form was rendered with.
 func (c *call) checkUnchanged(pl place, p string) error {
 	now, err := pl.stat(p)
 	if seen := c.form.Get("seen"); err == nil && seen != "" && seen != now.Hash {

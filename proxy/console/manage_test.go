@@ -236,8 +236,8 @@ func TestPinIsReplaced(t *testing.T) {
 	}
 	f.pins.all = append(f.pins.all, examplePin(t))
 	postForm(c, "/ui/pins/undo", url.Values{"id": {"removal1"}})
-	if !slices.Contains(f.pins.asked, "remove "+exampleCID+" in removal1") {
-		t.Errorf("undo keeps the new version: %q", f.pins.asked)
+	if slices.Contains(f.pins.asked, "remove "+exampleCID+" in removal1") {
+		t.Errorf("undo removes the new version: %q", f.pins.asked)
 	}
 	f.pins.asked, f.adder.added = nil, nil
 	kind, body = form(sent{field: "file", name: "a", content: "x"}, sent{field: "file", name: "b",

@@ -66,6 +66,21 @@ func TestLabels(t *testing.T) {
 	}
 }
 
+// Hidden files are not published, even if the user has selected them with all others.
+func TestHiddenFilesStayPrivate(t *testing.T) {
+	parts := []sent{{field: "wrap", content: "1"}}
+	for _, name := range []string{".env", ".well-known/a", "index.html", "sub/.git/config"} {
+		parts = append(parts, sent{field: "file", name: name, content: "x"})
+	}
+	f := new(fake)
+	kind, body := form(parts...)
+	post(newConsole(t, f), "/ui/names", kind, body)
+	if got := strings.Join(f.adder.added, " "); strings.Contains(got, ".env") ||
+		strings.Contains(got, ".git") || !strings.Contains(got, ".well-known/a index.html") {
+		t.Errorf("published: %s", got)
+	}
+}
+
 // Names without content have pages too. Titles are escaped, and bad forms change nothing.
 func TestUnusualNames(t *testing.T) {
 	for what, v := range map[string]wire.Version{"only a preview": {Cid: exampleCID, Preview: true},

@@ -37,7 +37,7 @@ func noticeOf(r *http.Request) notice {
 	case "pinned":
 		return notice{Text: "Pinned. The peers are fetching it."}
 	case "replaced":
-		return notice{Text: "New version uploaded. You can undo this to restore the old one.",
+		return notice{Text: "New version uploaded. Undo restores the old one beside it.",
 			Undo: q.Get("undo")}
 	case "saved":
 		return notice{Text: "Saved."}

@@ -67,7 +67,7 @@ type pinData struct {
 
 	CanPin, CanAdd bool
 	Removable      bool
-	Fixed          error // why the user cannot edit or replace it
+	ReadOnly       error // why the user cannot edit or replace it
 	Stuck          bool  // no peer has the complete content
 	Change         pinChange
 	Fault          string // of the last action
@@ -75,7 +75,7 @@ type pinData struct {
 
 // Replaceable reports whether the user can upload a new version.
 func (d pinData) Replaceable() bool {
-	return d.CanAdd && d.Fixed == nil && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive &&
+	return d.CanAdd && d.ReadOnly == nil && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive &&
 		len(d.Names) == 0
 }
 
@@ -108,7 +108,7 @@ func pinPage(c *call, pin pinned) error {
 	d.addStatus(*found[0], about.Bytes)
 	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
 		cid := pin.Cid.String()
-		d.Fixed, d.Removable = c.checkEditable(pin.Cid), c.mayRemove(pin.Cid)
+		d.ReadOnly, d.Removable = c.checkEditable(pin.Cid), c.mayRemove(pin.Cid)
 		d.Link, _ = c.links(cid, pin.Name, isFolder(about.Kind))
 		if at := (located{entry{Hash: cid}, c.pinPlace(d.Title(), cid), "/"}); !d.Stuck {
 			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more

@@ -110,11 +110,11 @@ func changePin(c *call, pin pinned) error {
 func unpinPage(c *call, pin pinned) error {
 	return c.show("unpin", "Remove from the cluster", pinData{pinned: pin,
 		CanPin: c.can(pin.Path(), access.Pin), Removable: c.mayRemove(pin.Cid),
-		Fixed: c.checkEditable(pin.Cid), Fault: failureText(c.failed)})
+		ReadOnly: c.checkEditable(pin.Cid), Fault: failureText(c.failed)})
 }
 
 func unpin(c *call, pin pinned) error {
-	undo, err := c.removePin(pin, removal.Removal{Title: nameOr(pin.Name, pin.Cid)})
+	undo, err := c.removePin(pin, nameOr(pin.Name, pin.Cid))
 	if err != nil {
 		return err
 	}
@@ -122,9 +122,8 @@ func unpin(c *call, pin pinned) error {
 }
 
 // removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
-func (c *call) removePin(pin pinned, r removal.Removal) (undo string, err error) {
-	r.Pins = 1
-	if undo, err = c.o.Pins.BeginRemoval(c.ctx, r); err != nil {
+func (c *call) removePin(pin pinned, title string) (undo string, err error) {
+	if undo, err = c.o.Pins.BeginRemoval(c.ctx, removal.Removal{Title: title, Pins: 1}); err != nil {
 		return "", err
 	}
 	return undo, c.explainRefusal(pin.Cid, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision))

@@ -74,7 +74,7 @@ func TestFailuresAreExplained(t *testing.T) {
 		{"/selected", url.Values{"do": {"remove"}, "cid": {id}}, state.ErrNotFound,
 			"is not pinned</span></div>", "Removed 1"},
 		{"", url.Values{"cid": {"/ipfs/bafkqaaa/x"}}, datamodel.ErrWrongKind{},
-			"The path /ipfs/bafkqaaa/x leads through a file.", "wrong kind"},
+			"a part of it is not a folder.", "wrong kind"},
 		{"", url.Values{"cid": {id}}, fmt.Errorf("commit pin: %w", &consensus.QuotaError{}),
 			"Not enough room", "ommit pin"},
 		{"/bafkqaaa/name", nil, nil, "bafkqaaa is not pinned.", "Bafk"},

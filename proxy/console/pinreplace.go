@@ -3,18 +3,14 @@ package console
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-
-	"github.com/underlay/underlay/internal/removal"
-	"github.com/underlay/underlay/proxy/fault"
 )
 
 // errOldStays reports a replacement that has only added the new pin.
-var errOldStays = errors.New("the old pin stays")
+var errOldStays = errors.New("the old pin was not removed")
 
 // replacePin replaces a pin with an upload, and keeps its name, labels and number of copies. If a
 // published name points to the pin, the upload becomes the next version of that name instead.
@@ -46,31 +42,11 @@ func replacePin(c *call, old pinned) error {
 	if next.Cid == old.Cid.String() {
 		return sameContent()
 	}
-	undo, err := c.removePin(old, removal.Removal{
-		Title: "Earlier version of " + nameOr(old.Name, old.Cid), Successor: next.Cid})
+	undo, err := c.removePin(old, "Earlier version of "+nameOr(old.Name, old.Cid))
 	if err != nil {
 		return fmt.Errorf("the upload is pinned as %s, but %w: %w", next.Cid, errOldStays, err)
 	}
 	return c.seeOther(pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + undo)
-}
-
-// removeSuccessor removes the new version after a replacement was undone, unless that is gone or
-// belongs to others.
-func (c *call) removeSuccessor(text string) error {
-	cid, err := parseCID(text)
-	if err == nil {
-		err = c.checkEditable(cid)
-	}
-	if err != nil && fault.Status(err) < http.StatusInternalServerError {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	pin, err := c.findPin(cid)
-	if err == nil {
-		_, err = c.removePin(pin, removal.Removal{Title: "Later version of " + nameOr(pin.Name, cid)})
-	}
-	return err
 }
 
 // optionsLike returns options for an add that creates a pin like an existing one.

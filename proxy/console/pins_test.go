@@ -37,7 +37,6 @@ type pins struct {
 	asked     []string
 	scanned   int
 	owner     string // of all pins
-	successor string // of the last removal
 }
 
 // scanKey returns the position of a pin in the order of a query.
@@ -193,7 +192,6 @@ func (f *pins) PinPath(_ context.Context, path string, o api.PinOptions) (api.Pi
 
 // BeginRemoval implements console.Pins.
 func (f *pins) BeginRemoval(_ context.Context, r removal.Removal) (string, error) {
-	f.successor = r.Successor
 	f.asked = append(f.asked, fmt.Sprintf("removal of %d: %s", r.Pins, r.Title))
 	return "removal1", nil
 }
@@ -217,7 +215,7 @@ func (f *pins) Removals(context.Context, int) ([]removal.Removal, error) {
 // UndoRemoval implements console.Pins.
 func (f *pins) UndoRemoval(_ context.Context, id string) (removal.Removal, error) {
 	f.asked = append(f.asked, "undo "+id)
-	return removal.Removal{Pins: 3, Successor: f.successor}, f.fails
+	return removal.Removal{Pins: 3}, f.fails
 }
 
 // script is a name that runs a script if a page does not escape it.

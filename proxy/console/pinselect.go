@@ -210,7 +210,8 @@ func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
 	}
 }
 
-// undo restores the pins of a removal, and removes the pin that has replaced them.
+// undo restores the pins of a removal. A pin that has replaced one stays, because a collection may
+// have removed the old blocks.
 func undo(c *call) error {
 	r, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {
@@ -219,11 +220,6 @@ func undo(c *call) error {
 	}
 	if err != nil {
 		return err
-	}
-	if r.Successor != "" {
-		if err := c.removeSuccessor(r.Successor); err != nil {
-			return fmt.Errorf("the old version is restored, but the new one stays: %w", err)
-		}
 	}
 	return c.seeOther(fmt.Sprintf("%s?done=undone&n=%d", pinsRoot, r.Pins))
 }

@@ -39,26 +39,29 @@ func takenDown() error {
 func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	form := c.upload
 	top, _, _ := strings.Cut(form.first, "/")
-	req, tops := wire.NameRequest{Title: top, Uploaded: true}, 0
-	wrap := c.form.Get("wrap") != ""
-	options.Set("wrap-with-directory", strconv.FormatBool(wrap))
-	if form.onTop = onlyOne(); wrap {
-		form.onTop = func(string) error { tops++; return nil }
+	req := wire.NameRequest{Title: top, Uploaded: true}
+	var tops []string
+	options.Set("wrap-with-directory", strconv.FormatBool(form.several))
+	if form.onTop = onlyOne(); form.several {
+		form.onTop = func(top string) error { tops = append(tops, top); return nil }
 	} else if c.isOneFile() {
 		req.File, req.Title = top, titleOf(top)
 	}
 	err := c.feedAdder(options, func(o api.AddedOutput) {
 		req.Cid = o.Cid.String() // the root comes last
 	})
-	if tops > 1 {
-		req.Title = titleOf(top) + " and " + human.Plural(tops-1, "other")
+	if len(tops) > 0 {
+		req.Title = titleOf(tops[0])
+	}
+	if len(tops) > 1 {
+		req.Title += " and " + human.Plural(len(tops)-1, "other")
 	}
 	return req, err
 }
 
 // isOneFile reports whether the upload is a single file.
 func (c *call) isOneFile() bool {
-	return c.form.Get("wrap") == "" && !strings.Contains(c.upload.first, "/") &&
+	return !c.upload.several && !strings.Contains(c.upload.first, "/") &&
 		c.upload.next.Header.Get("Content-Type") != emptyFolder
 }
 

@@ -34,13 +34,14 @@ type upload struct {
 	onTop func(name string) error
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
 	folder string
-	public bool // hidden files in folders are left out
+	public bool // hidden files are left out
 	begun  bool // some files may be stored
 
 	parts   *multipart.Reader
 	next    *multipart.Part // the first file
 	first   string          // its path
 	encoded bool            // our script has percent-encoded the names
+	several bool            // it has several top-level files or folders
 }
 
 // onlyOne returns an onTop function that rejects a second file or folder.
@@ -95,7 +96,7 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 				return badRequest("%s is too long, or not UTF-8", u.next.FormName())
 			}
 			fields.Add(u.next.FormName(), string(value))
-			u.encoded = fields.Get("encoded") != ""
+			u.encoded, u.several = fields.Get("encoded") != "", fields.Get("wrap") != ""
 		}
 	}
 	return badRequest("the form has too many fields")
@@ -179,10 +180,13 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 	last := ""
 	for part := u.next; ; {
 		name, _, err := u.nameOf(part)
+		if u.public && u.isHidden(name) {
+			name = ""
+		}
 		if top, _, _ := strings.Cut(name, "/"); name != "" && top != last {
 			last, err = top, u.onTop(top)
 		}
-		if err == nil && name != "" && !(u.public && isHidden(name)) {
+		if err == nil && name != "" {
 			err = f(name, part)
 		}
 		if err != nil {
@@ -196,9 +200,13 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 	}
 }
 
-// isHidden reports whether a path has a part such as .git or .env below its top.
-func isHidden(name string) bool {
-	return slices.ContainsFunc(strings.Split(name, "/")[1:], func(part string) bool {
+// isHidden reports whether a path has a part such as .git or .env. The one file or folder that the
+// user has chosen is never hidden.
+func (u *upload) isHidden(name string) bool {
+	if !u.several {
+		_, name, _ = strings.Cut(name, "/")
+	}
+	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool {
 		return strings.HasPrefix(part, ".") && part != ".well-known"
 	})
 }

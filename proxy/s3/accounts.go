@@ -169,8 +169,8 @@ func (c *call) isForPolicy() bool {
 		slices.Contains([]string{http.MethodGet, http.MethodPut, http.MethodDelete}, c.r.Method)
 }
 
-// mayReadVersion authorizes the source of a copy that names a version. The library takes the
-// version for a part of the key, and so misses the statements about that key.
+// mayReadVersion authorizes the source of a copy that names a version. The library treats the
+// version as part of the key, and so misses the statements about that key.
 func (c *call) mayReadVersion(b *buckets.Bucket, key string) error {
 	stored, err := aclOf(c, b)
 	acl, unread := auth.ParseACL(stored)

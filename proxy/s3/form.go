@@ -14,6 +14,9 @@ import (
 // nameVariable in a field of a form stands for the name of the uploaded file.
 const nameVariable = "${filename}"
 
+// maxFields bounds the fields of a form, which are read before it is authorized. AWS allows 20 KB.
+const maxFields = 64 << 10
+
 // expandForm replaces nameVariable in a form upload, and returns the new length of the body. The
 // library then checks the policy against the result, as S3 does. Malformed forms are left to it.
 func (c *call) expandForm() (length int64, _ s3err.S3Error) {
@@ -23,7 +26,8 @@ func (c *call) expandForm() (length int64, _ s3err.S3Error) {
 	}
 	_, params, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
 	var read bytes.Buffer
-	form := multipart.NewReader(io.TeeReader(&c.body, &read), params["boundary"])
+	form := multipart.NewReader(io.TeeReader(io.LimitReader(&c.body, maxFields), &read),
+		params["boundary"])
 	name, uses, fields := "", 0, make(map[string]bool)
 	for part, err := form.NextRawPart(); err == nil; part, err = form.NextRawPart() {
 		field := strings.ToLower(part.FormName())
@@ -37,7 +41,7 @@ func (c *call) expandForm() (length int64, _ s3err.S3Error) {
 	switch {
 	case c.body.err != nil:
 		return 0, c.body.err
-	case uses*len(name) > maxDocument:
+	case uses*len(name) > maxFields, uses > 0 && read.Len() == maxFields:
 		return 0, errTooLarge()
 	case fields["awsaccesskeyid"] && !fields["x-amz-algorithm"]:
 		return 0, refusal(http.StatusBadRequest, "InvalidRequest",

@@ -40,7 +40,7 @@ func (c *call) object(b *buckets.Bucket, key, version string) (buckets.Object, e
 
 // checkRead checks the conditions of a read. Clients know times in whole seconds.
 func checkRead(o buckets.Object, when backend.PreConditions) error {
-	if matches(text(when.IfMatch), o) { // the library knows no lists
+	if matches(text(when.IfMatch), o) { // the library does not support lists
 		when.IfMatch = &o.ETag
 	}
 	if matchesWeakly(text(when.IfNoneMatch), o) {

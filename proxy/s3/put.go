@@ -137,7 +137,11 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 // copySource returns the version that a copy reads, and its bucket.
 func (c *call) copySource(source, owner *string, when backend.PreConditions) (b *buckets.Bucket,
 	o buckets.Object, err error) {
-	path, version, _ := strings.Cut(text(source), versionQuery) // first, because a key may contain it
+	// The cut comes first, because a decoded key may contain the separator.
+	path, version, versioned := strings.Cut(text(source), versionQuery)
+	if versioned && version == "" { // the library has authorized another key
+		return nil, o, buckets.ErrBadID
+	}
 	path, err = url.QueryUnescape(path)
 	name, key, _ := strings.Cut(path, "/")
 	if err == nil {

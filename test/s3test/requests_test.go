@@ -62,6 +62,7 @@ func copySource(t *testing.T, _ *cluster, u user) {
 		same(t, source, string(must(u.get(t, b, "copy"))(t)), want)
 	}
 	refused(u.copy(t, b, odd, source))(t, "InvalidRequest")
+	refused(u.copy(t, b, "copy", "copies/x?versionId="))(t, "InvalidArgument")
 	id := must(u.CreateMultipartUpload(t.Context(),
 		&s3.CreateMultipartUploadInput{Bucket: b, Key: new("parts")}))(t).UploadId
 	part := must(u.UploadPartCopy(t.Context(), &s3.UploadPartCopyInput{Bucket: b, Key: new("parts"),
