@@ -68,7 +68,7 @@ type Reconciler struct {
 
 	rescan   chan struct{} // has a token when any pin may have changed
 	scanning atomic.Bool
-	check    startCheck
+	check    *startCheck
 	changes  changes
 
 	mu         sync.Mutex
@@ -116,13 +116,13 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
-		complaints: complaints{log: o.Logger},
-		queue:      newQueue(),
-		slots:      make(chan struct{}, o.Workers),
-		parked:     make(chan struct{}, maxParked),
-		rescan:     make(chan struct{}, 1),
-		unsettled:  newUnsettled(),
-		watchers:   make(map[cid.Cid]map[chan struct{}]context.Context),
+		complaints: complaints{log: o.Logger}, check: newStartCheck(),
+		queue:     newQueue(),
+		slots:     make(chan struct{}, o.Workers),
+		parked:    make(chan struct{}, maxParked),
+		rescan:    make(chan struct{}, 1),
+		unsettled: newUnsettled(),
+		watchers:  make(map[cid.Cid]map[chan struct{}]context.Context),
 	}
 }
 

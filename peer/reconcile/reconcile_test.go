@@ -233,6 +233,17 @@ func TestRecoverAllRetriesWhatFailed(t *testing.T) {
 	g.awaitLocal(bad.pin(0), api.IPFSPinStatusRecursive)
 }
 
+// An attempt may wait for missing blocks before the scan finds its pin. Collections still run.
+func TestCheckWithAnEarlierAttempt(t *testing.T) {
+	check, c := newStartCheck(), makeTree(t, "missing").pin(api.PinModeRecursive).Cid.Cid
+	check.attempted(c)
+	check.add(c)
+	check.scanned()
+	if err := check.err(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestFillingEndsWithThePinsOfTheStart(t *testing.T) {
 	g := newRig(t)
 	first := makeTree(t, "at the start")

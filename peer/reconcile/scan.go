@@ -112,6 +112,14 @@ type startCheck struct {
 	over    bool                 // the scan is complete
 	open    map[cid.Cid]struct{} // no attempt has shown yet whether the blocks are here
 	running map[cid.Cid]struct{} // no attempt has ended yet
+	// waiting has the attempts that wait for blocks. A change may have begun one before the scan gets
+	// to its CID.
+	waiting map[cid.Cid]struct{}
+}
+
+func newStartCheck() *startCheck {
+	return &startCheck{open: make(map[cid.Cid]struct{}), running: make(map[cid.Cid]struct{}),
+		waiting: make(map[cid.Cid]struct{})}
 }
 
 func (s *startCheck) add(c cid.Cid) {
@@ -120,10 +128,10 @@ func (s *startCheck) add(c cid.Cid) {
 	if s.over {
 		return
 	}
-	if s.open == nil {
-		s.open, s.running = make(map[cid.Cid]struct{}), make(map[cid.Cid]struct{})
+	s.running[c] = struct{}{}
+	if _, waits := s.waiting[c]; !waits {
+		s.open[c] = struct{}{}
 	}
-	s.open[c], s.running[c] = struct{}{}, struct{}{}
 }
 
 func (s *startCheck) ended(c cid.Cid) {
@@ -131,12 +139,14 @@ func (s *startCheck) ended(c cid.Cid) {
 	defer s.mu.Unlock()
 	delete(s.open, c)
 	delete(s.running, c)
+	delete(s.waiting, c)
 }
 
 func (s *startCheck) attempted(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.open, c)
+	s.waiting[c] = struct{}{}
 }
 
 func (s *startCheck) scanned() {
