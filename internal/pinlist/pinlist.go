@@ -236,14 +236,14 @@ func (e *Entry) readPlain(line string) error {
 		return nil
 	}
 	switch cids := slices.DeleteFunc(slices.Clone(words), func(w string) bool { return !isCID(w) }); {
-	case len(slices.Compact(cids)) > 1:
+	case len(cids) == len(words) && len(slices.Compact(cids)) > 1:
 		return errors.New("the line has several CIDs; put each on its own line")
 	case len(cids) > 0 && !isCID(e.Cid):
 		return errors.New("a table needs a header that calls one column cid, such as cid,name")
 	case named:
 		_, rest, _ := strings.Cut(e.Cid, words[0])
 		if name := nameColumn.FindStringSubmatch(rest); name != nil && name[1] != "-" {
-			e.Name = cmp.Or(name[1], e.Name)
+			e.Name = cmp.Or(e.Name, name[1])
 		}
 	}
 	return nil

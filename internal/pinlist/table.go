@@ -50,7 +50,7 @@ func (t *table) cells(line string) ([]string, error) {
 
 // isRow reports whether a line is a valid row with a CID.
 func (t *table) isRow(line string) bool {
-	cells, _ := t.cells(line) // then there are none
+	cells, _ := t.cells(line) // an invalid row has no cells
 	return t.cid < len(cells) && isCID(cells[t.cid])
 }
 
@@ -69,7 +69,8 @@ func (t *table) continues(row, next string) bool {
 
 func (t *table) read(e *Entry, line string) error {
 	cells, err := t.cells(line)
-	if len(cells) > t.width && strings.TrimSpace(strings.Join(cells[t.width:], "")) != "" {
+	if len(cells) > t.width && (t.cid > 0 || t.name >= 0) &&
+		strings.TrimSpace(strings.Join(cells[t.width:], "")) != "" {
 		return errors.New("the row has more cells than the header; put a name with a separator in quotes")
 	}
 	if t.cid < len(cells) {

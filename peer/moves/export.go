@@ -135,6 +135,9 @@ func (r *run) exportFile(ctx context.Context, to folder, name string, size int64
 		wanted := &counter{Writer: io.Discard}
 		err = r.writeCAR(ctx, wanted, pin, func(int) {})
 		known = wanted.bytes == size
+		for i := 0; err != nil && i < len(users); i++ {
+			users[i].CAR = name // the file may be the only complete copy
+		}
 	}
 	switch {
 	case err != nil || known:

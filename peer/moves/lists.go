@@ -217,7 +217,9 @@ func (r *run) readFolder(ctx context.Context) error {
 		return fmt.Errorf("list %s: %w", r.request.From, err)
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(name string) bool {
-		return strings.HasPrefix(path.Base(name), "._") // macOS keeps attributes in them
+		// macOS keeps the attributes of a file in one whose name begins so.
+		return r.request.Kind == wire.MoveFolder && strings.HasPrefix(path.Base(name), "._") &&
+			(pinlist.IsCAR(name) || !isBucket(r.request.From))
 	})
 	objects, _ := from.(*bucket)
 	if objects != nil && len(names) == 0 && pinlist.IsCAR(r.request.From) { // a single object

@@ -59,7 +59,7 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 	return nil
 }
 
-// copyBlocks adds the pins that lack blocks afterwards to r.seen.
+// copyBlocks copies the blocks into the store. It adds the pins that still lack some to r.seen.
 func (r *run) copyBlocks(ctx context.Context) error {
 	if r.dry {
 		return r.repo.Each(ctx, func(hash multihash.Multihash) error {
@@ -147,7 +147,7 @@ func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Ke
 }
 
 // reportAbsent lists the result of compare as problems. After a complete adoption they are only a
-// note, because the user has made the difference.
+// note, because the user has changed them since.
 func (r *run) reportAbsent(ctx context.Context, absent []wire.MoveProblem) error {
 	earlier, err := r.all(ctx)
 	if len(absent) > 0 && slices.ContainsFunc(earlier, func(old records.Record[move]) bool {

@@ -91,7 +91,7 @@ func check(r wire.MoveRequest) error {
 	case r.S3.Endpoint != "" && !isWeb(r.S3.Endpoint):
 		return errors.New("s3.endpoint: must be a URL such as https://s3.example.org")
 	case r.Lost && !r.Release:
-		return errors.New("lost applies only to a release")
+		return errors.New("lost requires release")
 	case r.To == "" && r.Name+r.Label+r.Account != "":
 		return errors.New("name, label and account select only for an export")
 	case r.To != "" && !isBucket(r.To) && !filepath.IsAbs(r.To):
