@@ -40,8 +40,8 @@ type Options struct {
 	// Published returns the published name at a label, a host name or a key. The node's name system
 	// must resolve the same addresses. nil: there are no such names.
 	Published func(ctx context.Context, address string) (Name, bool)
-	// SitesDomain is the domain whose subdomains are labels of published names; empty: there is none.
-	SitesDomain string
+	// IsSite reports whether a host name is reserved for a published name. nil: none is.
+	IsSite func(host string) bool
 
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
 	// Names are in lower case and without ports. See OtherHosts for names with a star.

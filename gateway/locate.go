@@ -27,8 +27,8 @@ type locator struct {
 	hosts     hostRules
 	conf      boxo.Config
 	published func(ctx context.Context, address string) (Name, bool)
-	sites     string       // see Options.SitesDomain
-	others    http.Handler // for requests that are not for content
+	isSite    func(host string) bool // may be nil
+	others    http.Handler           // for requests that are not for content
 }
 
 type originKey struct{}
@@ -71,8 +71,8 @@ func (l locator) locate(next http.Handler) http.Handler {
 			ctx = t.passed
 			origin, served = l.hosts.origin(ctx)
 		}
-		switch _, domain, _ := strings.Cut(hostOnly(r.Host), "."); {
-		case r.URL.Path == "/" && domain != "" && domain == l.sites: // not the gateway's front page
+		switch {
+		case r.URL.Path == "/" && l.isSite != nil && l.isSite(hostOnly(r.Host)):
 			why := pages.Unpublished(errors.New("nothing is published at " + r.Host))
 			pages.Explain(w, why)
 			http.Error(w, why.Error(), http.StatusNotFound)

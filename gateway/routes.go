@@ -51,7 +51,7 @@ func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 		return nil, nil, err
 	}
 	hosts := newHostRules(&c.Config, o.Hosts)
-	names := locator{c.Backend, hosts, c.Config, o.Published, o.SitesDomain, others}
+	names := locator{c.Backend, hosts, c.Config, o.Published, o.IsSite, others}
 	files := content.New(c)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 

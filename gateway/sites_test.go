@@ -61,8 +61,8 @@ func newShop(t *testing.T) *shop {
 		c.Gateway.HTTPHeaders = map[string][]string{"referrer-policy": {"origin"}}
 	})
 	s.running = start(t, Options{Node: s.node, Policy: s.policy, Published: s.at,
-		SitesDomain: "sites.test",
-		NamesOver:   func(namesys.NameSystem) namesys.NameSystem { return s }})
+		IsSite:    func(host string) bool { return strings.HasSuffix(host, ".sites.test") },
+		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return s }})
 	return s
 }
 

@@ -205,13 +205,23 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.LandingPage, o.RobotsFile, o.RootRedirect = g.LandingPage, g.RobotsFile, g.RootRedirect
 	o.CodecConversion, o.RoutingAPI = g.CodecConversion, g.RoutingAPI
 	o.Policy, o.Metrics, o.BoxoMetrics = d.policy, d.meter.Registry, d.meter.Boxo
-	o.Published, o.SitesDomain, o.ForBlocks = d.publishedName, g.SitesDomain, blocks.ForVisitor
+	o.Published, o.IsSite, o.ForBlocks = d.publishedName, siteHosts(g), blocks.ForVisitor
 	o.Hosts = make(map[string]gateway.Host)
 	for name, h := range g.Hosts {
 		o.Hosts[name] = gateway.Host{Kind: gateway.Kind(h.Kind), DNSLink: h.ServesDNSLink(),
 			Paths: h.Paths}
 	}
 	return o
+}
+
+// siteHosts returns a test for the subdomains of gateway.sites_domain, except the gateway's own.
+func siteHosts(g config.Gateway) func(host string) bool {
+	own, err := url.Parse(gatewayURL(g))
+	return func(host string) bool {
+		_, domain, _ := strings.Cut(host, ".")
+		_, listed := g.Hosts[host]
+		return domain != "" && domain == g.SitesDomain && !listed && err == nil && host != own.Hostname()
+	}
 }
 
 // publishedName looks up a published name for the gateway.
