@@ -110,7 +110,7 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 func (d *daemon) rpcOptions() rpc.Options {
 	c, p := d.conf, d.peer
 	o := rpc.Options{
-		ForReads: blocks.ForVisitor,
+		ForReads: blocks.ForReader,
 		Node:     p.Node(),
 		Repo:     filepath.Join(c.DataDir, "ipfs"),
 		Pinset:   p.API().Here(),

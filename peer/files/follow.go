@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"syscall"
 	"time"
 
@@ -48,7 +47,7 @@ func (f *Files) fetchAll(ctx context.Context) error {
 			f.pause(ctx, followPause)
 			return nil
 		}
-		// A full peer has an alert of its own.
+		// A full peer already raises an alert.
 		if ctx.Err() == nil && !errors.Is(err, errUnsure) && !errors.Is(err, syscall.ENOSPC) {
 			f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
 		}
@@ -82,7 +81,7 @@ func (s *system) follow(ctx context.Context, now tree) error {
 	// A collection waits for this call, so it must not wait for one.
 	ctx = blocks.WithoutWaiting(swap.Bulk(ctx))
 	added, unsure, err := s.added(ctx, before.Root, now.Root)
-	if errors.Is(err, syscall.ENOSPC) && s.awaited.Swap(false) {
+	if errors.Is(err, syscall.ENOSPC) && s.awaited.Load() {
 		return cmp.Or(s.findPartial(ctx, before, now), err)
 	}
 	if err != nil {
@@ -112,14 +111,11 @@ func (s *system) findPartial(ctx context.Context, before, now tree) error {
 			return ipfs.DecodeLinks(block)
 		}}
 	found, err := d.find(ctx, before.Root, now.Root)
-	if err != nil {
-		return err
+	if err == nil {
+		s.awaited.Store(false)
+		s.held.setPartial(partial{now.Revision, found})
 	}
-	s.held.setPartial(partial{now, slices.DeleteFunc(found, func(c cid.Cid) bool {
-		has, err := s.blocks.Has(ctx, c)
-		return err == nil && !has
-	})})
-	return nil
+	return err
 }
 
 // errCollected reports that a collection has removed blocks of a tree before it was complete.
@@ -145,7 +141,7 @@ func (s *system) settle(ctx context.Context, now tree, added []cid.Cid) error {
 }
 
 // CatchUp returns when this peer has the trees that it has applied, or is full and knows which of
-// their blocks it has. An earlier collection could remove blocks that no other peer has, because a
+// their blocks it has. Collecting before that could remove blocks that no other peer has, because a
 // directory above them is missing here.
 func (f *Files) CatchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, catchUpLimit, ErrBehind)

@@ -39,10 +39,10 @@ type held struct {
 	grew     wake.All // when tree or partial changes
 }
 
-// partial has the local blocks of a later tree, for which a full peer has no room.
+// partial lists the further blocks of a later tree, for which a full peer has no room.
 type partial struct {
-	tree
-	cids []cid.Cid
+	revision uint64
+	cids     []cid.Cid
 }
 
 // expectation is the blocks for a tree that may replace the one of revision base.
@@ -122,24 +122,26 @@ func (h *held) setPartial(p partial) {
 	h.grew.Wake()
 }
 
-// covers reports whether all protects every local block of the tree of a revision.
+// covers reports whether every local block of the tree of a revision is protected.
 func (h *held) covers(revision uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return max(h.tree.Revision, h.partial.Revision) >= revision
+	return max(h.tree.Revision, h.partial.revision) >= revision
 }
 
-// all returns the blocks to protect while a tree is committed: roots with everything below them,
-// and single blocks.
-func (h *held) all(now tree) (roots, single []cid.Cid) {
+// all returns the blocks to protect: the root with everything below it, and single blocks.
+func (h *held) all() (root cid.Cid, single []cid.Cid) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range h.expected {
 		single = append(single, e.cids...)
 	}
-	roots = []cid.Cid{h.tree.Root}
-	if h.partial.Root != now.Root { // else its missing blocks would count as lost
-		roots = append(roots, now.Root)
-	}
-	return roots, append(single, h.partial.cids...)
+	return h.tree.Root, append(single, h.partial.cids...)
+}
+
+// isPartial reports whether this peer lacks blocks because it has no room for them.
+func (h *held) isPartial() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.partial.revision > 0
 }

@@ -36,30 +36,23 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 		if err := h.set(t.Context(), tree{named(t, "root"), c.revision}); err != nil {
 			t.Fatal(err)
 		}
-		if _, got := h.all(tree{}); !slices.Equal(got, c.want) {
+		if _, got := h.all(); !slices.Equal(got, c.want) {
 			t.Errorf("at revision %d %v are spared, want %v", c.revision, got, c.want)
 		}
 	}
 }
 
-// The local blocks of a tree that does not fit are spared in place of its root, until a tree is
-// complete.
+// The blocks of a tree that does not fit are spared until a tree is complete.
 func TestPartialTree(t *testing.T) {
-	h := newHeld(datastore.NewMapDatastore(), "")
-	next, local := tree{named(t, "next"), 5}, named(t, "local")
-	h.setPartial(partial{next, []cid.Cid{local}})
-	if roots, single := h.all(next); slices.Contains(roots, next.Root) ||
-		!slices.Contains(single, local) || !h.covers(5) || h.covers(6) {
-		t.Errorf("spared: %v and %v; covers 5: %t, and 6: %t", roots, single, h.covers(5), h.covers(6))
+	h, local := newHeld(datastore.NewMapDatastore(), ""), named(t, "local")
+	h.setPartial(partial{5, []cid.Cid{local}})
+	if _, single := h.all(); !slices.Contains(single, local) || !h.covers(5) || h.covers(6) {
+		t.Errorf("spared: %v; covers 5: %t, and 6: %t", single, h.covers(5), h.covers(6))
 	}
-	later := tree{named(t, "later"), 6}
-	if roots, _ := h.all(later); !slices.Contains(roots, later.Root) {
-		t.Errorf("a later root is not among %v", roots)
-	}
-	if err := h.set(t.Context(), next); err != nil {
+	if err := h.set(t.Context(), tree{named(t, "next"), 5}); err != nil {
 		t.Fatal(err)
 	}
-	if _, single := h.all(next); len(single) > 0 {
+	if _, single := h.all(); len(single) > 0 || h.isPartial() {
 		t.Errorf("with a complete tree %v are still spared", single)
 	}
 }

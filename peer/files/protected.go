@@ -13,16 +13,21 @@ import (
 // the committed trees, and of the next ones. The caller holds the node's collection lock.
 func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) error {
 	var roots, single []cid.Cid
+	partial := false
 	if f.kuboRoot.Defined() {
 		roots = append(roots, f.kuboRoot)
 	}
 	err := f.each(func(s *system, now tree) error {
 		trees, blocks, err := s.alive(now)
 		roots, single = append(roots, trees...), append(single, blocks...)
+		partial = partial || s.held.isPartial()
 		return err
 	})
 	if err != nil {
 		return err
+	}
+	if partial {
+		keep = ipfs.OnlyStored(ctx, f.blocks, keep)
 	}
 	for _, c := range single {
 		if err := keep(c); err != nil {
@@ -41,7 +46,8 @@ func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
 
 // alive returns the roots of all trees in use, and single blocks received from other peers.
 func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
-	roots, single = s.held.all(now)
+	root, single := s.held.all()
+	roots = append(roots, root, now.Root)
 	s.mu.Lock()
 	w := s.writer
 	if w == nil {

@@ -71,7 +71,7 @@ func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, erro
 		v.users.Add(1)
 		return v, nil
 	}
-	rootCtx, cancel := context.WithCancel(blocks.ForVisitor(s.ctx)) // needs no room
+	rootCtx, cancel := context.WithCancel(blocks.ForReader(s.ctx))
 	defer context.AfterFunc(ctx, cancel)()
 	root, err := s.openRoot(rootCtx, c, nil, func(error) {})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -43,17 +44,23 @@ func (p *Pins) Collecting() pin.Pinner { return collectingPinner{p.pinner, p.eac
 
 // eachProtected calls f for each block that collections spare without a pin of its own.
 func (p *Pins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {
-	err := EachStored(ctx, p.local, p.pinner.holds.parts(), func(c cid.Cid) error {
-		// The keeper would report a block that is still being fetched as damaged.
-		if here, err := p.node.Blockstore.Has(blocks.ForVisitor(ctx), c); err == nil && !here {
-			return nil
-		}
-		return f(c)
-	})
+	err := EachStored(ctx, p.local, p.pinner.holds.parts(), OnlyStored(ctx, p.node.Blockstore, f))
 	if err != nil || p.protected == nil {
 		return err
 	}
 	return p.protected(ctx, f)
+}
+
+// OnlyStored makes f skip missing blocks. The keeper would report them as damaged, although they
+// have yet to be fetched.
+func OnlyStored(ctx context.Context, store blockstore.Blockstore,
+	f func(cid.Cid) error) func(cid.Cid) error {
+	return func(c cid.Cid) error {
+		if here, err := store.Has(blocks.ForVisitor(ctx), c); err == nil && !here {
+			return nil
+		}
+		return f(c)
+	}
 }
 
 // EachStored calls visit for every block at or below the roots that local has, and for the missing

@@ -49,6 +49,7 @@ func (k *Keeper) repair(ctx context.Context) error {
 	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
 		return nil
 	}
+	before := last.left
 	err := k.fetchMissing(ctx)
 	last.left = k.store.Stats().Missing
 	if repaired := missing - last.left; repaired > 0 {
@@ -66,7 +67,7 @@ func (k *Keeper) repair(ctx context.Context) error {
 	if err == nil && first && last.left > 0 {
 		k.log.Error("pinned blocks are damaged here and no other peer sends them", "blocks", last.left)
 	}
-	if last.left > 0 {
+	if last.left > 0 && (first || last.left != before) {
 		err = errors.Join(err, k.pins.FindDamaged(ctx, func(cid.Cid) {}))
 	}
 	return err
@@ -109,10 +110,10 @@ func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
 // WhenDamaged sets the function that fetches a damaged pin again. Call it before any other use.
 func (p *Pins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
 
-// FindDamaged calls found for each local pin that lacks a block. Has denies such a pin until it is
-// pinned again. It stays in the table, so that collections spare its other blocks.
+// FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
+// is pinned again. It stays in the table, so that collections spare its other blocks.
 func (p *Pins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
-	whole := cid.NewSet() // blocks with links, and with all their descendants
+	whole := cid.NewSet() // roots of complete subtrees
 	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
 		seen := cid.NewSet()
 		wanted := func(c cid.Cid) bool { return c.Type() == cid.Raw || !whole.Has(c) && seen.Visit(c) }

@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // emptySearch records a search that found almost no unreferenced blocks. The search is repeated
@@ -141,7 +142,8 @@ func (w *markWalk) block(c cid.Cid) error {
 	if c.Prefix().MhType == multihash.IDENTITY { // the CID contains the content
 		return nil
 	}
-	_, err := w.store.GetSize(context.Background(), dshelp.MultihashToDsKey(c.Hash()))
+	ctx := blocks.ForReader(context.Background()) // a full store cannot keep a cached block
+	_, err := w.store.GetSize(ctx, dshelp.MultihashToDsKey(c.Hash()))
 	if errors.Is(err, datastore.ErrNotFound) {
 		return w.store.Miss(c.Type(), c.Hash())
 	}

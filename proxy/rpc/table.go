@@ -10,7 +10,7 @@ type traits struct {
 	blocks   blocksUse
 	files    filesUse
 	settings settingsUse
-	reads    bool   // only reads content, so fetched blocks are only cached and need no room
+	reads    bool   // only reads content, so it works on a full peer
 	keys     bool   // uses the cluster's keys
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset

@@ -66,7 +66,7 @@ func openAdopted(o Options, to *packs.Store) *Adopted {
 	a.used.Store(len(dirs) > 0)
 	missing, _ := to.Missing(math.MaxInt) // the repair reports the error
 	for _, b := range missing {
-		_, _ = a.get(b.Hash) // finds the damaged copies again
+		_, _ = a.get(b.Hash) // records a damaged copy again after a restart
 	}
 	if err != nil {
 		a.lost.Store(true)

@@ -15,12 +15,19 @@ type (
 	visitorKey struct{}
 	codecKey   struct{}
 	noWaitKey  struct{}
+	readerKey  struct{}
 )
 
 // ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
 // other nodes. Blocks that are stored for them are only cached.
 func ForVisitor(ctx context.Context) context.Context {
 	return context.WithValue(ctx, visitorKey{}, true)
+}
+
+// ForReader marks a request that only reads. Its blocks are kept as usual, but if the store is full
+// they are dropped, and the request goes on.
+func ForReader(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readerKey{}, true)
 }
 
 // WithoutWaiting marks writes that fail at once in a full store, instead of waiting for room.

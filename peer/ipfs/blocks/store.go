@@ -87,7 +87,7 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 		return nil, err
 	}
 	return look(s, hash, func() ([]byte, error) {
-		return s.Store.Get(classOf(ctx), hash)
+		return inClass(ctx, hash, s.Store.Get)
 	}, s.older.Get, s.Adopted.get)
 }
 
@@ -97,8 +97,18 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	return look(s, hash, func() (int, error) { return s.Size(classOf(ctx), hash) }, s.older.Size,
+	return look(s, hash, func() (int, error) { return inClass(ctx, hash, s.Size) }, s.older.Size,
 		s.Adopted.size)
+}
+
+// inClass reads a block in the class of ctx. A reader's cached block stays cached in a full store.
+func inClass[T any](ctx context.Context, hash multihash.Multihash,
+	read func(packs.Class, multihash.Multihash) (T, error)) (T, error) {
+	v, err := read(classOf(ctx), hash)
+	if errors.Is(err, syscall.ENOSPC) && ctx.Value(readerKey{}) != nil {
+		return read(packs.Cached, hash)
+	}
+	return v, err
 }
 
 // look asks the packs, then the earlier formats and adopted repositories. After each it asks the
@@ -131,8 +141,8 @@ func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Put stores a block, unless an intact copy is here. A visitor's block is silently dropped when the
-// store is full.
+// Put stores a block, unless an intact copy is here. The block of a visitor or a reader is silently
+// dropped when the store is full.
 func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	hash, err := hashOf(key)
 	if err != nil {
@@ -144,7 +154,7 @@ func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) error {
 	err := s.Store.Put(class, all...)
 	if errors.Is(err, syscall.ENOSPC) {
-		if class == packs.Cached {
+		if class == packs.Cached || ctx.Value(readerKey{}) != nil {
 			return nil
 		}
 		if ctx.Value(noWaitKey{}) == nil && s.Relief.await(ctx) {
