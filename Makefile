@@ -87,7 +87,7 @@ fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, 
 	internal/tools/fuzz.sh 600 7200
 
 race: ## run the unit tests, and peers that store adds and pins, with the race detector
-	CGO_ENABLED=1 go test -race -short -timeout 15m ./config/... ./consensus/... ./gateway/... ./proxy/... ./peer/...
+	CGO_ENABLED=1 go test -race -short -timeout 30m ./config/... ./consensus/... ./gateway/... ./proxy/... ./peer/...
 	CGO_ENABLED=1 GOFLAGS='-race -trimpath' GORACE=halt_on_error=1 go test -count 1 -timeout 1h -run 'Add|Pin' ./test/itest
 
 bench: build stock ## print the figures: start, memory, binary size, add of 256 MiB

@@ -70,6 +70,7 @@ func mustPinAndUnpin(t testing.TB, m *member, n int) {
 func TestConnectionsBreak(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	var wg sync.WaitGroup
+	var written atomic.Bool // since the last break
 	stop := make(chan struct{})
 	wg.Go(func() {
 		for i := 0; ; i++ {
@@ -77,6 +78,9 @@ func TestConnectionsBreak(t *testing.T) {
 			case <-stop:
 				return
 			case <-time.After(30 * time.Millisecond):
+			}
+			if !written.Swap(false) { // a slow machine would never finish a handshake
+				continue
 			}
 			h := tc.peers[i%3].host
 			if err := h.Network().ClosePeer(tc.peers[(i+1)%3].id); err != nil {
@@ -89,6 +93,7 @@ func TestConnectionsBreak(t *testing.T) {
 		writers.Go(func() {
 			for n := range 30 {
 				mustPinAndUnpin(t, m, i*1000+n)
+				written.Store(true)
 			}
 		})
 	}

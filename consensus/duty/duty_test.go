@@ -49,14 +49,15 @@ func wait(d time.Duration) {
 
 // Only the leader works, after its first pause and then once in every period.
 func TestOnlyTheLeaderWorks(t *testing.T) {
-	runs, terms := 0, 0
-	d := Duty{Name: "test", Every: 10 * time.Second, First: time.Minute, Begin: func() { terms++ },
-		Do: func(context.Context) (bool, error) { runs++; return false, nil }}
+	var runs, terms atomic.Int64
+	d := Duty{Name: "test", Every: 10 * time.Second, First: time.Minute,
+		Begin: func() { terms.Add(1) },
+		Do:    func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
 	run(t, d, func(o *office) {
-		check := func(when string, want int) {
+		check := func(when string, want int64) {
 			t.Helper()
-			if runs != want {
-				t.Errorf("%s: %d runs, want %d", when, runs, want)
+			if runs.Load() != want {
+				t.Errorf("%s: %d runs, want %d", when, runs.Load(), want)
 			}
 		}
 		wait(time.Hour)
@@ -72,17 +73,18 @@ func TestOnlyTheLeaderWorks(t *testing.T) {
 		o.leads.Store(true)
 		wait(2 * time.Second)
 		check("in office again", 3)
-		if terms != 2 {
-			t.Errorf("%d terms, want 2", terms)
+		if terms.Load() != 2 {
+			t.Errorf("%d terms, want 2", terms.Load())
 		}
 	})
 }
 
 // A failed run is repeated, each time after a longer pause.
 func TestFailuresAreRepeated(t *testing.T) {
-	runs, fails := 0, true
+	var runs atomic.Int64
+	var works atomic.Bool
 	d := Duty{Name: "test", Every: time.Hour, Do: func(context.Context) (bool, error) {
-		if runs++; fails {
+		if runs.Add(1); !works.Load() {
 			return false, errors.New("not now")
 		}
 		return false, nil
@@ -90,46 +92,47 @@ func TestFailuresAreRepeated(t *testing.T) {
 	run(t, d, func(o *office) {
 		o.leads.Store(true)
 		wait(time.Hour)
-		if runs < 60 || runs > 70 {
-			t.Errorf("%d attempts in an hour, want one a minute and a few at first", runs)
+		if runs.Load() < 60 || runs.Load() > 70 {
+			t.Errorf("%d attempts in an hour, want one a minute and a few at first", runs.Load())
 		}
-		fails = false
+		works.Store(true)
 		wait(2 * time.Minute)
-		done := runs
+		done := runs.Load()
 		wait(50 * time.Minute)
-		if runs != done {
-			t.Errorf("%d runs after a success, within the period", runs-done)
+		if runs.Load() != done {
+			t.Errorf("%d runs after a success, within the period", runs.Load()-done)
 		}
 	})
 }
 
 // A duty on values rests until one of them changes, unless work is left.
 func TestDutyRests(t *testing.T) {
-	runs, more := 0, true
+	var runs atomic.Int64
+	var finished atomic.Bool
 	d := Duty{Name: "test", Every: time.Second, Space: "test",
-		Do: func(context.Context) (bool, error) { runs++; return more, nil }}
+		Do: func(context.Context) (bool, error) { runs.Add(1); return !finished.Load(), nil }}
 	run(t, d, func(o *office) {
 		o.leads.Store(true)
 		wait(time.Minute)
-		if runs != 0 {
-			t.Errorf("%d runs without any value", runs)
+		if runs.Load() != 0 {
+			t.Errorf("%d runs without any value", runs.Load())
 		}
 		o.last.Store(7)
 		wait(time.Minute)
-		if runs < 25 {
-			t.Errorf("%d runs in a minute while work is left", runs)
+		if runs.Load() < 25 {
+			t.Errorf("%d runs in a minute while work is left", runs.Load())
 		}
-		more = false
+		finished.Store(true)
 		wait(3 * time.Second)
-		done := runs
+		done := runs.Load()
 		wait(time.Hour)
-		if runs != done {
-			t.Errorf("%d runs without a change", runs-done)
+		if runs.Load() != done {
+			t.Errorf("%d runs without a change", runs.Load()-done)
 		}
 		o.last.Store(8)
 		wait(3 * time.Second)
-		if runs != done+1 {
-			t.Errorf("%d runs after a change, want 1", runs-done)
+		if runs.Load() != done+1 {
+			t.Errorf("%d runs after a change, want 1", runs.Load()-done)
 		}
 	})
 }

@@ -77,6 +77,7 @@ func TestCountExpires(t *testing.T) {
 		c := counter(t, pins)
 		c.Copies(t.Context(), "a b c")
 		time.Sleep(time.Hour) // of the fake clock
+		synctest.Wait()
 		pins[0] = "fff"
 		if got := c.Copies(t.Context(), "a b c"); got == nil || got.Incomplete != 1 {
 			t.Errorf("%+v", got)
