@@ -51,10 +51,10 @@ func TestWrongOfferEndsTheStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := bufio.NewWriter(stream)
-	if err := errors.Join(writeOffer(out, wrong), out.Flush(), stream.CloseWrite()); err != nil &&
-		!errors.Is(err, network.ErrReset) {
+	if err := errors.Join(writeOffer(out, wrong), out.Flush()); err != nil {
 		t.Fatal(err)
 	}
+	_ = stream.CloseWrite() // fails if the reset comes first
 	if _, err := io.ReadAll(stream); !errors.Is(err, network.ErrReset) {
 		t.Errorf("the stream ends with %v, want a reset", err)
 	}
