@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/keystore"
+	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -85,6 +86,9 @@ func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypt
 func (p *Peer) MeansSelf(ctx context.Context, key string) bool {
 	return p.names.MeansSelf(ctx, key)
 }
+
+// UncachedNames returns a name system without a cache, see [names.Names.Uncached].
+func (p *Peer) UncachedNames() (namesys.NameSystem, error) { return p.names.Uncached() }
 
 // HandOverKeys gives the keys and names of an account to another one, and counts them.
 func (p *Peer) HandOverKeys(ctx context.Context, from string, to consensus.Owner) (int, error) {

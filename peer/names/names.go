@@ -91,6 +91,12 @@ func (n *Names) Over(wider namesys.NameSystem) namesys.NameSystem {
 	return &system{n, wider}
 }
 
+// Uncached returns a name system like that of Node, without a cache for names of other publishers.
+func (n *Names) Uncached() (namesys.NameSystem, error) {
+	wider, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
+	return n.Over(wider), err
+}
+
 // widerNames is kubo's name system with its cache, for names of other publishers.
 func widerNames(conf *kuboconfig.Config, node *core.IpfsNode) (namesys.NameSystem, error) {
 	size := conf.Ipns.ResolveCacheSize

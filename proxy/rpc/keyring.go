@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/ipfs/boxo/keystore"
+	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -21,6 +22,8 @@ type Keys interface {
 	Keys(ctx context.Context, renames bool) (store keystore.Keystore, self crypto.PrivKey, err error)
 	// MeansSelf reports whether a key's name is an alias of self, such as the ID of a member's node.
 	MeansSelf(ctx context.Context, key string) bool
+	// UncachedNames returns the node's name system without its cache.
+	UncachedNames() (namesys.NameSystem, error)
 }
 
 // withKeys runs commands that use keys on a copy of the node with the cluster's keys, and passes
@@ -43,12 +46,32 @@ func withKeys(k kubo, nodes nodes, keys Keys, next http.Handler) http.Handler {
 		}
 		return own, nil
 	})
+	uncached := withoutCache(k, nodes.own, keys)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if usesKeys(r) {
+		switch {
+		case usesKeys(r):
 			keyed.ServeHTTP(w, withoutAlias(keys, r))
-			return
+		case commandOf(r) == "name/resolve" && (option(r, "nocache") || option(r, "n")):
+			uncached.ServeHTTP(w, r)
+		default:
+			next.ServeHTTP(w, r)
 		}
-		next.ServeHTTP(w, r)
+	})
+}
+
+// withoutCache serves name/resolve with the option nocache. Kubo would make a name system of its
+// own, which knows neither the aliases of self nor the labels of published names.
+func withoutCache(k kubo, node *core.IpfsNode, keys Keys) http.Handler {
+	resolve := k.onNodeOf(func(*http.Request) (own *core.IpfsNode, err error) {
+		own = nodecopy.Of(node)
+		own.Namesys, err = keys.UncachedNames()
+		return own, err
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		query.Del("nocache")
+		query.Del("n")
+		resolve.ServeHTTP(w, withQuery(r, query))
 	})
 }
 

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/ipfs/boxo/keystore"
+	"github.com/ipfs/boxo/namesys"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -32,6 +34,8 @@ type memoryKeys struct {
 }
 
 func (*memoryKeys) MeansSelf(context.Context, string) bool { return false }
+
+func (*memoryKeys) UncachedNames() (namesys.NameSystem, error) { return nil, errors.ErrUnsupported }
 
 func newMemoryKeys(t testing.TB) *memoryKeys {
 	t.Helper()

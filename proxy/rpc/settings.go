@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/proxy/consistency"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 // Settings is the configuration of this peer's node. Most of it is shared by all peers.
@@ -80,6 +81,11 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		if done == nil {
 			done = &recording{}
+		}
+		if commandOf(r) == "config/replace" && fault.Status(err) == http.StatusForbidden &&
+			nodeOf(r.Header.Get("Content-Type"), body) != s.node.Identity.String() {
+			err = fmt.Errorf("%w. This configuration is from a node that is down, or not a member; "+
+				"start from a new \"config show\"", err)
 		}
 		done.fail(w, err)
 		return

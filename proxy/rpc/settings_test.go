@@ -173,6 +173,26 @@ func TestConfigurationReturnsToItsPeer(t *testing.T) {
 			t.Errorf("%s: answered by %s", name, got)
 		}
 	}
+	rigs[1].self.Reach(rigs[0].self, "")
+	rigs[1].settings.behave(func(s *fakeSettings) {
+		s.late = fault.Errorf(http.StatusForbidden, "Addresses is each peer's own")
+	})
+	if reply := rigs[1].upload("config/replace", shown); reply.StatusCode != http.StatusForbidden ||
+		!strings.Contains(reply.Text, "a node that is down") {
+		t.Errorf("while its peer is away: status %d: %s", reply.StatusCode, reply.Text)
+	}
+}
+
+// Kubo saves address filters in the configuration, so they are changes of the settings.
+func TestFiltersAreSettings(t *testing.T) {
+	rigs := newRPCRigs(t, 2)
+	for i, command := range []string{"swarm/filters/add", "swarm/filters/rm"} {
+		reply := rigs[0].post(command, []string{"/ip4/10.5.0.0/ipcidr/16"})
+		if reply.StatusCode != http.StatusOK || rigs[1].settings.syncs() != i+1 {
+			t.Errorf("%s: status %d, %d syncs: %s", command, reply.StatusCode,
+				rigs[1].settings.syncs(), reply.Text)
+		}
+	}
 }
 
 func TestLongSettingsAreRefused(t *testing.T) {

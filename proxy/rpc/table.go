@@ -85,7 +85,7 @@ func traitsOf(command string) traits {
 		"pin/remote/rm", "pin/remote/service/ls":
 		return traits{settings: settingsRead}
 	case "config/replace", "bootstrap/add", "bootstrap/rm", "bootstrap/rm/all",
-		"pin/remote/service/add", "pin/remote/service/rm":
+		"pin/remote/service/add", "pin/remote/service/rm", "swarm/filters/add", "swarm/filters/rm":
 		return traits{settings: settingsChanged}
 	case "config":
 		return traits{settings: settingsSet}

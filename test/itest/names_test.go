@@ -161,6 +161,9 @@ func TestPublishThroughTheBalancer(t *testing.T) {
 			t.Errorf("the ID of %s publishes %s, want self", p.Name, got)
 		}
 		c.expectName(id, cid, []byte(id))
+		if got := all.keyCommand(t, "name/resolve", id, "nocache=true").Path; got != "/ipfs/"+cid {
+			t.Errorf("without the cache the ID of %s leads to %q, want %s", p.Name, got, cid)
+		}
 	}
 }
 
