@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
@@ -102,7 +103,10 @@ func (e environment) checkAccess(conf config.Config) (faults error) {
 	check(conf.Access.OIDC.ReadClientSecret())
 	check(conf.Gateway.ReadACMERoots())
 	if conf.API.TLSCert != "" && conf.API.TLSKey != "" {
-		check(certificates(conf.API).Open(slog.New(slog.DiscardHandler)))
+		files, err := certificates(conf.API).Open(slog.New(slog.DiscardHandler))
+		if check(files, err); err == nil && time.Now().After(files.Certificates()[0].End) {
+			e.warn(conf.API.TLSCert + " has expired; clients will refuse it")
+		}
 	}
 	if !accessTerms(conf, tokens{}).Open && conf.API.AdminToken == "" && ownTokenFile(conf) == "" {
 		e.warn(fmt.Errorf("%w. Otherwise the peer starts only if its cluster already has credentials",

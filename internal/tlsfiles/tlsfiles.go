@@ -67,7 +67,7 @@ func (w *Watched) Certificates() []wire.Certificate { return slices.Clone(w.curr
 
 // Replace reads other files, or the same ones again. It returns a function that puts them into use.
 func (w *Watched) Replace(f Files) (use func(), err error) {
-	next, err := f.read()
+	next, err := f.readAfter(w.current())
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (w *Watched) current() *content {
 	if slices.Equal(stamps, w.now.stamps) {
 		return w.now
 	}
-	next, err := w.now.files.read()
+	next, err := w.now.files.readAfter(w.now)
 	if err != nil {
 		w.logger.Error("the new certificate is unusable; keeping the previous one",
 			"error", err)
@@ -117,6 +117,19 @@ func (f Files) stamps() (stamps []stamp) {
 		stamps = append(stamps, s)
 	}
 	return stamps
+}
+
+// readAfter reads the successor of old. An expired certificate does not replace a valid one.
+func (f Files) readAfter(old *content) (*content, error) {
+	next, err := f.read()
+	if err != nil {
+		return nil, err
+	}
+	if now, end := time.Now(), next.expiry[0].End; now.After(end) && now.Before(old.expiry[0].End) {
+		return nil, fmt.Errorf("%s expired at %s; the certificate in use is still valid", f.Cert,
+			end.Format(time.RFC3339))
+	}
+	return next, nil
 }
 
 func (f Files) read() (*content, error) {

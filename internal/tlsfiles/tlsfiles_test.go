@@ -27,13 +27,18 @@ type pair struct {
 
 func makePair(t *testing.T, serial int64) pair {
 	t.Helper()
+	return pairUntil(t, serial, time.Now().Add(time.Hour))
+}
+
+func pairUntil(t *testing.T, serial int64, end time.Time) pair {
+	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "test"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+		NotBefore: end.Add(-2 * time.Hour), NotAfter: end,
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign, BasicConstraintsValid: true,
 		IsCA:        true,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
@@ -276,4 +281,24 @@ func TestReplacedFiles(t *testing.T) {
 	shows(1)
 	use()
 	shows(2)
+}
+
+func TestExpiredCertificateReplacesNoValidOne(t *testing.T) {
+	p := newPlace(t)
+	p.putPair(makePair(t, 1))
+	w := p.open(slog.DiscardHandler)
+	p.putPair(pairUntil(t, 2, time.Now().Add(-time.Minute)))
+	if _, err := w.Replace(p.Files); err == nil || !strings.Contains(err.Error(), "expired") {
+		t.Errorf("Replace: %v, want an error", err)
+	}
+	w.now.checked = time.Time{}
+	if serial, _, err := hello(t, w.Config(), anyServer()); serial != 1 {
+		t.Errorf("certificate %d is in use, %v", serial, err)
+	}
+	// The clock may be wrong, so a peer starts with it, and takes its successor.
+	w = p.open(slog.DiscardHandler)
+	p.putPair(pairUntil(t, 3, time.Now().Add(-time.Second)))
+	if _, err := w.Replace(p.Files); err != nil {
+		t.Error(err)
+	}
 }

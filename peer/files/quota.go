@@ -47,7 +47,8 @@ func (s *system) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) 
 	}
 	pinned, err := s.opts.Consensus.Usage(ctx, who.Name)
 	if err == nil && (is > who.MaxBytes || pinned.Bytes > who.MaxBytes-is) {
-		return s.opts.Consensus.OverBytes(who, is)
+		return fmt.Errorf("all files together must fit beside the pins: %w",
+			s.opts.Consensus.OverBytes(who, is))
 	}
 	return err
 }

@@ -63,12 +63,15 @@ func (b *snapshot) resolve() {
 
 // accountOf returns the account for a new credential. named is its name or ID in the request.
 // Without it a token continues the account of an earlier token with the same name, which has no
-// valid credential any more.
+// valid credential any more. A user does the same, unless that account was renamed.
 func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
 	if named != "" {
 		return b.accountNamed(named)
 	}
 	if a := b.accounts[cmp.Or(c.Account, c.String())]; a != nil {
+		if c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name {
+			return &account{Name: c.Name, id: newAccount + randomHex(idBytes)}, nil
+		}
 		return a, nil
 	}
 	if c.isToken() {

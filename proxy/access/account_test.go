@@ -80,6 +80,26 @@ func TestEqualNamesAreNotOneAccount(t *testing.T) {
 	r.want(400, "PUT", "/access/tokens/"+operator.ID, adminToken, `{"max_pins": 1}`)
 }
 
+// A renamed account is retired: a new user with its former name does not get it.
+func TestNewUserWithAFormerName(t *testing.T) {
+	r := newRigs(t, 1, withAdmin)[0]
+	const kim = `{"name": "kim", "password": "correct horse", "scopes": ["pin"]}`
+	first := r.grant("users", kim)
+	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
+	if again := r.grant("users", kim); again.Account != first.Account {
+		t.Errorf("kim acts for %s, want %s", again.Account, first.Account)
+	}
+	r.want(200, "PUT", "/access/accounts/kim", adminToken, `{"name": "former-kim"}`)
+	r.want(200, "PUT", "/access/users/kim", adminToken, `{"max_pins": 4}`)
+	if got := ownerBehind(r, "kim:correct horse"); got.Name != first.Account {
+		t.Errorf("after the rename kim acts for %s, want %s", got.Name, first.Account)
+	}
+	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
+	if other := r.grant("users", kim); other.Account == first.Account {
+		t.Errorf("the new kim acts for %s", other.Account)
+	}
+}
+
 // Records of an earlier release have no account, and its peers change quotas only there.
 func TestAccountsOfEarlierCredentials(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]

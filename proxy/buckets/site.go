@@ -79,6 +79,10 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 		address, change.Over = label.Of(b.Name), wire.OverNothing
 	}
 	name, err := b.s.o.Names.Change(b.asOwner(ctx), address, change)
+	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
+		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
+			"administrator can hand it over with \"underlay names give\"", address)
+	}
 	if err != nil {
 		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
 	}
