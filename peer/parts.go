@@ -134,7 +134,7 @@ func (p *Peer) NewMoves(buckets moves.Buckets) *moves.Moves {
 		ID: p.ID(), Name: p.opts.Name, Dir: filepath.Join(p.opts.Dir, "moves"), Public: p.opts.Public,
 		Dials: p.opts.Dials, State: p.consensus, Sealer: p.secrets, Node: p.node, Local: p.pins,
 		Pinset: p.pinset, Keys: p.keys, Names: p.names, Published: p.published, Files: p.files,
-		Settings: p.settings, Logger: p.logger, Recover: p.API().Recover,
+		Settings: p.settings, Now: p.Now, Logger: p.logger, Recover: p.API().Recover,
 		Account: p.opts.Sites.Account, Buckets: buckets, Connected: p.others.Connected,
 	})
 }

@@ -128,7 +128,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 func (p *Peer) Duties() []duty.Duty {
 	duties := append(p.published.Duties(), p.names.Republishing(), p.pinset.Expiring(),
 		p.placement.Repinning(), p.secrets.Settling(), p.Audit().Trimming(),
-		p.names.RecordingNodes(), remotepin.Duty(p.node, p.keys, p.files.Root))
+		p.names.RecordingNodes(), remotepin.Duty(p.node, p.keys, p.files.Root, p.logger))
 	if p.certs != nil {
 		duties = append(duties, p.certs.Duties()...)
 	}

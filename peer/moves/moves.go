@@ -68,6 +68,7 @@ type Options struct {
 	Files     *files.Files
 	Settings  *settings.Settings
 	Buckets   Buckets
+	Now       func() time.Time // by the clocks of all members
 	Logger    *slog.Logger
 	// Account returns the account with a name or ID; may be nil.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)

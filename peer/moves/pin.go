@@ -66,7 +66,7 @@ func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
 	return err
 }
 
-// pin adds a pin to the next batch, unless it is a duplicate.
+// pin adds a pin to the next batch, unless it is a duplicate or has expired.
 func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	raw, err := pin.ProtoMarshal()
 	if len(raw) > pinBytes {
@@ -77,6 +77,10 @@ func (r *run) pin(ctx context.Context, pin api.Pin) (added bool, err error) {
 	}
 	r.pinning.Lock()
 	defer r.pinning.Unlock()
+	if !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now()) {
+		r.expired++
+		return false, ctx.Err()
+	}
 	recursive, again := r.seen[pin.Cid]
 	if again && (recursive || pin.MaxDepth == 0) {
 		return false, ctx.Err()

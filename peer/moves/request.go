@@ -29,6 +29,21 @@ func isWeb(place string) bool {
 	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
+func hasUser(place string) bool {
+	u, err := url.Parse(place)
+	return err == nil && u.User != nil
+}
+
+// hasRawPassword reports whether the password in a URL has characters that end it early. Its rest
+// would be shown, and looked up as a host.
+func hasRawPassword(place string) bool {
+	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
+		return false
+	}
+	u, err := url.Parse(place)
+	return err != nil || u.User != nil && strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")
+}
+
 func isBucket(place string) bool {
 	name, ok := strings.CutPrefix(place, "s3://")
 	return ok && name != "" && name[0] != '/'
@@ -53,6 +68,9 @@ func (m *Moves) complete(r *wire.MoveRequest) error {
 	if err := check(*r); err != nil {
 		return err
 	}
+	if hasUser(r.From) {
+		r.Token = "" // it would replace the password
+	}
 	kinds, err := m.kindsOf(r)
 	if err != nil {
 		return err
@@ -69,6 +87,10 @@ func (m *Moves) complete(r *wire.MoveRequest) error {
 func check(r wire.MoveRequest) error {
 	if min(len(r.From), 1)+min(len(r.List), 1)+min(len(r.To), 1) != 1 {
 		return errors.New("a move needs exactly one of from, list and to")
+	}
+	if hasRawPassword(r.From) || slices.ContainsFunc(r.Gateways, hasRawPassword) {
+		return errors.New("percent-encode the password in the URL: %40 for @, %2F for /, %23 for #, " +
+			"%3F for ? and %25 for %")
 	}
 	r.List = ""
 	if raw, _ := json.Marshal(r); len(raw) > requestBytes { // plain data never fails
@@ -129,8 +151,8 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 	}
 	service, ok := conf.Pinning.RemoteServices[r.From]
 	if !ok {
-		return nil, fmt.Errorf("%s is not an absolute path, a URL, a bucket, or a service of \"ipfs pin "+
-			"remote\"", redacted(r.From))
+		return nil, fmt.Errorf("%s is not an absolute path, a URL, a bucket, or a service that \"ipfs pin "+
+			"remote\" has in this cluster; name other services by their URL", redacted(r.From))
 	}
 	r.From, r.Token = service.API.Endpoint, service.API.Key
 	return []string{wire.MoveService}, nil

@@ -17,6 +17,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
@@ -51,6 +52,7 @@ type run struct {
 	batch   []api.Pin
 	weight  int // of the batch, in bytes
 	flushed time.Time
+	expired int              // pins that were skipped
 	seen    map[api.Cid]bool // true: as a recursive pin
 	pending []api.Cid        // committed pins
 }
@@ -97,13 +99,22 @@ func (r *run) do(ctx context.Context) (err error) {
 	}
 	defer r.o.Local.ProtectNew(ctx)() // blocks come before their pins
 	if err := r.pinAll(ctx, source); err != nil {
-		answered := errors.As(err, new(interface{ HTTPStatus() int })) && !transient(err)
-		if answered && isWeb(r.request.From) && r.request.Token == "" {
-			r.note("a pinning service needs its token in UNDERLAY_SOURCE_TOKEN, or --kind service")
-		}
+		r.advise(err)
 		return err
 	}
 	return r.awaitHolders(ctx)
+}
+
+// advise notes the usual remedies for an error of a server.
+func (r *run) advise(err error) {
+	switch status := statusOf(err); {
+	case status == 0 || transient(err) || !isWeb(r.request.From) || r.request.Token != "":
+	case hasUser(r.request.From) && status == http.StatusUnauthorized:
+		r.note("the server has refused the user and password in the URL")
+	default:
+		r.note("IPFS Cluster has its REST API on port 9094; a pinning service needs its token in " +
+			"UNDERLAY_SOURCE_TOKEN, or --kind service")
+	}
 }
 
 // pinAll reads a source and commits its pins, even if reading fails midway.
@@ -111,6 +122,9 @@ func (r *run) pinAll(ctx context.Context, source func(context.Context) error) er
 	err := r.withWorkers(ctx, source)
 	for i := 0; err == nil && i < len(r.late); i++ {
 		err = r.late[i](ctx)
+	}
+	if r.expired > 0 {
+		r.note("skipped %s that had expired", human.Plural(r.expired, "pin"))
 	}
 	err = cmp.Or(err, r.flush(ctx))
 	return cmp.Or(err, r.catchUp(ctx))

@@ -125,11 +125,18 @@ func (r *run) retry(ctx context.Context, f func() error) error {
 	}
 }
 
-func transient(err error) bool {
+// statusOf returns the HTTP status of an error, or 0.
+func statusOf(err error) int {
 	var answer interface{ HTTPStatus() int }
 	if errors.As(err, &answer) {
-		return answer.HTTPStatus() == http.StatusServiceUnavailable ||
-			answer.HTTPStatus() == http.StatusTooManyRequests
+		return answer.HTTPStatus()
+	}
+	return 0
+}
+
+func transient(err error) bool {
+	if status := statusOf(err); status != 0 {
+		return status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
 	}
 	return slices.ContainsFunc([]error{consensus.ErrNoLeader, consensus.ErrUnknownOutcome,
 		consensus.ErrOverloaded, consensus.ErrConflict}, func(e error) bool { return errors.Is(err, e) })

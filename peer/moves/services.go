@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pinlist"
 )
 
@@ -36,7 +39,7 @@ func (r *run) readCluster(ctx context.Context) error {
 		return err
 	}
 	defer body.Close()
-	return pinlist.Read(body, api.PinOptions{}, func(e pinlist.Entry) error {
+	err = pinlist.Read(body, api.PinOptions{}, func(e pinlist.Entry) error {
 		c, err := cid.Decode(e.Cid)
 		if err = cmp.Or(e.Err, err); err != nil || e.Shard {
 			return r.report(ctx, fmt.Sprintf("pin %d", e.Number), e.Name, err)
@@ -49,6 +52,10 @@ func (r *run) readCluster(ctx context.Context) error {
 		}
 		return r.pinRemote(ctx, pin)
 	})
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("the list of pins was cut off; repeat the move: %w", err)
+	}
+	return err
 }
 
 // connectCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
@@ -102,7 +109,7 @@ type servicePage struct {
 
 type serviceRequest struct {
 	RequestID, Status string
-	Created           time.Time
+	Created           serviceTime
 	Delegates         []string
 	Pin               struct {
 		Cid, Name string
@@ -110,11 +117,31 @@ type serviceRequest struct {
 	}
 }
 
+// serviceTime is a time that may lack its zone.
+type serviceTime struct{ time.Time }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *serviceTime) UnmarshalJSON(raw []byte) (err error) {
+	var text string
+	if err = json.Unmarshal(raw, &text); err != nil || text == "" {
+		return err
+	}
+	if t.Time, err = human.ParseTime(text); err != nil {
+		return fmt.Errorf("created: %q %w", text, err)
+	}
+	return nil
+}
+
 // readService reads the pins of a pinning service, and connects to their delegates.
 func (r *run) readService(ctx context.Context) error {
-	met := make(map[string]bool)
-	unseen, err := eachRequest(func(before time.Time) (servicePage, error) {
-		return r.askPage(ctx, before)
+	met, limit := make(map[string]bool), 1000
+	unseen, err := eachRequest(func(before time.Time) (page servicePage, err error) {
+		for ; ; limit /= 10 { // some services allow less than the specification
+			page, err = r.retryPage(ctx, before, limit)
+			if statusOf(err) != http.StatusBadRequest || limit == 10 {
+				return page, err
+			}
+		}
 	}, func(s serviceRequest) error {
 		for _, addr := range s.Delegates {
 			if !met[addr] {
@@ -126,11 +153,11 @@ func (r *run) readService(ctx context.Context) error {
 		if err != nil {
 			return r.report(ctx, "request "+s.RequestID, s.Pin.Name, err)
 		}
-		if r.dry && s.Status != "pinned" {
+		e := pinlist.Entry{PinOptions: api.PinOptions{Name: s.Pin.Name}, Timestamp: s.Created.Time}
+		e.AddMetadata(s.Pin.Meta)
+		if r.dry && s.Status != "pinned" && r.checkComplete(ctx, pinOf(c, e)) != nil {
 			err = missing{fmt.Errorf("its status at the service is %s", s.Status)}
 		}
-		e := pinlist.Entry{PinOptions: api.PinOptions{Name: s.Pin.Name}, Timestamp: s.Created}
-		e.AddMetadata(s.Pin.Meta)
 		return cmp.Or(r.report(ctx, s.Pin.Cid, e.Name, err), r.pinRemote(ctx, pinOf(c, e)))
 	})
 	if err != nil || unseen <= 0 {
@@ -140,8 +167,23 @@ func (r *run) readService(ctx context.Context) error {
 		"but no page has them; adopt the list that its website offers"))
 }
 
-func (r *run) askPage(ctx context.Context, before time.Time) (page servicePage, err error) {
-	path := "/pins?limit=1000&status=queued,pinning,pinned,failed"
+// retryPage is askPage, repeated if the response is cut off or comes from a failing proxy.
+func (r *run) retryPage(ctx context.Context, before time.Time,
+	limit int) (page servicePage, err error) {
+	err = r.retry(ctx, func() (err error) {
+		page, err = r.askPage(ctx, before, limit)
+		if status := statusOf(err); status == http.StatusBadGateway ||
+			status == http.StatusGatewayTimeout || errors.Is(err, io.ErrUnexpectedEOF) {
+			return httperr.With(http.StatusServiceUnavailable, err)
+		}
+		return err
+	})
+	return page, err
+}
+
+func (r *run) askPage(ctx context.Context, before time.Time,
+	limit int) (page servicePage, err error) {
+	path := fmt.Sprintf("/pins?limit=%d&status=queued,pinning,pinned,failed", limit)
 	if !before.IsZero() {
 		path += "&before=" + url.QueryEscape(before.UTC().Format(time.RFC3339Nano))
 	}
@@ -174,7 +216,7 @@ func eachRequest(ask func(before time.Time) (servicePage, error),
 		known, oldest := len(seen), before
 		for _, s := range page.Results {
 			if oldest.IsZero() || s.Created.Before(oldest) {
-				oldest = s.Created
+				oldest = s.Created.Time
 			}
 			for s.Created.Nanosecond()%int(tick) != 0 {
 				tick /= 1000

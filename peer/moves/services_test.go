@@ -24,7 +24,8 @@ func TestPagesWithEqualTimes(t *testing.T) {
 				for i, age := range c.ages {
 					at := time.Unix(1e9, 0).Add(time.Duration(3-age) * tick)
 					if before.IsZero() || at.Before(before.Truncate(tick)) {
-						p.Results = append(p.Results, serviceRequest{RequestID: fmt.Sprint(i), Created: at})
+						p.Results = append(p.Results, serviceRequest{RequestID: fmt.Sprint(i),
+							Created: serviceTime{at}})
 					}
 				}
 				p.Count, p.Results = new(len(p.Results)), p.Results[:min(page, len(p.Results))]

@@ -1,7 +1,9 @@
 package moves
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -69,9 +71,24 @@ func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadC
 			return nil
 		}
 		defer body.Close()
-		return httperr.With(resp.StatusCode, fmt.Errorf("%s answers %s", redacted(url), resp.Status))
+		return httperr.With(resp.StatusCode, fmt.Errorf("%s answers %s%s", redacted(url), resp.Status,
+			explanation(body)))
 	})
 	return body, err
+}
+
+// explanation returns the reason in an error of a pinning service or an IPFS Cluster, after a
+// colon.
+func explanation(body io.Reader) string {
+	var e struct {
+		Message string
+		Error   struct{ Reason, Details string }
+	}
+	_ = json.NewDecoder(io.LimitReader(body, 4<<10)).Decode(&e) // other bodies explain nothing
+	if text := cmp.Or(e.Error.Details, e.Error.Reason, e.Message); text != "" {
+		return ": " + cut(text, textBytes)
+	}
+	return ""
 }
 
 // checkedBody is a body that fails if IPFS Cluster reports an error after it.

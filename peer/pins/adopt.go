@@ -15,7 +15,7 @@ var ErrPinned = errors.New("pinned already")
 
 // Adopt commits pins of different CIDs in one step, with their dates. Their allocations are the
 // preferred holders. It leaves out each pin that has an error in refused. Existing claims stay as
-// they are, with ErrPinned, unless they become recursive. A dry run commits nothing.
+// they are, with ErrPinned, unless they become recursive or end later. A dry run commits nothing.
 func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
 	who := consensus.OwnerOf(ctx).Name
 	decide := func(ctx context.Context) (ops []consensus.Op, _ error) {
@@ -26,8 +26,12 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 				return nil, err
 			}
 			if old := entry.Of(who); old.Defined() && (old.MaxDepth != 0 || pin.MaxDepth == 0) {
-				refused[i] = ErrPinned
-				continue
+				if !extends(pin, old) {
+					refused[i] = ErrPinned
+					continue
+				}
+				old.ExpireAt, old.Timestamp = pin.ExpireAt, pin.Timestamp
+				pin = old
 			}
 			entry, refused[i] = p.Claim(ctx, entry, who, pin)
 			if errors.As(refused[i], new(tooFewPeers)) { // no fault of this pin
@@ -52,4 +56,11 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 		_, err = p.o.Consensus.Transact(ctx, decide)
 	}
 	return refused, err
+}
+
+// extends reports whether a pin is not older than old, and ends later. Sources without dates, such
+// as kubo, have no ends either.
+func extends(pin, old api.Pin) bool {
+	return !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
+		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())
 }

@@ -5,8 +5,7 @@ package remotepin
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -27,6 +26,8 @@ const (
 	serviceLimit = 30 * time.Second
 	// confirmEvery is how often an unchanged root is looked up, in case its pin has failed.
 	confirmEvery = time.Hour
+	// retryAfter is the pause for a service that has failed. The others go on meanwhile.
+	retryAfter = 30 * time.Second
 )
 
 // policies remembers the last pin at each service. A changed setting makes it another service.
@@ -38,12 +39,14 @@ type policies struct {
 }
 
 type pinned struct {
-	root cid.Cid
-	at   time.Time
+	root   cid.Cid
+	at     time.Time
+	failed time.Time // of the last attempt, if it failed
 }
 
 // Duty returns the leader's duty. root returns the root of the files.
-func Duty(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error)) duty.Duty {
+func Duty(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
+	logger *slog.Logger) duty.Duty {
 	p := &policies{node, keys, root, make(map[kuboconfig.RemotePinningService]pinned)}
 	return duty.Duty{Name: "pin the files at remote services", Every: checkEvery,
 		Begin: func() { clear(p.last) },
@@ -53,17 +56,19 @@ func Duty(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error)) du
 				return false, err
 			}
 			for name, service := range conf.Pinning.RemoteServices {
-				if failed := p.follow(ctx, service); failed != nil {
-					err = errors.Join(err, fmt.Errorf("service %s: %w", name, failed))
+				if err := p.follow(ctx, service); err != nil && ctx.Err() == nil {
+					p.last[service] = pinned{failed: time.Now()}
+					logger.Warn("could not pin the files at a remote service; retrying", "service", name,
+						"error", err)
 				}
 			}
-			return false, err
+			return false, nil
 		}}
 }
 
 func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningService) error {
 	policy, last := service.Policies.MFS, p.last[service]
-	if !policy.Enable {
+	if !policy.Enable || time.Since(last.failed) < retryAfter {
 		return nil
 	}
 	interval, err := time.ParseDuration(cmp.Or(policy.RepinInterval, "5m"))
@@ -85,7 +90,7 @@ func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningS
 		err = p.pin(ctx, service.API, cmp.Or(policy.PinName, "policy/"+self.String()+"/mfs"), root)
 	}
 	if err == nil {
-		p.last[service] = pinned{root, time.Now()}
+		p.last[service] = pinned{root: root, at: time.Now()}
 	}
 	return err
 }

@@ -51,7 +51,8 @@ func TestMovesBetweenClusters(t *testing.T) {
 	}{
 		{"export", exportStory}, {"CAR files", carStory}, {"list", listStory}, {"bucket", bucketStory},
 		{"service", serviceStory}, {"stop", stopStory}, {"long list", longListStory},
-		{"policy", policyStory},
+		{"policy", policyStory}, {"ends", endsStory}, {"rough service", roughServiceStory},
+		{"addresses", addressStory},
 	} {
 		t.Run(story.name, func(t *testing.T) {
 			story.tell(t, operator{t: t, on: from.Peers[0]}, operator{t: t, on: to.Peers[0]})
@@ -235,6 +236,11 @@ func policyStory(t *testing.T, service, ours operator) {
 	check(t, err)
 	_, err = ours.on.RPC("config", "Pinning.RemoteServices.backup.Policies.MFS",
 		`{"Enable":true,"RepinInterval":"1s"}`, "json=true")
+	check(t, err)
+	_, err = ours.on.RPC("pin/remote/service/add", "broken", service.on.PSA, "other")
+	check(t, err)
+	_, err = ours.on.RPC("config", "Pinning.RemoteServices.broken.Policies.MFS",
+		`{"Enable":true,"RepinInterval":"banana"}`, "json=true")
 	check(t, err)
 	for _, name := range []string{"/first", "/second"} {
 		check(t, ours.on.WriteFile(name, []byte(name)))

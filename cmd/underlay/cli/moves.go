@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -78,6 +79,9 @@ func absolute(place string) string {
 	return place
 }
 
+// serverAddress matches HOST:PORT and multiaddresses.
+var serverAddress = regexp.MustCompile(`^([^/]+:[0-9]+/?|/(ip[46]|dns[46]?)/[^/]+/tcp/.+)$`)
+
 // setSource fills in the source. It embeds a list, so that the peer need not have the file.
 func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	if len(args) > 1 {
@@ -96,6 +100,9 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 		return err
 	}
 	file, err := os.Open(args[0])
+	if err != nil && serverAddress.MatchString(args[0]) {
+		return usagef("write the address of a server as a URL, such as http://HOST:PORT")
+	}
 	if r.From = args[0]; err == nil || r.Release || strings.ContainsAny(r.From, "/.") {
 		r.From = absolute(r.From) // otherwise it may be a service
 	}
