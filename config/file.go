@@ -116,8 +116,8 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 	}
 }
 
-// meant guesses the path of an unknown key: a neighbour with a similar name, or else a setting of
-// that name in another section.
+// meant guesses the path of an unknown key: a neighbour with a similar name, or else the settings
+// of that name in other sections.
 func (f *fileReader) meant(prefix, key string) string {
 	var siblings, elsewhere []string
 	for _, s := range Settings() {
@@ -129,13 +129,10 @@ func (f *fileReader) meant(prefix, key string) string {
 			elsewhere = append(elsewhere, s.Path)
 		}
 	}
-	if found := suggest.Closest(key, siblings); found != "" {
+	if found := suggest.Closest(key, siblings); found != "" && len(elsewhere) < 2 {
 		return prefix + found
 	}
-	if len(elsewhere) == 1 {
-		return elsewhere[0]
-	}
-	return ""
+	return strings.Join(elsewhere, " or ")
 }
 
 type pair struct{ key, value *yaml.Node }

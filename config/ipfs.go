@@ -173,6 +173,9 @@ func (m *merger) decode(dst reflect.Value, value any, path string) {
 			m.faults.add(path, "must be %s, not %s", want(wrong.Type), jsonKind(wrong.Value))
 			return
 		}
+		if dst.Type() == reflect.TypeFor[kubo.Flag]() {
+			err = errors.New("must be true or false")
+		}
 		m.faults.add(path, "%v", err)
 		return
 	}

@@ -182,7 +182,7 @@ func TestMergeIPFSRefuses(t *testing.T) {
 		{"in a list", "Peering: {Peers: [{ID: QmcZf59bWwK5XFi76CZX8cbJ4BhTzzA3gU1ZjYZcYW3dwt, addrs: " +
 			"[]}]}",
 			"ipfs.Peering.Peers[0].addrs: unknown setting of kubo, did you mean ipfs.Peering.Peers[0].Addrs?"},
-		{"below a value", "Pubsub: {Enabled: {x: 1}}", "ipfs.Pubsub.Enabled: failed to unmarshal"},
+		{"below a value", "Pubsub: {Enabled: {x: 1}}", "ipfs.Pubsub.Enabled: must be true or false"},
 		{"nothing alike", "Frobnicate: 1", "ipfs.Frobnicate: unknown setting of kubo"},
 		{"identity", "Identity: {PeerID: x}",
 			"ipfs.Identity: is not a setting here: each peer generates " +
@@ -207,7 +207,7 @@ func TestMergeIPFSRefuses(t *testing.T) {
 		{"no value", "Ipns: {RecordLifetime: }", "ipfs.Ipns.RecordLifetime: has no value"},
 		{"bad size", "Swarm: {ResourceMgr: {MaxMemory: lots}}", "ipfs.Swarm.ResourceMgr.MaxMemory: "},
 		{"bad duration", "Swarm: {ConnMgr: {GracePeriod: 5}}", "ipfs.Swarm.ConnMgr.GracePeriod: "},
-		{"bad flag", "Pubsub: {Enabled: 'yes'}", "ipfs.Pubsub.Enabled: failed to unmarshal"},
+		{"bad flag", "Pubsub: {Enabled: 'yes'}", "ipfs.Pubsub.Enabled: must be true or false"},
 		{"negative priority", "Swarm: {Transports: {Security: {TLS: -3}}}",
 			"ipfs.Swarm.Transports.Security.TLS: priority must be positive"},
 		{"bad peer", "Peering: {Peers: [{ID: x}]}", "ipfs.Peering.Peers[0]: "},

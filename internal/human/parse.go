@@ -76,6 +76,18 @@ func ParseDuration(s string) (time.Duration, error) {
 	return sum, nil
 }
 
+// months matches a duration whose first unit is a capital M.
+var months = regexp.MustCompile(`^\s*[0-9.]+ *M($|[^a-zA-Z])`)
+
+// ParseLifetime is [ParseDuration] for a time after which content is removed. It refuses "6M",
+// because people mean months by it.
+func ParseLifetime(s string) (time.Duration, error) {
+	if months.MatchString(s) {
+		return 0, errors.New("M may mean minutes or months; write 6m for minutes, or 180d for months")
+	}
+	return ParseDuration(s)
+}
+
 // unitOf returns the unit of [time.ParseDuration] for a word, and the factor between them.
 func unitOf(word string) (unit string, times time.Duration) {
 	switch word {

@@ -131,3 +131,12 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestParseLifetime(t *testing.T) {
+	for text, valid := range map[string]bool{"6M": false, " 1.5 M ": false, "6M 2d": false,
+		"6m": true, "6 MIN": true, "1H30M": true, "180d": true, "soon": false} {
+		if got, err := ParseLifetime(text); (err == nil) != valid {
+			t.Errorf("%q: %s, %v", text, got, err)
+		}
+	}
+}

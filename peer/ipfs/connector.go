@@ -41,7 +41,8 @@ func (c *Connector) SwarmPeers(context.Context) ([]peer.ID, error) {
 func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	size, err := corerepo.RepoSize(ctx, c.node)
 	if err != nil {
-		return api.IPFSRepoStat{}, fmt.Errorf("measure IPFS repository: %w", err)
+		return api.IPFSRepoStat{}, fmt.Errorf("measure IPFS repository and its limit "+
+			"Datastore.StorageMax: %w", err)
 	}
 	volume, err := disk.Measure(c.dir)
 	if err != nil {

@@ -56,7 +56,7 @@ func parse(b wire.NameRequest) (r request, err error) {
 		r.Cid = c.String()
 	}
 	if b.KeepFor != nil && *b.KeepFor != "0" {
-		if r.keepFor, err = human.ParseDuration(*b.KeepFor); err != nil || r.keepFor < 0 {
+		if r.keepFor, err = human.ParseLifetime(*b.KeepFor); err != nil || r.keepFor < 0 {
 			return r, invalid("keep_for: %q is not a time such as 90d, or 0 for ever", *b.KeepFor)
 		}
 	}

@@ -69,7 +69,7 @@ func parseExpiry(text string, now time.Time) (time.Time, error) {
 	if text == "" || text == "never" {
 		return time.Time{}, nil
 	}
-	if span, err := human.ParseDuration(text); err == nil {
+	if span, err := human.ParseLifetime(text); err == nil {
 		return now.Add(span).UTC().Truncate(time.Second), nil
 	}
 	at, err := human.ParseTime(text)

@@ -44,7 +44,7 @@ func Parse(q url.Values, now time.Time) (api.PinOptions, error) {
 // before now.
 func PlainTimes(q url.Values, now time.Time) error {
 	if text := q.Get("expire-in"); text != "" {
-		d, err := human.ParseDuration(text)
+		d, err := human.ParseLifetime(text)
 		if err != nil {
 			return fault.Errorf(http.StatusBadRequest, "parameter expire-in invalid: %w", err)
 		}

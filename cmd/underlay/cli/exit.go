@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -92,7 +94,7 @@ func exitOfStatus(status int) int {
 func checkUsage(cmd *cobra.Command) {
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := check(cmd, args)
+			err := cmp.Or(checkSlips(cmd, args), check(cmd, args))
 			if err == nil || errors.As(err, new(UsageError)) {
 				return err
 			}
@@ -103,6 +105,21 @@ func checkUsage(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		checkUsage(sub)
 	}
+}
+
+// checkSlips refuses empty arguments, which would name the current directory, and flags whose
+// dashes a word processor has replaced.
+func checkSlips(cmd *cobra.Command, args []string) error {
+	for i, arg := range args {
+		name, _, _ := strings.Cut(strings.TrimLeft(arg, "–—−-"), "=")
+		switch {
+		case arg == "":
+			return usagef("argument %d is empty; is a variable of the shell not set?", i+1)
+		case strings.IndexAny(arg, "–—−") == 0 && cmd.Flags().Lookup(name) != nil:
+			return usagef("argument %d begins with a typographic dash; type --%s", i+1, name)
+		}
+	}
+	return nil
 }
 
 // family makes cmd the parent of other commands. Alone it prints its help. An unknown subcommand is

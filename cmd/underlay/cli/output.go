@@ -26,9 +26,13 @@ func (s *session) forPeople() bool { return !s.json && !s.quiet }
 
 // note prints a message on standard error, unless --quiet is set.
 func (s *session) note(format string, args ...any) {
-	if s.quiet {
-		return
+	if !s.quiet {
+		s.warn(format, args...)
 	}
+}
+
+// warn prints a message on standard error, even with --quiet.
+func (s *session) warn(format string, args ...any) {
 	s.bar.hide()
 	fmt.Fprintln(s.Stderr, Pasteable(s.Program, fmt.Sprintf("underlay: "+format, args...)))
 }

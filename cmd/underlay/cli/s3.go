@@ -134,7 +134,8 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	if line := textfile.Lines(s.Stdin); r.ID != "" && line.Scan() {
 		r.Secret = strings.TrimSpace(line.Text())
 	}
-	var owner string // of the bucket, if it exists
+	var owner string // of the bucket
+	missing := r.Bucket != ""
 	if r.Bucket = bucketName(r.Bucket); r.Bucket != "" {
 		all, err := s.api.Buckets(ctx)
 		if err != nil {
@@ -142,7 +143,7 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 		}
 		for _, b := range all {
 			if b.Name == r.Bucket {
-				owner, r.For = b.Account, cmp.Or(r.For, b.Account)
+				missing, owner, r.For = false, b.Account, cmp.Or(r.For, b.Account)
 			}
 		}
 	}
@@ -150,9 +151,13 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	if err != nil {
 		return err
 	}
+	if missing && r.For == "" {
+		s.warn("the bucket %s does not exist. If this key creates it, it belongs to your account; "+
+			"--for names another one", r.Bucket)
+	}
 	noteLimits(ctx, s, key, owner)
 	if key.Endpoint == "" { // without one, clients would send their data to Amazon
-		s.note("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
+		s.warn("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"
 	}
 	if there, everywhere := reachedFrom(s.api.URL(), key.Endpoint); everywhere {
@@ -182,10 +187,10 @@ func noteLimits(ctx context.Context, s *session, key wire.S3Key, bucketOwner str
 		return
 	}
 	if slices.Contains(key.Scopes, "add") && !slices.Contains(key.Scopes, "pin") {
-		s.note("this key can only read; writing objects needs the scope pin")
+		s.warn("this key can only read; writing objects needs the scope pin")
 	}
 	if bucketOwner != "" && bucketOwner != key.Account {
-		s.note("the bucket %s belongs to %q; this key works only if a policy or an ACL allows it",
+		s.warn("the bucket %s belongs to %q; this key works only if a policy or an ACL allows it",
 			key.Bucket, s.accountNames(ctx)(bucketOwner))
 	}
 }

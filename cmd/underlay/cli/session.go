@@ -57,10 +57,11 @@ func (s *session) finish(err error) error {
 	return s.explain(cmp.Or(err, s.out.err))
 }
 
-// Messages for unknown paths.
+// Messages for a wrong address.
 const (
 	noRoute     = "not found"          // of the API
 	otherServer = "404 page not found" // of the gateway, and of other servers in Go
+	needsTLS    = "Client sent an HTTP request to an HTTPS server."
 )
 
 // explain adds a remedy to an error.
@@ -76,6 +77,9 @@ func (s *session) explain(err error) error {
 	case answer != nil && answer.Message == otherServer:
 		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
 			s.api.URL(), s.source)
+	case answer != nil && answer.Message == needsTLS:
+		return usagef("%s needs TLS; begin its address with https:// (address from %s)", s.api.URL(),
+			s.source)
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
 		return fmt.Errorf("%w\nYou have no running peer on this machine. Start one with "+
 			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)

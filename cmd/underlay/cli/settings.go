@@ -157,7 +157,7 @@ func runningAt(running []runfile.Peer, url string) runfile.Peer {
 
 // withScheme adds http:// to an address without a scheme.
 func withScheme(url string) string {
-	url = strings.TrimSuffix(url, "/")
+	url = strings.TrimSuffix(strings.TrimSpace(url), "/")
 	if strings.Contains(url, "://") {
 		return url
 	}

@@ -49,9 +49,14 @@ func userAddCommand(g *globals) *cobra.Command {
 		if wanted.Password, err = s.readPassword(file, args[0]); err != nil {
 			return err
 		}
+		accountName := s.accountNames(ctx)
 		made, err := s.api.Grant(ctx, client.Users, wanted)
 		if err != nil {
 			return err
+		}
+		if wanted.For == "" && accountName(made.Account) == made.Name {
+			s.warn("%s gets the account of an earlier user with this name, and all that it owns. For "+
+				"a new person, remove the user, rename the account, and add the user again", made.Name)
 		}
 		return s.result(made, made.Name, "added "+made.Name)
 	})

@@ -19,6 +19,9 @@ func TestUsersAndQuotas(t *testing.T) {
 	var got []string
 	server := func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path == "/access/accounts" {
+			return
+		}
 		got = append(got, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
 		switch {
 		case r.Method == http.MethodDelete:
