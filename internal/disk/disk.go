@@ -26,3 +26,9 @@ func spaceOf(s *unix.Statfs_t) Space {
 	return Space{Size: int64(s.Blocks) * unit(s), Free: int64(s.Bavail) * unit(s),
 		Inodes: uint64(s.Files), FreeInodes: uint64(s.Ffree)}
 }
+
+// Same reports whether two paths exist on one file system.
+func Same(a, b string) bool {
+	var x, y unix.Stat_t
+	return unix.Stat(a, &x) == nil && unix.Stat(b, &y) == nil && x.Dev == y.Dev
+}

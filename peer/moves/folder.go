@@ -20,6 +20,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	cloud "github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/privatefile"
 )
 
@@ -34,7 +35,7 @@ type folder interface {
 
 func (r *run) openFolder(ctx context.Context, place string) (folder, error) {
 	if !isBucket(place) {
-		return directory(place), nil
+		return ownDisk{directory(place), filepath.Dir(r.o.Dir)}, nil
 	}
 	access := r.request.S3
 	o := s3.Options{HTTPClient: r.web, Region: cmp.Or(access.Region, "us-east-1")}
@@ -102,6 +103,38 @@ func (d directory) create(_ context.Context, name string, write func(io.Writer) 
 		return errors.Join(err, os.Remove(file.Name()))
 	}
 	return cmp.Or(os.Rename(file.Name(), name), privatefile.SyncDir(string(d)))
+}
+
+// keepFree is the space that an export leaves on the peer's disk. A peer without space cannot even
+// record the end of the move.
+const keepFree = 96 << 20
+
+// ownDisk is a directory that does not fill the disk of the peer's data.
+type ownDisk struct {
+	directory
+	data string
+}
+
+func (d ownDisk) create(ctx context.Context, name string, write func(io.Writer) error) error {
+	return d.directory.create(ctx, name, func(w io.Writer) error {
+		if disk.Same(string(d.directory), d.data) {
+			w = sparing{w, d.data}
+		}
+		return write(w)
+	})
+}
+
+// sparing fails before the disk of dir has less than keepFree.
+type sparing struct {
+	io.Writer
+	dir string
+}
+
+func (s sparing) Write(p []byte) (int, error) {
+	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < keepFree {
+		return 0, errors.New("it would fill the disk of the peer's data; export to another disk")
+	}
+	return s.Writer.Write(p)
 }
 
 type bucket struct {

@@ -7,10 +7,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
 )
 
 // Another program takes all space, or all inodes, of all disks. The peers go on serving content,
@@ -67,6 +71,31 @@ func TestOthersFillTheDisks(t *testing.T) {
 			t.Errorf("%s has logged %d lines", p.Name, lines)
 		}
 	}
+}
+
+// An export ends with an error before it fills the disk of its peer.
+func TestExportSparesTheDisk(t *testing.T) {
+	needDisks(t)
+	dir := t.TempDir()
+	d := newDisk(t, filepath.Join(dir, "image"), filepath.Join(dir, "peer1", "data"), 300<<20)
+	c := Start(t, "--dir", dir, "--peers=1")
+	c.Peers[0].mustAdd(t, randomContent(1, 20<<20), "")
+	var space unix.Statfs_t
+	c.must(nil, unix.Statfs(d.dir, &space))
+	other := makeOther(t, d.dir, "bytes")
+	defer other.Close()
+	c.must(nil, unix.Fallocate(int(other.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-80<<20))
+	api, err := client.New(client.Options{URL: c.Peers[0].API})
+	c.must(nil, err)
+	defer api.Close()
+	m, err := api.StartMove(t.Context(), wire.MoveRequest{To: filepath.Join(d.dir, "export")})
+	c.must(nil, err)
+	Eventually(t, 30*time.Second, func() error {
+		if m, err := api.Move(t.Context(), m.ID); !strings.Contains(m.Error, "another disk") {
+			return fmt.Errorf("the export is %s: %s, %v", m.State, m.Error, err)
+		}
+		return nil
+	})
 }
 
 // fillSpace takes all bytes of a file system, also those reserved for root.
