@@ -94,7 +94,7 @@ func (s *system) storeHeld(ctx context.Context, base uint64, cids []cid.Cid,
 	lock := s.blocks.PinLock(ctx)
 	defer lock.Unlock(ctx)
 	s.held.expect(base, cids)
-	if err := s.blocks.PutMany(ctx, inline); err != nil {
+	if err := s.blocks.PutMany(forStoring(ctx, inline...), inline); err != nil {
 		return fmt.Errorf("store %d blocks: %w", len(inline), err)
 	}
 	return nil
@@ -115,7 +115,7 @@ func (s *system) fetch(ctx context.Context, cids []cid.Cid) error {
 				err = errors.New("no member sends it")
 			}
 			if err == nil {
-				err = s.blocks.Put(ctx, block)
+				err = s.blocks.Put(forStoring(ctx, block), block)
 			}
 			if err != nil {
 				return fmt.Errorf("fetch block %s: %w", c, err)

@@ -58,9 +58,11 @@ func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
 	if w.commit != nil {
 		roots = append(roots, w.commit.next)
 	}
-	open := w.root
+	open, uploads := w.root, w.uses
 	s.mu.Unlock()
-	if open != nil { // an upload may have added nodes since
+	// An upload may have added nodes since. Other operations hold the pin lock, and may hold the lock
+	// of a directory while they wait for this collection.
+	if open != nil && uploads > 0 {
 		node, err := open.GetDirectory().GetNode()
 		if err != nil {
 			return nil, nil, fmt.Errorf("read the root directory of the files: %w", err)

@@ -81,7 +81,7 @@ type detachedDAG struct {
 
 // Add implements ipld.DAGService.
 func (d detachedDAG) Add(ctx context.Context, node ipld.Node) error {
-	return d.noted(d.DAGService.Add(context.WithoutCancel(ctx), node))
+	return d.noted(d.DAGService.Add(context.WithoutCancel(forStoring(ctx, node)), node))
 }
 
 // AddMany implements ipld.DAGService.

@@ -3,13 +3,17 @@ package files
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	stored "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
@@ -56,6 +60,28 @@ func (s *store) linksAnywhere(ctx context.Context, source *swap.Source, quorum i
 		return nil, err
 	}
 	return s.links(ctx, c)
+}
+
+// forStoring returns the context for storing blocks. A full peer still takes directories, because
+// removing a file changes them.
+func forStoring(ctx context.Context, all ...blocks.Block) context.Context {
+	if slices.ContainsFunc(all, func(b blocks.Block) bool { return !isDirectory(b) }) {
+		return ctx
+	}
+	return stored.WithOverdraft(ctx)
+}
+
+// isDirectory reports whether a block is a directory or a shard of one.
+func isDirectory(b blocks.Block) bool {
+	if b.Cid().Type() != cid.DagProtobuf {
+		return false
+	}
+	node, err := merkledag.DecodeProtobuf(b.RawData())
+	if err != nil {
+		return false
+	}
+	entry, err := unixfs.FSNodeFromBytes(node.Data())
+	return err == nil && entry.IsDir()
 }
 
 // fetch gets a block from the members. The error satisfies ipld.IsNotFound when quorum members,

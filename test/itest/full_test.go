@@ -100,6 +100,34 @@ func TestFullCluster(t *testing.T) {
 	}
 }
 
+// Files can be removed while all peers are beyond their limit, although that stores a directory.
+func TestFilesFillTheCluster(t *testing.T) {
+	t.Parallel()
+	c := Start(t)
+	for n := range uint64(3) {
+		c.must(c.Peers[n].Upload(fmt.Sprintf("files/write?arg=/d/%d&create=true&parents=true", n),
+			randomContent(n, 8<<20)))
+	}
+	Eventually(t, time.Minute, c.checkFilesHeld)
+	for _, p := range c.Peers {
+		c.Stop(p)
+		p.env = append(p.env, "UNDERLAY_STORAGE_MAX=20MB")
+	}
+	c.RestartReady(c.Peers...)
+	began := time.Now()
+	_, err := c.Peers[0].Upload("files/write?arg=/new&create=true", randomContent(9, 1<<20))
+	if err := asRefusal(err); err != nil || time.Since(began) > 15*time.Second {
+		t.Errorf("write after %s: %v", time.Since(began), err)
+	}
+	for _, name := range []string{"/d/0", "/d/1"} {
+		c.must(c.Peers[1].RPC("files/rm", name))
+	}
+	Eventually(t, 2*time.Minute, func() error {
+		_, err := c.Peers[2].Upload("files/write?arg=/new&create=true", randomContent(9, 1<<20))
+		return err
+	})
+}
+
 // readsThrough checks that a peer serves pinned content by RPC and as an S3 object.
 func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte) {
 	t.Helper()

@@ -16,6 +16,7 @@ type (
 	codecKey   struct{}
 	noWaitKey  struct{}
 	readerKey  struct{}
+	overKey    struct{}
 )
 
 // ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
@@ -33,6 +34,12 @@ func ForReader(ctx context.Context) context.Context {
 // WithoutWaiting marks writes that fail at once in a full store, instead of waiting for room.
 func WithoutWaiting(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noWaitKey{}, true)
+}
+
+// WithOverdraft marks small writes that are needed to remove content. They may exceed the limits a
+// little, and do not wait for room.
+func WithOverdraft(ctx context.Context) context.Context {
+	return context.WithValue(WithoutWaiting(ctx), overKey{}, true)
 }
 
 func classOf(ctx context.Context) packs.Class {

@@ -1,6 +1,7 @@
 package blocks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -23,6 +24,8 @@ type Limits struct {
 const (
 	// minFree always stays free, because freeing space needs some space.
 	minFree = 128 << 20
+	// overdraft is how far a full store may grow by writes WithOverdraft.
+	overdraft = 16 << 20
 	// measureEvery is the number of stored bytes between two measurements of the store.
 	measureEvery = 16 << 20
 )
@@ -44,6 +47,8 @@ type space struct {
 	mu    sync.Mutex // held while measuring and freeing space
 	stats packs.Stats
 	spent int64 // bytes admitted since the measurement
+	// ceiling is the size at which the overdraft is used up; 0: it has not begun.
+	ceiling int64
 
 	refused atomic.Bool // kept blocks were refused, and room has been short ever since
 }
@@ -104,6 +109,7 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 	for {
 		missing, _, err := s.missing(class)
 		if err != nil || missing <= 0 && (exact || s.spent < measureEvery) {
+			s.ceiling = 0
 			return err
 		}
 		if exact {
@@ -121,6 +127,15 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 		}
 		s.stats, s.spent, exact = s.store.Stats(), bytes, true
 	}
+}
+
+// mayOverdraw reports whether the overdraft of a full store has room left.
+func (s *space) mayOverdraw() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	used := s.store.Stats().Used()
+	s.ceiling = cmp.Or(s.ceiling, used+overdraft)
+	return used < s.ceiling
 }
 
 // remedy names the limit that leaves no room for more bytes, and how to get room.

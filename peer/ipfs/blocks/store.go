@@ -153,6 +153,9 @@ func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 
 func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) error {
 	err := s.Store.Put(class, all...)
+	if errors.Is(err, ErrFull) && ctx.Value(overKey{}) != nil && s.space.mayOverdraw() {
+		err = s.Store.PutAnyway(class, all...)
+	}
 	if errors.Is(err, syscall.ENOSPC) {
 		if class == packs.Cached || ctx.Value(readerKey{}) != nil {
 			return nil

@@ -33,7 +33,12 @@ type writer struct {
 
 // Put stores blocks that are not here, or that are damaged. They are on the disk after the next
 // Sync. A cached block that is put as Kept is copied to a pack of kept blocks.
-func (s *Store) Put(class Class, blocks ...Block) error {
+func (s *Store) Put(class Class, blocks ...Block) error { return s.put(s.opts.Room, class, blocks) }
+
+// PutAnyway is Put without a check of the room.
+func (s *Store) PutAnyway(class Class, blocks ...Block) error { return s.put(nil, class, blocks) }
+
+func (s *Store) put(room func(Class, int64) error, class Class, blocks []Block) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
@@ -46,8 +51,8 @@ func (s *Store) Put(class Class, blocks ...Block) error {
 		total += len(b.Data)
 		sums[i] = checksum(b.Data)
 	}
-	if s.opts.Room != nil {
-		if err := s.opts.Room(class, int64(total)); err != nil {
+	if room != nil {
+		if err := room(class, int64(total)); err != nil {
 			if s.hasAll(class, blocks) {
 				return nil
 			}
