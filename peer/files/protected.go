@@ -29,8 +29,9 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 	if partial {
 		keep = ipfs.OnlyStored(ctx, f.blocks, keep)
 	}
+	expect := ipfs.Expected(ctx, f.blocks, keep)
 	for _, c := range single {
-		if err := keep(c); err != nil {
+		if err := expect(c); err != nil {
 			return err
 		}
 	}

@@ -63,6 +63,19 @@ func OnlyStored(ctx context.Context, store blockstore.Blockstore,
 	}
 }
 
+// markingKey marks the context in which the keeper reports absent blocks as damaged.
+type markingKey struct{}
+
+// Expected returns the f for blocks that may not have arrived yet. A collection gets them all,
+// because they may arrive while it runs. The keeper spares new blocks anyway.
+func Expected(ctx context.Context, store blockstore.Blockstore,
+	f func(cid.Cid) error) func(cid.Cid) error {
+	if ctx.Value(markingKey{}) == nil {
+		return f
+	}
+	return OnlyStored(ctx, store, f)
+}
+
 // EachStored calls visit for every block at or below the roots that local has, and for the missing
 // ones that these link to.
 func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,

@@ -117,7 +117,7 @@ func (k *Keeper) markNeeded(ctx context.Context) error {
 			return err
 		}
 	}
-	for s := range pinner.DirectKeys(ctx, false) {
+	for s := range pinner.DirectKeys(context.WithValue(ctx, markingKey{}, true), false) {
 		if s.Err != nil {
 			return s.Err
 		}

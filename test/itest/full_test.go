@@ -128,6 +128,27 @@ func TestFilesFillTheCluster(t *testing.T) {
 	})
 }
 
+// Blocks that a full peer has refused are not damaged.
+func TestRefusedBlocksAreNotMissing(t *testing.T) {
+	t.Parallel()
+	c := Start(t)
+	c.Peers[0].mustAdd(t, randomContent(1, 8<<20), "")
+	leader := c.leader()
+	full, away := c.others(leader)[0], c.others(leader)[1]
+	c.Stop(full)
+	full.env = append(full.env, "UNDERLAY_STORAGE_MAX=1MB")
+	c.RestartReady(full)
+	c.Stop(away)
+	_, err := leader.Upload("files/write?arg=/new&create=true", randomContent(2, 600<<10))
+	if err == nil || !strings.Contains(err.Error(), "room") {
+		t.Errorf("write with one peer full and one away: %v, want the reason", err)
+	}
+	metrics, err := full.Do(http.MethodGet, full.API+"/metrics")
+	if err != nil || !bytes.Contains(metrics, []byte("\nunderlay_blocks_missing 0\n")) {
+		t.Errorf("the full peer counts missing blocks: %v", err)
+	}
+}
+
 // readsThrough checks that a peer serves pinned content by RPC and as an S3 object.
 func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte) {
 	t.Helper()
