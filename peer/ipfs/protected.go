@@ -66,8 +66,8 @@ func OnlyStored(ctx context.Context, store blockstore.Blockstore,
 // markingKey marks the context in which the keeper reports absent blocks as damaged.
 type markingKey struct{}
 
-// Expected returns the f for blocks that may not have arrived yet. A collection gets them all,
-// because they may arrive while it runs. The keeper spares new blocks anyway.
+// Expected wraps f for blocks that may not have arrived yet. For the keeper it skips absent ones,
+// since the keeper spares new blocks anyway. A collection gets all: they may arrive while it runs.
 func Expected(ctx context.Context, store blockstore.Blockstore,
 	f func(cid.Cid) error) func(cid.Cid) error {
 	if ctx.Value(markingKey{}) == nil {
