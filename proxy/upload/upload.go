@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,8 @@ const (
 	Stall = time.Minute
 	// drainLimit is the limit for Drain, in bytes.
 	drainLimit = 64 << 10
+	// largeRead is the size of reads from a large body. The parser of forms would read 4 KiB each.
+	largeRead = 64 << 10
 )
 
 // body is a request body that fails after a pause.
@@ -26,7 +29,26 @@ type body struct {
 
 // Guard returns a body that fails if the client sends nothing for the duration stall.
 func Guard(w http.ResponseWriter, from io.ReadCloser, stall time.Duration) io.ReadCloser {
-	return &body{ReadCloser: from, conn: http.NewResponseController(w), stall: stall}
+	return &buffered{ReadCloser: &body{from, http.NewResponseController(w), stall}}
+}
+
+// buffered is a body that gets a buffer once it has proved large.
+type buffered struct {
+	io.ReadCloser
+	read   int
+	buffer *bufio.Reader
+}
+
+// Read implements io.Reader.
+func (b *buffered) Read(p []byte) (int, error) {
+	if b.buffer != nil {
+		return b.buffer.Read(p)
+	}
+	n, err := b.ReadCloser.Read(p)
+	if b.read += n; b.read > largeRead {
+		b.buffer = bufio.NewReaderSize(b.ReadCloser, largeRead)
+	}
+	return n, err
 }
 
 // Read implements io.Reader.
