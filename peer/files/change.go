@@ -28,10 +28,11 @@ type writer struct {
 	failed    error   // set once it can no longer commit
 	tried     uint64  // the seq of the failed commit
 
-	root *mfs.Root          // of next; nil: not open. The holder of the turn sets it
-	uses int                // uploads that add to root
-	end  context.CancelFunc // cancels the context of root
-	lost error              // the last failure of root to store a node
+	root   *mfs.Root          // of next; nil: not open. The holder of the turn sets it
+	uses   int                // uploads that add to root
+	joined bool               // root may have nodes of uploads, which hold no pin lock
+	end    context.CancelFunc // cancels the context of root
+	lost   error              // the last failure of root to store a node
 }
 
 // commit is a running call of publish.
@@ -118,7 +119,7 @@ func (s *system) ready(ctx context.Context) (*writer, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w.root, w.end, w.lost = root, cancel, nil
+	w.root, w.end, w.lost, w.joined = root, cancel, nil, false
 	return w, nil
 }
 

@@ -33,7 +33,7 @@ func (f *Files) Join(ctx context.Context) (root *mfs.Root, commit func(context.C
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.uses++
-	root = w.root
+	root, w.joined = w.root, true
 	return root, func(ctx context.Context) error { return s.commitJoined(ctx, w, root) }, nil
 }
 

@@ -59,11 +59,11 @@ func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
 	if w.commit != nil {
 		roots = append(roots, w.commit.next)
 	}
-	open, uploads := w.root, w.uses
+	open, joined := w.root, w.joined
 	s.mu.Unlock()
 	// An upload may have added nodes since. Other operations hold the pin lock, and may hold the lock
 	// of a directory while they wait for this collection.
-	if open != nil && uploads > 0 {
+	if open != nil && joined {
 		node, err := open.GetDirectory().GetNode()
 		if err != nil {
 			return nil, nil, fmt.Errorf("read the root directory of the files: %w", err)

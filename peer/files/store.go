@@ -54,7 +54,7 @@ func (s *store) linksAnywhere(ctx context.Context, source *swap.Source, quorum i
 	}
 	block, err := fetch(ctx, source, quorum, c)
 	if err == nil {
-		err = s.Put(ctx, block)
+		err = s.Put(forStoring(ctx, block), block)
 	}
 	if err != nil {
 		return nil, err
