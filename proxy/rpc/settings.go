@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/ipfs/kubo/core"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/nodecopy"
 	"github.com/underlay/underlay/proxy/consistency"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -74,6 +77,12 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var done *recording
+	node := s.node
+	if strings.HasPrefix(commandOf(r), "swarm/filters/") { // they change the running node too
+		s.node = nodecopy.Of(node)
+		s.node.Filters = ma.NewFilters()
+		copyFilters(s.node.Filters, node.Filters)
+	}
 	changed, err := s.settings.Change(r.Context(), func(repo string) bool {
 		done = s.runOn(r, repo, body)
 		return !done.failed()
@@ -90,10 +99,25 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		done.fail(w, err)
 		return
 	}
+	if s.node != node && !done.failed() {
+		copyFilters(node.Filters, s.node.Filters)
+	}
 	if changed {
 		_, _ = s.sync.Others(r.Context(), struct{}{})
 	}
 	done.Replay(w)
+}
+
+// copyFilters makes to deny the same addresses as from.
+func copyFilters(to, from *ma.Filters) {
+	for _, filter := range to.FiltersForAction(ma.ActionDeny) {
+		if _, ok := from.ActionForFilter(filter); !ok {
+			to.RemoveLiteral(filter)
+		}
+	}
+	for _, filter := range from.FiltersForAction(ma.ActionDeny) {
+		to.AddFilter(filter, ma.ActionDeny)
+	}
 }
 
 // runOn runs a command on a scratch repository. The output of applying a profile contains the whole

@@ -192,6 +192,14 @@ func TestFiltersAreSettings(t *testing.T) {
 			t.Errorf("%s: status %d, %d syncs: %s", command, reply.StatusCode,
 				rigs[1].settings.syncs(), reply.Text)
 		}
+		if got := rigs[0].post("swarm/filters", nil).Text; strings.Contains(got, "10.5") != (i == 0) {
+			t.Errorf("after %s the filters are %s", command, got)
+		}
+	}
+	rigs[0].settings.behave(func(s *fakeSettings) { s.late = consensus.ErrNoLeader })
+	rigs[0].post("swarm/filters/add", []string{"/ip4/10.6.0.0/ipcidr/16"})
+	if got := rigs[0].post("swarm/filters", nil).Text; strings.Contains(got, "10.6") {
+		t.Errorf("after a refusal the filters are %s", got)
 	}
 }
 
