@@ -58,9 +58,9 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 	return refused, err
 }
 
-// extends reports whether a pin is not older than old, and ends later. Sources without dates, such
-// as kubo, have no ends either.
+// extends reports whether a pin has the mode of old, is not older, and ends later. Sources without
+// dates, such as kubo, have no ends either.
 func extends(pin, old api.Pin) bool {
-	return !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
+	return pin.Mode == old.Mode && !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
 		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())
 }

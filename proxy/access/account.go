@@ -68,22 +68,23 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	if named != "" {
 		return b.accountNamed(named)
 	}
-	if a := b.accounts[cmp.Or(c.Account, c.String())]; a != nil {
-		if c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name {
-			return &account{Name: c.Name, id: newAccount + randomHex(idBytes)}, nil
-		}
+	kind, id := KindToken+" ", c.String() // of an account to continue, and of a new one
+	switch a := b.accounts[cmp.Or(c.Account, id)]; {
+	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
+		kind, id = newAccount, newAccount+randomHex(idBytes)
+	case a != nil:
 		return a, nil
+	case !c.isToken():
+		return &account{Name: c.Name, id: id}, nil
 	}
-	if c.isToken() {
-		inUse := b.inUse(now)
-		left := b.accountsWhere(func(a *account) bool {
-			return a.Name == c.Name && strings.HasPrefix(a.id, KindToken+" ") && !inUse[a.id]
-		})
-		if len(left) == 1 {
-			return left[0], nil
-		}
+	inUse := b.inUse(now)
+	left := b.accountsWhere(func(a *account) bool {
+		return a.Name == c.Name && strings.HasPrefix(a.id, kind) && !inUse[a.id]
+	})
+	if len(left) == 1 {
+		return left[0], nil
 	}
-	return &account{Name: c.Name, id: c.String()}, nil
+	return &account{Name: c.Name, id: id}, nil
 }
 
 // inUse returns the IDs of all accounts with a valid credential.

@@ -95,8 +95,11 @@ func TestNewUserWithAFormerName(t *testing.T) {
 		t.Errorf("after the rename kim acts for %s, want %s", got.Name, first.Account)
 	}
 	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
-	if other := r.grant("users", kim); other.Account == first.Account {
-		t.Errorf("the new kim acts for %s", other.Account)
+	other := r.grant("users", kim)
+	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
+	if again := r.grant("users", kim); other.Account == first.Account ||
+		again.Account != other.Account {
+		t.Errorf("the new kim acts for %s, and then for %s", other.Account, again.Account)
 	}
 }
 

@@ -93,14 +93,16 @@ func backupCommand(g *globals) *cobra.Command {
 			"are sealed with the cluster's secret. An existing file is replaced only if it is a backup.",
 		Example: "  underlay backup pins.backup\n" +
 			"  underlay backup --keep=168 /var/backups/underlay",
-		Args: cobra.ExactArgs(1),
+		Args: cobra.MatchAll(cobra.ExactArgs(1), func(_ *cobra.Command, args []string) error {
+			if args[0] == "" {
+				return usagef("the backup has no destination; in the packaged service, set BACKUP_TO")
+			}
+			return nil
+		}),
 	}
 	cmd.Flags().IntVar(&keep, "keep", 0, "`number` of this host's backups to keep in the directory "+
 		"(default: all); in a bucket, use lifecycle rules")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
-		if args[0] == "" {
-			return usagef("the backup has no destination; in the packaged service, set BACKUP_TO")
-		}
 		if keep < 0 {
 			return usagef("--keep must not be negative")
 		}

@@ -94,7 +94,10 @@ func exitOfStatus(status int) int {
 func checkUsage(cmd *cobra.Command) {
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := cmp.Or(checkSlips(cmd, args), check(cmd, args))
+			err := check(cmd, args)
+			if !errors.As(err, new(UsageError)) {
+				err = cmp.Or(checkSlips(cmd, args), err)
+			}
 			if err == nil || errors.As(err, new(UsageError)) {
 				return err
 			}

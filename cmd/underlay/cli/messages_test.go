@@ -59,6 +59,7 @@ func TestSlipsInArguments(t *testing.T) {
 		{[]string{"add", ""}, "argument 1 is empty"},
 		{[]string{"adopt", ""}, "argument 1 is empty"},
 		{[]string{"add", "doc.go", ""}, "argument 2 is empty"},
+		{[]string{"backup", ""}, "BACKUP_TO"},
 		{[]string{"status", "—json"}, "type --json"},
 		{[]string{"pin", "add", "–name=x", "bafkqaaa"}, "type --name"},
 		{[]string{"pin", "add", "--expire-in", "6M", "bafkqaaa"}, "months"},
