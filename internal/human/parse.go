@@ -83,7 +83,7 @@ var months = regexp.MustCompile(`^\s*[0-9.]+ *M($|[^a-zA-Z])`)
 // because people mean months by it.
 func ParseLifetime(s string) (time.Duration, error) {
 	if months.MatchString(s) {
-		return 0, errors.New("M may mean minutes or months; write 6m for minutes, or 180d for months")
+		return 0, errors.New("the unit M is ambiguous; write 6m for minutes, or 180d for six months")
 	}
 	return ParseDuration(s)
 }

@@ -44,9 +44,11 @@ func roughServiceStory(t *testing.T, _, to operator) {
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Header.Get("Authorization") != "Bearer good":
-			http.Error(w, `{"error":{"reason":"UNAUTHORIZED","details":"token expired"}}`, 401)
+			http.Error(w, `{"error":{"reason":"UNAUTHORIZED","details":"token expired"}}`,
+				http.StatusUnauthorized)
 		case r.URL.Query().Get("limit") == "1000":
-			http.Error(w, `{"error":{"reason":"BAD_REQUEST","details":"at most 100"}}`, 400)
+			http.Error(w, `{"error":{"reason":"BAD_REQUEST","details":"at most 100"}}`,
+				http.StatusBadRequest)
 		case asked.Add(1) == 1:
 			w.WriteHeader(http.StatusBadGateway)
 		case asked.Load() == 2:
