@@ -2,8 +2,19 @@
 // APIs read them with fault.Status.
 package httperr
 
+import "errors"
+
 // With attaches a status to err without changing its text.
 func With(status int, err error) error { return &withStatus{err, status} }
+
+// Status returns the status that err or one of its causes has, or 0.
+func Status(err error) int {
+	var own interface{ HTTPStatus() int }
+	if errors.As(err, &own) {
+		return own.HTTPStatus()
+	}
+	return 0
+}
 
 type withStatus struct {
 	error

@@ -17,6 +17,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
@@ -107,7 +108,7 @@ func (r *run) do(ctx context.Context) (err error) {
 
 // advise notes the usual remedies for an error of a server.
 func (r *run) advise(err error) {
-	switch status := statusOf(err); {
+	switch status := httperr.Status(err); {
 	case status == 0 || transient(err) || !isWeb(r.request.From) || r.request.Token != "":
 	case hasUser(r.request.From) && status == http.StatusUnauthorized:
 		r.note("the server has refused the user and password in the URL")

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/pause"
 )
 
@@ -125,17 +126,8 @@ func (r *run) retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// statusOf returns the HTTP status of an error, or 0.
-func statusOf(err error) int {
-	var answer interface{ HTTPStatus() int }
-	if errors.As(err, &answer) {
-		return answer.HTTPStatus()
-	}
-	return 0
-}
-
 func transient(err error) bool {
-	if status := statusOf(err); status != 0 {
+	if status := httperr.Status(err); status != 0 {
 		return status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
 	}
 	return slices.ContainsFunc([]error{consensus.ErrNoLeader, consensus.ErrUnknownOutcome,

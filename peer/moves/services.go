@@ -138,7 +138,7 @@ func (r *run) readService(ctx context.Context) error {
 	unseen, err := eachRequest(func(before time.Time) (page servicePage, err error) {
 		for ; ; limit /= 10 { // some services allow less than the specification
 			page, err = r.retryPage(ctx, before, limit)
-			if statusOf(err) != http.StatusBadRequest || limit == 10 {
+			if httperr.Status(err) != http.StatusBadRequest || limit == 10 {
 				return page, err
 			}
 		}
@@ -172,7 +172,7 @@ func (r *run) retryPage(ctx context.Context, before time.Time,
 	limit int) (page servicePage, err error) {
 	err = r.retry(ctx, func() (err error) {
 		page, err = r.askPage(ctx, before, limit)
-		if status := statusOf(err); status == http.StatusBadGateway ||
+		if status := httperr.Status(err); status == http.StatusBadGateway ||
 			status == http.StatusGatewayTimeout || errors.Is(err, io.ErrUnexpectedEOF) {
 			return httperr.With(http.StatusServiceUnavailable, err)
 		}

@@ -39,11 +39,8 @@ func Errorf(status int, format string, args ...any) error {
 // HTTPStatus() int decides first, then the sentinels of consensus and of the libraries. Any other
 // error is a 500.
 func Status(err error) int {
-	if own, ok := errors.AsType[interface {
-		error
-		HTTPStatus() int
-	}](err); ok {
-		return own.HTTPStatus()
+	if status := httperr.Status(err); status != 0 {
+		return status
 	}
 	switch {
 	case Unavailable(err):
