@@ -76,9 +76,12 @@ func isDirectory(b blocks.Block) bool {
 	if b.Cid().Type() != cid.DagProtobuf {
 		return false
 	}
-	node, err := merkledag.DecodeProtobuf(b.RawData())
-	if err != nil {
-		return false
+	node, decoded := b.(*merkledag.ProtoNode)
+	if !decoded {
+		var err error
+		if node, err = merkledag.DecodeProtobuf(b.RawData()); err != nil {
+			return false
+		}
 	}
 	entry, err := unixfs.FSNodeFromBytes(node.Data())
 	return err == nil && entry.IsDir()
