@@ -42,8 +42,8 @@ func (e *QuotaError) Error() string {
 		return fmt.Sprintf("over quota: %s has %d of %d pins (max_pins)", e.name, e.Usage.Pins,
 			owner.MaxPins)
 	case e.Bytes > 0:
-		return fmt.Sprintf("over quota: %s has %d of %d bytes (max_bytes), and this needs at least %d",
-			e.name, e.Usage.Bytes, owner.MaxBytes, e.Bytes)
+		return fmt.Sprintf("over quota: %s has %d of %d bytes (max_bytes), and this needs "+
+			"at least %d", e.name, e.Usage.Bytes, owner.MaxBytes, e.Bytes)
 	default:
 		return fmt.Sprintf("over quota: %s has %d of %d bytes (max_bytes)", e.name, e.Usage.Bytes,
 			owner.MaxBytes)

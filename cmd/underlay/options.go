@@ -220,7 +220,8 @@ func siteHosts(g config.Gateway) func(host string) bool {
 	return func(host string) bool {
 		_, domain, _ := strings.Cut(host, ".")
 		_, listed := g.Hosts[host]
-		return domain != "" && domain == g.SitesDomain && !listed && err == nil && host != own.Hostname()
+		return domain != "" && domain == g.SitesDomain && !listed &&
+			err == nil && host != own.Hostname()
 	}
 }
 

@@ -61,8 +61,8 @@ func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
 	}
 	open, joined := w.root, w.joined
 	s.mu.Unlock()
-	// An upload may have added nodes since. Other operations hold the pin lock, and may hold the lock
-	// of a directory while they wait for this collection.
+	// An upload may have added nodes since. Other operations hold the pin lock, and may hold the
+	// lock of a directory while they wait for this collection.
 	if open != nil && joined {
 		node, err := open.GetDirectory().GetNode()
 		if err != nil {

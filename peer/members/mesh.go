@@ -235,8 +235,8 @@ func (p *Others) founders() ([]peer.ID, error) {
 			}
 		case a.hello.HasState:
 			return nil, fmt.Errorf("%w: waiting for the cluster of %s to find a leader and admit this "+
-				"peer; it needs \"underlay recover-majority\" only if most of its members have lost their "+
-				"data (see docs/operate/backup.md)", errWaiting, addr)
+				"peer; it needs \"underlay recover-majority\" only if most of its members have lost "+
+				"their data (see docs/operate/backup.md)", errWaiting, addr)
 		default:
 			ids = append(ids, a.id)
 		}

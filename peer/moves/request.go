@@ -152,7 +152,8 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 	service, ok := conf.Pinning.RemoteServices[r.From]
 	if !ok {
 		return nil, fmt.Errorf("%s is not an absolute path, a URL, a bucket, or a service that "+
-			"\"ipfs pin remote\" has in this cluster; name other services by their URL", redacted(r.From))
+			"\"ipfs pin remote\" has in this cluster; name other services by their URL",
+			redacted(r.From))
 	}
 	r.From, r.Token = service.API.Endpoint, service.API.Key
 	return []string{wire.MoveService}, nil

@@ -91,7 +91,7 @@ func (n *Names) Over(wider namesys.NameSystem) namesys.NameSystem {
 	return &system{n, wider}
 }
 
-// Uncached returns a name system like that of Node, without a cache for names of other publishers.
+// Uncached returns the node's name system without its cache of other publishers' names.
 func (n *Names) Uncached() (namesys.NameSystem, error) {
 	wider, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
 	return n.Over(wider), err

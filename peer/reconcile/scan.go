@@ -112,8 +112,8 @@ type startCheck struct {
 	over    bool                 // the scan is complete
 	open    map[cid.Cid]struct{} // no attempt has shown yet whether the blocks are here
 	running map[cid.Cid]struct{} // no attempt has ended yet
-	// waiting has the attempts that wait for blocks. A change may have begun one before the scan gets
-	// to its CID.
+	// waiting has the attempts that wait for blocks. A change may have begun one before the scan
+	// gets to its CID.
 	waiting map[cid.Cid]struct{}
 }
 

@@ -167,7 +167,8 @@ func pinByCID(c *call) error {
 	defer cancel()
 	pin, err := c.o.Pins.PinPath(adding.With(ctx), wanted.String(), o)
 	if _, ok := errors.AsType[datamodel.ErrWrongKind](err); ok {
-		return fault.Errorf(http.StatusNotFound, "%s does not exist: a part of it is not a folder", wanted)
+		return fault.Errorf(http.StatusNotFound, "%s does not exist: a part of it is not a folder",
+			wanted)
 	} else if err != nil {
 		return err
 	}

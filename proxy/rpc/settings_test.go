@@ -192,7 +192,8 @@ func TestFiltersAreSettings(t *testing.T) {
 			t.Errorf("%s: status %d, %d syncs: %s", command, reply.StatusCode,
 				rigs[1].settings.syncs(), reply.Text)
 		}
-		if got := rigs[0].post("swarm/filters", nil).Text; strings.Contains(got, "10.5") != (i == 0) {
+		got := rigs[0].post("swarm/filters", nil).Text
+		if strings.Contains(got, "10.5") != (i == 0) {
 			t.Errorf("after %s the filters are %s", command, got)
 		}
 	}

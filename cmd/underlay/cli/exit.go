@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -95,11 +94,11 @@ func checkUsage(cmd *cobra.Command) {
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			err := check(cmd, args)
-			if !errors.As(err, new(UsageError)) {
-				err = cmp.Or(checkSlips(cmd, args), err)
-			}
-			if err == nil || errors.As(err, new(UsageError)) {
+			if errors.As(err, new(UsageError)) {
 				return err
+			}
+			if slip := checkSlips(cmd, args); slip != nil || err == nil {
+				return slip
 			}
 			return usagef("wrong number of arguments; the usage is: %s\nSee \"%s --help\"", cmd.UseLine(),
 				cmd.CommandPath())

@@ -30,10 +30,11 @@ func pinFlags(g *globals, cmd *cobra.Command) *pinOptions {
 	flags.Int("replication-min", 0, "minimum `number` of copies, if it differs")
 	flags.Int("replication-max", 0, "maximum `number` of copies, if it differs")
 	flags.StringSliceVar(&o.on, "on", nil, "`peers` that hold the copies, by name or ID; repeatable")
-	flags.Func("expire-in", "unpin after this `time`, such as 72h or 30d", func(s string) (err error) {
-		o.expireIn, err = human.ParseLifetime(s)
-		return err
-	})
+	flags.Func("expire-in", "unpin after this `time`, such as 72h or 30d",
+		func(s string) (err error) {
+			o.expireIn, err = human.ParseLifetime(s)
+			return err
+		})
 	flags.StringArrayVar(&o.meta, "meta", nil, "metadata as `key=value`; repeatable")
 	completeFlag(cmd, "on", g.completing(offerPeers))
 	return o

@@ -55,8 +55,9 @@ func userAddCommand(g *globals) *cobra.Command {
 			return err
 		}
 		if wanted.For == "" && accountName(made.Account) == made.Name {
-			s.warn("%s gets the account of an earlier user with this name, and all that it owns. For "+
-				"a new person, remove the user, rename the account, and add the user again", made.Name)
+			s.warn("%s gets the account of an earlier user with this name, and all that it owns. "+
+				"For a new person, remove the user, rename the account, and add the user again",
+				made.Name)
 		}
 		return s.result(made, made.Name, "added "+made.Name)
 	})
