@@ -1,13 +1,19 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ipfs/boxo/blockservice"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange"
 	"github.com/ipfs/boxo/exchange/offline"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/namesys"
 	offlineroute "github.com/ipfs/boxo/routing/offline"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
@@ -16,6 +22,7 @@ import (
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/gateway/policy"
 )
 
 // sources returns the content handler's sources of blocks and names, without denied content. With
@@ -25,26 +32,35 @@ import (
 func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
-	near := blockservice.New(store, offline.Exchange(store))
-	if !cfg.Gateway.NoFetch {
-		if o.Held != nil {
-			near = blockservice.New(store, o.Held)
+	near, all := blockservice.New(store, o.Held), n.Blocks // the blocks of near count as cached
+	records, names := routing.ValueStore(n.Routing), n.Namesys
+	if cfg.Gateway.NoFetch {
+		near = blockservice.New(store, offline.Exchange(store))
+		records = offlineroute.NewOfflineRouter(n.Repo.Datastore(), n.RecordValidator)
+		if names, err = localNames(n, cfg, records); err != nil {
+			return c, err
 		}
-		blocks := n.Blocks
-		if o.HeldOnly {
-			blocks = near
-		}
-		return readBlocks(o, blocks, near, n.Routing, n.Namesys)
-	}
-	records := offlineroute.NewOfflineRouter(n.Repo.Datastore(), n.RecordValidator)
-	names, err := localNames(n, cfg, records)
-	if err != nil {
-		return c, err
-	}
-	if o.NamesOver != nil {
 		names = o.NamesOver(names)
 	}
-	return readBlocks(o, near, near, records, names)
+	if cfg.Gateway.NoFetch || o.HeldOnly {
+		all = near
+	}
+	c.Blocks, c.ForBlocks = allowedBlocks(all, o.Policy), o.ForBlocks
+	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: c.Blocks.Blockstore().Get,
+		Memory: o.CacheBytes, Timeout: o.Limits.RetrievalTimeout,
+		Generation: func() uint64 { return o.Policy.Generation() + o.Removals() }}) // both only grow
+
+	opts := []boxo.BackendOption{boxo.WithValueStore(records),
+		boxo.WithNameSystem(o.Policy.Names(names))}
+	backend, err := boxo.NewBlocksBackend(c.Blocks, opts...)
+	if err != nil {
+		return c, fmt.Errorf("make gateway backend: %w", err)
+	}
+	c.Backend = limits.Backend(backend, c.Blocks, o.Limits.MaxPathDepth)
+	if c.Near, err = boxo.NewBlocksBackend(allowedBlocks(near, o.Policy), opts...); err != nil {
+		return c, fmt.Errorf("make gateway backend of cached blocks: %w", err)
+	}
+	return c, nil
 }
 
 func localNames(n *core.IpfsNode, cfg *config.Config,
@@ -67,31 +83,58 @@ func localNames(n *core.IpfsNode, cfg *config.Config,
 	return names, nil
 }
 
-// readBlocks returns sources that read allowed content from blocks at a bounded cost. Blocks in
-// near count as cached.
-func readBlocks(o Options, blocks, near blockservice.BlockService, records routing.ValueStore,
-	names namesys.NameSystem) (c content.Options, err error) {
-	opts := []boxo.BackendOption{boxo.WithValueStore(records),
-		boxo.WithNameSystem(o.Policy.Names(names))}
-	allowed := o.Policy.Blocks(limits.Yielding(blocks))
-	all, err := boxo.NewBlocksBackend(allowed, opts...)
-	if err != nil {
-		return c, fmt.Errorf("make gateway backend: %w", err)
+// allowedBlocks returns a view of a block service without the denied blocks. It wraps the
+// blockstore and the exchange, because sessions bypass the service and use both directly.
+func allowedBlocks(of blockservice.BlockService, p *policy.Policy) blockservice.BlockService {
+	var o []blockservice.Option
+	if bounded, ok := of.(blockservice.BoundedBlockService); ok {
+		o = append(o, blockservice.WithAllowlist(bounded.Allowlist()))
 	}
-	cached, err := boxo.NewBlocksBackend(o.Policy.Blocks(near), opts...)
-	if err != nil {
-		return c, fmt.Errorf("make gateway backend of cached blocks: %w", err)
-	}
-	return content.Options{Blocks: allowed, Near: cached, ForBlocks: o.ForBlocks,
-		Backend: limits.Backend(all, allowed, o.Limits.MaxPathDepth)}, nil
+	return blockservice.New(allowedStore{of.Blockstore(), p},
+		allowedExchange{of.Exchange(), of.Exchange(), p}, o...)
 }
 
-// newCache returns the cache of popular files.
-func newCache(o Options, blocks blockservice.BlockService) (*hot.Cache, error) {
-	generation := o.Policy.Generation
-	if o.Removals != nil { // both numbers only grow
-		generation = func() uint64 { return o.Policy.Generation() + o.Removals() }
+// allowedStore is a blockstore whose reads of denied blocks fail with [policy.Denied].
+type allowedStore struct {
+	blockstore.Blockstore
+	policy *policy.Policy
+}
+
+// Get implements blockstore.Blockstore. A request that reads many blocks yields here.
+func (s allowedStore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if err := s.policy.CheckBlock(c); err != nil {
+		return nil, err
 	}
-	return hot.New(hot.Options{Blocks: blocks, Local: blocks.Blockstore(), Memory: o.CacheBytes,
-		Timeout: o.Limits.RetrievalTimeout, Generation: generation})
+	limits.Yield(ctx)
+	return s.Blockstore.Get(ctx, c)
+}
+
+// allowedExchange is an exchange, or a session of one, that never requests denied blocks.
+type allowedExchange struct {
+	exchange.Interface
+	fetcher exchange.Fetcher // the exchange itself, or the session
+	policy  *policy.Policy
+}
+
+// NewSession implements exchange.SessionExchange.
+func (x allowedExchange) NewSession(ctx context.Context) exchange.Fetcher {
+	if s, ok := x.Interface.(exchange.SessionExchange); ok {
+		x.fetcher = s.NewSession(ctx)
+	}
+	return x
+}
+
+// GetBlock implements exchange.Fetcher.
+func (x allowedExchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if err := x.policy.CheckBlock(c); err != nil {
+		return nil, err
+	}
+	return x.fetcher.GetBlock(ctx, c)
+}
+
+// GetBlocks implements exchange.Fetcher. Denied blocks are omitted, as if no peer had them.
+func (x allowedExchange) GetBlocks(ctx context.Context,
+	cids []cid.Cid) (<-chan blocks.Block, error) {
+	return x.fetcher.GetBlocks(ctx, slices.DeleteFunc(slices.Clone(cids),
+		func(c cid.Cid) bool { return x.policy.Block(c).Denied }))
 }

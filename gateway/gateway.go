@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,31 +17,31 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
 // Server limits without a setting.
 const (
-	readHeaderTimeout      = 10 * time.Second
-	idleTimeout            = 75 * time.Second
-	defaultShutdownTimeout = 5 * time.Second
+	readHeaderTimeout = 10 * time.Second
+	idleTimeout       = 75 * time.Second
 	// shutdownMargin is how long before the shutdown deadline waiting requests get a response.
 	shutdownMargin = time.Second
 )
 
-// Options configure a gateway. Node is required.
+// Options configure a gateway. Pointers, functions and interfaces are required.
 type Options struct {
 	Node *core.IpfsNode // the real node, with its local pinner; the caller closes it
 
 	// NamesOver wraps the gateway's own name system, so that it knows as many names as the node's. The
-	// gateway has one only with Gateway.NoFetch. nil: no wrapper.
+	// gateway has one only with Gateway.NoFetch.
 	NamesOver func(namesys.NameSystem) namesys.NameSystem
 
 	// Published returns the published name at a label, a host name or a key. The node's name system
-	// must resolve the same addresses. nil: there are no such names.
+	// must resolve the same addresses.
 	Published func(ctx context.Context, address string) (Name, bool)
-	// IsSite reports whether a host name is reserved for a published name. nil: none is.
+	// IsSite reports whether a host name is reserved for a published name.
 	IsSite func(host string) bool
 
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
@@ -54,11 +55,11 @@ type Options struct {
 	// RoutingAPI serves /routing/v1, like the node's Gateway.ExposeRoutingAPI.
 	RoutingAPI bool
 	// Held fetches blocks that other members of the cluster hold, and no others. These blocks count as
-	// cached. nil: there is none.
+	// cached.
 	Held exchange.Interface
 	// HeldOnly serves only content of this node and Held. All other content is 404 without a search.
 	HeldOnly bool
-	// ForBlocks marks the contexts with which blocks are fetched for visitors. nil: no mark.
+	// ForBlocks marks the contexts with which blocks are fetched for visitors.
 	ForBlocks func(context.Context) context.Context
 
 	// LandingPage is an HTML file for the path /. If it is empty, the path leads to RootRedirect, to
@@ -71,38 +72,42 @@ type Options struct {
 	Limits    Limits
 	Unlimited []netip.Prefix // clients without limits per client
 	// Removals changes after content was removed from this peer, which invalidates the cache of
-	// popular files. nil: never.
+	// popular files.
 	Removals func() uint64
 	// CacheBytes is the memory for popular files. 0 is a sixteenth of the available memory, a negative
 	// value turns the cache off.
 	CacheBytes int64
 	// ShutdownTimeout is how long running responses may continue after Serve's context has ended.
-	// 0 means 5 s.
 	ShutdownTimeout time.Duration
 
-	// Policy denies content. The caller runs its Serve. nil: nothing is denied.
+	// Policy denies content. The caller runs its Serve.
 	Policy *policy.Policy
 
-	// Domains answers the requests that prove and secure a domain, and passes on all others. It may be
-	// nil.
+	// Domains answers the requests that prove and secure a domain, and passes on all others.
 	Domains func(http.Handler) http.Handler
-	// Observe wraps the whole handler. nil: no wrapper.
+	// Observe wraps the whole handler.
 	Observe func(http.Handler) http.Handler
-	// Metrics and BoxoMetrics register the gateway's metrics and boxo's, respectively. nil: a private
-	// registry.
+	// Metrics and BoxoMetrics register the gateway's metrics and boxo's, respectively.
 	Metrics, BoxoMetrics prometheus.Registerer
-	Logger               *slog.Logger // nil discards
+	Logger               *slog.Logger
 }
 
 // Gateway is a listening public gateway. Any goroutine may call its methods.
 type Gateway struct {
-	server  *httpserver.Server
-	serving httpserver.Options
-	handler atomic.Pointer[http.Handler]
-	options atomic.Pointer[Options] // the current ones
-	ready   *readiness
-	grace   time.Duration // for running answers after Serve's context has ended
-	log     *slog.Logger
+	*httpserver.Server
+	serving  httpserver.Options
+	now      atomic.Pointer[setup]
+	ready    readiness
+	refusals *prometheus.CounterVec
+	stopping context.Context // ends shortly before the shutdown deadline
+	stop     context.CancelFunc
+}
+
+// setup is the part of a gateway that Replace replaces.
+type setup struct {
+	Options
+	handler http.Handler
+	cache   *hot.Cache // nil before Open
 }
 
 // New returns a gateway on the listener l, which it owns from then on. It serves nothing before
@@ -110,25 +115,25 @@ type Gateway struct {
 // also after Serve has returned. New uses only the options Trust, Limits, Unlimited, Observe,
 // ShutdownTimeout and Logger.
 func New(l net.Listener, o Options) *Gateway {
-	o = o.withDefaults()
-	g := &Gateway{ready: newReadiness(), grace: o.ShutdownTimeout, log: o.Logger}
-	g.use(through(http.HandlerFunc(notYet), headers(nil), g.ready.answer), o)
+	g := &Gateway{refusals: newRefusals()}
+	g.stopping, g.stop = context.WithCancel(context.Background())
+	g.now.Store(&setup{o, through(http.HandlerFunc(notYet), headers(nil), g.ready.answer), nil})
 	g.serving = httpserver.Options{
 		Name: "gateway",
 		Handler: o.Observe(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			(*g.handler.Load()).ServeHTTP(w, r)
+			g.now.Load().handler.ServeHTTP(w, r)
 		})),
 		ClearHTTP2:        true,
 		Tunnels:           true,
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    o.Limits.MaxHeaderBytes,
-		WriteTimeout:      o.Limits.writeTimeout(),
+		WriteTimeout:      writeTimeout(o.Limits),
 		Connections:       g.connections(o.Limits),
 		Grace:             o.ShutdownTimeout,
 		Logger:            o.Logger,
 	}
-	g.server = httpserver.New(l, g.serving)
+	g.Server = httpserver.New(l, g.serving)
 	return g
 }
 
@@ -140,6 +145,9 @@ func (g *Gateway) Open(o Options) error {
 		return err
 	}
 	use()
+	if err := o.Metrics.Register(collector{g}); err != nil {
+		return fmt.Errorf("register the gateway's metrics: %w", err)
+	}
 	g.ready.opened.Store(true)
 	return nil
 }
@@ -152,59 +160,20 @@ func (g *Gateway) Replace(o Options) (use func(), err error) {
 	if o.Node == nil {
 		return nil, errors.New("open gateway: no node given")
 	}
-	o = o.withDefaults()
-	if o.Policy == nil {
-		o.Policy = policy.Open(policy.Options{Logger: o.Logger})
-	}
-	handler, memory, err := newHandler(o, g.ready)
+	handler, cache, err := g.newHandler(o)
 	if err != nil {
 		return nil, fmt.Errorf("prepare gateway on %s: %w", g.Addr(), err)
 	}
-	return func() {
-		g.use(handler, o)
-		if err := memory.Show(o.Metrics); err != nil {
-			g.log.Error("could not register the metrics of the gateway's cache", "error", err)
-		}
-	}, nil
+	return func() { g.now.Store(&setup{o, handler, cache}) }, nil
 }
 
-func (g *Gateway) use(h http.Handler, o Options) {
-	g.options.Store(&o)
-	g.handler.Store(&h)
+// Secure returns a server that serves the gateway over TLS. It owns l, and counts its connections
+// separately. The caller runs its Serve as long as the gateway's.
+func (g *Gateway) Secure(l net.Listener, conf *tls.Config) *httpserver.Server {
+	o := g.serving
+	o.Name, o.TLS, o.ClearHTTP2, o.Tunnels = "gateway over TLS", conf, false, false
+	return httpserver.New(l, o)
 }
-
-func (o Options) withDefaults() Options {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Domains == nil {
-		o.Domains = func(h http.Handler) http.Handler { return h }
-	}
-	if o.ForBlocks == nil {
-		o.ForBlocks = func(ctx context.Context) context.Context { return ctx }
-	}
-	if o.Published == nil {
-		o.Published = func(context.Context, string) (Name, bool) { return Name{}, false }
-	}
-	if o.Observe == nil {
-		o.Observe = func(h http.Handler) http.Handler { return h }
-	}
-	if o.ShutdownTimeout <= 0 {
-		o.ShutdownTimeout = defaultShutdownTimeout
-	}
-	if o.Metrics == nil {
-		o.Metrics = prometheus.NewRegistry()
-	}
-	if o.BoxoMetrics == nil {
-		// boxo would use the global registry, which other nodes in this process share.
-		o.BoxoMetrics = prometheus.NewRegistry()
-	}
-	o.Limits = o.Limits.withDefaults()
-	return o
-}
-
-// Addr returns the listener's address, with the real port if the options had port 0.
-func (g *Gateway) Addr() net.Addr { return g.server.Addr() }
 
 // Ready reports whether load balancers may send requests, like /readyz.
 func (g *Gateway) Ready() bool { return g.ready.why() == nil }
@@ -219,17 +188,14 @@ func (g *Gateway) Drain() { g.ready.draining.Store(true) }
 // asked to retry elsewhere. Serve then cuts the rest and returns nil. It may be called once. An
 // error means that the listener failed, or that a handler did not end after its request was cut.
 func (g *Gateway) Serve(ctx context.Context) error {
-	g.log.Info("gateway serving", "address", g.Addr().String())
-	defer g.ready.stop()
+	log, grace := g.serving.Logger, g.serving.Grace
+	log.Info("gateway serving", "address", g.Addr().String())
+	defer g.stop()
 	defer context.AfterFunc(ctx, func() {
 		g.Drain()
-		time.AfterFunc(g.grace-min(shutdownMargin, g.grace/4), g.ready.stop)
+		time.AfterFunc(grace-min(shutdownMargin, grace/4), g.stop)
 	})()
-	err := g.server.Serve(ctx)
-	g.log.Info("gateway stopped")
+	err := g.Server.Serve(ctx)
+	log.Info("gateway stopped")
 	return err
 }
-
-// Close stops serving at once, frees the port and waits until Serve has returned. For a drain,
-// cancel Serve's context first. Close may be called more than once.
-func (g *Gateway) Close() error { return g.server.Close() }

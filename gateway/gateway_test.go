@@ -16,7 +16,7 @@ import (
 
 func TestMissingNodeIsRefused(t *testing.T) {
 	l := listenLoopback(t)
-	g := New(l, Options{})
+	g := New(l, complete(Options{}))
 	if err := g.Open(Options{}); err == nil {
 		t.Error("no node: no error")
 	}

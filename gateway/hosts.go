@@ -181,25 +181,6 @@ func isContentHost(host string) bool {
 	return false
 }
 
-// isOwnHost reports whether the settings name a host as a gateway and the host has no website by
-// DNSLink, which would have precedence. Wildcards do not count, because they have no built-in
-// pages.
-func isOwnHost(r *http.Request, conf boxo.Config, backend boxo.IPFSBackend, host string) bool {
-	name := hostOnly(host)
-	gw, ok := conf.PublicGateways[host]
-	if !ok {
-		gw, ok = conf.PublicGateways[name]
-	}
-	if !ok || len(gw.Paths) == 0 { // the latter is a website or nothing
-		return false
-	}
-	if gw.NoDNSLink || !strings.Contains(name, ".") || net.ParseIP(name) != nil {
-		return true
-	}
-	_, err := backend.GetDNSLinkRecord(r.Context(), name)
-	return err != nil
-}
-
 func hostOnly(host string) string {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		return h

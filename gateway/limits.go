@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -20,27 +19,10 @@ import (
 type Trust = forwarded.Options
 
 // Limits bound the load on the gateway.
-type Limits gatewayconf.Limits
-
-// withDefaults replaces 0 by the default for limits that have one.
-func (l Limits) withDefaults() Limits {
-	if l.MaxReadPause <= 0 {
-		l.MaxReadPause = time.Minute
-	}
-	if l.MaxPathLength <= 0 {
-		l.MaxPathLength = 8 << 10
-	}
-	if l.MaxPathDepth <= 0 {
-		l.MaxPathDepth = 256
-	}
-	if l.MaxHeaderBytes <= 0 {
-		l.MaxHeaderBytes = 16 << 10
-	}
-	return l
-}
+type Limits = gatewayconf.Limits
 
 // withNodeSettings replaces 0 by the node's settings for limits that follow them.
-func (l Limits) withNodeSettings(gw kubo.Gateway) Limits {
+func withNodeSettings(l Limits, gw kubo.Gateway) Limits {
 	if l.RetrievalTimeout <= 0 {
 		l.RetrievalTimeout = gw.RetrievalTimeout.WithDefault(kubo.DefaultRetrievalTimeout)
 	}
@@ -71,7 +53,7 @@ func (g *Gateway) connections(l Limits) httpserver.Bounds {
 		Total: l.MaxConnections,
 		Each:  l.ClientConnections,
 		Key: func(a netip.Addr) (key netip.Addr, each, total bool) {
-			o := g.options.Load()
+			o := g.now.Load()
 			return forwarded.Client{Addr: a}.Key(), !o.isUnlimited(a), !o.Trust.IsProxy(a)
 		},
 	}
@@ -83,45 +65,20 @@ const beforeContent = 20 * time.Second
 
 // writeTimeout returns the timeout of answers that are not paced: the wait for content and a
 // reader's pause together.
-func (l Limits) writeTimeout() time.Duration {
+func writeTimeout(l Limits) time.Duration {
 	if l.MinSendRate <= 0 {
 		return 0
 	}
 	return beforeContent + cmp.Or(l.RetrievalTimeout, kubo.DefaultRetrievalTimeout) + l.MaxReadPause
 }
 
-// clients returns the step that enforces the limits per client.
-func (o *Options) clients(refused func(limits.Kind)) step {
-	l := o.Limits
-	each := limits.ClientOptions{
+// limits returns the limits on requests.
+func (g *Gateway) limits(o Options) *limits.Options {
+	return &limits.Options{Limits: o.Limits, Send: writeTimeout(o.Limits), Stop: g.stopping,
 		Client: func(r *http.Request) (netip.Addr, bool) {
 			c := o.Trust.Client(r)
 			return c.Key(), !c.Proxy && !o.isUnlimited(c.Addr)
 		},
-		Rate:       float64(l.ClientRate),
-		Burst:      l.ClientBurst,
-		Concurrent: l.ClientRequests,
-		PathLength: l.MaxPathLength,
-		PathDepth:  l.MaxPathDepth,
-		LeastPace:  float64(l.MinSendRate),
-		Grace:      l.MaxReadPause,
-		Refused:    refused,
+		Refused: func(kind limits.Kind) { g.refusals.WithLabelValues(string(kind)).Inc() },
 	}
-	return func(next http.Handler) http.Handler { return limits.Clients(each, next) }
-}
-
-// work returns the step that bounds the concurrent work of the content handler. When stop ends, no
-// request waits for content any more.
-func (l Limits) work(stop context.Context, trust Trust, refused func(limits.Kind)) step {
-	o := limits.WorkOptions{
-		Client:     func(r *http.Request) netip.Addr { return trust.Client(r).Key() },
-		Concurrent: l.MaxConcurrentRequests,
-		Retrieval:  l.RetrievalTimeout,
-		Duration:   l.MaxRequestDuration,
-		Send:       l.writeTimeout(),
-		Stop:       stop,
-		MaxBytes:   int64(l.MaxResponseSize),
-		Refused:    refused,
-	}
-	return func(next http.Handler) http.Handler { return limits.Work(o, next) }
 }

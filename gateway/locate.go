@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -27,8 +28,8 @@ type locator struct {
 	hosts     hostRules
 	conf      boxo.Config
 	published func(ctx context.Context, address string) (Name, bool)
-	isSite    func(host string) bool // may be nil
-	others    http.Handler           // for requests that are not for content
+	isSite    func(host string) bool
+	others    http.Handler // for requests that are not for content
 }
 
 type originKey struct{}
@@ -40,6 +41,34 @@ func originOf(r *http.Request) content.Origin {
 
 func isContentPath(path string) bool {
 	return strings.HasPrefix(path, "/ipfs/") || strings.HasPrefix(path, "/ipns/")
+}
+
+// ownPages serves the built-in pages before host names are translated. The translation knows only
+// content and would return 404 for / on localhost.
+func (l locator) ownPages(own *pages.Pages) step {
+	return shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
+		ours := own.Has(r.URL.Path) && r.URL.RawQuery == "" && l.isOwnHost(r)
+		if ours {
+			own.ServeHTTP(w, r)
+		}
+		return ours
+	})
+}
+
+// isOwnHost reports whether the settings name a request's host as a gateway and the host has no
+// website by DNSLink, which would have precedence. Wildcards do not count, because they have no
+// built-in pages.
+func (l locator) isOwnHost(r *http.Request) bool {
+	name := hostOnly(r.Host)
+	rule := cmp.Or(l.hosts.named[r.Host], l.hosts.named[name])
+	if rule == nil || len(rule.Paths) == 0 { // the latter is a website or nothing
+		return false
+	}
+	if rule.NoDNSLink || !strings.Contains(name, ".") || net.ParseIP(name) != nil {
+		return true
+	}
+	_, err := l.GetDNSLinkRecord(r.Context(), name)
+	return err != nil
 }
 
 // locate passes on requests for content, with the content path in their URL and with an origin. It
@@ -72,7 +101,7 @@ func (l locator) locate(next http.Handler) http.Handler {
 			origin, served = l.hosts.origin(ctx)
 		}
 		switch {
-		case r.URL.Path == "/" && l.isSite != nil && l.isSite(hostOnly(r.Host)):
+		case r.URL.Path == "/" && l.isSite(hostOnly(r.Host)):
 			why := pages.Unpublished(errors.New("nothing is published at " + r.Host))
 			pages.Explain(w, why)
 			http.Error(w, why.Error(), http.StatusNotFound)

@@ -1,59 +1,68 @@
 package gateway
 
 import (
-	"errors"
-	"fmt"
+	"net/http"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/underlay/underlay/gateway/limits"
-	"github.com/underlay/underlay/gateway/policy"
 )
 
-// refusals counts the refusals of the limits by kind.
-type refusals map[limits.Kind]prometheus.Counter
-
-// count counts one refusal.
-func (r refusals) count(kind limits.Kind) { r[kind].Inc() }
-
-// countRefusals registers the counters of refusals and denials. They survive a change of options.
-func countRefusals(to prometheus.Registerer, denied *policy.Policy) (refusals, error) {
+// newRefusals returns the counters of refusals. They survive a change of options.
+func newRefusals() *prometheus.CounterVec {
 	byKind := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "underlay_gateway_refusals_total",
 		Help: "Requests that a limit of the gateway has refused or ended, by limit.",
 	}, []string{"kind"})
-	byKind, err := register(to, byKind)
-	if err != nil {
-		return nil, err
-	}
-	_, err = register(to, prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "underlay_gateway_denials_total",
-		Help: "Paths, names and blocks that the gateway has not served because a denylist denies them.",
-	}, func() float64 { return float64(denied.Refusals()) }))
-	if err != nil {
-		return nil, err
-	}
-	_, err = register(to, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "underlay_gateway_denylist_faults",
-		Help: "Lines of denylists that are not in force, and denylists that cannot be read.",
-	}, func() float64 { return float64(denied.Faults()) }))
-	r := make(refusals)
 	for _, kind := range limits.Kinds() {
-		r[kind] = byKind.WithLabelValues(string(kind))
+		byKind.WithLabelValues(string(kind))
 	}
-	return r, err
+	return byKind
 }
 
-// register registers c and returns it, or returns the collector that is already registered.
-func register[C prometheus.Collector](to prometheus.Registerer, c C) (C, error) {
-	err := to.Register(c)
-	if of, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
-		if existing, same := of.ExistingCollector.(C); same {
-			return existing, nil
-		}
+// collector reads the metrics of an open gateway.
+type collector struct{ *Gateway }
+
+// Describe implements prometheus.Collector.
+func (c collector) Describe(to chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, to) }
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
+	var labels prometheus.Labels
+	send := func(name string, kind prometheus.ValueType, value uint64, help string) {
+		to <- prometheus.MustNewConstMetric(
+			prometheus.NewDesc("underlay_gateway_"+name, help, nil, labels), kind, float64(value))
 	}
-	if err != nil {
-		return c, fmt.Errorf("register metrics of refusals: %w", err)
+	now := c.now.Load()
+	c.refusals.Collect(to)
+	send("denials_total", counter, now.Policy.Refusals(),
+		"Paths, names and blocks that the gateway has not served because a denylist denies them.")
+	send("denylist_faults", gauge, uint64(now.Policy.Faults()),
+		"Lines of denylists that are not in force, and denylists that cannot be read.")
+	for kind, f := range now.cache.Figures() {
+		labels = prometheus.Labels{"kind": kind}
+		send("cache_hits_total", counter, f.Hits, "Cache hits.")
+		send("cache_misses_total", counter, f.Misses, "Cache misses.")
+		send("cache_evictions_total", counter, f.Evictions, "Entries evicted to make room.")
+		send("cache_bytes", gauge, f.Bytes, "Memory in use.")
+		send("cache_entries", gauge, f.Entries, "Approximate number of entries.")
 	}
-	return c, nil
+}
+
+// Route returns the route of a request for metrics: the kind of path, or subdomain if the host name
+// has the content.
+func Route(r *http.Request) string {
+	switch path := r.URL.Path; {
+	case isContentHost(r.Host):
+		return "subdomain"
+	case strings.HasPrefix(path, "/ipfs/"):
+		return "/ipfs/"
+	case strings.HasPrefix(path, "/ipns/"):
+		return "/ipns/"
+	case path == "/healthz" || path == "/readyz":
+		return path
+	}
+	return "other"
 }

@@ -3,9 +3,11 @@ package gateway
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -14,7 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs/boxo/exchange/offline"
 	"github.com/ipfs/boxo/files"
+	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-datastore"
 	dssync "github.com/ipfs/go-datastore/sync"
@@ -25,7 +29,9 @@ import (
 	"github.com/ipfs/kubo/core/node/libp2p"
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -93,9 +99,41 @@ type running struct {
 	done   chan error
 }
 
+// complete fills the required options that a test has left out.
+func complete(o Options) Options {
+	pass := func(h http.Handler) http.Handler { return h }
+	o.Domains, o.Observe = pass, pass
+	o.ForBlocks = func(ctx context.Context) context.Context { return ctx }
+	if o.NamesOver == nil {
+		o.NamesOver = func(n namesys.NameSystem) namesys.NameSystem { return n }
+	}
+	if o.Published == nil {
+		o.Published = func(context.Context, string) (Name, bool) { return Name{}, false }
+	}
+	if o.IsSite == nil {
+		o.IsSite = func(string) bool { return false }
+	}
+	if o.Removals == nil {
+		o.Removals = func() uint64 { return 0 }
+	}
+	if o.Held == nil && o.Node != nil {
+		o.Held = offline.Exchange(o.Node.Blocks.Blockstore())
+	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Policy = cmp.Or(o.Policy, policy.Open(policy.Options{}))
+	o.Metrics = cmp.Or[prometheus.Registerer](o.Metrics, prometheus.NewRegistry())
+	o.BoxoMetrics = prometheus.NewRegistry()
+	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 5*time.Second)
+	l := &o.Limits
+	l.MaxReadPause, l.MaxHeaderBytes = cmp.Or(l.MaxReadPause, time.Minute), 16<<10
+	l.MaxPathLength, l.MaxPathDepth = cmp.Or(l.MaxPathLength, 8<<10), cmp.Or(l.MaxPathDepth, 256)
+	return o
+}
+
 // open returns a gateway that is ready to serve. The caller must close it.
 func open(t *testing.T, l net.Listener, o Options) *Gateway {
 	t.Helper()
+	o = complete(o)
 	g := New(l, o)
 	if err := g.Open(o); err != nil {
 		t.Fatal(errors.Join(err, g.Close()))

@@ -136,7 +136,7 @@ func TestOwnPagesAreSettable(t *testing.T) {
 				got.Header.Get("Location"), got.body)
 		}
 	}
-	if _, err := g.Replace(Options{Node: node, LandingPage: "/no/such/file"}); err == nil {
+	if _, err := g.Replace(complete(Options{Node: node, LandingPage: "/no/such/file"})); err == nil {
 		t.Error("missing landing page: no error")
 	}
 }

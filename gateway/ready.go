@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"sync/atomic"
@@ -18,14 +17,6 @@ var (
 // this process, because immutable content stays available without the other peers.
 type readiness struct {
 	opened, draining atomic.Bool
-	stopping         context.Context // ends shortly before the shutdown deadline
-	stop             context.CancelFunc
-}
-
-func newReadiness() *readiness {
-	r := new(readiness)
-	r.stopping, r.stop = context.WithCancel(context.Background())
-	return r
 }
 
 // why returns the reasons why the gateway is not ready, or nil.

@@ -16,7 +16,7 @@ import (
 func TestReadiness(t *testing.T) {
 	node := newNode(t, false, nil)
 	root := add(t, node, files.NewBytesFile([]byte("still here")))
-	g := New(listenLoopback(t), Options{})
+	g := New(listenLoopback(t), complete(Options{}))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- g.Serve(ctx) }()
@@ -45,7 +45,7 @@ func TestReadiness(t *testing.T) {
 	check("before Open", "/healthz", 200, "ok")
 	check("before Open", "/readyz", 503, "starting")
 	check("before Open", root.String(), 503, "starting")
-	if err := g.Open(Options{Node: node}); err != nil {
+	if err := g.Open(complete(Options{Node: node})); err != nil {
 		t.Fatal(err)
 	}
 	check("open", "/healthz", 200, "ok")

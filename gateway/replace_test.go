@@ -23,9 +23,8 @@ func TestOptionsAreReplaced(t *testing.T) {
 		}
 	}
 	expect("before", 200)
-	if _,
-		err := g.Replace(Options{Node: node, Metrics: metrics,
-		LandingPage: "/absent/page.html"}); err == nil {
+	if _, err := g.Replace(complete(Options{Node: node, Metrics: metrics,
+		LandingPage: "/absent/page.html"})); err == nil {
 		t.Error("missing landing page: no error")
 	}
 	for range 3 {
@@ -34,7 +33,8 @@ func TestOptionsAreReplaced(t *testing.T) {
 	if cacheHits(t, metrics) == 0 {
 		t.Error("no cache hits after refused options")
 	}
-	use, err := g.Replace(Options{Node: node, Metrics: metrics, Limits: Limits{MaxPathLength: 500}})
+	use, err := g.Replace(complete(Options{Node: node, Metrics: metrics,
+		Limits: Limits{MaxPathLength: 500}}))
 	if err != nil {
 		t.Fatal(err)
 	}

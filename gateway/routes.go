@@ -5,16 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
-	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core/corehttp"
 
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/gateway/hot"
-	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/gateway/pages"
 )
 
@@ -30,18 +27,13 @@ func through(last http.Handler, steps ...step) http.Handler {
 	return last
 }
 
-// newHandler returns the handler for all public requests, and the cache that it uses. The cache's
-// metrics are not registered yet.
-func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
+// newHandler returns the handler for all public requests, and the cache that it uses.
+func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 	cfg, err := o.Node.Repo.Config()
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the node's settings: %w", err)
 	}
-	o.Limits = o.Limits.withNodeSettings(cfg.Gateway)
-	refused, err := countRefusals(o.Metrics, o.Policy)
-	if err != nil {
-		return nil, nil, err
-	}
+	o.Limits = withNodeSettings(o.Limits, cfg.Gateway)
 	c, err := contentOptions(o, cfg)
 	if err != nil {
 		return nil, nil, err
@@ -52,31 +44,31 @@ func newHandler(o Options, ready *readiness) (http.Handler, *hot.Cache, error) {
 	}
 	hosts := newHostRules(&c.Config, o.Hosts)
 	names := locator{c.Backend, hosts, c.Config, o.Published, o.IsSite, others}
-	files := content.New(c)
+	files, limit := content.New(c), g.limits(o)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return through(http.HandlerFunc(serve),
 		headers(cfg.Gateway.HTTPHeaders), // pages of other origins can read every answer
 		identifyClient(o),                // client, host and scheme are right behind any proxy
 		onOneHost,                        // each host has one canonical name
-		ready.answer,                     // balancers get an answer however busy the gateway is
+		g.ready.answer,                   // balancers get an answer however busy the gateway is
 		c.Pages.Errors,                   // errors have the client's format, and are not cached
-		o.clients(refused.count),         // each client has limits
+		limit.Clients,                    // each client has limits
 		o.Domains,                        // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return hosts.servesFiles(r.Host) && files.Known(w, r, content.Origin{})
 		}),
-		onCleanPath,                        // before host names become a part of paths
-		ownPages(c.Pages, c.Config, names), // gateway hosts have built-in pages
-		protocolLinks,                      // ipfs:// links become paths
-		names.locate,                       // from here on, all requests have a content path
-		o.Policy.Wrap,                      // denied paths cost no work
+		onCleanPath,             // before host names become a part of paths
+		names.ownPages(c.Pages), // gateway hosts have built-in pages
+		protocolLinks,           // ipfs:// links become paths
+		names.locate,            // from here on, all requests have a content path
+		o.Policy.Wrap,           // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return !hosts.servesFiles(r.Host) && files.Known(w, r, originOf(r))
 		}),
-		o.Limits.work(ready.stopping, o.Trust, refused.count), // concurrent requests are bounded
+		limit.Work, // concurrent requests are bounded
 	), c.Cache, nil
 }
 
@@ -86,14 +78,11 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 	if err != nil {
 		return c, err
 	}
-	if c.Cache, err = newCache(o, c.Blocks); err != nil {
-		return c, err
-	}
 	c.Config, c.Policy, c.Published = settings(cfg, o), o.Policy, o.Published
 	c.Entries, c.Fixed = o.Limits.MaxDirectoryEntries, canonical(cfg.Gateway.HTTPHeaders)
 	c.Pages, err = pages.New(pages.Options{Landing: o.LandingPage, Redirect: rootRedirect(o, cfg),
 		Robots: o.RobotsFile, PlainErrors: c.Config.DisableHTMLErrors,
-		Diagnostics: c.Config.DiagnosticServiceURL, Yield: limits.Yield, Logger: o.Logger})
+		Diagnostics: c.Config.DiagnosticServiceURL, Logger: o.Logger})
 	c.Config.DisableHTMLErrors = true // the pages have better ones
 	return c, err
 }
@@ -121,20 +110,6 @@ func onCleanPath(next http.Handler) http.Handler {
 	return mux
 }
 
-// ownPages serves the built-in pages before host names are translated. The translation knows only
-// content and would return 404 for / on localhost.
-func ownPages(own *pages.Pages, conf boxo.Config, backend boxo.IPFSBackend) step {
-	return func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if own.Has(r.URL.Path) && r.URL.RawQuery == "" && isOwnHost(r, conf, backend, r.Host) {
-				own.ServeHTTP(w, r)
-				return
-			}
-			next.ServeHTTP(w, r)
-		})
-	}
-}
-
 // otherPaths serves the built-in pages, and /routing/v1 if the options or the node's settings ask
 // for it. kubo serves that by default, but a public listener should not let strangers use the
 // node's routing unless its operator allows it.
@@ -157,20 +132,4 @@ func rootRedirect(o Options, cfg *config.Config) string {
 		return ""
 	}
 	return cmp.Or(o.RootRedirect, cfg.Gateway.RootRedirect)
-}
-
-// Route returns the route of a request for metrics: the kind of path, or subdomain if the host name
-// has the content.
-func Route(r *http.Request) string {
-	switch path := r.URL.Path; {
-	case isContentHost(r.Host):
-		return "subdomain"
-	case strings.HasPrefix(path, "/ipfs/"):
-		return "/ipfs/"
-	case strings.HasPrefix(path, "/ipns/"):
-		return "/ipns/"
-	case path == "/healthz" || path == "/readyz":
-		return path
-	}
-	return "other"
 }

@@ -37,9 +37,9 @@ func (c *Cache) Answer(k Key) (*Answer, bool) {
 	c.Generation()
 	a, ok := c.answers.GetIfPresent(k)
 	if ok {
-		c.figures.answerHits.Add(1)
+		c.answers.hits.Add(1)
 	} else {
-		c.figures.answerMisses.Add(1)
+		c.answers.misses.Add(1)
 	}
 	return a, ok
 }

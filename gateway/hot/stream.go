@@ -21,59 +21,6 @@ const (
 	innerSize = 16 << 10
 )
 
-// Part is a range of a file.
-type Part struct {
-	Root               cid.Cid
-	Size, From, Length int64
-	Local              bool // fail unless the first bytes are on this peer
-}
-
-// Read passes a part of a file to a function, piece by piece, until that fails. The function must
-// not change the pieces. Read needs only the blocks of the part and their ancestors.
-func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
-	if data, ok := c.inOneNode(p); ok {
-		return to(data)
-	}
-	s := c.open(ctx, p.Root, p.Size, p.From, p.From+p.Length, c.Node)
-	defer s.Close()
-	if p.Local {
-		s.get, s.now = c.nodeWithTimeout, c.local
-	}
-	for left := p.Length; left > 0; s.now = s.get {
-		piece, err := s.next()
-		if err != nil {
-			return err
-		}
-		piece = piece[:min(int64(len(piece)), left)]
-		if err := to(piece); err != nil {
-			return err
-		}
-		left -= int64(len(piece))
-	}
-	return nil
-}
-
-// inOneNode returns a part without an allocation, if one node in memory has all of it.
-func (c *Cache) inOneNode(p Part) ([]byte, bool) {
-	for {
-		n, ok := c.inMemory(p.Root)
-		if !ok || n.Size != p.Size {
-			return nil, false
-		}
-		end := p.From + p.Length
-		if end <= int64(len(n.data)) {
-			return n.data[p.From:end], true
-		}
-		it := item{node: n,
-			next: sort.Search(len(n.children), func(i int) bool { return n.children[i].end >= end })}
-		last := it.child()
-		if last.from > p.From {
-			return nil, false
-		}
-		p.Root, p.Size, p.From = last.cid, last.to-last.from, p.From-last.from
-	}
-}
-
 // stream reads a file in order from any position. It reads ahead when content is not in memory.
 // Only one goroutine may use it.
 type stream struct {
@@ -117,26 +64,24 @@ func (p *part) room() int64 {
 	return innerSize
 }
 
-// open returns a stream of the file with the given root, from offset. Reading ahead ends at the
-// horizon; reading does not. The caller must call Close.
-func (c *Cache) open(ctx context.Context, root cid.Cid, size, offset, horizon int64,
-	get getNode) *stream {
+// open returns a stream that begins with a part. Reading ahead ends with the part; reading does
+// not. The caller must call close.
+func (c *Cache) open(ctx context.Context, p Part) *stream {
+	get := c.Node
 	return &stream{
-		cache: c, get: get, now: get, keep: size <= c.largest, at: offset,
-		horizon: min(horizon, size), ctx: ctx,
-		queue: []item{{part: &part{cid: root, to: size}}},
+		cache: c, get: get, now: get, keep: p.Size <= c.largest, at: p.From,
+		horizon: min(p.From+p.Length, p.Size), ctx: ctx,
+		queue: []item{{part: &part{cid: p.Root, to: p.Size}}},
 	}
 }
 
-// Close cancels reading ahead and waits for it.
-func (s *stream) Close() error {
+// close cancels reading ahead and waits for it.
+func (s *stream) close() {
 	if s.cancel != nil {
 		s.cancel()
 		s.reading.Wait()
 	}
 	s.cache.ahead.Add(-s.ahead)
-	s.ahead, s.queue = 0, nil
-	return nil
 }
 
 // next returns the next content, up to the end of one node, or io.EOF. The node owns the result.

@@ -50,19 +50,17 @@ func (e *elsewhere) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, erro
 }
 
 // nothing has no local blocks.
-type nothing struct{}
-
-func (nothing) Get(_ context.Context, c cid.Cid) (blocks.Block, error) {
+func nothing(_ context.Context, c cid.Cid) (blocks.Block, error) {
 	return nil, format.ErrNotFound{Cid: c}
 }
 
-func newCache(t *testing.T, from Blocks, memory int64) *Cache {
-	t.Helper()
-	c, err := New(Options{Blocks: from, Local: nothing{}, Memory: memory})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+type source interface {
+	GetBlock(context.Context, cid.Cid) (blocks.Block, error)
+}
+
+func newCache(from source, memory int64) *Cache {
+	return New(Options{Fetch: from.GetBlock, Local: nothing, Memory: memory,
+		Generation: func() uint64 { return 0 }})
 }
 
 // file stores a file and returns its root.
@@ -118,7 +116,7 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 	root := file(t, store, content, true)
 	synctest.Test(t, func(t *testing.T) {
 		source := &elsewhere{inner: store, delay: delay}
-		c := newCache(t, source, 256<<20)
+		c := newCache(source, 256<<20)
 		began := time.Now()
 		got, first := read(t, c, root, int64(len(content)), 0, int64(len(content)))
 		took := time.Since(began)
@@ -151,7 +149,7 @@ func TestRangeReadsWhatItNeeds(t *testing.T) {
 		{10 << 20, 4 * blockSize, 6},
 	} {
 		source := &elsewhere{inner: store}
-		got, _ := read(t, newCache(t, source, 64<<20), root, int64(len(content)), r.offset, r.length)
+		got, _ := read(t, newCache(source, 64<<20), root, int64(len(content)), r.offset, r.length)
 		if !bytes.Equal(got, content[r.offset:r.offset+r.length]) {
 			t.Errorf("%+v: other bytes", r)
 		}
@@ -164,7 +162,7 @@ func TestRangeReadsWhatItNeeds(t *testing.T) {
 // Files of every shape are read correctly from any position.
 func TestStreamReadsWhatWasStored(t *testing.T) {
 	store := mdtest.Bserv()
-	c := newCache(t, store, 64<<20)
+	c := newCache(store, 64<<20)
 	for _, size := range []int{0, 1, blockSize - 1, blockSize, blockSize + 1, 3*blockSize + 7,
 		200*blockSize + 1} {
 		for _, raw := range []bool{true, false} {
@@ -188,7 +186,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	const memory, files = minMemory, 6
 	store := mdtest.Bserv()
 	source := &elsewhere{inner: store, delay: time.Microsecond}
-	c := newCache(t, source, memory)
+	c := newCache(source, memory)
 	var readers sync.WaitGroup
 	for i := range files {
 		content := noise(6<<20+i, byte(i))
@@ -220,7 +218,7 @@ func TestFetchesAreShared(t *testing.T) {
 	root := file(t, store, content, true)
 	synctest.Test(t, func(t *testing.T) {
 		source := &elsewhere{inner: store, delay: time.Second}
-		c := newCache(t, source, 0)
+		c := newCache(source, 0)
 		first, leave := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		all.Go(func() {
@@ -299,9 +297,9 @@ func TestContradictoryNodes(t *testing.T) {
 		store.AddBlock(t.Context(), raw)); err != nil {
 		t.Fatal(err)
 	}
-	c := newCache(t, store, 0)
-	s := c.open(t.Context(), long.Cid(), 1<<40, 0, 1<<40, c.Node)
-	defer s.Close()
+	c := newCache(store, 0)
+	s := c.open(t.Context(), Part{Root: long.Cid(), Size: 1 << 40, Length: 1 << 40})
+	defer s.close()
 	if piece, err := s.next(); !errors.Is(err, errSizes) {
 		t.Errorf("a child that is smaller than its node says: %q, %v", piece, err)
 	}
@@ -312,7 +310,7 @@ func TestLocalReads(t *testing.T) {
 	store := mdtest.Bserv()
 	const size = 20 * blockSize
 	root := file(t, store, noise(size, 6), true)
-	c := newCache(t, store, 0)
+	c := newCache(store, 0)
 	for _, want := range []int{0, size} {
 		got := 0
 		err := c.Read(t.Context(), Part{Root: root, Size: size, Length: size, Local: true},

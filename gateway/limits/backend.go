@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/files"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/path"
+	"golang.org/x/sync/semaphore"
 )
 
 // heldBlocks bounds the CIDs that all CAR streams together have seen, at 40 bytes each.
@@ -26,15 +27,16 @@ const (
 // nested directories. Few DNS lookups run at once.
 func Backend(next *boxo.BlocksBackend, blocks blockservice.BlockService,
 	depth int) boxo.IPFSBackend {
-	return &backend{next, blocks, depth, newBudget(heldBlocks), make(chan struct{}, lookups)}
+	return &backend{next, blocks, depth, semaphore.NewWeighted(heldBlocks),
+		semaphore.NewWeighted(lookups)}
 }
 
 type backend struct {
 	*boxo.BlocksBackend
 	blocks  blockservice.BlockService
 	depth   int
-	cids    *budget
-	lookups chan struct{}
+	cids    *semaphore.Weighted
+	lookups *semaphore.Weighted
 }
 
 // GetAll implements boxo.IPFSBackend.
@@ -66,11 +68,9 @@ func (b *backend) GetCAR(ctx context.Context, p path.ImmutablePath,
 func (b *backend) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	select {
-	case b.lookups <- struct{}{}:
-		defer func() { <-b.lookups }()
-		return b.BlocksBackend.GetDNSLinkRecord(ctx, host)
-	case <-ctx.Done():
-		return nil, fmt.Errorf("look for a DNSLink of %s: %w", host, ctx.Err())
+	if err := b.lookups.Acquire(ctx, 1); err != nil {
+		return nil, fmt.Errorf("look for a DNSLink of %s: %w", host, err)
 	}
+	defer b.lookups.Release(1)
+	return b.BlocksBackend.GetDNSLinkRecord(ctx, host)
 }

@@ -24,6 +24,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 )
 
 // store holds blocks in memory, with both backends on it.
@@ -148,8 +149,8 @@ func TestCARMatchesStockHandler(t *testing.T) {
 			}
 		}
 	}
-	if left := s.cids.left.Load(); left != heldBlocks {
-		t.Errorf("%d of the budget is lost", heldBlocks-left)
+	if !s.cids.TryAcquire(heldBlocks) {
+		t.Error("a part of the budget is lost")
 	}
 }
 
@@ -173,19 +174,19 @@ func TestCARofADeepDAG(t *testing.T) {
 
 func TestCARBeyondTheBudget(t *testing.T) {
 	s := newStore(t, 0)
-	s.cids = newBudget(100)
+	s.cids = semaphore.NewWeighted(100)
 	if _, _, err := s.car(s.backend, "/ipfs/"+s.chain(200).Cid().String(),
 		boxo.CarParams{Scope: boxo.DagScopeAll}); err == nil {
 		t.Error("a CAR of more blocks than may be remembered is complete")
 	}
-	if left := s.cids.left.Load(); left != 100 {
-		t.Errorf("%d of the budget are left", left)
+	if !s.cids.TryAcquire(100) {
+		t.Error("a part of the budget is lost")
 	}
 }
 
 func TestArchiveOfDeepDirectories(t *testing.T) {
 	s := newStore(t, 16)
-	h := Work(WorkOptions{},
+	h := within(bounds{}).Work(
 		boxo.NewHandler(boxo.Config{DeserializedResponses: true,
 			MetricsRegistry: prometheus.NewRegistry()}, s.backend))
 	server := httptest.NewServer(h)

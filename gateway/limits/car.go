@@ -9,6 +9,7 @@ import (
 	"hash/maphash"
 	"io"
 	"net/http"
+	"slices"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
@@ -29,10 +30,10 @@ type car struct {
 	in    *bufio.Reader // reads head; nil after its end
 	root  cid.Cid       // the last block on the path
 
-	pending [][]*ipld.Link         // remaining links of the blocks above the next one
+	pending []cid.Cid              // remaining links of the blocks above; the last one is next
 	seen    map[[2]uint64]struct{} // nil: a block may come more than once
 	seeds   [2]maphash.Seed
-	held    int // share of the budget
+	held    int64 // share of backend.cids
 
 	out []byte // output that has not been read yet
 	err error
@@ -66,7 +67,7 @@ func (c *car) Read(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (c *car) Close() error {
-	c.from.cids.give(c.held)
+	c.from.cids.Release(c.held)
 	c.held = 0
 	return c.head.Close()
 }
@@ -76,15 +77,15 @@ func (c *car) next() error {
 	if c.in != nil {
 		return c.copyHead()
 	}
-	for n := len(c.pending) - 1; n >= 0; n-- {
-		if links := c.pending[n]; len(links) > 0 {
-			c.pending = c.pending[:n+1]
-			c.pending[n] = links[1:]
-			c.release(1)
-			return c.visit(links[0].Cid)
-		}
+	last := len(c.pending) - 1
+	if last < 0 {
+		return io.EOF
 	}
-	return io.EOF
+	id := c.pending[last]
+	c.pending = c.pending[:last]
+	c.from.cids.Release(1)
+	c.held--
+	return c.visit(id)
 }
 
 // copyHead copies a section of the head. The first one is the CAR's header. After the last one the
@@ -93,7 +94,8 @@ func (c *car) copyHead() error {
 	length, err := binary.ReadUvarint(c.in)
 	if errors.Is(err, io.EOF) {
 		c.in = nil
-		return c.expand(c.root)
+		_, err := c.expand(c.root)
+		return err
 	}
 	if err != nil || length > maxSection {
 		return fmt.Errorf("read a section of %d bytes: %w", length,
@@ -118,38 +120,26 @@ func (c *car) visit(id cid.Cid) error {
 	if isNew, err := c.isNew(id); err != nil || !isNew {
 		return err
 	}
-	node, err := c.nodes.Get(c.ctx, id)
-	if err != nil {
-		return err
-	}
-	if id.Prefix().MhType != multihash.IDENTITY {
-		raw := node.RawData()
+	raw, err := c.expand(id)
+	if err == nil && id.Prefix().MhType != multihash.IDENTITY {
 		c.out = binary.AppendUvarint(make([]byte, 0, len(raw)+id.ByteLen()+binary.MaxVarintLen64),
 			uint64(len(raw)+id.ByteLen()))
 		c.out = append(append(c.out, id.Bytes()...), raw...)
 	}
-	return c.push(node)
+	return err
 }
 
-// expand continues with the links of a block that was already sent.
-func (c *car) expand(id cid.Cid) error {
+// expand returns a block, and makes its links the next ones of the walk.
+func (c *car) expand(id cid.Cid) ([]byte, error) {
 	node, err := c.nodes.Get(c.ctx, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return c.push(node)
-}
-
-func (c *car) push(node ipld.Node) error {
 	links := node.Links()
-	if len(links) == 0 {
-		return nil
+	for _, link := range slices.Backward(links) {
+		c.pending = append(c.pending, link.Cid)
 	}
-	for len(c.pending) > 0 && len(c.pending[len(c.pending)-1]) == 0 {
-		c.pending = c.pending[:len(c.pending)-1] // a chain of blocks stays as short as its last one
-	}
-	c.pending = append(c.pending, links)
-	return c.hold(len(links))
+	return node.RawData(), c.hold(int64(len(links)))
 }
 
 // isNew reports whether a block is new, and records it.
@@ -166,15 +156,10 @@ func (c *car) isNew(id cid.Cid) (bool, error) {
 	return true, c.hold(1)
 }
 
-func (c *car) hold(n int) error {
-	if !c.from.cids.take(n) {
+func (c *car) hold(n int64) error {
+	if !c.from.cids.TryAcquire(n) {
 		return errors.New("this gateway is streaming too many blocks already")
 	}
 	c.held += n
 	return nil
-}
-
-func (c *car) release(n int) {
-	c.from.cids.give(n)
-	c.held -= n
 }

@@ -1,70 +1,83 @@
 package limits
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"net/http"
-	"net/netip"
+	"strings"
 	"time"
 )
 
-// ClientOptions bound the requests of one client. 0 means no limit unless noted.
-type ClientOptions struct {
-	// Client returns the key by which a request is counted, and whether it is counted.
-	Client func(r *http.Request) (key netip.Addr, counted bool)
-
-	Rate       float64 // requests a second, on average
-	Burst      int     // requests that may come at once
-	Concurrent int     // running requests
-
-	PathLength int // bytes of the address; required
-	PathDepth  int // parts of the path; required
-
-	LeastPace float64       // minimum average read rate, in bytes a second
-	Grace     time.Duration // how long a reader may pause; required with LeastPace
-
-	Refused func(Kind) // called for each refusal; nil: no call
-}
+const (
+	// bodyTimeout bounds the wait for a request body. No request to the gateway needs a large one.
+	bodyTimeout = 10 * time.Second
+	// unusedTimeout and unusedBytes bound the reading of a body that the response does not depend on.
+	unusedTimeout = 500 * time.Millisecond
+	unusedBytes   = 64 << 10
+)
 
 // Clients passes requests to next while each client stays within its limits. It refuses others with
 // 400, 414, or 429 and a time to retry. It disconnects readers below the minimum rate.
-func Clients(o ClientOptions, next http.Handler) http.Handler {
-	if o.Refused == nil {
-		o.Refused = ignoreRefusal
-	}
-	return &clients{ClientOptions: o, shape: shape{o.PathLength, o.PathDepth},
-		tally: newTally(o.Rate, o.Burst, o.Concurrent), next: next}
+func (o *Options) Clients(next http.Handler) http.Handler {
+	return o.clients(newTally(float64(o.ClientRate), o.ClientBurst, o.ClientRequests), next)
 }
 
-type clients struct {
-	ClientOptions
-	shape shape
-	tally *tally
-	next  http.Handler
-}
-
-// ServeHTTP implements http.Handler.
-func (c *clients) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	takeBody(w, r)
-	if refused := c.shape.check(r); refused != nil {
-		c.refuse(refused, w)
-		return
-	}
-	if key, counted := c.Client(r); counted {
-		v, refused := c.tally.enter(key, time.Now())
-		if refused != nil {
-			c.refuse(refused, w)
+func (o *Options) clients(tally *tally, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		takeBody(w, r)
+		if why := o.checkShape(r); why != nil {
+			o.refuse(w, why)
 			return
 		}
-		defer c.tally.leave(v)
-	}
-	if c.LeastPace > 0 {
-		p := &paced{ResponseWriter: w, rate: c.LeastPace, grace: c.Grace, credit: c.Grace}
-		defer p.end()
-		w = p
-	}
-	c.next.ServeHTTP(w, r)
+		if key, limited := o.Client(r); limited {
+			v, why := tally.enter(key, time.Now())
+			if why != nil {
+				o.refuse(w, why)
+				return
+			}
+			defer tally.leave(v)
+		}
+		if o.MinSendRate > 0 {
+			p := &paced{ResponseWriter: w, rate: float64(o.MinSendRate), grace: o.MaxReadPause,
+				credit: o.MaxReadPause}
+			defer p.end()
+			w = p
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
-func (c *clients) refuse(refused *refusal, w http.ResponseWriter) {
-	c.Refused(refused.kind)
-	refused.send(w)
+// checkShape returns a refusal if the form of the request is not accepted, or nil.
+func (o *Options) checkShape(r *http.Request) *refusal {
+	switch {
+	case len(r.RequestURI) > o.MaxPathLength:
+		return &refusal{kind: KindShape, status: http.StatusRequestURITooLong,
+			reason: fmt.Sprintf("The address is longer than the %d bytes that this gateway reads.",
+				o.MaxPathLength)}
+	case strings.Count(r.URL.Path, "/") > o.MaxPathDepth:
+		return &refusal{kind: KindShape, status: http.StatusBadRequest,
+			reason: fmt.Sprintf("The path has more than the %d parts that this gateway follows.",
+				o.MaxPathDepth)}
+	}
+	return nil
+}
+
+// takeBody bounds the time for the body of a request. It reads and drops the body of a GET or HEAD:
+// some proxies send an empty one with each request, and the server notices that a client has gone
+// only after the end of the body. If that does not come soon, the request is answered anyway, as
+// the last one on its connection.
+func takeBody(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength == 0 {
+		return
+	}
+	conn := http.NewResponseController(w) // not a connection if it has no deadlines
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		_ = conn.SetReadDeadline(time.Now().Add(bodyTimeout))
+		return
+	}
+	_ = conn.SetReadDeadline(time.Now().Add(unusedTimeout))
+	if _, err := io.CopyN(io.Discard, r.Body, unusedBytes); errors.Is(err, io.EOF) {
+		_ = conn.SetReadDeadline(time.Time{})
+	}
 }

@@ -2,6 +2,7 @@ package limits
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -11,12 +12,20 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
-// roomy returns options that refuse nothing.
-func roomy() ClientOptions {
-	return ClientOptions{PathLength: 1 << 10, PathDepth: 16, Client: byAddress}
+type bounds = gatewayconf.Limits
+
+// within returns options with these limits, and with room for all paths of the tests.
+func within(l bounds) *Options {
+	l.MaxPathLength, l.MaxPathDepth = 1<<10, 16
+	return &Options{Limits: l, Client: byAddress, Stop: context.Background(), Refused: func(Kind) {}}
 }
+
+// roomy returns options that refuse nothing.
+func roomy() *Options { return within(bounds{}) }
 
 // byAddress counts requests by the address in a header.
 func byAddress(r *http.Request) (netip.Addr, bool) {
@@ -43,7 +52,7 @@ func get(h http.Handler, target, from string, header ...string) *http.Response {
 }
 
 func TestFormOfRequest(t *testing.T) {
-	h := Clients(roomy(), hello())
+	h := roomy().Clients(hello())
 	for _, c := range []struct {
 		name, target string
 		want         int
@@ -67,9 +76,7 @@ func TestFormOfRequest(t *testing.T) {
 }
 
 func TestRateOfAClient(t *testing.T) {
-	o := roomy()
-	o.Rate, o.Burst = 1.0/3600, 3
-	h := Clients(o, hello())
+	h := roomy().clients(newTally(1.0/3600, 3, 0), hello())
 	for range 3 {
 		if got := get(h, "/", "192.0.2.1"); got.StatusCode != 200 {
 			t.Fatalf("within the burst: status %d", got.StatusCode)
@@ -91,9 +98,9 @@ func TestRateOfAClient(t *testing.T) {
 
 func TestRequestsOfAClientInProgress(t *testing.T) {
 	o := roomy()
-	o.Concurrent = 1
+	o.ClientRequests = 1
 	entered, proceed := make(chan struct{}), make(chan struct{})
-	h := Clients(o, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+	h := o.Clients(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		entered <- struct{}{}
 		<-proceed
 	}))
@@ -166,7 +173,7 @@ func TestBodyOfAGet(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			conn := serve(t, Clients(roomy(), hello()))
+			conn := serve(t, roomy().Clients(hello()))
 			fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: here\r\n%s", c.rest)
 			_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
 			in := bufio.NewReader(conn)
@@ -190,7 +197,7 @@ func TestBodyOfAGet(t *testing.T) {
 // A request with a body ends when its client goes, as others do.
 func TestClientWithABodyGoes(t *testing.T) {
 	begun, ended := make(chan struct{}), make(chan struct{})
-	conn := serve(t, Clients(roomy(), http.HandlerFunc(
+	conn := serve(t, roomy().Clients(http.HandlerFunc(
 		func(_ http.ResponseWriter, r *http.Request) {
 			close(begun)
 			<-r.Context().Done()
@@ -222,9 +229,9 @@ func streams(ended chan<- error) http.Handler {
 
 func TestReaderThatStopsIsCut(t *testing.T) {
 	o := roomy()
-	o.LeastPace, o.Grace = 1<<20, 100*time.Millisecond
+	o.MinSendRate, o.MaxReadPause = 1<<20, 100*time.Millisecond
 	ended := make(chan error, 1)
-	conn := serve(t, Clients(o, streams(ended)))
+	conn := serve(t, o.Clients(streams(ended)))
 	fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: here\r\n\r\n")
 	select {
 	case err := <-ended:

@@ -2,9 +2,7 @@ package limits
 
 import (
 	"context"
-	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -15,16 +13,15 @@ import (
 func TestGreedyClientsWaitLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const greedy, modest = "192.0.2.1", "192.0.2.2"
-		o := WorkOptions{Concurrent: 50,
-			Client: func(r *http.Request) netip.Addr { return netip.MustParseAddr(r.RemoteAddr) }}
-		h := newWork(o, 100*time.Hour, stuck(make(chan struct{}, o.Concurrent)))
+		o := places(50)
+		h := newWork(o, 100*time.Hour, stuck(make(chan struct{}, o.MaxConcurrentRequests)))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		send := func(client string) *sync.WaitGroup {
 			running := new(sync.WaitGroup)
-			for range o.Concurrent {
+			for range o.MaxConcurrentRequests {
 				r := httptest.NewRequestWithContext(ctx, "GET", "/", nil)
-				r.RemoteAddr = client
+				r.Header.Set("From", client)
 				running.Go(func() { h.ServeHTTP(httptest.NewRecorder(), r) })
 			}
 			return running

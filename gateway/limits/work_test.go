@@ -41,7 +41,8 @@ func ask(t testing.TB, url string) (*http.Response, string, error) {
 
 func TestContentThatDoesNotCome(t *testing.T) {
 	entered := make(chan struct{}, 1)
-	s := httptest.NewServer(Work(WorkOptions{Retrieval: 50 * time.Millisecond}, stuck(entered)))
+	o := within(bounds{RetrievalTimeout: 50 * time.Millisecond})
+	s := httptest.NewServer(o.Work(stuck(entered)))
 	defer s.Close()
 	res, body, err := ask(t, s.URL)
 	if err != nil || res.StatusCode != 504 || !strings.Contains(body, "50ms") ||
@@ -54,7 +55,7 @@ func TestContentThatDoesNotCome(t *testing.T) {
 }
 
 func TestContentThatStops(t *testing.T) {
-	s := httptest.NewServer(Work(WorkOptions{Retrieval: 50 * time.Millisecond},
+	s := httptest.NewServer(within(bounds{RetrievalTimeout: 50 * time.Millisecond}).Work(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, "begun")
 			_ = http.NewResponseController(w).Flush()
@@ -71,7 +72,7 @@ func TestContentThatStops(t *testing.T) {
 func TestReaderMayTakeItsTime(t *testing.T) {
 	w := &slowWriter{ResponseWriter: httptest.NewRecorder(), delay: 100 * time.Millisecond}
 	var failed error
-	Work(WorkOptions{Retrieval: 60 * time.Millisecond},
+	within(bounds{RetrievalTimeout: 60 * time.Millisecond}).Work(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for range 3 {
 				_, err := io.WriteString(w, "content")
@@ -85,7 +86,8 @@ func TestReaderMayTakeItsTime(t *testing.T) {
 
 // Load balancers consider a peer broken that closes a connection without a status line.
 func TestEachAnswerHasAStatus(t *testing.T) {
-	s := httptest.NewServer(Clients(roomy(), Work(WorkOptions{Retrieval: 50 * time.Millisecond},
+	o := within(bounds{RetrievalTimeout: 50 * time.Millisecond})
+	s := httptest.NewServer(o.Clients(o.Work(
 		http.HandlerFunc(
 			func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Content-Length", "1000000")
@@ -110,7 +112,7 @@ func TestEachAnswerHasAStatus(t *testing.T) {
 }
 
 func TestAnswerThatTakesTooLong(t *testing.T) {
-	s := httptest.NewServer(Work(WorkOptions{Duration: 100 * time.Millisecond},
+	s := httptest.NewServer(within(bounds{MaxRequestDuration: 100 * time.Millisecond}).Work(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for r.Context().Err() == nil {
 				_, _ = io.WriteString(w, "content")
@@ -124,7 +126,7 @@ func TestAnswerThatTakesTooLong(t *testing.T) {
 }
 
 func TestAnswerThatIsTooLong(t *testing.T) {
-	s := httptest.NewServer(Work(WorkOptions{MaxBytes: 10},
+	s := httptest.NewServer(within(bounds{MaxResponseSize: 10}).Work(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for _, part := range strings.Split(r.URL.Path[1:], "-") {
 				if _, err := io.WriteString(w, part); err != nil {
@@ -145,7 +147,7 @@ func TestAnswerThatIsTooLong(t *testing.T) {
 	}
 }
 
-func places(n int) WorkOptions { return WorkOptions{Concurrent: n} }
+func places(n int) *Options { return within(bounds{MaxConcurrentRequests: n}) }
 
 func TestRequestsWithoutProgressGiveWay(t *testing.T) {
 	entered := make(chan struct{}, 1)
@@ -339,14 +341,15 @@ func TestAllPlacesTaken(t *testing.T) {
 
 func BenchmarkLayers(b *testing.B) {
 	o := roomy()
-	o.Rate, o.Burst, o.Concurrent, o.LeastPace, o.Grace = 1e9, 1e9, 64, 4096, 30*time.Second
+	o.ClientRate, o.ClientBurst, o.ClientRequests = 1e9, 1e9, 64
+	o.MinSendRate, o.MaxReadPause = 4096, 30*time.Second
+	o.MaxConcurrentRequests, o.RetrievalTimeout, o.MaxRequestDuration = 1024, 30*time.Second, time.Hour
 	body := make([]byte, 4096)
 	bare := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(body) })
 	for name, h := range map[string]http.Handler{
 		"bare":    bare,
-		"clients": Clients(o, bare),
-		"both": Clients(o,
-			Work(WorkOptions{Concurrent: 1024, Retrieval: 30 * time.Second, Duration: time.Hour}, bare)),
+		"clients": o.Clients(bare),
+		"both":    o.Clients(o.Work(bare)),
 	} {
 		b.Run(name, func(b *testing.B) {
 			r := httptest.NewRequest("GET", "/ipfs/x", nil)

@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/json"
 	"html/template"
@@ -117,7 +116,7 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 	if shown.RequestID != "" {
 		h.Set("X-Request-Id", shown.RequestID)
 	}
-	body := p.write(r.Context(), h, shown, p.kindOf(r))
+	body := p.encode(r, h, shown)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client is gone if this fails
 }
@@ -133,11 +132,12 @@ func retryAfter(status int) string {
 	return ""
 }
 
-// write returns the body in the given form and sets its type.
-func (p *Pages) write(ctx context.Context, h http.Header, shown problem, kind int) []byte {
-	switch kind {
-	case kindHTML:
-		page, err := p.render(ctx, "error.html", struct {
+// encode returns an error in the form that the request accepts, and sets its type. Only browsers
+// ask for HTML.
+func (p *Pages) encode(r *http.Request, h http.Header, shown problem) []byte {
+	switch accept := strings.Join(r.Header.Values("Accept"), ","); {
+	case strings.Contains(accept, "text/html") && !p.PlainErrors:
+		page, err := p.render(r.Context(), "error.html", struct {
 			Style template.CSS
 			problem
 		}{p.style, shown})
@@ -146,34 +146,12 @@ func (p *Pages) write(ctx context.Context, h http.Header, shown problem, kind in
 			return page
 		}
 		p.Logger.Error("could not make an error page", "error", err)
-	case kindJSON:
-		body, err := json.Marshal(shown)
-		if err == nil {
-			h.Set("Content-Type", "application/problem+json")
-			return append(body, '\n')
-		}
-		p.Logger.Error("could not make a problem document", "error", err)
+	case strings.Contains(accept, "application/json"),
+		strings.Contains(accept, "application/problem+json"):
+		body, _ := json.Marshal(shown) // strings and numbers never fail
+		h.Set("Content-Type", "application/problem+json")
+		return append(body, '\n')
 	}
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	return []byte(shown.text())
-}
-
-// The forms of an error.
-const (
-	kindText = iota
-	kindJSON
-	kindHTML
-)
-
-// kindOf returns the form of an error by the Accept header. Only browsers ask for HTML.
-func (p *Pages) kindOf(r *http.Request) int {
-	accept := strings.Join(r.Header.Values("Accept"), ",")
-	switch {
-	case strings.Contains(accept, "text/html") && !p.PlainErrors:
-		return kindHTML
-	case strings.Contains(accept, "application/json"),
-		strings.Contains(accept, "application/problem+json"):
-		return kindJSON
-	}
-	return kindText
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+
+	"github.com/underlay/underlay/internal/textfile"
 )
 
 // favicon is the icon of content without one. Our pages contain their own.
@@ -22,8 +24,8 @@ func (p *Pages) ownPages() (map[string]http.Handler, error) {
 	robots := []byte(defaultRobots)
 	if p.Robots != "" {
 		var err error
-		if robots, err = readNamed("robots.txt", p.Robots); err != nil {
-			return nil, err
+		if robots, err = textfile.Read(p.Robots); err != nil {
+			return nil, fmt.Errorf("read robots.txt: %w", err)
 		}
 	}
 	landing, err := p.landing()
@@ -71,9 +73,9 @@ func (p *Pages) landing() (http.Handler, error) {
 		return http.RedirectHandler(p.Redirect, http.StatusFound), nil
 	}
 	if p.Landing != "" {
-		page, err := readNamed("landing page", p.Landing)
+		page, err := textfile.Read(p.Landing)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("read landing page: %w", err)
 		}
 		return fixed("text/html; charset=utf-8", page), nil
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/ipfs/boxo/gateway/assets"
 
+	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/internal/marks"
-	"github.com/underlay/underlay/internal/textfile"
 )
 
 //go:embed html
@@ -30,8 +30,7 @@ type Options struct {
 	PlainErrors bool   // no HTML for errors
 	Diagnostics string // URL of a page that looks for the peers of ?cid=CID; empty: none
 
-	Yield  func(ctx context.Context) // called regularly while a long page is made; nil: no call
-	Logger *slog.Logger              // for failures of the gateway itself
+	Logger *slog.Logger // for failures of the gateway itself
 }
 
 // Pages renders the pages. Any goroutine may call its methods.
@@ -46,9 +45,6 @@ type Pages struct {
 
 // New reads the templates and the files in the options.
 func New(o Options) (*Pages, error) {
-	if o.Yield == nil {
-		o.Yield = func(context.Context) {}
-	}
 	css, err := files.ReadFile("html/style.css")
 	if err != nil {
 		return nil, fmt.Errorf("read the pages' style: %w", err)
@@ -93,28 +89,27 @@ func (p *Pages) Secure(h http.Header) {
 }
 
 func (p *Pages) render(ctx context.Context, name string, data any) ([]byte, error) {
-	out := yieldingBuffer{ctx: ctx, yield: p.Yield}
+	out := yieldingBuffer{ctx: ctx}
 	if err := p.templates.ExecuteTemplate(&out, name, data); err != nil {
 		return nil, fmt.Errorf("make page %s: %w", name, err)
 	}
 	return out.Bytes(), nil
 }
 
-// yieldEvery is the number of bytes between two calls of Yield, a fraction of a millisecond.
+// yieldEvery is the number of bytes between two yields, a fraction of a millisecond.
 const yieldEvery = 4 << 10
 
-// yieldingBuffer calls yield regularly while a long page is written.
+// yieldingBuffer yields regularly while a long page is written.
 type yieldingBuffer struct {
 	bytes.Buffer
-	ctx   context.Context
-	yield func(context.Context)
-	next  int // length at the next call
+	ctx  context.Context
+	next int // length at the next yield
 }
 
 // Write implements io.Writer.
 func (b *yieldingBuffer) Write(p []byte) (int, error) {
 	if b.Len() > b.next {
-		b.yield(b.ctx)
+		limits.Yield(b.ctx)
 		b.next = b.Len() + yieldEvery
 	}
 	return b.Buffer.Write(p)
@@ -122,12 +117,3 @@ func (b *yieldingBuffer) Write(p []byte) (int, error) {
 
 // Escape encodes a path for a URL, even with # or ? in a name.
 func Escape(path string) string { return (&url.URL{Path: path}).String() }
-
-// readNamed reads a file of the options.
-func readNamed(what, name string) ([]byte, error) {
-	content, err := textfile.Read(name)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", what, err)
-	}
-	return content, nil
-}

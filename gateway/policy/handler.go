@@ -5,6 +5,7 @@ import (
 
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
 )
 
 // Wrap refuses requests for denied content paths before any work is done for them.
@@ -22,6 +23,14 @@ func (p *Policy) Wrap(next http.Handler) http.Handler {
 
 // Check returns an error with [Denied] if a content path is denied. It does no lookups.
 func (p *Policy) Check(path string) error { return p.refuse(path, p.request(path)) }
+
+// CheckBlock returns an error with [Denied] if a block is denied.
+func (p *Policy) CheckBlock(c cid.Cid) error {
+	if v := p.Block(c); v.Denied {
+		return p.refuse(c.String(), v)
+	}
+	return nil
+}
 
 // request returns the verdict on the path of a request.
 func (p *Policy) request(text string) Verdict {

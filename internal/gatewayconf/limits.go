@@ -18,11 +18,11 @@ type Limits struct {
 	MaxRequestDuration    time.Duration // for a whole answer; 0: node
 
 	MinSendRate  int           // bytes a second that a client must read on average
-	MaxReadPause time.Duration // how long a client may stop reading; 0: 1 min
+	MaxReadPause time.Duration // how long a client may stop reading; required
 
-	MaxPathLength  int // bytes of a request's address; 0: 8 KiB
-	MaxPathDepth   int // parts of its path; 0: 256
-	MaxHeaderBytes int // bytes of its header; 0: 16 KiB
+	MaxPathLength  int // bytes of a request's address; required
+	MaxPathDepth   int // parts of its path; required
+	MaxHeaderBytes int // bytes of its header; required
 
 	MaxFileSize         int // bytes of a file or page
 	MaxResponseSize     int // bytes of content in any format

@@ -1,0 +1,145 @@
+package hot
+
+import (
+	"context"
+	"sort"
+
+	"github.com/ipfs/go-cid"
+)
+
+// Part is a range of a file.
+type Part struct {
+	Root               cid.Cid
+	Size, From, Length int64
+	Local              bool // fail unless the first bytes are on this peer
+}
+
+// Read passes a part of a file to a function, piece by piece, until that fails. The function must
+// not change the pieces. Read needs only the blocks of the part and their ancestors.
+func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
+	if data, ok := c.inOneNode(p); ok {
+		return to(data)
+	}
+	s := c.open(ctx, p)
+	defer s.close()
+	if p.Local {
+		s.get, s.now = c.nodeWithTimeout, c.local
+	}
+	for left := p.Length; left > 0; s.now = s.get {
+		piece, err := s.next()
+		if err != nil {
+			return err
+		}
+		piece = piece[:min(int64(len(piece)), left)]
+		if err := to(piece); err != nil {
+			return err
+		}
+		left -= int64(len(piece))
+	}
+	return nil
+}
+
+// inOneNode returns a part without an allocation, if one node in memory has all of it.
+func (c *Cache) inOneNode(p Part) ([]byte, bool) {
+	for {
+		n, ok := c.inMemory(p.Root)
+		if !ok || n.Size != p.Size {
+			return nil, false
+		}
+		end := p.From + p.Length
+		if end <= int64(len(n.data)) {
+			return n.data[p.From:end], true
+		}
+		it := item{node: n,
+			next: sort.Search(len(n.children), func(i int) bool { return n.children[i].end >= end })}
+		last := it.child()
+		if last.from > p.From {
+			return nil, false
+		}
+		p.Root, p.Size, p.From = last.cid, last.to-last.from, p.From-last.from
+	}
+}
+
+// getNode returns a node. keep puts content into the cache; inner nodes are always cached.
+type getNode func(ctx context.Context, id cid.Cid, keep bool) (*Node, error)
+
+// inMemory returns a cached node.
+func (c *Cache) inMemory(id cid.Cid) (*Node, bool) {
+	c.Generation()
+	n, ok := c.nodes.GetIfPresent(id)
+	if ok {
+		c.nodes.hits.Add(1)
+	}
+	return n, ok
+}
+
+// local returns a node from memory or from the local disk.
+func (c *Cache) local(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
+	if n, ok := c.inMemory(id); ok {
+		return n, nil
+	}
+	return c.load(ctx, id, keep, c.o.Local)
+}
+
+// Node returns a node from memory, from the disk or from another peer; see getNode for keep.
+// Concurrent callers share a load, but each one waits only as long as its own context lasts.
+func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
+	for ctx.Err() == nil {
+		if n, ok := c.inMemory(id); ok {
+			return n, nil
+		}
+		mine := &load{done: make(chan struct{})}
+		other, shared := c.loading.LoadOrStore(id, mine)
+		if !shared {
+			defer close(mine.done)
+			defer c.loading.Delete(id)
+			n, err := c.load(ctx, id, keep, c.o.Fetch)
+			if ctx.Err() == nil { // otherwise the others try for themselves
+				mine.node, mine.err = n, err
+			}
+			return n, err
+		}
+		select {
+		case <-other.(*load).done:
+			if l := other.(*load); l.node != nil || l.err != nil {
+				return l.node, l.err
+			}
+		case <-ctx.Done():
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// load is a running read of a node.
+type load struct {
+	done chan struct{}
+	node *Node
+	err  error
+}
+
+// nodeWithTimeout is Node with Options.Timeout, for responses that have no other timeout.
+func (c *Cache) nodeWithTimeout(ctx context.Context, id cid.Cid, keep bool) (*Node, error) {
+	if c.o.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.o.Timeout)
+		defer cancel()
+	}
+	return c.Node(ctx, id, keep)
+}
+
+func (c *Cache) load(ctx context.Context, id cid.Cid, keep bool, from getBlock) (*Node, error) {
+	c.nodes.misses.Add(1)
+	generation := c.Generation()
+	b, err := from(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	n := decode(b)
+	if !c.off && (keep || len(n.data) == 0) {
+		c.nodes.Set(id, n)
+		if c.o.Generation() != generation { // the cache may have been emptied before the Set
+			c.nodes.Invalidate(id)
+		}
+	}
+	return n, nil
+}

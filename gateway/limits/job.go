@@ -1,0 +1,157 @@
+package limits
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs/boxo/retrieval"
+)
+
+// mostHeld bounds the part of a body that is held back. It is more than the server buffers, so a
+// response that is cut later has its status line. Load balancers consider a peer broken if it
+// closes a connection without one.
+const mostHeld = 8 << 10
+
+// job is the response to a request that holds a slot. It holds back its header and the first bytes
+// of its body, so that a refusal can replace them. Output after the request's end is dropped.
+type job struct {
+	http.ResponseWriter
+	work  *work
+	ctx   context.Context
+	end   context.CancelCauseFunc
+	slot  *slot
+	timer *time.Timer // ends the request if nothing comes; nil: never
+
+	status  int    // 0: none was set
+	held    []byte // the part of the body that is held back
+	size    int64  // bytes of the body so far
+	begun   atomic.Bool
+	sending atomic.Bool // a Write waits for the reader
+
+	yields atomic.Int64
+	since  atomic.Int64 // time of the last yield, in nanoseconds since 1970
+}
+
+type jobKey struct{}
+
+// Cut ends the request of ctx. If its response has not begun, the client gets the status. Otherwise
+// the response is cut, so that no client considers it complete.
+func Cut(ctx context.Context, status int, why error) {
+	kind := KindBroken
+	if status == http.StatusGone {
+		kind = KindSize
+	}
+	if j, ok := ctx.Value(jobKey{}).(*job); ok {
+		j.end(&refusal{kind: kind, status: status, reason: why.Error()})
+	}
+}
+
+// giveWay ends the request, even in a Write that waits for the reader.
+func (j *job) giveWay(cause error) {
+	j.end(cause)
+	if j.sending.Load() {
+		// A deadline in the past wakes the writer. Without deadlines the server's own limits apply.
+		_ = http.NewResponseController(j.ResponseWriter).SetWriteDeadline(time.Unix(1, 0))
+	}
+}
+
+// ended returns the reason why the request was ended here, or nil.
+func (j *job) ended() *refusal {
+	if j.ctx.Err() == nil {
+		return nil
+	}
+	why, _ := errors.AsType[*refusal](context.Cause(j.ctx))
+	return why
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (j *job) WriteHeader(status int) {
+	switch begun := j.begun.Load(); {
+	case !begun && j.ended() != nil:
+	case status < http.StatusOK:
+		j.ResponseWriter.WriteHeader(status)
+	case !begun && j.status == 0 && len(j.held) == 0:
+		j.status = status
+	}
+}
+
+// Write implements http.ResponseWriter. Time that the reader takes does not count as waiting for
+// content.
+func (j *job) Write(b []byte) (int, error) {
+	if why := j.ended(); why != nil {
+		return 0, why
+	}
+	if most := int64(j.work.MaxResponseSize); most > 0 && j.size+int64(len(b)) > most {
+		j.end(j.work.tooLong)
+		return 0, j.work.tooLong
+	}
+	if j.size == 0 {
+		retrieval.StateFromContext(j.ctx).SetPhase(retrieval.PhaseDataRetrieval)
+	}
+	if j.timer != nil {
+		j.timer.Stop()
+		defer j.timer.Reset(j.work.RetrievalTimeout)
+	}
+	defer j.slot.touch()
+	if j.size += int64(len(b)); !j.begun.Load() && j.size <= mostHeld {
+		j.held = append(j.held, b...)
+		return len(b), nil
+	}
+	if err := j.begin(); err != nil {
+		return 0, err
+	}
+	return j.send(b)
+}
+
+// begin sends the held part.
+func (j *job) begin() error {
+	if j.begun.Swap(true) {
+		return nil
+	}
+	j.renewDeadline()
+	if j.status != 0 {
+		j.ResponseWriter.WriteHeader(j.status)
+	}
+	if len(j.held) == 0 {
+		return nil
+	}
+	_, err := j.send(j.held)
+	j.held = nil
+	return err
+}
+
+func (j *job) send(b []byte) (int, error) {
+	j.sending.Store(true)
+	defer j.sending.Store(false)
+	return j.ResponseWriter.Write(b)
+}
+
+// renewDeadline restarts the reader's time. The server counts from the arrival of the request. If
+// the wait for content had used up that time, nothing could be sent, not even a status.
+func (j *job) renewDeadline() {
+	if j.work.Send > 0 {
+		// A connection without deadlines needs none.
+		_ = http.NewResponseController(j.ResponseWriter).SetWriteDeadline(time.Now().Add(j.work.Send))
+	}
+}
+
+// isIncomplete reports whether the handler gave up before the end of a response that has not begun.
+func (j *job) isIncomplete(method string) bool {
+	length, err := strconv.Atoi(j.Header().Get("Content-Length"))
+	return !j.begun.Load() && method == http.MethodGet && err == nil && length != len(j.held)
+}
+
+// Flush implements http.Flusher.
+func (j *job) Flush() {
+	if j.ended() == nil {
+		// The next Write reports a client that has gone.
+		_ = errors.Join(j.begin(), http.NewResponseController(j.ResponseWriter).Flush())
+	}
+}
+
+// Unwrap lets http.ResponseController reach the connection.
+func (j *job) Unwrap() http.ResponseWriter { return j.ResponseWriter }

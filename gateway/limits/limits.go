@@ -1,0 +1,89 @@
+// Package limits keeps a public gateway usable under overload and attacks.
+//
+// One client, however it behaves, gets a bounded share of the gateway. The cost of a request is
+// bounded. A refused request costs very little, and no lasting memory. The client learns the reason
+// for a refusal and when to retry.
+//
+// There are two layers. Clients is the outer one. It checks the form of requests, counts them by
+// client, and requires a minimum read rate. Work directly wraps the expensive handler, behind any
+// cache. It bounds the number of concurrent requests and their wait for content. When all slots are
+// taken, a stuck request gives way to a new one, starting with the client with the most slots.
+// Requests for unavailable content thus cannot block others.
+//
+// Connections without a request are bounded by the server, not here.
+//
+// Start reading at Clients and Work.
+package limits
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
+)
+
+// Options configure both steps. All fields are required.
+type Options struct {
+	gatewayconf.Limits // with the node's settings in place of the zeros that stand for them
+
+	// Client returns the key by which a request is counted, and whether the limits per client apply.
+	Client func(r *http.Request) (key netip.Addr, limited bool)
+	// Send bounds the time for sending the first bytes; 0: no limit.
+	Send time.Duration
+	// When Stop ends, requests that wait for content end with 503.
+	Stop context.Context
+	// Refused is called for each refusal.
+	Refused func(Kind)
+}
+
+// refuse counts and writes a refusal. No cache may store the response.
+func (o *Options) refuse(w http.ResponseWriter, why *refusal) {
+	o.Refused(why.kind)
+	h := w.Header()
+	for _, ofContent := range []string{"Content-Range", "Etag", "X-Ipfs-Roots"} {
+		h.Del(ofContent)
+	}
+	h.Set("Cache-Control", "no-store")
+	if why.retry > 0 {
+		h.Set("Retry-After", strconv.Itoa(int(math.Ceil(why.retry.Seconds()))))
+	}
+	http.Error(w, why.reason, why.status)
+}
+
+// Kind is the kind of a refusal, for metrics.
+type Kind string
+
+// Kinds of refusals.
+const (
+	KindShape    Kind = "shape"    // the form of the request is not accepted
+	KindRate     Kind = "rate"     // a client sends too many requests a second
+	KindClient   Kind = "client"   // a client has too many running requests
+	KindFull     Kind = "full"     // no slot is free
+	KindYields   Kind = "yields"   // a stuck request gave way to another
+	KindDuration Kind = "duration" // the response took too long
+	KindStalled  Kind = "stalled"  // no content arrived in time
+	KindSize     Kind = "size"     // the response is too large
+	KindBroken   Kind = "broken"   // content was missing in the middle of the response
+	KindStopped  Kind = "stopped"  // the peer is stopping
+)
+
+// Kinds returns all kinds.
+func Kinds() []Kind {
+	return []Kind{KindShape, KindRate, KindClient, KindFull, KindYields, KindDuration, KindStalled,
+		KindSize, KindBroken, KindStopped}
+}
+
+// refusal is the reason why a request is refused or ended.
+type refusal struct {
+	kind   Kind
+	status int
+	reason string
+	retry  time.Duration // when to retry; 0: never
+}
+
+// Error implements error.
+func (f *refusal) Error() string { return f.reason }
