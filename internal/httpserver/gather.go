@@ -3,6 +3,7 @@ package httpserver
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -14,43 +15,53 @@ import (
 // gatherLimit is the size up to which an answer is sent in one piece.
 const gatherLimit = 16 << 10
 
-type connKey struct{}
-
 // Gather sends the answer to a request in one piece if it is small. The server would send the
 // header and the end separately, and a system call costs more than the rest of a small answer. Use
 // it only in handlers that have the whole answer ready, because no part of it is sent early. It
 // only works for plain HTTP/1.
 func Gather(r *http.Request) {
 	if c := plainConn(r); c != nil {
-		c.gather()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.gathering = true
 	}
 }
 
 // plainConn returns the connection of a request in plain HTTP/1, or nil.
 func plainConn(r *http.Request) *conn {
-	if c, ok := r.Context().Value(connKey{}).(*conn); ok && r.ProtoMajor == 1 {
-		return c
+	if via := routeOf(r); !via.wrapped && r.ProtoMajor == 1 {
+		return via.conn
 	}
 	return nil
 }
 
-// gathered is a listener whose connections can gather answers.
-type gathered struct {
-	net.Listener
-	buffers *sync.Pool // of *[gatherLimit]byte
+// route is the way by which a request has come.
+type route struct {
+	conn    *conn // nil: not TCP
+	wrapped bool  // TLS, a tunnel or HTTP/2 lies between the connection and the request
 }
 
-func newGathered(l net.Listener) gathered {
-	return gathered{l, &sync.Pool{New: func() any { return new([gatherLimit]byte) }}}
-}
+type routeKey struct{}
 
-// Accept implements net.Listener.
-func (l gathered) Accept() (net.Conn, error) {
-	inner, err := l.Listener.Accept()
-	if tcp, ok := inner.(tcpConn); ok {
-		return &conn{tcpConn: tcp, buffers: l.buffers}, nil
+// withRoute is an http.Server.ConnContext.
+func withRoute(ctx context.Context, c net.Conn) context.Context {
+	for wrapped := false; ; wrapped = true {
+		switch outer := c.(type) {
+		case *tls.Conn:
+			c = outer.NetConn()
+		case *resumed:
+			c = outer.Conn
+		case *conn:
+			return context.WithValue(ctx, routeKey{}, route{outer, wrapped})
+		default:
+			return ctx
+		}
 	}
-	return inner, err
+}
+
+func routeOf(r *http.Request) route {
+	via, _ := r.Context().Value(routeKey{}).(route)
+	return via
 }
 
 // tcpConn has the methods of *net.TCPConn that this package uses.
@@ -60,10 +71,12 @@ type tcpConn interface {
 	CloseWrite() error
 }
 
-// conn is a connection that can collect writes.
+// conn is a TCP connection that can collect writes. It counts towards the limits until it is
+// closed.
 type conn struct {
 	tcpConn
-	buffers *sync.Pool
+	seat    *seat      // nil: not counted
+	buffers *sync.Pool // of *[gatherLimit]byte
 
 	mu        sync.Mutex
 	gathering bool
@@ -72,18 +85,12 @@ type conn struct {
 	fields    []byte             // to insert after the next status line
 }
 
-// withConn is an http.Server.ConnContext.
-func withConn(ctx context.Context, c net.Conn) context.Context {
-	if c, ok := c.(*conn); ok {
-		return context.WithValue(ctx, connKey{}, c)
+// Close implements net.Conn.
+func (c *conn) Close() error {
+	if c.seat != nil {
+		c.seat.leave()
 	}
-	return ctx
-}
-
-func (c *conn) gather() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.gathering = true
+	return c.tcpConn.Close()
 }
 
 // release sends the held bytes.
@@ -111,10 +118,10 @@ func (c *conn) releaseLocked(rest []byte) (err error) {
 
 // Write implements net.Conn.
 func (c *conn) Write(p []byte) (int, error) {
-	if held, err := c.hold(p); held || err != nil {
-		if err != nil {
-			return 0, err
-		}
+	switch held, err := c.hold(p); {
+	case err != nil:
+		return 0, err
+	case held:
 		return len(p), nil
 	}
 	return c.tcpConn.Write(p)
@@ -156,20 +163,14 @@ func (c *conn) hold(p []byte) (held bool, err error) {
 // bytes are sent with the old deadline first. A deadline that is set before any write applies to
 // the next answer.
 func (c *conn) SetWriteDeadline(t time.Time) error {
-	if err := c.sendHeld(); err != nil {
-		return err
-	}
-	return c.tcpConn.SetWriteDeadline(t)
-}
-
-// sendHeld sends the held bytes, if there are any.
-func (c *conn) sendHeld() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.buffer == nil {
-		return nil
+	if c.buffer != nil {
+		if err := c.releaseLocked(nil); err != nil {
+			return err
+		}
 	}
-	return c.releaseLocked(nil)
+	return c.tcpConn.SetWriteDeadline(t)
 }
 
 // CloseWrite sends the held bytes, closes the sending side and reads the rest of the request. The

@@ -140,20 +140,20 @@ func TestConnectionsThatAreNotCounted(t *testing.T) {
 }
 
 func TestCountsReturnToZero(t *testing.T) {
-	c := newLimiter(Bounds{Total: 2, Each: 1})
 	l := listenLoopback(t)
+	c := newLimiter(l, Bounds{Total: 2, Each: 1})
 	defer l.Close()
 	for n := range 5 {
 		there := dialFrom(t, fmt.Sprintf("127.0.0.%d", n+2), l.Addr().String())
-		conn, err := l.Accept()
+		accepted, err := l.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
-		here := c.admit(conn)
-		if here == nil {
+		here := &conn{tcpConn: accepted.(*net.TCPConn)}
+		if c.admit(here) != nil {
 			t.Fatalf("connection %d is refused", n)
 		}
-		g := here.(*countedConn)
+		g := here.seat
 		g.run(1)
 		_ = here.Close()
 		_ = here.Close()

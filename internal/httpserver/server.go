@@ -72,8 +72,8 @@ type Server struct {
 	closing context.Context // ends with Close
 	close   context.CancelFunc
 
-	mu     sync.Mutex
-	served chan struct{} // closed when Serve returns; nil before Serve
+	started atomic.Bool
+	serving sync.Mutex // held by Serve, so that Close can wait for it
 }
 
 // New returns a server for the listener l, which it owns from then on. It serves nothing before
@@ -82,28 +82,25 @@ type Server struct {
 func New(l net.Listener, o Options) *Server {
 	s := &Server{name: o.Name, listener: listener{l}, conns: newConnections(), grace: o.Grace,
 		log: o.Logger, idle: make(chan struct{}, 1)}
-	limiter := newLimiter(o.Connections)
-	if s.accepts = newGathered(bounded{s.listener, limiter}); o.TLS != nil {
-		s.accepts = tls.NewListener(bounded{s.listener, limiter}, o.TLS)
+	if s.accepts = newLimiter(s.listener, o.Connections); o.TLS != nil {
+		s.accepts = tls.NewListener(s.accepts, o.TLS)
 	}
 	s.base, s.cut = context.WithCancel(context.Background())
 	s.closing, s.close = context.WithCancel(context.Background())
-	handler := limiter.wrap(s.lastWhenDraining(readBeforeClose(o.Handler)))
-	configure := func() *http.Server { return s.configure(o, limiter, handler) }
+	handler := s.onConnection(readBeforeClose(o.Handler))
+	configure := func() *http.Server { return s.configure(o, handler) }
 	s.taken = &taken{configure: configure, conns: s.conns, http2: o.ClearHTTP2, tunnels: o.Tunnels,
 		servers: make(map[*http.Server]bool)}
-	s.http = s.configure(o, limiter, s.taken.wrap(handler))
+	s.http = s.configure(o, s.taken.wrap(handler))
 	s.http.ConnState = s.changed
 	return s
 }
 
 // configure returns an http.Server with the limits of the options.
-func (s *Server) configure(o Options, limiter *limiter, handler http.Handler) *http.Server {
+func (s *Server) configure(o Options, handler http.Handler) *http.Server {
 	return &http.Server{
-		Handler: s.count(handler),
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return limiter.connContext(withConn(ctx, c), c)
-		},
+		Handler:     s.count(handler),
+		ConnContext: withRoute,
 		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: streams,
 			WriteByteTimeout: o.WriteTimeout},
 		ReadHeaderTimeout: o.ReadHeaderTimeout,
@@ -141,9 +138,14 @@ func (s *Server) changed(c net.Conn, state http.ConnState) {
 // Addr returns the listener's address.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// lastWhenDraining asks clients of a draining server to send no more requests on the connection.
-func (s *Server) lastWhenDraining(next http.Handler) http.Handler {
+// onConnection marks the connection as busy while next runs. A draining server asks the client to
+// send no more requests on it.
+func (s *Server) onConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c := routeOf(r).conn; c != nil && c.seat != nil {
+			c.seat.run(1)
+			defer c.seat.run(-1)
+		}
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
 		}
@@ -156,11 +158,11 @@ func (s *Server) lastWhenDraining(next http.Handler) http.Handler {
 // most Options.Grace, cuts the rest, and returns nil. It may be called once. An error means that
 // the listener failed, or that a handler did not end after its request was cut.
 func (s *Server) Serve(ctx context.Context) error {
-	served, err := s.begin()
-	if err != nil {
-		return err
+	if s.started.Swap(true) {
+		return fmt.Errorf("serve %s on %s: already served", s.name, s.Addr())
 	}
-	defer close(served)
+	s.serving.Lock()
+	defer s.serving.Unlock()
 	var failure error
 	accepting := make(chan struct{})
 	go func() {
@@ -174,23 +176,12 @@ func (s *Server) Serve(ctx context.Context) error {
 	case <-s.closing.Done():
 	}
 	stopped := ctx.Err() != nil || s.closing.Err() != nil
-	err = s.halt()
+	err := s.halt()
 	<-accepting
 	if !stopped {
 		err = errors.Join(fmt.Errorf("serve %s on %s: %w", s.name, s.Addr(), failure), err)
 	}
 	return err
-}
-
-// begin records that Serve runs, so that Close can wait for it.
-func (s *Server) begin() (chan struct{}, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.served != nil {
-		return nil, fmt.Errorf("serve %s on %s: already served", s.name, s.Addr())
-	}
-	s.served = make(chan struct{})
-	return s.served, nil
 }
 
 // drain ends the listener and waits until no connection is open, for at most the grace period or
@@ -247,16 +238,9 @@ func (s *Server) halt() error {
 func (s *Server) Close() error {
 	s.close()
 	err := s.listener.Close()
-	if errors.Is(err, net.ErrClosed) {
-		err = nil
-	}
-	s.mu.Lock()
-	served := s.served
-	s.mu.Unlock()
-	if served != nil {
-		<-served
-	}
-	if err != nil {
+	s.serving.Lock()
+	defer s.serving.Unlock()
+	if err != nil && !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("close listener of %s: %w", s.name, err)
 	}
 	return nil
