@@ -90,13 +90,11 @@ func (s *Store) contents(p *pack) ([]found, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = scanSections(zeroFilling{file}, covers, info.Size(), func(f found) error {
-		blocks = append(blocks, f)
-		return nil
-	})
+	unlisted, _, err := scanSections(zeroFilling{file}, covers, info.Size())
 	if err != nil {
 		return nil, fmt.Errorf("read pack %s: %w", file.Name(), err)
 	}
+	blocks = append(blocks, unlisted...)
 	for i := range blocks {
 		blocks[i].at.pack, blocks[i].at.class = p.number, p.class
 	}

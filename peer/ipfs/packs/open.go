@@ -193,12 +193,7 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool) error {
 	}
 	defer file.Close()
 	from := max(min(p.synced, p.end), int64(len(header)))
-	var blocks []found
-	last, err := scanSections(zeroFilling{file}, from, size, func(f found) error {
-		f.at.pack, f.at.class = p.number, p.class
-		blocks = append(blocks, f)
-		return nil
-	})
+	blocks, last, err := scanSections(zeroFilling{file}, from, size)
 	if err != nil {
 		return fmt.Errorf("read pack %s: %w", path, err)
 	}
@@ -221,6 +216,7 @@ func (s *Store) recover(p *pack, blocks []found) error {
 	b := s.index.db.NewBatch()
 	defer b.Close()
 	for _, f := range blocks {
+		f.at.pack, f.at.class = p.number, p.class
 		known, err := lookUp(s.index.db, f.hash)
 		switch {
 		case errors.Is(err, ErrNotFound):

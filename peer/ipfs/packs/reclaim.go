@@ -16,22 +16,8 @@ import (
 // Delete removes a block, if it is here. Reclaim frees its space later. A damaged block stays
 // marked, because a pin may need it.
 func (s *Store) Delete(hash multihash.Multihash) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.change(func(db *pebble.DB) error {
-		at, err := lookUp(db, hash)
-		if errors.Is(err, ErrNotFound) || err == nil && at.damaged {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		b := s.newBatch(db)
-		defer b.Close()
-		if err := b.forget(hash, at); err != nil {
-			return err
-		}
-		return b.commit()
+	return s.edit(func(b batch) error {
+		return b.forgetIf(hash, func(at place) bool { return !at.damaged })
 	})
 }
 

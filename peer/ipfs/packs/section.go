@@ -90,16 +90,14 @@ func readSection(r io.ReaderAt, from, end int64) (f found, next int64, err error
 	return found{c.Hash(), at}, next, nil
 }
 
-// scanSections calls f for each whole block between two offsets, and returns the end of the last.
-// It skips damaged data.
-func scanSections(r io.ReaderAt, from, end int64, f func(found) error) (last int64, err error) {
+// scanSections returns the whole blocks between two offsets, and the end of the last. It skips
+// damaged data.
+func scanSections(r io.ReaderAt, from, end int64) (blocks []found, last int64, err error) {
 	last = from
 	for at := from; at < end; {
 		block, next, err := readSection(r, at, end)
 		if err == nil {
-			if err := f(block); err != nil {
-				return last, err
-			}
+			blocks = append(blocks, block)
 			last, at = next, next
 			continue
 		}
@@ -110,10 +108,10 @@ func scanSections(r io.ReaderAt, from, end int64, f func(found) error) (last int
 			}
 		}
 		if at, err = nextSection(r, at+1, end); err != nil {
-			return last, err
+			return blocks, last, err
 		}
 	}
-	return last, nil
+	return blocks, last, nil
 }
 
 // sha256Hash begins the multihashes by which nextSection finds blocks.

@@ -277,10 +277,10 @@ func TestScanGoesOnBehindABadSector(t *testing.T) {
 		text.Write(sectionHead(b.Codec, b.Hash, len(b.Data)))
 		text.Write(b.Data)
 	}
-	end, n := int64(text.Len()), 0
+	end := int64(text.Len())
 	file := zeroFilling{failing{strings.NewReader(text.String()), end / 2}}
-	_, err := scanSections(file, 0, end, func(found) error { n++; return nil })
-	if err != nil || n != 23 {
-		t.Errorf("%d blocks, %v", n, err)
+	whole, _, err := scanSections(file, 0, end)
+	if err != nil || len(whole) != 23 {
+		t.Errorf("%d blocks, %v", len(whole), err)
 	}
 }

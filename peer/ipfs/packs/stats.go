@@ -13,7 +13,6 @@ type counts struct {
 // Stats describes the store.
 type Stats struct {
 	Kept     int64 // bytes of packs of kept blocks
-	Waste    int64 // of these, the bytes of removed blocks
 	Cached   int64 // bytes of packs of cached blocks
 	Index    int64 // bytes of the index
 	Damaged  int64 // faults found since the start
@@ -38,10 +37,9 @@ func (s *Store) Stats() Stats {
 	for _, p := range s.packs {
 		if p.class == Cached {
 			all.Cached += p.end
-			continue
+		} else {
+			all.Kept += p.end
 		}
-		all.Kept += p.end
-		all.Waste += max(p.end-p.live, 0)
 	}
 	return all
 }
