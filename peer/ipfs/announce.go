@@ -7,11 +7,9 @@ import (
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/boxo/provider"
 	"github.com/ipfs/go-cid"
-	"github.com/ipfs/kubo/core"
-	"github.com/ipfs/kubo/repo"
-	"go.uber.org/fx"
-
 	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/core"
+	"go.uber.org/fx"
 
 	"github.com/underlay/underlay/internal/deliver"
 )
@@ -56,9 +54,7 @@ func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 // Announce sets the selection of a node, once. Until then the node announces the keys that it
 // stored before its restart.
 func Announce(node *core.IpfsNode, selection Announced) {
-	if own, ok := node.Repo.(nodeRepo); ok {
-		own.announcing.set(&selection)
-	}
+	node.Repo.(nodeRepo).announcing.set(&selection)
 }
 
 // AnnounceNow announces a block soon. It repeats that until the next round shows that the block is
@@ -74,22 +70,21 @@ func AnnounceNow(node *core.IpfsNode, c cid.Cid) error {
 type announced struct {
 	fx.In
 	Keys provider.KeyChanFunc `optional:"true"`
-	Repo repo.Repo
+	Repo nodeRepo
 }
 
 // replaceAnnounced removes the pins that other members announce. It adds the files if the node's
 // strategy includes them.
 func replaceAnnounced(kubos announced) (provider.KeyChanFunc, error) {
-	own, ok := kubos.Repo.(nodeRepo)
-	if !ok || kubos.Keys == nil {
-		return kubos.Keys, nil
+	own, keys := kubos.Repo, kubos.Keys
+	if keys == nil {
+		return nil, nil
 	}
 	conf, err := own.Config()
 	if err != nil {
 		return nil, err
 	}
 	strategy := conf.Provide.Strategy.WithDefault(kuboconfig.DefaultProvideStrategy)
-	keys := kubos.Keys
 	if kuboconfig.MustParseProvideStrategy(strategy)&kuboconfig.ProvideStrategyMFS != 0 {
 		keys = provider.NewPrioritizedProvider(keys, own.announcing.files)
 	}

@@ -49,12 +49,12 @@ func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 		return api.IPFSRepoStat{}, err
 	}
 	used, room := size.RepoSize, uint64(volume.Free)
-	if l, ok := c.node.Blockstore.(*generationLocks); ok {
-		free, err := l.store.Room()
+	if store := c.pins.store; store != nil {
+		free, err := store.Room()
 		if err != nil {
 			return api.IPFSRepoStat{}, err
 		}
-		used -= min(used, uint64(l.store.Stats().Cached))
+		used -= min(used, uint64(store.Stats().Cached))
 		room = uint64(free)
 	}
 	return api.IPFSRepoStat{RepoSize: used, StorageMax: min(size.StorageMax, used+room)}, nil

@@ -21,27 +21,19 @@ type countedDAG struct {
 }
 
 // Session implements merkledag.SessionMaker.
-func (d countedDAG) Session(context.Context) ipld.NodeGetter {
-	return countedGetter{d.session, d.store, d.progress}
-}
-
-type countedGetter struct {
-	ipld.NodeGetter
-	store    *blocks.Store
-	progress *merkledag.ProgressTracker
-}
+func (d countedDAG) Session(context.Context) ipld.NodeGetter { return d }
 
 // Get implements ipld.NodeGetter.
-func (g countedGetter) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
-	if g.store != nil && c.Type() == cid.Raw {
-		if size, err := g.store.Stored(c.Hash()); err == nil {
-			g.progress.Update(uint64(size))
+func (d countedDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	if d.store != nil && c.Type() == cid.Raw {
+		if size, err := d.store.Stored(c.Hash()); err == nil {
+			d.progress.Update(uint64(size))
 			return leaf{size: size}, nil
 		}
 	}
-	node, err := g.NodeGetter.Get(ctx, c)
+	node, err := d.session.Get(ctx, c)
 	if err == nil {
-		g.progress.Update(uint64(len(node.RawData())))
+		d.progress.Update(uint64(len(node.RawData())))
 	}
 	return node, err
 }

@@ -32,12 +32,8 @@ type Keeper struct {
 
 // NewKeeper returns the keeper of a node that Open has opened.
 func NewKeeper(node *core.IpfsNode, pins *Pins, log *slog.Logger) *Keeper {
-	k := &Keeper{node: node, pins: pins, log: log}
-	k.locks, _ = node.Blockstore.(*generationLocks)
-	if r, ok := node.Repo.(nodeRepo); ok && k.locks != nil {
-		k.store = r.blocks
-	}
-	return k
+	locks, _ := node.Blockstore.(*generationLocks)
+	return &Keeper{node: node, pins: pins, store: pins.store, locks: locks, log: log}
 }
 
 // Limit changes the limits on the space for blocks.

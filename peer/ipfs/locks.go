@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/kubo/repo"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
@@ -22,9 +21,8 @@ type generationLocks struct {
 	held map[uint32]int // holders by the generation of their start
 }
 
-func replaceLocks(base blockstore.GCBlockstore, r repo.Repo) blockstore.GCBlockstore {
-	own, ok := r.(nodeRepo)
-	if !ok || own.blocks == nil {
+func replaceLocks(base blockstore.GCBlockstore, own nodeRepo) blockstore.GCBlockstore {
+	if own.blocks == nil {
 		return base
 	}
 	return &generationLocks{GCBlockstore: base, store: own.blocks, held: make(map[uint32]int)}

@@ -99,9 +99,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	if err != nil {
 		return nil, fmt.Errorf("start IPFS node: %w", err)
 	}
-	if own, ok := r.(nodeRepo); ok {
-		own.hideBootstrap.Store(false)
-	}
+	r.(nodeRepo).hideBootstrap.Store(false)
 	gater.node.Store(node)
 	node.IsDaemon = true
 	dropEarlyConnections(node)

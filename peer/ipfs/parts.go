@@ -37,13 +37,13 @@ type nodeRepo struct {
 }
 
 func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nodeRepo {
-	if store == nil {
-		return nodeRepo{r, pins, nil, r.Datastore(), newAnnouncing(), new(atomic.Bool)}
+	all := r.Datastore()
+	if store != nil {
+		all = mount.New([]mount.Mount{
+			{Prefix: blockstore.BlockPrefix, Datastore: store},
+			{Prefix: datastore.NewKey("/"), Datastore: all},
+		})
 	}
-	all := mount.New([]mount.Mount{
-		{Prefix: blockstore.BlockPrefix, Datastore: store},
-		{Prefix: datastore.NewKey("/"), Datastore: r.Datastore()},
-	})
 	return nodeRepo{r, pins, store, all, newAnnouncing(), new(atomic.Bool)}
 }
 
@@ -114,20 +114,16 @@ func (d Wrapped) CollectGarbage(ctx context.Context) error {
 	return nil
 }
 
-// replaceParts is registered with kubo and changes each node that it builds. A node with a nodeRepo
-// gets localPinner instead of kubo's pinner, and an exchange that asks members' nodes before the
-// wider network.
+// replaceParts is registered with kubo and changes each node that it builds, which only Open does.
+// The node gets localPinner instead of kubo's pinner, and an exchange that asks members' nodes
+// before the wider network.
 func replaceParts(info core.FXNodeInfo) ([]fx.Option, error) {
-	return append(info.FXOptions, fx.Decorate(replacePinner), fx.Decorate(replaceBlocks),
-		fx.Decorate(replaceLocks), fx.Decorate(replaceExchange), fx.Decorate(replaceAnnounced),
-		fx.Provide(dialOptions)), nil
+	return append(info.FXOptions,
+		fx.Provide(func(r repo.Repo) nodeRepo { return r.(nodeRepo) }, dialOptions),
+		fx.Decorate(replacePinner, replaceBlocks, replaceLocks, replaceExchange, replaceAnnounced)), nil
 }
 
-func replacePinner(old pin.Pinner, life fx.Lifecycle, r repo.Repo, dag ipld.DAGService) pin.Pinner {
-	own, ok := r.(nodeRepo)
-	if !ok {
-		return old
-	}
+func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGService) pin.Pinner {
 	p := newLocalPinner(newPinTable(own.pins), dag, func(ctx context.Context) error {
 		return own.Datastore().Sync(ctx, blockstore.BlockPrefix)
 	})
@@ -137,21 +133,10 @@ func replacePinner(old pin.Pinner, life fx.Lifecycle, r repo.Repo, dag ipld.DAGS
 }
 
 // replaceBlocks passes the codecs of blocks to the store. A datastore never gets them.
-func replaceBlocks(base node.BaseBlocks, r repo.Repo) node.BaseBlocks {
-	if _, ok := r.(nodeRepo); !ok {
-		return base
-	}
-	return blocks.WithCodecs(base)
-}
+func replaceBlocks(base node.BaseBlocks) node.BaseBlocks { return blocks.WithCodecs(base) }
 
-func replaceExchange(wider exchange.Interface, life fx.Lifecycle, r repo.Repo, h host.Host,
+func replaceExchange(wider exchange.Interface, life fx.Lifecycle, h host.Host,
 	store blockstore.Blockstore) exchange.Interface {
-	if _, ok := r.(nodeRepo); !ok {
-		return wider
-	}
-	if network, ok := wider.(exchange.SessionExchange); ok {
-		wider = newPacedExchange(network)
-	}
 	x := swap.New(h, store, wider)
 	life.Append(fx.StopHook(x.Close))
 	return x

@@ -73,19 +73,19 @@ func (t *pinTable) close() {
 
 // Values of the table.
 const (
-	tableRecursive = 'r'
-	tableDirect    = 'd'
+	tableRecursive = "r"
+	tableDirect    = "d"
 )
 
 func tableKey(c cid.Cid) datastore.Key { return dshelp.NewKeyFromBinary(c.Bytes()) }
 
 // put pins c in the given mode, in place of any other mode.
 func (t *pinTable) put(ctx context.Context, c cid.Cid, mode pin.Mode) error {
-	value := byte(tableRecursive)
+	value := tableRecursive
 	if mode == pin.Direct {
 		value = tableDirect
 	}
-	if err := t.use(func() error { return t.store.Put(ctx, tableKey(c), []byte{value}) }); err != nil {
+	if err := t.use(func() error { return t.store.Put(ctx, tableKey(c), []byte(value)) }); err != nil {
 		return fmt.Errorf("store local pin of %s: %w", c, err)
 	}
 	return nil
@@ -126,9 +126,9 @@ func (t *pinTable) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
 
 func tableMode(value []byte) (pin.Mode, error) {
 	switch string(value) {
-	case string(rune(tableRecursive)):
+	case tableRecursive:
 		return pin.Recursive, nil
-	case string(rune(tableDirect)):
+	case tableDirect:
 		return pin.Direct, nil
 	}
 	return pin.NotPinned, fmt.Errorf("%q is not a pin mode", value)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange"
@@ -12,16 +11,25 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/time/rate"
+)
+
+// The limits on new sessions of bitswap, per second and at once. The end of a session takes time
+// that grows with the number of all others, behind one lock. If sessions start faster than they
+// end, goroutines pile up without bound.
+const (
+	sessionRate  = 200
+	sessionBurst = 1000
 )
 
 // Exchange asks the nodes of members for blocks, and then the wider network's exchange for the
 // missing ones. Its methods may be called from any goroutine. New makes one, and Close ends it.
 type Exchange struct {
-	wider   exchange.Interface
-	blocks  blockstore.Blockstore
-	host    host.Host
-	members *members
-	server  *server
+	*members
+	wider  exchange.Interface
+	pace   *rate.Limiter // of new sessions in the wider network
+	blocks blockstore.Blockstore
+	server *server
 }
 
 var _ exchange.SessionExchange = (*Exchange)(nil)
@@ -29,8 +37,9 @@ var _ exchange.SessionExchange = (*Exchange)(nil)
 // New returns an exchange that serves members from store, and stores the blocks that it gets from
 // them. It owns wider. It has no members before Admit.
 func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Exchange {
-	x := &Exchange{wider: wider, blocks: store, host: h, members: newMembers(h)}
-	x.server = newServer(store, x.members.has, x.storeOffers)
+	x := &Exchange{members: &members{host: h, known: make(map[peer.ID]member)}, wider: wider,
+		pace: rate.NewLimiter(sessionRate, sessionBurst), blocks: store}
+	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)
 	return x
 }
@@ -38,23 +47,17 @@ func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Ex
 // UseFallback gives the exchange another host, for members whose nodes are not connected to this
 // one. It is called once, before Admit. The host may close before the exchange.
 func (x *Exchange) UseFallback(h host.Host) {
-	x.members.useFallback(h)
 	x.server.listen(h)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.fallback = h
 }
-
-// Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The
-// exchange asks it for blocks and serves it. The caller has verified the membership. A repeated
-// call means that the node has restarted, and clears earlier failures.
-func (x *Exchange) Admit(node, fallback peer.ID) { x.members.admit(node, fallback) }
 
 // Expel undoes Admit, and cancels all requests with that node.
 func (x *Exchange) Expel(node peer.ID) {
 	x.server.drop(x.members.expel(node))
 	x.server.drop(node)
 }
-
-// Admitted reports whether the host is a member's.
-func (x *Exchange) Admitted(node peer.ID) bool { return x.members.has(node) }
 
 // Close implements exchange.Interface. It cancels all requests and waits for them.
 func (x *Exchange) Close() error {
@@ -83,23 +86,18 @@ func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) e
 
 // GetBlock implements exchange.Fetcher.
 func (x *Exchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	return x.newSession(x.widely).GetBlock(ctx, c)
+	return (&session{Exchange: x}).GetBlock(ctx, c)
 }
 
 // GetBlocks implements exchange.Fetcher.
 func (x *Exchange) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
-	return x.newSession(x.widely).GetBlocks(ctx, cids)
+	return (&session{Exchange: x}).GetBlocks(ctx, cids)
 }
 
 // NewSession implements exchange.SessionExchange.
 func (x *Exchange) NewSession(ctx context.Context) exchange.Fetcher {
-	if wider, ok := x.wider.(exchange.SessionExchange); ok {
-		return x.newSession(sync.OnceValue(func() exchange.Fetcher { return wider.NewSession(ctx) }))
-	}
-	return x.newSession(x.widely)
+	return &session{Exchange: x, lifetime: ctx}
 }
-
-func (x *Exchange) widely() exchange.Fetcher { return x.wider }
 
 var errMismatch = errors.New("the content does not hash to the CID")
 

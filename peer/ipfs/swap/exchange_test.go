@@ -208,10 +208,9 @@ func TestBounds(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	defer cancel()
-	var err error
 	sent := 0
-	for ; err == nil; sent++ {
-		err = l.ask(ctx, request{kindGet, makeBlocks(1, 10)[0].Cid()}, replies)
+	for ; len(replies) == 0; sent++ { // the member never answers, so a reply is a failure
+		l.ask(ctx, request{kindGet, makeBlocks(1, 10)[0].Cid()}, replies)
 	}
 	if most := int(flightBytes / l.size.Load()); sent-1 != most || len(asked) > most {
 		t.Errorf("%d requests under way, %d have arrived, %d may be", sent-1, len(asked), most)
@@ -249,7 +248,7 @@ func TestCloseEndsWhatRuns(t *testing.T) {
 		}
 	}
 	nodes[0].Admit(nodes[1].host.ID(), "")
-	if nodes[0].members.has(nodes[1].host.ID()) {
+	if nodes[0].Admitted(nodes[1].host.ID()) {
 		t.Error("a closed exchange takes members")
 	}
 }

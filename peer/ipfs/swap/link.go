@@ -91,24 +91,23 @@ func (l *link) rest() { l.rests.Store(time.Now().Add(restTime).UnixNano()) }
 func (l *link) late() bool { return l.lateAt.Load() == l.heard.Load()+1 }
 
 // ask sends a request when the limit on open requests allows it. It waits for that like await. The
-// reply channel must have room for one more.
-func (l *link) ask(ctx context.Context, r request, to chan<- reply) error {
+// channel gets one reply, which may be an error, and must have room for it.
+func (l *link) ask(ctx context.Context, r request, to chan<- reply) {
 	q := question{request: r, cost: flightCost, reply: to}
 	if r.kind == kindGet {
 		q.cost = min(max(l.size.Load(), flightCost), flightBytes)
 	}
 	if err := l.acquire(ctx, q.cost); err != nil {
-		return err
+		to <- reply{from: l, err: err}
+		return
 	}
 	p, err := l.pipe(ctx)
 	if err == nil {
 		err = p.send(q)
 	}
 	if err != nil {
-		l.flight.Release(q.cost)
-		return fmt.Errorf("ask member %s: %w", l.member, err)
+		l.settle(q, answer{}, fmt.Errorf("ask member %s: %w", l.member, err))
 	}
-	return nil
 }
 
 func (l *link) acquire(ctx context.Context, cost int64) error {

@@ -60,12 +60,8 @@ func (m member) each(f func(*link)) {
 	}
 }
 
-func newMembers(h host.Host) *members {
-	return &members{host: h, known: make(map[peer.ID]member)}
-}
-
-// has reports whether a host is a member's node or its fallback host.
-func (m *members) has(id peer.ID) bool {
+// Admitted reports whether a host is a member's node or its fallback host.
+func (m *members) Admitted(id peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, ok := m.known[id]; ok {
@@ -79,7 +75,10 @@ func (m *members) has(id peer.ID) bool {
 	return false
 }
 
-func (m *members) admit(node, id peer.ID) {
+// Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The
+// exchange asks it for blocks and serves it. The caller has verified the membership. A repeated
+// call means that the node has restarted, and clears earlier failures.
+func (m *members) Admit(node, id peer.ID) {
 	if old := m.replace(node, id); old.id == id {
 		old.each((*link).revive)
 	} else {
@@ -101,13 +100,6 @@ func (m *members) replace(node, id peer.ID) (old member) {
 	}
 	m.known[node] = fresh
 	return old
-}
-
-// useFallback sets the fallback host.
-func (m *members) useFallback(h host.Host) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.fallback = h
 }
 
 // expel returns the fallback host of the node.

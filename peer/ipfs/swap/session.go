@@ -2,6 +2,7 @@ package swap
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -29,12 +30,39 @@ const (
 // session fetches related blocks. It asks the member that had the last one first.
 type session struct {
 	*Exchange
-	wider     func() exchange.Fetcher // opened when needed, because most sessions never use it
+	lifetime  context.Context // ends the session; nil: it serves a single call
 	preferred atomic.Pointer[link]
+
+	opening sync.Mutex
+	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
 }
 
-func (x *Exchange) newSession(wider func() exchange.Fetcher) *session {
-	return &session{Exchange: x, wider: wider}
+// network returns the fetcher of the wider network. It waits for its turn if that begins a session
+// there, which a single call does too.
+func (s *session) network(ctx context.Context) (exchange.Fetcher, error) {
+	sessions, ok := s.wider.(exchange.SessionExchange)
+	switch {
+	case !ok:
+		return s.wider, nil
+	case s.lifetime == nil:
+		return s.wider, s.awaitTurn(ctx)
+	}
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if s.opened == nil {
+		if err := s.awaitTurn(ctx); err != nil {
+			return nil, err
+		}
+		s.opened = sessions.NewSession(s.lifetime)
+	}
+	return s.opened, nil
+}
+
+func (s *session) awaitTurn(ctx context.Context) error {
+	if err := s.pace.Wait(ctx); err != nil {
+		return fmt.Errorf("wait for a turn to ask the network: %w", err)
+	}
+	return nil
 }
 
 // GetBlock implements exchange.Fetcher.
@@ -45,14 +73,18 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	return s.wider().GetBlock(ctx, c)
+	network, err := s.network(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return network.GetBlock(ctx, c)
 }
 
 // GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several
 // at a time. The caller would store them one by one, and finds them stored.
 func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	if len(s.members.usable(ctx, nil)) == 0 {
-		return s.wider().GetBlocks(ctx, cids)
+		return s.fromNetwork(ctx, cids)
 	}
 	out := make(chan blocks.Block)
 	go func() {
@@ -102,8 +134,16 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 	return absent
 }
 
+func (s *session) fromNetwork(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+	network, err := s.network(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return network.GetBlocks(ctx, cids)
+}
+
 func (s *session) fetchWidely(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
-	found, err := s.wider().GetBlocks(ctx, cids)
+	found, err := s.fromNetwork(ctx, cids)
 	if err != nil {
 		return // the caller counts the received blocks
 	}
@@ -132,9 +172,7 @@ func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
 		survey = s.survey(ctx, c, others)
 	}
 	asked := make(chan reply, 1)
-	if err := first.ask(ctx, request{kindGet, c}, asked); err != nil {
-		asked <- reply{from: first, err: err}
-	}
+	first.ask(ctx, request{kindGet, c}, asked)
 	r, heard, answered := first.await(ctx, asked, patience)
 	if block := s.accept(c, r); block != nil || ctx.Err() != nil {
 		return block
@@ -199,9 +237,7 @@ func dropLate(silent map[*link]int64) {
 func (s *session) survey(ctx context.Context, c cid.Cid, links []*link) <-chan reply {
 	replies := make(chan reply, len(links))
 	for _, l := range links {
-		if err := l.ask(ctx, request{kindHas, c}, replies); err != nil {
-			replies <- reply{from: l, err: err}
-		}
+		l.ask(ctx, request{kindHas, c}, replies)
 	}
 	return replies
 }
@@ -209,9 +245,7 @@ func (s *session) survey(ctx context.Context, c cid.Cid, links []*link) <-chan r
 // get asks one member for the block. It returns nil if the member lacks it, fails or is too slow.
 func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 	replies := make(chan reply, 1)
-	if err := l.ask(ctx, request{kindGet, c}, replies); err != nil {
-		return nil
-	}
+	l.ask(ctx, request{kindGet, c}, replies)
 	r, heard, answered := l.await(ctx, replies, l.patience)
 	if !answered && ctx.Err() == nil {
 		l.lateAt.Store(heard + 1)

@@ -12,7 +12,7 @@ import (
 type Source struct{ session *session }
 
 // NewSource returns a Source. Its method may be called from any goroutine.
-func (x *Exchange) NewSource() *Source { return &Source{x.newSession(x.widely)} }
+func (x *Exchange) NewSource() *Source { return &Source{&session{Exchange: x}} }
 
 // Get returns the block, or nil if no member sends it. Then absent is the number of members that
 // lack it. The others could not be asked. The error is ctx's.

@@ -1,4 +1,4 @@
-package ipfs
+package swap
 
 import (
 	"context"
@@ -32,7 +32,8 @@ func (c *counting) GetBlock(context.Context,
 
 func TestSessionsBeginAtABoundedPace(t *testing.T) {
 	stock := &counting{}
-	paced := &pacedExchange{stock, rate.NewLimiter(rate.Every(time.Hour), 3)}
+	paced := &Exchange{members: new(members), wider: stock,
+		pace: rate.NewLimiter(rate.Every(time.Hour), 3)}
 	ask := func(f exchange.Fetcher) error {
 		_, err := f.GetBlock(t.Context(), cid.Undef)
 		return err
