@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"github.com/ipfs/kubo/config"
 	"net"
 	"net/http"
 	"net/netip"
@@ -64,18 +65,40 @@ type hostRules struct {
 	named       map[string]*boxo.PublicGateway
 	others      bool // hosts without an entry serve content by path
 	deserialise bool // these hosts also serve formats that a client cannot verify
+	noDNSLink   bool // these hosts serve no website
 }
 
-// newHostRules merges the hosts in the node's settings with the hosts in the options, which have
-// precedence.
-func newHostRules(c *boxo.Config, hosts map[string]Host) hostRules {
-	rules := hostRules{named: c.PublicGateways, others: true, deserialise: c.DeserializedResponses}
+// newHostRules merges kubo's default, the hosts in the node's settings and the hosts in the
+// options. Later ones have precedence. A host name set to null removes the default.
+func newHostRules(gw config.Gateway, hosts map[string]Host) hostRules {
+	rules := hostRules{others: true, noDNSLink: gw.NoDNSLink,
+		deserialise: gw.DeserializedResponses.WithDefault(config.DefaultDeserializedResponses)}
+	// kubo leaves DeserializedResponses unset here, so "localhost" serves only raw blocks on port 80,
+	// although all other ports serve pages. Here all ports follow the general setting.
+	rules.named = map[string]*boxo.PublicGateway{"localhost": {
+		Paths:                 []string{"/ipfs/", "/ipns/", "/p2p/"},
+		UseSubdomains:         true,
+		DeserializedResponses: rules.deserialise,
+	}}
+	for name, spec := range gw.PublicGateways {
+		if spec == nil {
+			delete(rules.named, name)
+			continue
+		}
+		rules.named[name] = &boxo.PublicGateway{
+			Paths:                 spec.Paths,
+			UseSubdomains:         spec.UseSubdomains,
+			NoDNSLink:             spec.NoDNSLink,
+			InlineDNSLink:         spec.InlineDNSLink.WithDefault(config.DefaultInlineDNSLink),
+			DeserializedResponses: spec.DeserializedResponses.WithDefault(rules.deserialise),
+		}
+	}
 	for name, h := range hosts {
 		if name != OtherHosts {
 			rules.named[name] = h.rule()
 			continue
 		}
-		c.NoDNSLink = !h.DNSLink
+		rules.noDNSLink = !h.DNSLink
 		rules.others = h.Kind != Website && h.Kind != None
 		rules.deserialise = h.Kind != Trustless
 	}

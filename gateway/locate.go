@@ -26,7 +26,6 @@ type Name = content.Name
 type locator struct {
 	boxo.IPFSBackend
 	hosts     hostRules
-	conf      boxo.Config
 	published func(ctx context.Context, address string) (Name, bool)
 	isSite    func(host string) bool
 	others    http.Handler // for requests that are not for content
@@ -74,7 +73,9 @@ func (l locator) isOwnHost(r *http.Request) bool {
 // locate passes on requests for content, with the content path in their URL and with an origin. It
 // finds published names itself, and leaves subdomains and DNSLinks to boxo.
 func (l locator) locate(next http.Handler) http.Handler {
-	byBoxo := boxo.NewHostnameHandler(l.conf, l,
+	conf := boxo.Config{PublicGateways: l.hosts.named, NoDNSLink: l.hosts.noDNSLink,
+		DisableHTMLErrors: true}
+	byBoxo := boxo.NewHostnameHandler(conf, l,
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.(*translation).passed = r.Context()
 		}))

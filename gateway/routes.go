@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/forwarded"
 	"github.com/underlay/underlay/gateway/hot"
-	"github.com/underlay/underlay/gateway/pages"
 )
 
 // step is one layer between a request and the content. It answers the request or passes it on.
@@ -42,8 +40,8 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	hosts := newHostRules(&c.Config, o.Hosts)
-	names := locator{c.Backend, hosts, c.Config, o.Published, o.IsSite, others}
+	hosts := newHostRules(cfg.Gateway, o.Hosts)
+	names := locator{c.Backend, hosts, o.Published, o.IsSite, others}
 	files, limit := content.New(c), g.limits(o)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
@@ -70,21 +68,6 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		}),
 		limit.Work, // concurrent requests are bounded
 	), c.Cache, nil
-}
-
-// contentOptions returns the options of the content handler.
-func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
-	c, err := sources(o, cfg)
-	if err != nil {
-		return c, err
-	}
-	c.Config, c.Policy, c.Published = settings(cfg, o), o.Policy, o.Published
-	c.Entries, c.Fixed = o.Limits.MaxDirectoryEntries, canonical(cfg.Gateway.HTTPHeaders)
-	c.Pages, err = pages.New(pages.Options{Landing: o.LandingPage, Redirect: rootRedirect(o, cfg),
-		Robots: o.RobotsFile, PlainErrors: c.Config.DisableHTMLErrors,
-		Diagnostics: c.Config.DiagnosticServiceURL, Logger: o.Logger})
-	c.Config.DisableHTMLErrors = true // the pages have better ones
-	return c, err
 }
 
 // shortCircuit passes on the requests that a function has not handled.
@@ -123,13 +106,4 @@ func otherPaths(o Options, cfg *config.Config, own http.Handler) (http.Handler, 
 		return nil, fmt.Errorf("expose the routing API: %w", err)
 	}
 	return mux, nil
-}
-
-// rootRedirect returns the target of the path /. The options have precedence over the node's
-// settings.
-func rootRedirect(o Options, cfg *config.Config) string {
-	if o.LandingPage != "" {
-		return ""
-	}
-	return cmp.Or(o.RootRedirect, cfg.Gateway.RootRedirect)
 }

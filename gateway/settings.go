@@ -1,20 +1,30 @@
 package gateway
 
 import (
+	"cmp"
+
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/gateway/content"
+	"github.com/underlay/underlay/gateway/pages"
 )
 
-// settings translates the node's Gateway section into boxo's settings, with kubo's defaults, and
-// applies the options.
-func settings(cfg *config.Config, o Options) boxo.Config {
+// contentOptions returns the options of the content handler. They follow the node's Gateway
+// section, with kubo's defaults, unless the gateway's options say otherwise.
+func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
+	c, err := sources(o, cfg)
+	if err != nil {
+		return c, err
+	}
 	gw := cfg.Gateway
-	c := boxo.Config{
-		DeserializedResponses: gw.DeserializedResponses.WithDefault(config.DefaultDeserializedResponses),
+	c.Policy, c.Published = o.Policy, o.Published
+	c.Entries, c.Fixed = o.Limits.MaxDirectoryEntries, canonical(gw.HTTPHeaders)
+	c.Config = boxo.Config{
+		DeserializedResponses: true, // each host decides, see content.Origin
+		DisableHTMLErrors:     true, // package pages has better ones
 		AllowCodecConversion: o.CodecConversion ||
 			gw.AllowCodecConversion.WithDefault(config.DefaultAllowCodecConversion),
-		DisableHTMLErrors: gw.DisableHTMLErrors.WithDefault(config.DefaultDisableHTMLErrors),
-		NoDNSLink:         gw.NoDNSLink,
 		// Programs still read it, although Ipfs-Uri has replaced it.
 		DeprecatedXIpfsPath: gw.DeprecatedXIpfsPath.WithDefault(true),
 		// Package limits bounds concurrent requests and the wait for content.
@@ -22,40 +32,14 @@ func settings(cfg *config.Config, o Options) boxo.Config {
 		MaxRangeRequestFileSize:     int64(o.Limits.MaxRangeFileSize),
 		MaxDeserializedResponseSize: int64(o.Limits.MaxFileSize),
 		MaxUnixFSDAGResponseSize:    int64(o.Limits.MaxResponseSize),
-		DiagnosticServiceURL: gw.DiagnosticServiceURL.WithDefault(
-			config.DefaultDiagnosticServiceURL),
-		MetricsRegistry: o.BoxoMetrics,
+		MetricsRegistry:             o.BoxoMetrics,
 	}
-	c.PublicGateways = publicGateways(gw.PublicGateways, c.DeserializedResponses)
-	return c
-}
-
-// publicGateways returns the rules for host names from the node's settings, in addition to kubo's
-// default: localhost isolates each CID in a subdomain. A host name set to null removes such a
-// default.
-func publicGateways(specs map[string]*config.GatewaySpec,
-	deserialized bool) map[string]*boxo.PublicGateway {
-	hosts := map[string]*boxo.PublicGateway{
-		// kubo leaves DeserializedResponses unset here, so "localhost" serves only raw blocks on port 80,
-		// although all other ports serve pages. Here all ports follow the general setting.
-		"localhost": {
-			Paths:                 []string{"/ipfs/", "/ipns/", "/p2p/"},
-			UseSubdomains:         true,
-			DeserializedResponses: deserialized,
-		},
+	own := pages.Options{Landing: o.LandingPage, Robots: o.RobotsFile, Logger: o.Logger,
+		PlainErrors: gw.DisableHTMLErrors.WithDefault(config.DefaultDisableHTMLErrors),
+		Diagnostics: gw.DiagnosticServiceURL.WithDefault(config.DefaultDiagnosticServiceURL)}
+	if o.LandingPage == "" {
+		own.Redirect = cmp.Or(o.RootRedirect, gw.RootRedirect)
 	}
-	for host, spec := range specs {
-		if spec == nil {
-			delete(hosts, host)
-			continue
-		}
-		hosts[host] = &boxo.PublicGateway{
-			Paths:                 spec.Paths,
-			UseSubdomains:         spec.UseSubdomains,
-			NoDNSLink:             spec.NoDNSLink,
-			InlineDNSLink:         spec.InlineDNSLink.WithDefault(config.DefaultInlineDNSLink),
-			DeserializedResponses: spec.DeserializedResponses.WithDefault(deserialized),
-		}
-	}
-	return hosts
+	c.Pages, err = pages.New(own)
+	return c, err
 }

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"github.com/underlay/underlay/internal/httperr"
 	"net"
 	"net/http"
 	"slices"
@@ -35,7 +36,7 @@ import (
 // Options configure a handler. Only Entries and Fixed may be zero. Blocks, Backend, Near and Cache
 // must refuse the blocks and names that Policy denies.
 type Options struct {
-	Config  boxo.Config
+	Config  boxo.Config // must allow all formats for all hosts; see Origin.Trustless
 	Blocks  blockservice.BlockService
 	Backend boxo.IPFSBackend // reads Blocks
 	Near    boxo.IPFSBackend // reads the blocks that count as cached
@@ -69,7 +70,6 @@ type Handler struct {
 
 // New returns a handler.
 func New(o Options) *Handler {
-	o.Config.DeserializedResponses, o.Config.PublicGateways = true, nil // see Origin.Trustless
 	return &Handler{o: o, dag: merkledag.NewDAGService(o.Blocks),
 		others: boxo.NewHandler(o.Config, resolved{o.Backend}),
 		memory: semaphore.NewWeighted(entriesMemory)}
@@ -245,11 +245,8 @@ func refuse(status int, format string, args ...any) error {
 
 // statusOf returns the status of the response for an error.
 func statusOf(err error) int {
-	if known, ok := errors.AsType[interface {
-		error
-		HTTPStatus() int
-	}](err); ok {
-		return known.HTTPStatus()
+	if status := httperr.Status(err); status != 0 {
+		return status
 	}
 	if known, ok := errors.AsType[*boxo.ErrorStatusCode](err); ok {
 		return known.StatusCode

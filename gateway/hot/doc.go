@@ -7,5 +7,5 @@
 // Memory is bounded, and content that is requested once does not displace popular content. Requests
 // share no lock. A change of the generation empties the memory.
 //
-// Start reading at Cache.Read.
+// Start reading at read.go.
 package hot

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/underlay/underlay/internal/complaint"
@@ -28,9 +28,15 @@ type directory struct {
 	log      *slog.Logger
 	failures complaint.Complaint // about the directory itself
 	ignored  []string            // names of the files that are not lists, as of the last scan
+	files    map[string]*file    // by name
 
-	mu    sync.Mutex // held to change files, and to read it outside of scan
-	files []*file    // ordered by name
+	result atomic.Pointer[scanResult] // any goroutine may read it
+}
+
+// scanResult is the content of a directory at its last scan.
+type scanResult struct {
+	lists  []*list // ordered by name
+	broken int     // files that cannot be read
 }
 
 // file is a denylist in the directory.
@@ -51,11 +57,13 @@ type stamp struct {
 }
 
 func newDirectory(path string, o Options) *directory {
-	return &directory{path: path, keep: o.Keep, log: o.Logger, failures: complaint.Complaint{
+	d := &directory{path: path, keep: o.Keep, log: o.Logger, failures: complaint.Complaint{
 		Logger: o.Logger.With("directory", path),
 		Fails:  "cannot read the directory of denylists; the lists that were read stay in force",
 		Works:  "the directory of denylists can be read again",
 	}}
+	d.result.Store(new(scanResult))
+	return d
 }
 
 func (d *directory) newFile(name string) *file {
@@ -65,30 +73,6 @@ func (d *directory) newFile(name string) *file {
 		Fails:  "cannot read a denylist; the previous version stays in force",
 		Works:  "the denylist can be read again",
 	}}
-}
-
-// lists returns the lists that were read last.
-func (d *directory) lists() (lists []*list) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, f := range d.files {
-		if f.list != nil {
-			lists = append(lists, f.list)
-		}
-	}
-	return lists
-}
-
-// broken returns the number of files that cannot be read.
-func (d *directory) broken() (n int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, f := range d.files {
-		if f.broken {
-			n++
-		}
-	}
-	return n
 }
 
 // scan reads the files that have changed, and reports whether the rules have changed. It skips a
@@ -101,12 +85,9 @@ func (d *directory) scan(first bool) (changed bool) {
 	if d.failures.Note(err); err != nil {
 		return false
 	}
-	known := make(map[string]*file)
-	for _, f := range d.files {
-		known[filepath.Base(f.path)] = f
-	}
-	var files []*file
 	d.warnOfOthers(entries)
+	known, result := d.files, new(scanResult)
+	d.files = make(map[string]*file)
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != fileSuffix || e.IsDir() {
 			continue
@@ -116,17 +97,21 @@ func (d *directory) scan(first bool) (changed bool) {
 			f = d.newFile(e.Name())
 		}
 		delete(known, e.Name())
-		files = append(files, f)
+		d.files[e.Name()] = f
 		changed = d.examine(f, first) || changed
+		if f.list != nil {
+			result.lists = append(result.lists, f.list)
+		}
+		if f.broken {
+			result.broken++
+		}
 	}
 	for _, f := range known {
 		d.log.Info("a denylist was removed", "file", f.path)
 		_ = os.Remove(string(f.kept)) // there is no copy if the list was never valid
 		changed = true
 	}
-	d.mu.Lock()
-	d.files = files
-	d.mu.Unlock()
+	d.result.Store(result)
 	return changed
 }
 
@@ -174,13 +159,9 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 		f.taken = stamp{} // try again, since a stamp does not show permissions
 	}
 	f.failures.Note(err)
-	if l != nil {
-		logList(d.log, f.path, l)
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	f.broken = err != nil
 	if l != nil {
+		logList(d.log, f.path, l)
 		f.list = l
 	}
 	return l != nil

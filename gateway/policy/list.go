@@ -10,7 +10,6 @@ import (
 
 	"github.com/ipfs-shipyard/nopfs"
 	"github.com/ipfs/boxo/path"
-	"github.com/ipfs/go-cid"
 )
 
 // statusHint is the hint with the status for denied content, for a list or a rule.
@@ -81,7 +80,7 @@ func (l *list) path(s *subject) (v Verdict, ok bool) {
 			return v, true
 		}
 	}
-	return l.hashed(s.digests)
+	return l.hashed(s)
 }
 
 // prefix returns the list's verdict on a path that a rule may name. Rules for any path come first,
@@ -103,16 +102,16 @@ func (l *list) prefix(s *subject, p path.Path) (v Verdict, ok bool) {
 }
 
 // block returns the list's verdict on a block.
-func (l *list) block(c cid.Cid, digests func() []digest) (v Verdict, ok bool) {
-	if r, ok := l.named.find(string(c.Hash()), ""); ok {
+func (l *list) block(s *subject) (v Verdict, ok bool) {
+	if r, ok := l.named.find(string(s.cid.Hash()), ""); ok {
 		return l.ruled(r), true
 	}
 	if l.rules != nil {
-		if v, ok := l.verdict(l.rules.IsCidBlocked(c)); ok {
+		if v, ok := l.verdict(l.rules.IsCidBlocked(s.cid)); ok {
 			return v, true
 		}
 	}
-	return l.hashed(digests)
+	return l.hashed(s)
 }
 
 func (l *list) ruled(r rule) Verdict {
@@ -133,11 +132,11 @@ func (l *list) verdict(answer nopfs.StatusResponse) (v Verdict, ok bool) {
 	return v, false
 }
 
-func (l *list) hashed(digests func() []digest) (v Verdict, ok bool) {
+func (l *list) hashed(s *subject) (v Verdict, ok bool) {
 	if len(l.hashes) == 0 {
 		return v, false
 	}
-	for _, d := range digests() {
+	for _, d := range s.digests() {
 		if l.hashes.has(d) {
 			return Verdict{Denied: true, Status: l.status, List: l.name,
 				Rule: "//" + hex.EncodeToString(d[:])}, true

@@ -141,7 +141,7 @@ func (p *Policy) renew() {
 	defer p.mu.Unlock()
 	lists := append([]*list(nil), p.entries...)
 	for _, d := range p.dirs {
-		lists = append(lists, d.lists()...)
+		lists = append(lists, d.result.Load().lists...)
 	}
 	for _, s := range p.fetched {
 		if l := s.list.Load(); l != nil {
@@ -176,7 +176,7 @@ func (p *Policy) Faults() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, d := range p.dirs {
-		n += d.broken()
+		n += d.result.Load().broken
 	}
 	return n
 }

@@ -45,15 +45,8 @@ func (r *rules) block(c cid.Cid) Verdict {
 	if len(r.lists) == 0 || r.blocks.has(c.KeyString()) {
 		return Verdict{}
 	}
-	var hashed []digest
-	digests := func() []digest {
-		if hashed == nil {
-			hashed = digestsOf(c, "", "")
-		}
-		return hashed
-	}
-	return r.first(&r.blocks, c.KeyString(),
-		func(l *list) (Verdict, bool) { return l.block(c, digests) })
+	s := &subject{cid: c}
+	return r.first(&r.blocks, c.KeyString(), func(l *list) (Verdict, bool) { return l.block(s) })
 }
 
 // first returns the verdict of the first list that has one, and caches the key of allowed content.
