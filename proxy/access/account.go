@@ -9,7 +9,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/records"
 )
 
 // accountKeys is followed by the ID of an account. Members of an earlier release read the values as
@@ -28,12 +27,6 @@ type account struct {
 	id       string // as in claims; [consensus.ByCluster] is the operator's
 	revision uint64 // of the limits
 	stored   bool   // it has a record; without one it is implied by a credential
-}
-
-// value returns the operation that stores the account.
-func (a *account) value() (consensus.Op, error) {
-	table := records.Table[*account]{Prefix: accountKeys, Codec: records.JSON[*account](version)}
-	return table.Put(a.id, a)
 }
 
 // resolve completes the accounts with the implied ones of credentials without a record, and gives
@@ -134,83 +127,73 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 		len(found), name, strings.Join(ids, ", "))
 }
 
-// joined returns the operations that store a credential and its account, with the quota of a
-// request. It completes the credential.
-func (b *snapshot) joined(c *credential, w wire.GrantRequest, now time.Time) ([]consensus.Op,
-	error) {
-	found, err := b.accountOf(c, w.For, now)
+// store stores a credential and its account, with the quota of a request. It completes the
+// credential.
+func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
+	if e.byKey[c.key] == nil && len(e.byKey) >= maxCredentials {
+		return refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
+			maxCredentials)
+	}
+	old, err := e.accountOf(c, w.For, now)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	a := *found
-	if err := a.limits.apply(w); err != nil {
-		return nil, err
+	next := *old
+	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
+		return err
 	}
-	if a.id == consensus.ByCluster && a.limits != (limits{}) {
-		return nil, invalid("max_pins, max_bytes: the cluster has no quota")
+	if next.id == consensus.ByCluster && next.limits != (limits{}) {
+		return invalid("max_pins, max_bytes: the cluster has no quota")
 	}
-	ops, err := b.limit(found, a.limits)
-	if err != nil {
-		return nil, err
-	}
-	c.Account, c.limits = a.id, a.limits
-	op, err := c.value()
-	if ops = append(ops, op); err != nil || a.id == consensus.ByCluster {
-		return ops, err
-	}
-	kept, err := a.value()
-	return append(ops, kept), err
+	e.storeAccount(old, &next)
+	c.Account, c.limits = next.id, next.limits
+	e.put(c.key, c)
+	return nil
 }
 
-// limit returns the operations that store another quota of an account in the records of its
-// credentials, where members of an earlier release look for it.
-func (b *snapshot) limit(a *account, now limits) (ops []consensus.Op, err error) {
-	if a.limits == now {
-		return nil, nil
+// storeAccount stores an account. It copies a new quota to the records of its credentials, where
+// members of an earlier release look for it.
+func (e *edit) storeAccount(old, next *account) {
+	if next.id != consensus.ByCluster { // which has no record
+		e.put(accountKeys+next.id, next)
 	}
-	for _, c := range b.byKey {
-		if c.Account != a.id || c.Parent != "" {
-			continue
+	for _, c := range e.byKey {
+		if c.Account == next.id && c.Parent == "" && next.limits != old.limits {
+			limited := *c
+			limited.limits = next.limits
+			e.put(c.key, &limited)
 		}
-		next := *c
-		next.limits = now
-		op, err := next.value()
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, op)
 	}
-	return ops, nil
 }
 
-// removed returns the operations that remove a credential and keep its account.
-func (b *snapshot) removed(c *credential) []consensus.Op {
-	ops := []consensus.Op{consensus.DelValueOp(c.key)}
-	if a := b.accounts[c.Account]; a != nil && !a.stored {
-		if kept, err := a.value(); err == nil { // always, because it was decoded
-			ops = append(ops, kept)
-		}
+// remove removes a credential and keeps its account.
+func (e *edit) remove(c *credential) {
+	e.delete(c.key)
+	if a := e.accounts[c.Account]; a != nil && !a.stored {
+		e.put(accountKeys+a.id, a)
 	}
-	return ops
 }
 
 // maxAccounts is the number of accounts above which the records of unused ones are removed. Their
 // things stay.
 const maxAccounts = 20_000
 
-// surplus returns operations that remove the oldest records of accounts without a credential.
-func (b *snapshot) surplus() (ops []consensus.Op) {
-	excess := len(b.accounts) - maxAccounts
-	if excess <= 0 {
-		return nil
+// sweep removes the oldest surplus records of accounts without a credential, and long expired
+// credentials. It must come first in an edit.
+func (e *edit) sweep(now time.Time) {
+	if excess := len(e.accounts) - maxAccounts; excess > 0 {
+		inUse := e.inUse(time.Time{})
+		left := e.accountsWhere(func(a *account) bool { return a.revision > 0 && !inUse[a.id] })
+		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
+		for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
+			e.delete(accountKeys + a.id)
+		}
 	}
-	inUse := b.inUse(time.Time{})
-	left := b.accountsWhere(func(a *account) bool { return a.revision > 0 && !inUse[a.id] })
-	slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
-	for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
-		ops = append(ops, consensus.DelValueOp(accountKeys+a.id))
+	for _, c := range e.byKey {
+		if len(e.ops) < sweptAtOnce && c.expired(now.Add(-keptFor)) {
+			e.remove(c)
+		}
 	}
-	return ops
 }
 
 // accountsWhere returns the accounts that match, by ID.

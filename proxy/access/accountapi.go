@@ -3,7 +3,6 @@ package access
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -53,15 +52,15 @@ func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]s
 }
 
 // showAccounts describes the accounts that match, by name.
-func (a accessAPI) showAccounts(ctx context.Context,
+func (g *Guard) showAccounts(ctx context.Context,
 	matches func(*account) bool) (list []wire.Account, err error) {
-	b, err := a.guard.registry.refresh(ctx)
+	b, err := g.registry.refresh(ctx)
 	if err != nil {
 		return nil, err
 	}
-	actors, names := b.actors(a.guard.now())
+	actors, names := b.actors(g.now())
 	for _, one := range b.accountsWhere(matches) {
-		quota, err := a.guard.registry.quota(consensus.WithStale(ctx), actors[one.id])
+		quota, err := g.registry.quota(consensus.WithStale(ctx), actors[one.id])
 		if err != nil {
 			return nil, err
 		}
@@ -72,32 +71,30 @@ func (a accessAPI) showAccounts(ctx context.Context,
 	return list, nil
 }
 
-func (a accessAPI) accounts(r *http.Request) (any, error) {
-	list, err := a.showAccounts(r.Context(), func(*account) bool { return true })
-	return list, err
+func (g *Guard) accounts(r *http.Request) (any, error) {
+	return g.showAccounts(r.Context(), func(*account) bool { return true })
 }
 
 // changeAccount changes the name or the quota of an account.
-func (a accessAPI) changeAccount(r *http.Request, w wire.AccountRequest) (any, error) {
+func (g *Guard) changeAccount(r *http.Request, w wire.AccountRequest) (any, error) {
 	var next account
-	err := a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
-		old, err := b.existing(r.PathValue("id"))
+	err := g.registry.change(r.Context(), func(e *edit) error {
+		old, err := e.existing(r.PathValue("id"))
 		if err == nil {
-			next, err = b.changed(old, w)
+			next, err = e.changed(old, w)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		consensus.Describe(r.Context(), "change the account %q (%s): name %q, max_pins %d, max_bytes %d",
 			old.Name, old.id, next.Name, next.MaxPins, next.MaxBytes)
-		ops, err := b.limit(old, next.limits)
-		op, failed := next.value()
-		return append(ops, op), errors.Join(err, failed)
+		e.storeAccount(old, &next)
+		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	list, err := a.showAccounts(r.Context(), func(one *account) bool { return one.id == next.id })
+	list, err := g.showAccounts(r.Context(), func(one *account) bool { return one.id == next.id })
 	if len(list) == 0 {
 		return nil, cmp.Or(err, noAccount(next.id))
 	}
@@ -121,13 +118,13 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 		}
 		next.Name = w.Name
 	}
-	err := next.limits.apply(wire.GrantRequest{MaxPins: w.MaxPins, MaxBytes: w.MaxBytes})
+	err := next.limits.apply(w.MaxPins, w.MaxBytes)
 	return next, err
 }
 
 // give hands all things of an account to another one. Credentials stay where they are.
-func (a accessAPI) give(r *http.Request, w wire.GiveRequest) (any, error) {
-	from, to, err := a.parties(r.Context(), r.PathValue("id"), w.To)
+func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
+	from, to, err := g.parties(r.Context(), r.PathValue("id"), w.To)
 	if err != nil {
 		return nil, err
 	}
@@ -136,10 +133,10 @@ func (a accessAPI) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
 	// Nothing counts for the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
-	if _, err := a.guard.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	for _, kind := range a.guard.belongings {
+	for _, kind := range g.belongings {
 		if given.Moved[kind.Name], err = kind.HandOver(ctx, from, to); err != nil {
 			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
 				kind.Name, given.From, err)
@@ -149,12 +146,12 @@ func (a accessAPI) give(r *http.Request, w wire.GiveRequest) (any, error) {
 }
 
 // parties looks up the two accounts of a hand-over.
-func (a accessAPI) parties(ctx context.Context, giver, receiver string) (from string,
+func (g *Guard) parties(ctx context.Context, giver, receiver string) (from string,
 	to consensus.Owner, err error) {
 	if receiver == "" {
 		return "", to, invalid("to: must name an account")
 	}
-	b, err := a.guard.registry.refresh(ctx)
+	b, err := g.registry.refresh(ctx)
 	if err != nil {
 		return "", to, err
 	}
@@ -170,9 +167,9 @@ func (a accessAPI) parties(ctx context.Context, giver, receiver string) (from st
 	case old.id != consensus.ByCluster:
 		from = old.id
 	}
-	actors, _ := b.actors(a.guard.now())
+	actors, _ := b.actors(g.now())
 	to = actors[next.id].owner()
-	to.Apart = to.Confined && a.guard.registry.tenants()
+	to.Apart = to.Confined && g.registry.tenants()
 	return from, to, nil
 }
 

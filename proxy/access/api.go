@@ -21,25 +21,23 @@ import (
 // maxBody is the limit of a request body, in bytes.
 const maxBody = 64 << 10
 
-// accessAPI manages credentials. The table of routes has the scopes that it needs.
-type accessAPI struct{ guard *Guard }
-
-// routes returns the handlers by pattern.
-func (a accessAPI) routes() map[string]fault.Handler {
+// routes returns the handlers of the API of credentials, by pattern. The table of routes has the
+// scopes that they need.
+func (g *Guard) routes() map[string]fault.Handler {
 	ok := func(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
 	routes := map[string]fault.Handler{
-		"GET /access/self":                ok(a.self),
-		"POST /token":                     ok(a.issue),
-		"GET /access/accounts":            ok(a.accounts),
-		"PUT /access/accounts/{id}":       ok(withBody(a.changeAccount)),
-		"POST /access/accounts/{id}/give": ok(withBody(a.give)),
-		"GET /access/tenants":             ok(a.tenants),
-		"PUT /access/tenants":             ok(withBody(a.setTenants)),
+		"GET /access/self":                ok(g.self),
+		"POST /token":                     ok(g.issue),
+		"GET /access/accounts":            ok(g.accounts),
+		"PUT /access/accounts/{id}":       ok(withBody(g.changeAccount)),
+		"POST /access/accounts/{id}/give": ok(withBody(g.give)),
+		"GET /access/tenants":             ok(g.tenants),
+		"PUT /access/tenants":             ok(withBody(g.setTenants)),
 	}
 	for path, c := range map[string]collection{
-		"/access/tokens": {a, tokenKeys, withBody(a.makeToken)},
-		"/access/users":  {a, userKeys, withBody(a.makeUser)},
-		"/access/s3keys": {a, s3Keys, withBody(a.makeS3Key)},
+		"/access/tokens": {g, tokenKeys, withBody(g.makeToken)},
+		"/access/users":  {g, userKeys, withBody(g.makeUser)},
+		"/access/s3keys": {g, s3Keys, withBody(g.makeS3Key)},
 	} {
 		routes["GET "+path] = ok(c.list)
 		routes["POST "+path] = fault.JSON(http.StatusCreated, c.create)
@@ -52,7 +50,7 @@ func (a accessAPI) routes() map[string]fault.Handler {
 
 // collection serves the credentials of one kind.
 type collection struct {
-	accessAPI
+	*Guard
 	prefix string // of their keys
 	create fault.Call
 }
@@ -60,7 +58,7 @@ type collection struct {
 func newAPI(g *Guard) http.Handler {
 	mux := http.NewServeMux()
 	allowed := make(map[string][]string) // methods by route
-	for pattern, handle := range (accessAPI{g}).routes() {
+	for pattern, handle := range g.routes() {
 		mux.Handle(pattern, answer(func(w http.ResponseWriter, r *http.Request) error {
 			r.Body = http.MaxBytesReader(w, r.Body, maxBody)
 			w.Header().Set("Cache-Control", "no-store")
@@ -111,21 +109,20 @@ func refusalOf(err error) *refusal {
 }
 
 // show describes a credential, with the usage that this peer has applied.
-func (a accessAPI) show(ctx context.Context, c *credential) (wire.Grant, error) {
-	g := wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
+func (g *Guard) show(ctx context.Context, c *credential) (shown wire.Grant, err error) {
+	shown = wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
 	if kind, id := c.kindAndID(); kind == KindToken || kind == KindS3 {
-		g.ID, g.Bucket = id, c.Bucket
+		shown.ID, shown.Bucket = id, c.Bucket
 	}
 	if c.Parent != "" {
-		g.Parent = (&credential{key: c.Parent}).String()
+		shown.Parent = (&credential{key: c.Parent}).String()
 	}
-	var err error
-	g.Quota, err = a.guard.registry.quota(consensus.WithStale(ctx), c)
-	return g, err
+	shown.Quota, err = g.registry.quota(consensus.WithStale(ctx), c)
+	return shown, err
 }
 
-func (a accessAPI) self(r *http.Request) (any, error) {
+func (g *Guard) self(r *http.Request) (any, error) {
 	who := IdentityOf(r.Context())
 	s := wire.Self{Kind: who.Kind, ID: who.ID, Name: who.Name, Scopes: who.Scopes.names()}
 	if who.credential == nil {
@@ -134,12 +131,12 @@ func (a accessAPI) self(r *http.Request) (any, error) {
 	var err error
 	s.Scopes = who.credential.scopeNames()
 	s.Expires, s.Account = who.credential.Expires, who.credential.Account
-	s.Quota, err = a.guard.registry.quota(r.Context(), who.credential)
+	s.Quota, err = g.registry.quota(r.Context(), who.credential)
 	return s, err
 }
 
 func (k collection) list(r *http.Request) (any, error) {
-	b, err := k.guard.registry.refresh(r.Context())
+	b, err := k.registry.refresh(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +157,7 @@ func (k collection) list(r *http.Request) (any, error) {
 }
 
 func (k collection) get(r *http.Request) (any, error) {
-	b, err := k.guard.registry.refresh(r.Context())
+	b, err := k.registry.refresh(r.Context())
 	if err != nil {
 		return nil, err
 	}

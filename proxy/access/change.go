@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,39 +9,51 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// change commits the operations that decide returns for the current credentials. It calls decide
-// again if another change comes first. It returns when no peer trusts the old credentials any more.
+// edit collects the operations of one change. Its snapshot has the state before them.
+type edit struct {
+	*snapshot
+	ops []consensus.Op
+	err error // of the first record that cannot be encoded
+}
+
+// put stores a credential or an account.
+func (e *edit) put(key string, record any) {
+	op, err := records.Table[any]{Codec: records.JSON[any](version)}.Put(key, record)
+	e.ops, e.err = append(e.ops, op), cmp.Or(e.err, err)
+}
+
+func (e *edit) delete(key string) { e.ops = append(e.ops, consensus.DelValueOp(key)) }
+
+// change commits the edit that decide makes to the current credentials. It calls decide again if
+// another change comes first. It returns when no peer trusts the old credentials any more.
 //
 // The errors are those of decide, of consensus.Barrier and of consensus.Commit.
-func (r *Registry) change(ctx context.Context, decide func(*snapshot) ([]consensus.Op,
-	error)) error {
+func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 	for {
 		b, err := r.refresh(ctx)
 		if err != nil {
 			return err
 		}
-		ops, err := decide(b)
-		if err != nil {
-			return err
+		e := &edit{snapshot: b}
+		if err := decide(e); err != nil || e.err != nil {
+			return cmp.Or(err, e.err)
 		}
-		ops = append(ops, consensus.SetValueOp(changeKey, nil).IfRevision(b.revision))
-		done, err := r.values.CommitAtomic(ctx, ops...)
+		unchanged := consensus.SetValueOp(changeKey, nil).IfRevision(b.revision)
+		done, err := r.values.CommitAtomic(ctx, append(e.ops, unchanged)...)
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)
 		}
-		err = done.Err()
-		if errors.Is(err, consensus.ErrConflict) {
-			continue
+		if err := done.Err(); err == nil {
+			return r.settle(ctx, done.Index)
+		} else if !errors.Is(err, consensus.ErrConflict) {
+			return err
 		}
-		if err == nil {
-			err = r.settle(ctx, done.Index)
-		}
-		return err
 	}
 }
 

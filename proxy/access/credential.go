@@ -71,11 +71,6 @@ func (c *credential) expired(now time.Time) bool {
 	return !c.Expires.IsZero() && !now.Before(c.Expires)
 }
 
-// value returns the operation that stores the credential.
-func (c *credential) value() (consensus.Op, error) {
-	return records.Table[*credential]{Codec: records.JSON[*credential](version)}.Put(c.key, c)
-}
-
 // snapshot has all credentials of the cluster at one moment. It is immutable.
 type snapshot struct {
 	byKey    map[string]*credential

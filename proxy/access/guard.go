@@ -98,15 +98,15 @@ func (g *Guard) Use(t Terms) {
 
 // Configured reports whether this peer knows of any credential.
 func (g *Guard) Configured() bool {
-	return g.terms.Load().admin != nil || g.remembered()
+	return g.terms.Load().admin != nil || g.hasOthers()
 }
 
-// remembered reports whether there is a credential besides the ones in the terms.
-func (g *Guard) remembered() bool { return len(g.kubo) > 0 || g.registry.exist() }
+// hasOthers reports whether there is a credential besides the ones in the terms.
+func (g *Guard) hasOthers() bool { return len(g.kubo) > 0 || g.registry.exist() }
 
 // Closed reports whether these terms would lock out everybody: a credential is needed, but this
 // peer knows of none.
-func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !g.remembered() }
+func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !g.hasOthers() }
 
 // Wrap passes authorized requests to next, without their credentials, and refuses others in the
 // dialect. It also serves the API of credentials.
@@ -289,11 +289,15 @@ func (g *Guard) token(r *http.Request, secret string) (Identity, *refusal) {
 	if fault != nil {
 		return Identity{}, fault
 	}
-	c := b.token(secret)
-	if c == nil {
-		return Identity{}, g.failed(r)
+	if c := b.token(secret); c != nil {
+		return g.valid(c, stale)
 	}
-	return g.valid(c, stale)
+	sender := client{addr: addressOf(r), kind: "token"}
+	wait, begins := g.attempts.take(sender)
+	if wait > 0 {
+		return Identity{}, tooMany(wait)
+	}
+	return Identity{}, g.refuseWrong(r, sender, begins, "the token is unknown or was revoked")
 }
 
 // user authenticates a user by password.
@@ -307,25 +311,9 @@ func (g *Guard) user(r *http.Request, name, password string) (Identity, *refusal
 	if c != nil {
 		hash = c.Hash
 	}
-	mark := g.passwords.mark(name, hash, password)
-	if c != nil && g.passwords.remembered(mark, time.Now()) {
-		return g.valid(c, stale)
+	if fault := g.checkPassword(r, name, hash, password); fault != nil {
+		return Identity{}, fault
 	}
-	sender := client{addressOf(r), "password", g.passwords.group(name)}
-	var wait time.Duration
-	var begins bool
-	found := g.passwords.verify(mark, hash, password, func() bool {
-		wait, begins = g.attempts.take(sender)
-		return wait == 0
-	})
-	switch found {
-	case unchecked:
-		return Identity{}, tooMany(max(wait, attemptPause))
-	case wrong:
-		g.note(r, begins, sender)
-		return Identity{}, refuse(http.StatusUnauthorized, "wrong user or password")
-	}
-	g.attempts.giveBack(sender)
 	return g.valid(c, stale)
 }
 
@@ -340,22 +328,12 @@ func (g *Guard) valid(c *credential, stale bool) (Identity, *refusal) {
 	return who, nil
 }
 
-// failed counts and refuses a wrong token.
-func (g *Guard) failed(r *http.Request) *refusal {
-	sender := client{addr: addressOf(r), kind: "token"}
-	wait, begins := g.attempts.take(sender)
-	if wait > 0 {
-		return tooMany(wait)
-	}
-	g.note(r, begins, sender)
-	return refuse(http.StatusUnauthorized, "the token is unknown or was revoked")
-}
-
-// note logs the first wrong credential of a burst.
-func (g *Guard) note(r *http.Request, begins bool, sender client) {
+// refuseWrong refuses a wrong credential, and logs it if it begins a burst.
+func (g *Guard) refuseWrong(r *http.Request, sender client, begins bool, text string) *refusal {
 	if begins {
 		g.logger.Warn("refused a wrong credential; further ones from this client are not logged "+
 			"until it pauses", "client", sender.addr, "kind", sender.kind, "method", r.Method,
 			"path", r.URL.Path)
 	}
+	return refuse(http.StatusUnauthorized, "%s", text)
 }

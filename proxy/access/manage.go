@@ -26,121 +26,107 @@ const (
 	sweptAtOnce = 100
 )
 
-func (a accessAPI) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
+func (g *Guard) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
 	if err := checkName(w.Name, tokenNames); err != nil {
 		return nil, err
 	}
 	if w.Password != "" {
 		return nil, invalid("password: a token has none")
 	}
-	c, secret := a.freshToken(r, w.Name)
-	s, err := a.add(r.Context(), c, w)
+	c, secret := g.freshToken(r, w.Name)
+	s, err := g.add(r.Context(), c, w)
 	s.Token = secret
 	return s, err
 }
 
-func (a accessAPI) makeUser(r *http.Request, w wire.GrantRequest) (any, error) {
+func (g *Guard) makeUser(r *http.Request, w wire.GrantRequest) (any, error) {
 	if err := checkName(w.Name, "._-@"); err != nil {
 		return nil, err
 	}
 	if w.Password == "" {
 		return nil, invalid("password: must not be empty")
 	}
-	return a.add(r.Context(), a.fresh(r, userKeys+w.Name, w.Name), w)
+	return g.add(r.Context(), g.fresh(r, userKeys+w.Name, w.Name), w)
 }
 
 // fresh returns a new credential, created by the caller of a request.
-func (a accessAPI) fresh(r *http.Request, key, name string) *credential {
-	return &credential{key: key, Name: name, Created: a.guard.now().UTC().Truncate(time.Millisecond),
+func (g *Guard) fresh(r *http.Request, key, name string) *credential {
+	return &credential{key: key, Name: name, Created: g.now().UTC().Truncate(time.Millisecond),
 		CreatedBy: IdentityOf(r.Context()).String()}
 }
 
-func (a accessAPI) freshToken(r *http.Request, name string) (c *credential, secret string) {
+func (g *Guard) freshToken(r *http.Request, name string) (c *credential, secret string) {
 	secret = newToken()
 	hash := hashSecret(secret)
-	c = a.fresh(r, tokenKeys+idOf(hash), name)
+	c = g.fresh(r, tokenKeys+idOf(hash), name)
 	c.Hash = hash
 	return c, secret
 }
 
 // add completes a new credential from a request, commits it, and describes it.
-func (a accessAPI) add(ctx context.Context, c *credential,
-	w wire.GrantRequest) (wire.Grant, error) {
-	if err := c.apply(w, a.guard.now()); err != nil {
+func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wire.Grant, error) {
+	if err := c.apply(w, g.now()); err != nil {
 		return wire.Grant{}, err
 	}
 	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, strings.Join(c.scopeNames(), " and "))
-	err := a.guard.registry.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
-		terms := a.guard.terms.Load()
-		first := !b.exists && terms.open && terms.admin == nil && len(a.guard.kubo) == 0
+	err := g.registry.change(ctx, func(e *edit) error {
+		terms := g.terms.Load()
+		first := !e.exists && terms.open && terms.admin == nil && len(g.kubo) == 0
 		switch {
-		case b.byKey[c.key] != nil:
-			return nil, refuse(http.StatusConflict, "%s already exists", c)
+		case e.byKey[c.key] != nil:
+			return refuse(http.StatusConflict, "%s already exists", c)
 		case first && !c.isS3() && !c.Scopes.allows(Admin):
-			return nil, invalid("scopes: the first credential must have admin, because otherwise " +
+			return invalid("scopes: the first credential must have admin, because otherwise " +
 				"nobody could create another")
-		case len(b.byKey) >= maxCredentials:
-			return nil, refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
-				maxCredentials)
 		}
-		ops, err := b.joined(c, w, a.guard.now())
-		return append(a.sweep(b), ops...), err
+		e.sweep(g.now())
+		return e.store(c, w, g.now())
 	})
 	if err != nil {
 		return wire.Grant{}, err
 	}
-	return a.show(ctx, c)
-}
-
-// sweep returns operations that remove long expired credentials, and surplus accounts.
-func (a accessAPI) sweep(b *snapshot) []consensus.Op {
-	ops := b.surplus()
-	for _, c := range b.byKey {
-		if len(ops) < sweptAtOnce && c.expired(a.guard.now().Add(-keptFor)) {
-			ops = append(ops, b.removed(c)...)
-		}
-	}
-	return ops
+	return g.show(ctx, c)
 }
 
 // issue creates a token like IPFS Cluster does.
-func (a accessAPI) issue(r *http.Request) (any, error) {
+func (g *Guard) issue(r *http.Request) (any, error) {
 	who := IdentityOf(r.Context())
 	if who.credential == nil {
 		return nil, refuse(http.StatusForbidden, "only users and holders of a token can get "+
 			"a token; this is %s", who)
 	}
-	secret, err := a.derive(r, who.credential, issuedFor)
+	secret, err := g.derive(r, who.credential, issuedFor)
 	return map[string]string{"token": secret}, err
 }
 
 // derive creates a token that acts for another credential and ends with it, or after a time.
-func (a accessAPI) derive(r *http.Request, parent *credential, lasts time.Duration) (secret string,
+func (g *Guard) derive(r *http.Request, parent *credential, lasts time.Duration) (secret string,
 	err error) {
 	for parent.Parent != "" {
-		root := a.guard.registry.cached().byKey[parent.Parent]
+		root := g.registry.cached().byKey[parent.Parent]
 		if root == nil {
 			return "", refuse(http.StatusUnauthorized, "%s was revoked", parent)
 		}
 		parent = root
 	}
-	c, secret := a.freshToken(r, "of "+parent.String())
+	c, secret := g.freshToken(r, "of "+parent.String())
 	c.Scopes, c.Parent, c.ParentHash = parent.Scopes, parent.key, parent.Hash
 	c.Expires = c.Created.Add(lasts)
-	err = a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
+	err = g.registry.change(r.Context(), func(e *edit) error {
 		living := 0
-		for _, other := range b.byKey {
-			if other.Parent == parent.key && !other.expired(a.guard.now()) {
+		for _, other := range e.byKey {
+			if other.Parent == parent.key && !other.expired(g.now()) {
 				living++
 			}
 		}
 		if living >= maxIssued {
 			f := refuse(http.StatusTooManyRequests, "%s already has %d tokens of this kind", parent, living)
 			f.wait = issuedFor / maxIssued
-			return nil, f
+			return f
 		}
-		op, err := c.value()
-		return append(a.sweep(b), op), err
+		e.sweep(g.now())
+		e.put(c.key, c)
+		return nil
 	})
 	return secret, err
 }
@@ -165,55 +151,55 @@ func (k collection) change(r *http.Request, w wire.GrantRequest) (any, error) {
 	return k.show(r.Context(), changed)
 }
 
-func (a accessAPI) update(r *http.Request, key string,
+func (g *Guard) update(r *http.Request, key string,
 	w wire.GrantRequest) (changed *credential, err error) {
-	err = a.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
-		old := b.byKey[key]
+	err = g.registry.change(r.Context(), func(e *edit) error {
+		old := e.byKey[key]
 		switch {
 		case old == nil:
-			return nil, noCredential(key)
+			return noCredential(key)
 		case old.Parent != "":
-			return nil, refuse(http.StatusConflict,
+			return refuse(http.StatusConflict,
 				"%s has the scopes and quota of %s, and cannot be changed", old, &credential{key: old.Parent})
 		}
 		next := *old
-		if err := next.apply(w, a.guard.now()); err != nil {
-			return nil, err
+		if err := next.apply(w, g.now()); err != nil {
+			return err
 		}
 		changed = &next
 		consensus.Describe(r.Context(), "change %s %q: %s, for %s, new password: %t", old, old.Name,
 			next.Scopes, cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.Scopes.allows(Admin) {
-			if err := a.mayLose(b, old, r); err != nil {
-				return nil, err
+			if err := g.mayLose(e.snapshot, old, r); err != nil {
+				return err
 			}
 		}
-		return b.joined(&next, w, a.guard.now())
+		return e.store(&next, w, g.now())
 	})
 	return changed, err
 }
 
 func (k collection) remove(r *http.Request) (any, error) {
 	key, absent := k.prefix+r.PathValue("id"), false
-	err := k.guard.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
-		c := b.byKey[key]
+	err := k.registry.change(r.Context(), func(e *edit) error {
+		c := e.byKey[key]
 		if absent = c == nil; absent {
 			// An earlier attempt may have removed it without a response. An empty change still waits until
 			// all peers have applied the removal.
 			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
-			return nil, k.refuseName(b, r.PathValue("id"))
+			return k.refuseName(e.snapshot, r.PathValue("id"))
 		}
 		consensus.Describe(r.Context(), "revoke %s", c)
-		if err := k.mayLose(b, c, r); err != nil {
-			return nil, err
+		if err := k.mayLose(e.snapshot, c, r); err != nil {
+			return err
 		}
-		ops := b.removed(c)
-		for child, c := range b.byKey {
-			if c.Parent == key && len(ops) < sweptAtOnce {
-				ops = append(ops, consensus.DelValueOp(child))
+		e.remove(c)
+		for _, child := range e.byKey {
+			if child.Parent == key && len(e.ops) < sweptAtOnce {
+				e.delete(child.key)
 			}
 		}
-		return ops, nil
+		return nil
 	})
 	if err == nil && absent {
 		return nil, noCredential(key)
@@ -238,12 +224,12 @@ func (k collection) refuseName(b *snapshot, name string) error {
 }
 
 // mayLose refuses to remove the last credential with the scope admin, unless the request has force.
-func (a accessAPI) mayLose(b *snapshot, c *credential, r *http.Request) error {
+func (g *Guard) mayLose(b *snapshot, c *credential, r *http.Request) error {
 	if force, _ := strconv.ParseBool(r.URL.Query().Get("force")); force ||
-		a.guard.terms.Load().admin != nil || c.Parent != "" {
+		g.terms.Load().admin != nil || c.Parent != "" {
 		return nil
 	}
-	now := a.guard.now()
+	now := g.now()
 	if c.isS3() || !c.Scopes.allows(Admin) || c.expired(now) || b.admins(now, c.key) {
 		return nil
 	}

@@ -18,7 +18,6 @@ import (
 	"golang.org/x/oauth2"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/seal"
 )
 
@@ -134,16 +133,13 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 	}
 	now := g.now().UTC().Truncate(time.Millisecond)
 	key, c := personKeys+who.subject, new(credential)
-	err := g.registry.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
+	err := g.registry.change(ctx, func(e *edit) error {
 		*c = credential{key: key, Created: now, CreatedBy: KindOIDC + " " + who.subject}
-		if old := b.byKey[key]; old != nil {
+		if old := e.byKey[key]; old != nil {
 			*c = *old
-		} else if len(b.byKey) >= maxCredentials {
-			return nil, refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
-				maxCredentials)
 		}
 		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionFor)
-		return b.joined(c, wire.GrantRequest{}, now)
+		return e.store(c, wire.GrantRequest{}, now)
 	})
 	return c, err
 }
@@ -212,16 +208,16 @@ func (p *provider) person(r *http.Request, l login) (who person, err error) {
 		return who, refuse(http.StatusBadGateway, "the provider did not finish the sign-in: %s", err)
 	}
 	raw, _ := token.Extra("id_token").(string)
+	var claims map[string]any
 	id, err := found.Verifier(&oidc.Config{ClientID: p.ClientID}).Verify(ctx, raw)
+	if err == nil {
+		err = id.Claims(&claims)
+	}
 	if err != nil {
 		return who, refuse(http.StatusBadGateway, "the provider's answer is not valid: %s", err)
 	}
 	if id.Nonce != l.Nonce {
 		return who, invalid("the provider's answer belongs to another sign-in")
-	}
-	claims := make(map[string]any)
-	if err := id.Claims(&claims); err != nil {
-		return who, refuse(http.StatusBadGateway, "the provider's answer is not valid: %s", err)
 	}
 	return p.personOf(id.Subject, claims)
 }

@@ -4,10 +4,11 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"net/http"
 	"runtime"
-	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/sync/singleflight"
 )
@@ -27,16 +28,14 @@ const (
 type passwords struct {
 	key    []byte
 	checks singleflight.Group
-	slots  chan struct{} // limits the number of busy CPUs
-
-	mu   sync.Mutex
-	good map[string]time.Time
+	slots  chan struct{}                 // limits the number of busy CPUs
+	good   *lru.Cache[string, time.Time] // by mark
 }
 
 func newPasswords() *passwords {
-	p := &passwords{key: make([]byte, 32), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		good: make(map[string]time.Time)}
-	_, _ = rand.Read(p.key) // never returns an error
+	p := &passwords{key: make([]byte, 32), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+	p.good, _ = lru.New[string, time.Time](maxRemembered) // fails only without a size
+	_, _ = rand.Read(p.key)                               // never returns an error
 	return p
 }
 
@@ -54,52 +53,39 @@ func (p *passwords) mark(user string, hash []byte, password string) string {
 // group returns the group of a name, for the limit of attempts. Clients cannot choose it.
 func (p *passwords) group(user string) byte { return p.mark(user, nil, "")[0] }
 
-// remembered reports whether a mark belongs to a recent correct password.
-func (p *passwords) remembered(mark string, now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	at, ok := p.good[mark]
-	return ok && now.Sub(at) < rememberFor
-}
-
-// verdict is the result of a check.
-type verdict int
-
-const (
-	wrong verdict = iota
-	right
-	unchecked // refused by the limit of attempts
-)
-
-// verify compares a password with a hash, which is nil for an unknown user. Concurrent calls with
-// the same mark share one comparison. It calls may first, and compares nothing if that returns
-// false.
-func (p *passwords) verify(mark string, hash []byte, password string, may func() bool) verdict {
-	found, _, _ := p.checks.Do(mark, func() (any, error) {
-		if !may() {
-			return unchecked, nil
-		}
-		p.slots <- struct{}{}
-		defer func() { <-p.slots }()
-		// bcrypt ignores the rest of a longer password.
-		known := hash != nil && len(password) <= maxPassword
-		if !known {
-			hash = []byte(unknownHash)
-		}
-		if bcrypt.CompareHashAndPassword(hash, []byte(password)) != nil || !known {
-			return wrong, nil
-		}
-		p.remember(mark)
-		return right, nil
-	})
-	return found.(verdict)
-}
-
-func (p *passwords) remember(mark string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.good) >= maxRemembered {
-		clear(p.good)
+// matches compares a password with a hash, which is nil for an unknown user.
+func (p *passwords) matches(hash []byte, password string) bool {
+	p.slots <- struct{}{}
+	defer func() { <-p.slots }()
+	// bcrypt ignores the rest of a longer password.
+	known := hash != nil && len(password) <= maxPassword
+	if !known {
+		hash = []byte(unknownHash)
 	}
-	p.good[mark] = time.Now()
+	return bcrypt.CompareHashAndPassword(hash, []byte(password)) == nil && known
+}
+
+// checkPassword refuses a wrong password of a user. Concurrent calls with the same password share
+// one comparison, and count as one attempt.
+func (g *Guard) checkPassword(r *http.Request, name string, hash []byte, password string) *refusal {
+	p := g.passwords
+	mark := p.mark(name, hash, password)
+	if at, ok := p.good.Get(mark); ok && time.Since(at) < rememberFor {
+		return nil
+	}
+	result, _, _ := p.checks.Do(mark, func() (any, error) {
+		sender := client{addressOf(r), "password", p.group(name)}
+		wait, begins := g.attempts.take(sender)
+		if wait > 0 {
+			return tooMany(attemptPause), nil
+		}
+		if !p.matches(hash, password) {
+			return g.refuseWrong(r, sender, begins, "wrong user or password"), nil
+		}
+		g.attempts.giveBack(sender)
+		p.good.Add(mark, time.Now())
+		return nil, nil
+	})
+	fault, _ := result.(*refusal)
+	return fault
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -42,22 +43,17 @@ func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error)
 }
 
 // apply copies the limits that a request sets.
-func (l *limits) apply(w wire.GrantRequest) error {
-	for _, field := range []struct {
-		name  string
-		given json.RawMessage
-		into  *uint64
-	}{{"max_pins", w.MaxPins, &l.MaxPins}, {"max_bytes", w.MaxBytes, &l.MaxBytes}} {
-		if field.given == nil {
-			continue
-		}
-		most := uint64(0)
-		err := json.Unmarshal(field.given, &most) // null leaves 0
-		if err != nil || most == 0 && string(field.given) != "null" {
-			return invalid("%s: must be a whole number above 0, or null for no limit",
-				field.name)
-		}
-		*field.into = most
+func (l *limits) apply(pins, bytes json.RawMessage) error {
+	return cmp.Or(setLimit(&l.MaxPins, "max_pins", pins), setLimit(&l.MaxBytes, "max_bytes", bytes))
+}
+
+func setLimit(limit *uint64, name string, given json.RawMessage) error {
+	if given == nil {
+		return nil
+	}
+	*limit = 0 // for null
+	if json.Unmarshal(given, limit) != nil || *limit == 0 && string(given) != "null" {
+		return invalid("%s: must be a whole number above 0, or null for no limit", name)
 	}
 	return nil
 }

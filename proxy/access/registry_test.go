@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // All peers know a new token at once, and refuse it as soon as its revocation is acknowledged. The
@@ -158,12 +160,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	r := newRigs(t, 1, nil)[0]
 	for key, data := range map[string]string{tokenKeys + "a": "{",
 		tokenKeys + "b": `{"version": 2}`} {
-		c := &credential{key: key}
-		op, err := c.value()
-		if err != nil {
-			t.Fatal(err)
-		}
-		op.Value.Data = []byte(data)
+		op := consensus.SetValueOp(key, []byte(data))
 		if _, err := r.values.CommitAtomic(t.Context(), op); err != nil {
 			t.Fatal(err)
 		}

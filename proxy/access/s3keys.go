@@ -59,17 +59,17 @@ func (r *Registry) Owner(id string) consensus.Owner {
 	return o
 }
 
-func (a accessAPI) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
+func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
 	if w.ID == "" && w.Secret == "" {
 		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
 		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
 	}
-	c, s3 := a.fresh(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), a.guard.s3
+	c, s3 := g.fresh(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3
 	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames)); err != nil {
 		return nil, err
 	}
 	c.Scopes, c.Bucket, c.Sealed = Add|Pin, w.Bucket, s3.Sealer.Seal(c.key, []byte(w.Secret))
-	shown, err := a.add(r.Context(), c, w.GrantRequest)
+	shown, err := g.add(r.Context(), c, w.GrantRequest)
 	return wire.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region}, err
 }
 

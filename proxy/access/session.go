@@ -64,7 +64,7 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 }
 
 func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error) {
-	secret, err := accessAPI{g}.derive(g.signingIn(r, identityOf(c)), c, sessionFor)
+	secret, err := g.derive(g.signingIn(r, identityOf(c)), c, sessionFor)
 	if err != nil {
 		return nil, err
 	}
@@ -76,11 +76,11 @@ func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error
 func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
 	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
 		consensus.Describe(r.Context(), "sign out")
-		err := g.registry.change(r.Context(), func(b *snapshot) ([]consensus.Op, error) {
-			if b.byKey[who.credential.key] == nil {
-				return nil, nil
+		err := g.registry.change(r.Context(), func(e *edit) error {
+			if e.byKey[who.credential.key] != nil {
+				e.delete(who.credential.key)
 			}
-			return []consensus.Op{consensus.DelValueOp(who.credential.key)}, nil
+			return nil
 		})
 		if err != nil {
 			return nil, err
@@ -105,7 +105,7 @@ func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Coo
 	if password == "" {
 		return nil, invalid("password: must not be empty")
 	}
-	changed, err := accessAPI{g}.update(r, userKeys+who.Name, wire.GrantRequest{Password: password})
+	changed, err := g.update(r, userKeys+who.Name, wire.GrantRequest{Password: password})
 	if err != nil {
 		return nil, err
 	}

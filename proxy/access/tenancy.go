@@ -72,26 +72,30 @@ func (r *Registry) shareSetting(ctx context.Context) error {
 }
 
 // changeTenancy commits a change of the record, and forgets the peers that have left.
-func (r *Registry) changeTenancy(ctx context.Context, edit func(*tenancy) error) error {
-	return r.change(ctx, func(b *snapshot) ([]consensus.Op, error) {
+func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) error) error {
+	return r.change(ctx, func(e *edit) error {
 		members, err := r.peers.Names(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		next := tenancy{Chosen: b.tenancy.Chosen}
-		for _, id := range b.tenancy.Peers {
+		next := tenancy{Chosen: e.tenancy.Chosen}
+		for _, id := range e.tenancy.Peers {
 			if _, stays := members[id]; stays {
 				next.Peers = append(next.Peers, id)
 			}
 		}
-		if err := edit(&next); err != nil || !next.on() && !b.tenancy.on() {
-			return nil, err
+		if err := decide(&next); err != nil {
+			return err
 		}
-		if !next.on() { // a restore only adds missing values
-			return []consensus.Op{consensus.DelValueOp(tenancyKey)}, nil
+		if next.on() {
+			data, err := json.Marshal(next)
+			e.ops = append(e.ops, consensus.SetValueOp(tenancyKey, data))
+			return err
 		}
-		data, err := json.Marshal(next)
-		return []consensus.Op{consensus.SetValueOp(tenancyKey, data)}, err
+		if e.tenancy.on() { // a restore only adds missing values
+			e.delete(tenancyKey)
+		}
+		return nil
 	})
 }
 
@@ -105,35 +109,33 @@ func (r *Registry) peerNames(ctx context.Context, ids []peer.ID) (names []string
 	return names
 }
 
-func (a accessAPI) tenants(r *http.Request) (any, error) {
-	reg := a.guard.registry
-	b, err := reg.refresh(r.Context())
+func (g *Guard) tenants(r *http.Request) (any, error) {
+	b, err := g.registry.refresh(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	return wire.Tenants{On: reg.tenants(),
-		Peers: reg.peerNames(r.Context(), b.tenancy.Peers)}, nil
+	return wire.Tenants{On: g.registry.tenants(),
+		Peers: g.registry.peerNames(r.Context(), b.tenancy.Peers)}, nil
 }
 
 type tenantsRequest = struct {
 	On *bool `json:"on"`
 }
 
-func (a accessAPI) setTenants(r *http.Request, w tenantsRequest) (any, error) {
+func (g *Guard) setTenants(r *http.Request, w tenantsRequest) (any, error) {
 	if w.On == nil {
 		return nil, invalid("on: must be true or false")
 	}
-	reg := a.guard.registry
 	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
-	err := reg.changeTenancy(r.Context(), func(t *tenancy) error {
-		if t.Chosen = *w.On; !t.Chosen && (t.on() || reg.asks.Load()) {
+	err := g.registry.changeTenancy(r.Context(), func(t *tenancy) error {
+		if t.Chosen = *w.On; !t.Chosen && (t.on() || g.registry.asks.Load()) {
 			return refuse(http.StatusConflict, "access.tenants is in the settings of %s; remove it there",
-				cmp.Or(strings.Join(reg.peerNames(r.Context(), t.Peers), ", "), "this peer"))
+				cmp.Or(strings.Join(g.registry.peerNames(r.Context(), t.Peers), ", "), "this peer"))
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return a.tenants(r)
+	return g.tenants(r)
 }
