@@ -19,6 +19,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/seal"
+	"github.com/underlay/underlay/proxy/origin"
 )
 
 const (
@@ -159,7 +160,7 @@ func (p *provider) config(r *http.Request) (*oauth2.Config, *oidc.Provider, erro
 	}
 	return &oauth2.Config{
 		ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: p.found.Endpoint(),
-		RedirectURL: schemeOf(r) + "://" + r.Host + ReturnPath,
+		RedirectURL: origin.Scheme(r) + "://" + r.Host + ReturnPath,
 		Scopes:      []string{oidc.ScopeOpenID, "profile", "email"},
 	}, p.found, nil
 }

@@ -184,15 +184,7 @@ func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 // cookie returns a cookie that scripts cannot read, and other sites cannot use for changes.
 func cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cookie {
 	return &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: int(lasts.Seconds()),
-		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: schemeOf(r) == "https"}
-}
-
-// schemeOf returns the scheme by which the browser has reached this peer or the proxy before it.
-func schemeOf(r *http.Request) string {
-	if r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https") {
-		return "https"
-	}
-	return "http"
+		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: origin.Scheme(r) == "https"}
 }
 
 // ownSession returns the cookie for the admin token of the settings. That token is not replicated,

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -76,6 +77,19 @@ func TestCreateToken(t *testing.T) {
 	}
 	if strings.Contains(get(c, "/ui/admin").Body.String(), "ul_secret") {
 		t.Error("the token is shown again")
+	}
+}
+
+// Behind a proxy that ends TLS, the commands must not send the token in plain text.
+func TestCommandsUseSchemeOfBrowser(t *testing.T) {
+	api := &clusterAPI{t: t, answers: map[string]string{"POST /access/tokens": `{"name": "ci"}`}}
+	r := httptest.NewRequest(http.MethodPost, "/ui/admin/tokens", strings.NewReader("name=ci&may=add"))
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	r.Header.Set("X-Forwarded-Proto", "https")
+	w := httptest.NewRecorder()
+	newConsole(t, withLeader(api)).ServeHTTP(w, r)
+	if page := w.Body.String(); !strings.Contains(page, "export UNDERLAY_API=https://example.com") {
+		t.Errorf("%d: %s", w.Code, text(page))
 	}
 }
 

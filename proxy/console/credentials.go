@@ -10,6 +10,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/origin"
 )
 
 // The routes of the credentials API.
@@ -88,12 +89,8 @@ func (c *call) createCredential(route string) (created wire.Grant, err error) {
 
 // snippet returns shell commands that use a new token.
 func snippet(r *http.Request, c wire.Grant) string {
-	scheme := "http"
-	if r.TLS != nil {
-		scheme = "https"
-	}
-	text := fmt.Sprintf("export UNDERLAY_API=%s://%s\nexport UNDERLAY_TOKEN=%s\n", scheme, r.Host,
-		c.Token)
+	text := fmt.Sprintf("export UNDERLAY_API=%s://%s\nexport UNDERLAY_TOKEN=%s\n", origin.Scheme(r),
+		r.Host, c.Token)
 	if slices.Contains(c.Scopes, "add") || slices.Contains(c.Scopes, "admin") {
 		return text + "underlay add -r --name website public/"
 	}

@@ -75,6 +75,14 @@ func hostOf(r *http.Request) string {
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 }
 
+// Scheme returns the scheme by which a browser has reached this peer or the proxy before it.
+func Scheme(r *http.Request) string {
+	if r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https") {
+		return "https"
+	}
+	return "http"
+}
+
 // ThroughProxy reports whether a proxy has left its header in the request.
 func ThroughProxy(r *http.Request) bool {
 	for _, added := range []string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"} {
