@@ -95,16 +95,17 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 	withCredentials := http.NewServeMux()
 	withCredentials.Handle("/", d.rest)
 	withCredentials.Handle("/access/", d.guard.API())
-	d.console, err = console.New(console.Options{
-		Buckets: d.buckets, Overview: vitals, Pins: p.API(), Contents: contents.New(p.API().Describe, p),
-		Unfinished: unfinished.New(p, p), Names: p.Published(), AccountName: d.guard.AccountName,
-		Adder: rest.NewAdder(cluster), Commands: d.rpc.Clients, API: withCredentials,
-		Links: links, Hours: hours, Events: p.Events(), Audit: p.Audit(), Settings: d.settings.shown,
-		Outages:  member.NewSurvey(p, "/node/outages", time.Second, p.Outages),
+	d.console = console.New(console.Options{
+		Buckets: d.buckets, Overview: vitals.Overview, Pins: p.API(), Names: p.Published(),
+		Contents: contents.New(p.API().Describe, p).Look, Unfinished: unfinished.New(p, p).List,
+		Add: rest.NewAdder(cluster).Add, Commands: d.rpc.Clients, API: withCredentials,
+		Events: p.Events(), Audit: p.Audit(), Settings: d.settings.shown,
+		AccountName: d.guard.AccountName, Links: links.Ask, Hours: hours.Ask,
+		Outages:  member.NewSurvey(p, "/node/outages", time.Second, p.Outages).Ask,
 		Sessions: d.guard, Gateway: gatewayLinks(d.conf.Gateway), Version: version(),
 		Logger: d.log(logging.API),
 	})
-	return err
+	return nil
 }
 
 func (d *daemon) rpcOptions() rpc.Options {

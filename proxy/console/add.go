@@ -25,14 +25,6 @@ import (
 	"github.com/underlay/underlay/proxy/pinopts"
 )
 
-// Adder stores and pins uploads.
-type Adder interface {
-	// Add stores the files of a form and calls added for each stored file and folder. The options are
-	// those of POST /add in the REST API. An unnamed pin is named after its file or folder.
-	Add(ctx context.Context, options url.Values, form *multipart.Reader,
-		added func(api.AddedOutput)) error
-}
-
 const (
 	// maxShown is how many of the added files a page lists.
 	maxShown = 100
@@ -83,7 +75,7 @@ func add(c *call) error {
 // feedAdder streams the files of the upload to the adder.
 func (c *call) feedAdder(options url.Values, added func(api.AddedOutput)) error {
 	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
-		return c.o.Adder.Add(c.ctx, options, multipart.NewReader(files, boundary), added)
+		return c.o.Add(c.ctx, options, multipart.NewReader(files, boundary), added)
 	})
 }
 

@@ -42,7 +42,7 @@ func examplePin(t *testing.T) api.Pin {
 	return api.PinCid(c)
 }
 
-// Add implements console.Adder.
+// Add is the option Add.
 func (a *adder) Add(_ context.Context, options url.Values, form *multipart.Reader,
 	added func(api.AddedOutput)) error {
 	a.options = options

@@ -19,7 +19,7 @@ const adminRoot = Root + "admin"
 type adminData struct {
 	Open        bool // no credentials are required yet
 	Done        notice
-	Rights      []right
+	Rights      []option
 	Credentials []credential
 	NewToken    *wire.Grant // the page shows it only once
 	Snippet     string      // commands that use NewToken

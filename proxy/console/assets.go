@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"embed"
 	"fmt"
-	"io/fs"
 	"mime"
 	"net/http"
 	"path"
@@ -34,22 +33,16 @@ type asset struct {
 	plain, zipped []byte
 }
 
-func loadAssets() (assets, error) {
-	entries, err := fs.ReadDir(static, "static")
-	if err != nil {
-		return nil, fmt.Errorf("list the console's static files: %w", err)
-	}
+func loadAssets() assets {
 	a, zipper := make(assets), gzip.NewWriter(nil)
+	entries, _ := static.ReadDir("static") // embedded files are always readable
 	for _, e := range entries {
-		content, err := static.ReadFile("static/" + e.Name())
-		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", e.Name(), err)
-		}
+		content, _ := static.ReadFile("static/" + e.Name())
 		sum, ext := sha256.Sum256(content), path.Ext(e.Name())
 		url := fmt.Sprintf("%s%s.%x%s", assetRoot, strings.TrimSuffix(e.Name(), ext), sum[:6], ext)
 		a[e.Name()] = asset{url, content, zip(zipper, content)}
 	}
-	return a, nil
+	return a
 }
 
 // zip compresses content with a reusable writer, because each writer takes more than a megabyte.

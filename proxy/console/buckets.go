@@ -100,7 +100,7 @@ func bucketPage(c *call) error {
 		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
 	}
 	if name, err := b.Website(c.ctx); err == nil && b.Site.On {
-		if d.Website = name.Address(c.gateway()); name.Gone != nil {
+		if d.Website = name.Address(c.Gateway()); name.Gone != nil {
 			d.Website, d.TakenDown = "", namePath(name.IPNS)
 		}
 	}

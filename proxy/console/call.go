@@ -99,7 +99,7 @@ func explain(status int) (title, advice string) {
 // last known state of this peer.
 func reading(page handler) handler {
 	return func(c *call) (err error) {
-		if c.cluster, err = c.o.Overview.Overview(c.ctx); err != nil {
+		if c.cluster, err = c.o.Overview(c.ctx); err != nil {
 			return err
 		}
 		if c.cluster.Leader == "" {
@@ -114,7 +114,7 @@ func reading(page handler) handler {
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
 		for begin := time.Now(); ; {
-			if c.cluster, err = c.o.Overview.Overview(c.ctx); err != nil {
+			if c.cluster, err = c.o.Overview(c.ctx); err != nil {
 				return err
 			}
 			if c.cluster.Leader != "" {

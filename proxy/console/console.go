@@ -2,20 +2,27 @@ package console
 
 import (
 	"context"
-	"errors"
 	"html/template"
 	"log/slog"
+	"mime/multipart"
 	"net/http"
+	"net/url"
 	"strings"
+	"sync"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/metrics/history"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
+	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/origin"
 	"github.com/underlay/underlay/proxy/rest"
+	"github.com/underlay/underlay/proxy/unfinished"
 )
 
 // Root is the path of the console.
@@ -28,23 +35,26 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 
 // Options are the data sources and services of the console. All are required.
 type Options struct {
-	Overview   Overview
-	Pins       Pins
-	Names      rest.Names
-	Buckets    *buckets.Store
-	Contents   Contents
-	Unfinished Unfinished
-	Adder      Adder
-	Commands   http.Handler // the IPFS RPC API, under /api/v0/
-	API        http.Handler // the cluster's REST API, and the credentials under /access/
-	Links      Survey[wire.Links]
-	Hours      Survey[history.Hour]
-	Events     Events
-	Outages    Survey[[]wire.Outage]
-	Audit      rest.Audit
-	Settings   func() ([]Setting, error) // the effective settings of this peer
-	Gateway    Gateway
-	Sessions   *access.Guard
+	Overview func(context.Context) (wire.Overview, error)
+	Pins     Pins
+	Names    rest.Names
+	Buckets  *buckets.Store
+	Contents func(context.Context, []api.Cid) map[api.Cid]contents.About
+	// Unfinished lists the pins that some peer still has to fetch or remove.
+	Unfinished func(context.Context, unfinished.Query) (unfinished.List, error)
+	// Add stores and pins the files of a form, like [rest.Adder.Add].
+	Add func(ctx context.Context, options url.Values, form *multipart.Reader,
+		added func(api.AddedOutput)) error
+	Commands http.Handler // the IPFS RPC API, under /api/v0/
+	API      http.Handler // the cluster's REST API, and the credentials under /access/
+	Links    Survey[wire.Links]
+	Hours    Survey[history.Hour]
+	Events   Events
+	Outages  Survey[[]wire.Outage]
+	Audit    rest.Audit
+	Settings func() ([]Setting, error) // the effective settings of this peer
+	Gateway  Gateway
+	Sessions *access.Guard
 	// AccountName returns the name of the account with an ID.
 	AccountName func(id string) string
 	Version     string // of this program
@@ -52,35 +62,25 @@ type Options struct {
 }
 
 // Survey collects the same data from all members.
-type Survey[T any] interface {
-	Ask(ctx context.Context) (member.Answers[T], error)
-}
-
-// Overview describes the whole cluster.
-type Overview interface {
-	Overview(ctx context.Context) (wire.Overview, error)
-}
+type Survey[T any] func(context.Context) (member.Answers[T], error)
 
 // Console serves the pages. It is safe for concurrent use.
 type Console struct {
 	o        Options
 	assets   assets
 	projects projectCache
-	pictures pictures
+	pictures *lru.Cache[string, []byte] // the small ones, by CID
+	scaling  sync.Mutex                 // held while an image is decoded
 	listings listings
 	pages    map[string]*template.Template // by template name
 	mux      http.ServeMux
 }
 
 // New creates the console, which serves all paths below Root.
-func New(o Options) (c *Console, err error) {
-	c = &Console{o: o}
-	if c.assets, err = loadAssets(); err != nil {
-		return nil, err
-	}
-	if c.pages, err = loadPages(c.assets); err != nil {
-		return nil, err
-	}
+func New(o Options) *Console {
+	c := &Console{o: o, assets: loadAssets()}
+	c.pages = loadPages(c.assets)
+	c.pictures, _ = lru.New[string, []byte](maxCached) // fails only without a size
 	for _, r := range routes() {
 		if r.method == http.MethodPost && r.pattern != access.SignInPath { // changes need a leader
 			r.handle = withLeader(r.handle)
@@ -88,9 +88,9 @@ func New(o Options) (c *Console, err error) {
 		c.mux.Handle(r.method+" "+r.pattern, c.serve(r.handle))
 	}
 	c.mux.Handle("/", c.serve(func(*call) error {
-		return fault.With(http.StatusNotFound, errors.New("there is no such page"))
+		return fault.Errorf(http.StatusNotFound, "there is no such page")
 	}))
-	return c, nil
+	return c
 }
 
 // ServeHTTP implements http.Handler.

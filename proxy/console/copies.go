@@ -13,20 +13,17 @@ import (
 	"github.com/underlay/underlay/proxy/pinopts"
 )
 
-// copiesOption is a choice for the number of copies.
-type copiesOption struct{ Value, Title string }
-
 // copiesOptions lists the choices for the number of copies in this cluster. They include current,
 // even if it is a range.
-func copiesOptions(o wire.Overview, current string) []copiesOption {
-	options := []copiesOption{{"0", "Default"}, {"-1", "All peers"}}
+func copiesOptions(o wire.Overview, current string) []option {
+	options := []option{{"0", "Default"}, {"-1", "All peers"}}
 	for n := range o.Peers {
-		options = append(options, copiesOption{strconv.Itoa(n + 1), human.Plural(n+1, "peer")})
+		options = append(options, option{strconv.Itoa(n + 1), human.Plural(n+1, "peer")})
 	}
 	low, high, err := parseCopies(current)
 	listed := low == high && high <= len(o.Peers)
 	if err == nil && !listed {
-		options = append(options, copiesOption{current, replication(low, high)})
+		options = append(options, option{current, replication(low, high)})
 	}
 	return options
 }

@@ -35,11 +35,9 @@ func quotasOf(c wire.Quota) (all []quotaData) {
 	return all
 }
 
-// right is a choice of permissions. Value has the scopes, separated by commas.
-type right struct{ Value, Title string }
-
-func rights() []right {
-	return []right{
+// rights lists the choices of permissions. Each value has scopes, separated by commas.
+func rights() []option {
+	return []option{
 		{"add", "add content"},
 		{"add,pin", "publish, add and remove content"},
 		{"read", "read everything"},

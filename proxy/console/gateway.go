@@ -14,7 +14,7 @@ type Gateway struct {
 
 // links returns the links that open and download a CID. The browser saves it under name.
 func (c *call) links(cid, name string, folder bool) (open, download string) {
-	at := c.gateway() + "/ipfs/" + url.PathEscape(cid)
+	at := c.Gateway() + "/ipfs/" + url.PathEscape(cid)
 	if folder {
 		return at + "/", withQuery(at+"/", url.Values{"download": {"zip"}, "filename": {name + ".zip"}})
 	}
@@ -24,8 +24,8 @@ func (c *call) links(cid, name string, folder bool) (open, download string) {
 	return at, withQuery(at, url.Values{"download": {"true"}})
 }
 
-// gateway returns the URL of the gateway.
-func (c *call) gateway() string {
+// Gateway returns the URL of the gateway.
+func (c *call) Gateway() string {
 	host := (&url.URL{Host: c.r.Host}).Hostname()
 	return cmp.Or(c.o.Gateway.URL, "http://"+net.JoinHostPort(host, c.o.Gateway.Port))
 }

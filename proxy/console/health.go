@@ -16,11 +16,11 @@ type healthData struct {
 
 // healthPage shows the connections between the peers, and their metrics in the last hour.
 func healthPage(c *call) error {
-	links, err := c.o.Links.Ask(c.ctx)
+	links, err := c.o.Links(c.ctx)
 	if err != nil {
 		return err
 	}
-	hours, err := c.o.Hours.Ask(c.ctx)
+	hours, err := c.o.Hours(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func healthPage(c *call) error {
 
 // hourJSON returns the values of the charts, for the script of the page.
 func hourJSON(c *call) error {
-	hours, err := c.o.Hours.Ask(c.ctx)
+	hours, err := c.o.Hours(c.ctx)
 	if err != nil {
 		return err
 	}

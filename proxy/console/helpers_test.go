@@ -36,7 +36,7 @@ type fake struct {
 	api      http.Handler
 }
 
-// Overview implements console.Overview.
+// Overview is the option Overview.
 func (f *fake) Overview(context.Context) (wire.Overview, error) {
 	o := f.overview
 	o.Verdict.Grade = cmp.Or(o.Verdict.Grade, wire.Good)
@@ -65,12 +65,9 @@ func (f *fake) Entries(context.Context, wire.AuditQuery) ([]wire.AuditEntry, err
 }
 
 // answers returns fixed answers of the members.
-type answers[T any] struct {
-	all member.Answers[T]
-	err error
+func answers[T any](all member.Answers[T], err error) console.Survey[T] {
+	return func(context.Context) (member.Answers[T], error) { return all, err }
 }
-
-func (a answers[T]) Ask(context.Context) (member.Answers[T], error) { return a.all, a.err }
 
 // newConsole creates the console of a fake cluster.
 func newConsole(t *testing.T, f *fake) *console.Console {
@@ -81,20 +78,16 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 	if f.api == nil {
 		f.api = http.NotFoundHandler()
 	}
-	c, err := console.New(console.Options{
-		Overview: f, Pins: f.pins, Contents: f.pins, Unfinished: f.pins, Names: &f.names,
-		Adder: &f.adder, Commands: &f.commands, API: f.api, Audit: f,
-		Links: answers[wire.Links]{f.links, f.err}, Hours: answers[history.Hour]{f.hours,
-			f.err}, Events: f, Outages: answers[[]wire.Outage]{f.outages, f.err},
+	return console.New(console.Options{
+		Overview: f.Overview, Pins: f.pins, Contents: f.pins.Look, Unfinished: f.pins.List,
+		Names: &f.names, Add: f.adder.Add, Commands: &f.commands, API: f.api, Audit: f, Events: f,
+		Links: answers(f.links, f.err), Hours: answers(f.hours, f.err),
+		Outages:     answers(f.outages, f.err),
 		Settings:    func() ([]console.Setting, error) { return f.settings, nil },
 		AccountName: func(id string) string { return strings.TrimPrefix(id, "user ") },
 		Sessions:    &access.Guard{},
 		Gateway:     console.Gateway{Port: "8080"}, Version: "1.2.3", Logger: slog.New(slog.DiscardHandler),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
 }
 
 // get requests a path. header has names and values in turn.

@@ -49,7 +49,7 @@ func historyPage(c *call) error {
 	d.Shown = d.Periods[max(0, slices.IndexFunc(d.Periods, func(p period) bool {
 		return p.Path == periodPath(query.Get("period"))
 	}))]
-	s := &summary{from: d.Shown.from, until: d.Shown.until, now: now, who: c.who,
+	s := &summary{from: d.Shown.from, until: d.Shown.until, now: now, who: c.Who,
 		versions: make(map[string]bool), latest: make(map[string]*historyLine),
 		nameless: make(map[string][]*namedPin)}
 	if until, err := strconv.ParseInt(query.Get("until"), 10, 64); err == nil {
@@ -74,7 +74,7 @@ func historyPage(c *call) error {
 		d.Earlier = historyRoot + "?" + query.Encode()
 		s.from = s.oldest
 	}
-	outages, err := c.o.Outages.Ask(c.ctx)
+	outages, err := c.o.Outages(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -113,8 +113,8 @@ func zoneOf(r *http.Request) *time.Location {
 	return time.FixedZone(name, minutes*60)
 }
 
-// who returns the display name of an account.
-func (c *Console) who(account string) string {
+// Who returns the display name of an account.
+func (c *call) Who(account string) string {
 	if account == "" {
 		return "Operator"
 	}

@@ -107,8 +107,7 @@ func (c *call) searched(names []wire.Name, hidden map[api.Cid]bool) []located {
 	latest, _, _ := pinquery.Collect(c.ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
 		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hidden[p.Cid] }})
 	for _, p := range latest {
-		cid := p.Cid.String()
-		tops = append(tops, located{entry{Hash: cid}, c.pinPlace(nameOr(p.Name, p.Cid), cid), "/"})
+		tops = append(tops, c.pinTop(nameOr(p.Name, p.Cid), p.Cid))
 	}
 	known := c.look(c.ctx, hashes(tops)...)
 	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
@@ -135,7 +134,7 @@ func (c *call) nameStates(names ...wire.Name) []pinState {
 	for i, n := range names {
 		s := &states[i]
 		for _, p := range listed {
-			if p.Cid.String() == n.Current().Cid {
+			if p.Pin.Cid.String() == n.Current().Cid {
 				*s = p.State
 			}
 		}

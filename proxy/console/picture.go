@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"sync"
 
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -28,12 +27,6 @@ const (
 	samples = 4
 )
 
-// pictures caches thumbnails. Only one image is scaled at a time.
-type pictures struct {
-	mu    sync.Mutex        // held while an image is decoded
-	small map[string][]byte // by CID
-}
-
 // picture serves an image in the size for the list or, with ?large, for its own page. The
 // response is always a JPEG that this peer has encoded, never the original file.
 func picture(c *call) error {
@@ -41,11 +34,36 @@ func picture(c *call) error {
 	if err != nil {
 		return err
 	}
-	made, err := c.pictureOf(c.ctx, file.String(), c.r.URL.Query().Has("large"))
+	side := smallSide
+	if c.r.URL.Query().Has("large") {
+		side = largeSide
+	}
+	made, err := c.pictureOf(file.String(), side)
 	if err != nil {
 		return err
 	}
 	return c.send(http.StatusOK, "image/jpeg", immutable, made)
+}
+
+// pictureOf returns the picture of a CID, and caches small ones. It scales one image at a time.
+func (c *call) pictureOf(cid string, side int) ([]byte, error) {
+	c.scaling.Lock()
+	defer c.scaling.Unlock()
+	if made, ok := c.pictures.Get(cid); ok && side == smallSide {
+		return made, nil
+	}
+	if err := c.ctx.Err(); err != nil {
+		return nil, err // the browser has disconnected
+	}
+	file, err := c.content(c.ctx, cid, maxImage)
+	if err != nil {
+		return nil, err
+	}
+	made, err := shrink(file, side)
+	if err == nil && side == smallSide {
+		c.pictures.Add(cid, made)
+	}
+	return made, err
 }
 
 // content reads the beginning of a file. It reads only from the cluster, not from the IPFS network.
@@ -53,36 +71,6 @@ func (c *Console) content(ctx context.Context, cid string, length int) (data []b
 	err = c.runCommand(ctx, "cat", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"},
 		"length": {strconv.Itoa(length)}}, &data)
 	return data, err
-}
-
-// pictureOf returns the picture of a CID, and caches small ones.
-func (c *Console) pictureOf(ctx context.Context, cid string, large bool) ([]byte, error) {
-	p := &c.pictures
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if made, ok := p.small[cid]; ok && !large {
-		return made, nil
-	}
-	if err := ctx.Err(); err != nil {
-		return nil, err // the browser has disconnected
-	}
-	file, err := c.content(ctx, cid, maxImage)
-	if err != nil {
-		return nil, err
-	}
-	side := smallSide
-	if large {
-		side = largeSide
-	}
-	made, err := shrink(file, side)
-	if err != nil || large {
-		return made, err
-	}
-	if p.small == nil || len(p.small) >= maxCached {
-		p.small = make(map[string][]byte)
-	}
-	p.small[cid] = made
-	return made, nil
 }
 
 // shrink scales an image down until its longer side fits, and encodes it as JPEG.

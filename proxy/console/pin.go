@@ -92,7 +92,7 @@ func pinPage(c *call, pin pinned) error {
 	if p, err := c.path("/"); err != nil {
 		return err
 	} else if p != "/" {
-		return itemPage(c, c.pinPlace(nameOr(pin.Name, pin.Cid), pin.Cid.String()))
+		return itemPage(c, c.pinTop(nameOr(pin.Name, pin.Cid), pin.Cid).place)
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
 	defer cancel()
@@ -100,17 +100,16 @@ func pinPage(c *call, pin pinned) error {
 	if err != nil {
 		return err
 	}
-	about := c.o.Contents.Look(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
+	about := c.o.Contents(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
 	d := pinData{pinned: pin, Size: sizeOf(about), Done: noticeOf(c.r), Owner: c.ownersOf(pin.Cid),
 		Change: changeOf(pin.Pin, c.form), Fault: failureText(c.failed)}
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)
 	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
-		cid := pin.Cid.String()
 		d.ReadOnly, d.Removable = c.checkEditable(pin.Cid), c.mayRemove(pin.Cid)
-		d.Link, _ = c.links(cid, pin.Name, isFolder(about.Kind))
-		if at := (located{entry{Hash: cid}, c.pinPlace(d.Title(), cid), "/"}); !d.Stuck {
+		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
+		if at := c.pinTop(d.Title(), pin.Cid); !d.Stuck {
 			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more
 		}
 		if d.Names, err = c.namesOf(pin.Cid); err != nil {

@@ -35,15 +35,17 @@ const (
 	statusTimeout = 1500 * time.Millisecond
 )
 
-// listedPin is a pin with its state.
-type listedPin struct {
-	api.Pin
+// pinRow is a pin in the list.
+type pinRow struct {
+	row
+	Pin   api.Pin
 	State pinState
+	Owner string
 }
 
 // pinList is one page of the list.
 type pinList struct {
-	pins           []*listedPin
+	Rows           []*pinRow
 	Earlier, Later string // URLs of the adjacent pages, or empty
 	Found          int    // matches on all pages; 0: unknown
 	Notes          []string
@@ -77,7 +79,7 @@ func (c *call) indexedPage(s pinSearch, q pinquery.Query, filter pinFilter) (l p
 	q.Stop = func(scanned int) bool { return scanned >= maxScanned }
 	from := c.source(filter.unfinished, &q, &l.Notes)
 	span, err := pinquery.Each(c.ctx, from, q, func(ctx context.Context,
-		pins []api.Pin) ([]*listedPin, error) {
+		pins []api.Pin) ([]*pinRow, error) {
 		listed, err := c.withStates(ctx, pins)
 		for i, p := range listed {
 			if filter.Value == storedFilter && !p.State.settled {
@@ -85,12 +87,12 @@ func (c *call) indexedPage(s pinSearch, q pinquery.Query, filter pinFilter) (l p
 			}
 		}
 		return listed, err
-	}, func(p listedPin) error {
-		l.pins = append(l.pins, &p)
+	}, func(p pinRow) error {
+		l.Rows = append(l.Rows, &p)
 		return nil
 	})
 	if backward {
-		slices.Reverse(l.pins)
+		slices.Reverse(l.Rows)
 		span.First, span.Next = span.Next, span.First
 	}
 	if q.After != "" && span.First != "" {
@@ -127,7 +129,7 @@ func (c *call) sortedPage(s pinSearch, q pinquery.Query, from int) (l pinList, c
 	if from+pageSize < len(found) {
 		l.Later = s.at(strconv.Itoa(from+pageSize), "")
 	}
-	l.pins, err = c.withStates(c.ctx, found[from:min(from+pageSize, len(found))])
+	l.Rows, err = c.withStates(c.ctx, found[from:min(from+pageSize, len(found))])
 	return l, span.Next == "", err
 }
 
@@ -147,7 +149,7 @@ func (c *Console) sortPins(ctx context.Context, pins []api.Pin, sort string) {
 				cmp.Compare(a.Name, b.Name))
 		}
 	case bySize:
-		about := c.o.Contents.Look(ctx, cidsOf(pins))
+		about := c.o.Contents(ctx, cidsOf(pins))
 		order = func(a, b api.Pin) int { return cmp.Compare(about[b.Cid].Bytes, about[a.Cid].Bytes) }
 	}
 	slices.SortFunc(pins, func(a, b api.Pin) int {
@@ -164,13 +166,13 @@ func cidsOf(pins []api.Pin) []api.Cid {
 }
 
 // withStates adds the states of pins. Slow peers count as unreachable.
-func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]*listedPin, error) {
+func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	found, err := c.o.Pins.StatusOf(ctx, pins, api.TrackerStatusUndefined)
-	listed := make([]*listedPin, len(found))
+	listed := make([]*pinRow, len(found))
 	for i, status := range found {
-		listed[i] = &listedPin{pins[i], pinStateOf(status.Summary())}
+		listed[i] = &pinRow{Pin: pins[i], State: pinStateOf(status.Summary())}
 	}
 	return listed, err
 }
@@ -199,7 +201,7 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q consensus.Query,
 	if err != nil && q.After != "" {
 		return "", badRequest("%q is not a position in the list", q.After)
 	}
-	list, err := s.o.Unfinished.List(ctx,
+	list, err := s.o.Unfinished(ctx,
 		unfinished.Query{Filter: s.filter, From: from, Backward: q.Backward, Limit: q.Limit})
 	if err != nil {
 		return "", err

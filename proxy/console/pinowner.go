@@ -18,7 +18,7 @@ func (c *call) ownersOf(cid api.Cid) string {
 	var names []string
 	for _, claim := range claims {
 		if account := consensus.AccountOf(claim); account != "" && isOwnClaim(claim) {
-			names = append(names, c.who(account))
+			names = append(names, c.Who(account))
 		}
 	}
 	return strings.Join(names, ", ")
@@ -32,7 +32,7 @@ func (c *call) checkEditable(cid api.Cid) error {
 	}
 	var owners []string
 	for _, claim := range claims {
-		owner := c.who(claim.Owner)
+		owner := c.Who(claim.Owner)
 		switch {
 		case strings.HasPrefix(claim.Owner, consensus.ForName):
 			owner = "a published name"

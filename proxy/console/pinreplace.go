@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"strconv"
 
@@ -58,9 +59,7 @@ func optionsLike(pin api.Pin) (url.Values, error) {
 		return nil, fmt.Errorf("copy the options of %s: %w", pin.Cid, err)
 	}
 	options, err := url.ParseQuery(query)
-	for key, values := range formatOf(pin.Cid) {
-		options[key] = values
-	}
+	maps.Copy(options, formatOf(pin.Cid))
 	return options, err
 }
 

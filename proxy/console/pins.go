@@ -15,10 +15,8 @@ import (
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/pinquery"
-	"github.com/underlay/underlay/proxy/unfinished"
 )
 
 // removalsShown is how many of the latest removals the list offers to undo.
@@ -45,22 +43,12 @@ type Pins interface {
 	UndoRemoval(ctx context.Context, id string) (removal.Removal, error)
 }
 
-// Contents describes pinned content.
-type Contents interface {
-	Look(ctx context.Context, cids []api.Cid) map[api.Cid]contents.About
-}
-
-// Unfinished lists the pins that some peer still has to fetch or remove.
-type Unfinished interface {
-	List(ctx context.Context, q unfinished.Query) (unfinished.List, error)
-}
-
 // pinsData is the input of the template for the list of content.
 type pinsData struct {
 	pinSearch
 	pinList
 	Filters  []pinFilter
-	Sorts    []pinSort
+	Sorts    []option
 	Fault    string // of the search
 	Missing  string // a CID that was searched for but is not pinned
 	Done     notice
@@ -69,7 +57,6 @@ type pinsData struct {
 	Names    []nameRow
 	Pager    pager // of the names
 	Files    []row // in folders, found by the search
-	Rows     []pinRow
 	Projects projects
 	Removed  []removal.Removal
 	Self     string
@@ -79,13 +66,6 @@ type pinsData struct {
 
 // Live reports whether the list reloads itself. Searches do not, because they cost too much.
 func (d pinsData) Live() bool { return d.Fault == "" && !d.needsSort() && d.Pager.First <= 1 }
-
-// pinRow is a row of the list.
-type pinRow struct {
-	row
-	Pin   *listedPin
-	Owner string
-}
 
 // pinsPage shows the list of content, or the page of a pin if the search text is its CID.
 func pinsPage(c *call) error {
@@ -138,12 +118,12 @@ func (c *call) addResults(d *pinsData) error {
 	}
 	l.Notes = append(d.Notes, l.Notes...)
 	d.pinList = l
-	tops := make([]located, len(d.pins))
-	for i, p := range d.pins {
-		tops[i] = located{entry{Hash: p.Cid.String()}, c.pinPlace(p.Name, p.Cid.String()), "/"}
+	tops := make([]located, len(d.Rows))
+	for i, p := range d.Rows {
+		tops[i], p.Owner = c.pinTop(p.Pin.Name, p.Pin.Cid), c.ownersOf(p.Pin.Cid)
 	}
 	for i, shown := range c.rows(tops...) {
-		d.Rows = append(d.Rows, pinRow{shown, d.pins[i], c.ownersOf(d.pins[i].Cid)})
+		d.Rows[i].row = shown
 	}
 	if d.After+d.Before != "" {
 		d.First = d.at("", "")

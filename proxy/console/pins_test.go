@@ -119,7 +119,7 @@ func (f *pins) at(c api.Cid) api.TrackerStatus {
 	return api.TrackerStatusPinned
 }
 
-// Look implements console.Contents.
+// Look is the option Contents.
 func (*pins) Look(_ context.Context, cids []api.Cid) map[api.Cid]contents.About {
 	all := make(map[api.Cid]contents.About)
 	for _, c := range cids {
@@ -144,7 +144,7 @@ func (*pins) Graft(context.Context, cid.Cid, string, cid.Cid) (cid.Cid, func(), 
 	return cid.Undef, nil, http.ErrNotSupported
 }
 
-// List implements console.Unfinished.
+// List is the option Unfinished.
 func (f *pins) List(_ context.Context, q unfinished.Query) (l unfinished.List, err error) {
 	for _, p := range f.all {
 		order := 0

@@ -30,13 +30,11 @@ type pinSearch struct {
 // projectKey is the metadata key that groups pins into projects.
 const projectKey = "project"
 
-// pinSort is an order of the list.
-type pinSort struct{ Value, Title string }
-
 const bySize, byName = "size", "name"
 
-func pinSorts() []pinSort {
-	return []pinSort{{"", "Newest first"}, {byName, "By name"}, {bySize, "Largest first"}}
+// pinSorts lists the orders of the list.
+func pinSorts() []option {
+	return []option{{"", "Newest first"}, {byName, "By name"}, {bySize, "Largest first"}}
 }
 
 // pinFilter selects pins by their state.

@@ -215,8 +215,8 @@ func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
 func undo(c *call) error {
 	r, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {
-		err = fault.With(http.StatusNotFound, errors.New("cannot undo this removal: it is too old, or "+
-			"already undone"))
+		err = fault.Errorf(http.StatusNotFound, "cannot undo this removal: it is too old, or "+
+			"already undone")
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -40,9 +42,10 @@ func (c *call) namePlace(n wire.Name) place {
 	return place{n.Called(), namePath(n.IPNS), &n, version{c, n.Current(), n}}
 }
 
-// pinPlace returns the place of a pin. No route changes its files.
-func (c *call) pinPlace(title, cid string) place {
-	return place{title, pinsRoot + "/" + cid, nil, version{c: c, at: wire.Version{Cid: cid}}}
+// pinTop returns the root of a pin's place. No route changes its files.
+func (c *call) pinTop(title string, cid api.Cid) located {
+	content := version{c: c, at: wire.Version{Cid: cid.String()}}
+	return located{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
 }
 
 // withPlace calls handle with the name in the path of the request, or else with the tree of

@@ -101,7 +101,7 @@ func (c *Console) sumProjects(ctx context.Context) (p projects, err error) {
 			}
 			break
 		}
-		about := c.o.Contents.Look(ctx, page)
+		about := c.o.Contents(ctx, page)
 		for i, cid := range page {
 			known, ok := about[cid]
 			project := &p.All[of[begin+i]]

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -26,12 +25,12 @@ func temporaryPin() url.Values {
 }
 
 func sameContent() error {
-	return fault.With(http.StatusConflict, errors.New("the new version has the same content"))
+	return fault.Errorf(http.StatusConflict, "the new version has the same content")
 }
 
 // takenDown refuses a new version, which would bring the name back.
 func takenDown() error {
-	return fault.With(http.StatusConflict, errors.New("it is taken down; bring it back first"))
+	return fault.Errorf(http.StatusConflict, "it is taken down; bring it back first")
 }
 
 // addWhole stores an upload under one CID, and returns the request that publishes it. Several files

@@ -6,7 +6,6 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
-	"io/fs"
 	"net/http"
 	"net/url"
 	"path"
@@ -27,28 +26,25 @@ var templates embed.FS
 const layout, parts = "layout.html", "parts.html"
 
 // loadPages parses the template of each page, by its file name without extension.
-func loadPages(a assets) (map[string]*template.Template, error) {
-	names, err := fs.Glob(templates, "templates/*.html")
-	if err != nil {
-		return nil, fmt.Errorf("list the console's templates: %w", err)
-	}
+func loadPages(a assets) map[string]*template.Template {
+	shared := template.Must(template.New(layout).Funcs(functions(a)).
+		ParseFS(templates, "templates/"+layout, "templates/"+parts))
 	pages := make(map[string]*template.Template)
-	for _, file := range names {
-		if base := path.Base(file); base == layout || base == parts {
-			continue
+	entries, _ := templates.ReadDir("templates") // embedded files are always readable
+	for _, e := range entries {
+		if file := e.Name(); file != layout && file != parts {
+			page := template.Must(template.Must(shared.Clone()).ParseFS(templates, "templates/"+file))
+			pages[strings.TrimSuffix(file, ".html")] = page
 		}
-		t, err := template.New(layout).Funcs(functions(a)).ParseFS(templates, "templates/"+layout,
-			"templates/"+parts, file)
-		if err != nil {
-			return nil, fmt.Errorf("parse template %s: %w", file, err)
-		}
-		pages[strings.TrimSuffix(path.Base(file), ".html")] = t
 	}
-	return pages, nil
+	return pages
 }
 
 // link is a link to a page.
 type link struct{ Path, Icon, Title string }
+
+// option is a choice in a form.
+type option struct{ Value, Title string }
 
 // navigation lists the pages of the main menu.
 func navigation() []link {
@@ -93,7 +89,7 @@ type view struct {
 	CanAdd bool
 	User   access.Identity
 
-	c *call
+	*call
 }
 
 // form is the user's input, with the error of the request.
@@ -118,16 +114,10 @@ func (v view) SignedIn() bool { return v.User.Session || v.HasPassword() }
 func (v view) HasPassword() bool { return v.User.Kind == access.KindUser }
 
 // Now returns the time of the cluster.
-func (v view) Now() time.Time { return v.c.o.Pins.Now() }
+func (v view) Now() time.Time { return v.o.Pins.Now() }
 
 // Local returns a time in the browser's time zone.
-func (v view) Local(t time.Time) time.Time { return t.In(zoneOf(v.c.r)) }
-
-// Who returns the name of an account.
-func (v view) Who(account string) string { return v.c.who(account) }
-
-// Gateway returns the URL of the gateway.
-func (v view) Gateway() string { return v.c.gateway() }
+func (v view) Local(t time.Time) time.Time { return t.In(zoneOf(v.r)) }
 
 // Peer returns the name of a member, or an empty string if there is none with this ID.
 func (v view) Peer(id string) string {
@@ -138,7 +128,7 @@ func (v view) Peer(id string) string {
 // show renders a page. It sends nothing before the page is complete, so an error never follows half
 // a page. It reports its own errors, and returns nil for the convenience of handlers.
 func (c *call) show(name, title string, data any) error {
-	v := view{Title: title, Data: data, Cluster: c.cluster, Query: c.r.URL.Query(), c: c,
+	v := view{Title: title, Data: data, Cluster: c.cluster, Query: c.r.URL.Query(), call: c,
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.o.Version}
 	if name != "signin" {

@@ -31,7 +31,7 @@ func (c *Console) look(ctx context.Context, texts ...string) map[string]contents
 		}
 	}
 	known := make(map[string]contents.About)
-	for cid, about := range c.o.Contents.Look(ctx, cids) {
+	for cid, about := range c.o.Contents(ctx, cids) {
 		known[cid.String()] = about
 	}
 	return known
@@ -57,7 +57,7 @@ func (c *call) rows(all ...located) []row {
 		}
 		d.Open, d.Download = c.links(at.Hash, file, d.Folder())
 		if n := at.place.name; n != nil {
-			if d.Open = n.Address(c.gateway()); at.path != "/" {
+			if d.Open = n.Address(c.Gateway()); at.path != "/" {
 				d.Open = strings.TrimSuffix(d.Open, "/") + (&url.URL{Path: at.path}).EscapedPath()
 			}
 		}

@@ -146,7 +146,7 @@ func (c *call) nameLines(changes []wire.NameChange, now time.Time) (lines []*his
 		wire.DidRemove: "remove"}
 	seen := make(map[string]bool)
 	for _, did := range changes {
-		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: c.who(did.By), What: did.Did,
+		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: c.Who(did.By), What: did.Did,
 			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}}, Was: did.Was,
 			When: human.Ago(did.At, now), from: did.At, to: did.At}
 		if did.Undo != nil && !seen[did.IPNS] && c.mayManage(did.Account) {

@@ -91,16 +91,12 @@ func nameOr(name string, c api.Cid) string {
 }
 
 // dict builds a map from alternating keys and values, as the input of a nested template.
-func dict(pairs ...any) (map[string]any, error) {
+func dict(pairs ...any) map[string]any {
 	d := make(map[string]any)
-	for i := 0; i+1 < len(pairs); i += 2 {
-		key, ok := pairs[i].(string)
-		if !ok {
-			return nil, fmt.Errorf("dict: key %v is not a string", pairs[i])
-		}
-		d[key] = pairs[i+1]
+	for pair := range slices.Chunk(pairs, 2) {
+		d[fmt.Sprint(pair[0])] = pair[1]
 	}
-	return d, nil
+	return d
 }
 
 // sentence turns an error text into a sentence, with a capital letter and a full stop. A CID or a
