@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"crypto/rand"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -32,7 +33,7 @@ func Handler(o Options, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := given(r.Header)
 		if id == "" {
-			id = newID()
+			id = rand.Text()
 		}
 		seen := &recorder{Recorder: Recorder{ResponseWriter: w},
 			served: served{r.Context(), [1]string{id}, report}}

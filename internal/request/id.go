@@ -2,7 +2,6 @@ package request
 
 import (
 	"context"
-	"crypto/rand"
 	"net/http"
 	"strings"
 )
@@ -29,9 +28,6 @@ func WithID(ctx context.Context, id string) context.Context {
 	}
 	return context.WithValue(ctx, idKey{}, id)
 }
-
-// newID returns a unique ID.
-func newID() string { return rand.Text() }
 
 // given returns a request's incoming ID, if any.
 func given(h http.Header) string {

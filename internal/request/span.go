@@ -22,12 +22,12 @@ const idAttribute = "request.id"
 type Span struct{ trace.Span }
 
 // Start starts a span if ctx's request is traced. The caller must call Done.
-func Start(ctx context.Context, name string) (context.Context, Span) {
+func Start(ctx context.Context, name string, o ...trace.SpanStartOption) (context.Context, Span) {
 	above := trace.SpanFromContext(ctx)
 	if !above.SpanContext().IsValid() {
 		return ctx, Span{above}
 	}
-	return start(ctx, above.TracerProvider().Tracer(Scope), name)
+	return start(ctx, above.TracerProvider().Tracer(Scope), name, o...)
 }
 
 func start(ctx context.Context, tracer trace.Tracer, name string,
@@ -41,12 +41,8 @@ func start(ctx context.Context, tracer trace.Tracer, name string,
 
 // Began is Start for work that began at an earlier time. It reports whether the request is traced.
 func Began(ctx context.Context, name string, at time.Time) (Span, bool) {
-	above := trace.SpanFromContext(ctx)
-	if !above.SpanContext().IsValid() {
-		return Span{above}, false
-	}
-	_, span := start(ctx, above.TracerProvider().Tracer(Scope), name, trace.WithTimestamp(at))
-	return span, true
+	_, span := Start(ctx, name, trace.WithTimestamp(at))
+	return span, span.SpanContext().IsValid()
 }
 
 // Done ends the span with the outcome of the work.

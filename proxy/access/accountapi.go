@@ -11,6 +11,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // Belongings is a kind of resource that accounts own.
@@ -179,4 +180,34 @@ func (g *Guard) AccountName(id string) string {
 		return a.Name
 	}
 	return id
+}
+
+// OwnerNamed returns the account with a name or ID, with its quota. The error has an HTTP status if
+// there is none, or several.
+func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Owner, error) {
+	values, err := s.Values(ctx, prefix)
+	if err != nil {
+		return consensus.Owner{}, fmt.Errorf("look up the account %s: %w", name, err)
+	}
+	b, _ := newSnapshot(values) // the registry logs unreadable records
+	a, err := b.knownAccount(name)
+	if err != nil {
+		return consensus.Owner{}, err
+	}
+	if a == nil || b.accounts[a.id] == nil {
+		return consensus.Owner{}, invalid("there is no account %q", name)
+	}
+	return (&credential{Account: a.id, limits: a.limits}).owner(), nil
+}
+
+// HasAccount reports whether an account has this ID.
+func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
+
+// Owner returns an account with its quota, confined to its own things.
+func (r *Registry) Owner(id string) consensus.Owner {
+	o := consensus.Owner{Name: id, Confined: true, Apart: r.tenants()}
+	if a := r.cached().accounts[id]; a != nil {
+		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
+	}
+	return o
 }

@@ -1,9 +1,13 @@
 package access
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -163,3 +167,59 @@ func (b *snapshot) admins(now time.Time, without string) bool {
 	}
 	return false
 }
+
+// Restores returns a function that reports whether a restore writes a key's value. here has the
+// keys of all values of the cluster, and force means that it may be in use.
+//
+// A restore adds accounts and credentials, and replaces and removes none. A cluster in use that has
+// credentials gets no others, because they may have been revoked since the backup.
+func Restores(here []string, force bool) func(key string) bool {
+	isCredential := func(key string) bool {
+		return strings.HasPrefix(key, tokenKeys) || strings.HasPrefix(key, userKeys) ||
+			strings.HasPrefix(key, s3Keys)
+	}
+	closed := force && slices.ContainsFunc(here, isCredential)
+	return func(key string) bool {
+		switch {
+		case space.Of(key).Name != space.Access, key == changeKey:
+			return true
+		case closed && isCredential(key):
+			return false
+		default:
+			return !slices.Contains(here, key)
+		}
+	}
+}
+
+const (
+	// tokenPrefix makes tokens recognisable for people and for secret scanners.
+	tokenPrefix = "ul_"
+	// tokenBytes is the random part of a token.
+	tokenBytes = 32
+	// idBytes is the part of a token's hash that is its ID.
+	idBytes = 8
+)
+
+// newToken returns a new token.
+func newToken() string { return tokenPrefix + randomHex(tokenBytes) }
+
+// randomHex returns n random bytes in hexadecimal.
+func randomHex(n int) string {
+	random := make([]byte, n)
+	_, _ = rand.Read(random) // never returns an error
+	return hex.EncodeToString(random)
+}
+
+// looksLikeToken reports whether a secret has the form of a token.
+func looksLikeToken(secret string) bool {
+	return len(secret) == len(tokenPrefix)+2*tokenBytes && strings.HasPrefix(secret, tokenPrefix)
+}
+
+// hashSecret returns the hash of a token. Random secrets need no slow hash.
+func hashSecret(secret string) []byte {
+	hash := sha256.Sum256([]byte(secret))
+	return hash[:]
+}
+
+// idOf returns the ID of the token with this hash.
+func idOf(hash []byte) string { return hex.EncodeToString(hash[:idBytes]) }

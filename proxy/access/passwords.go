@@ -4,8 +4,11 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
+	"fmt"
 	"net/http"
 	"runtime"
+	"strings"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -14,6 +17,10 @@ import (
 )
 
 const (
+	// passwordCost makes the check of a password take about 0.1 s.
+	passwordCost = 11
+	// minPassword and maxPassword are the limits in bytes. bcrypt ignores further ones.
+	minPassword, maxPassword = 12, 72
 	// rememberFor is the time for which a correct password is not checked again.
 	rememberFor = 5 * time.Minute
 	// unknownHash replaces the hash of an unknown user, so that the response takes as long. It has no
@@ -22,6 +29,21 @@ const (
 	// maxRemembered is the largest number of remembered passwords.
 	maxRemembered = 1024
 )
+
+// hashPassword checks the length of a password and returns its hash.
+func hashPassword(password string) ([]byte, error) {
+	switch {
+	case len(password) < minPassword || len(password) > maxPassword:
+		return nil, fmt.Errorf("password: must have %d to %d bytes", minPassword, maxPassword)
+	case strings.HasPrefix(password, tokenPrefix):
+		return nil, fmt.Errorf("password: must not begin as tokens do, with %s", tokenPrefix)
+	}
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), passwordCost)
+	if err != nil {
+		return nil, errors.New("password: cannot be hashed")
+	}
+	return hash, nil
+}
 
 // passwords checks passwords. bcrypt is slow on purpose, so it remembers correct ones, as keyed
 // hashes. The key never leaves the process.

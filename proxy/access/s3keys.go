@@ -47,18 +47,6 @@ func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 		Writes: c.Scopes.allows(Pin), Creates: c.Scopes.allows(Add | Pin)}, err
 }
 
-// HasAccount reports whether an account has this ID.
-func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
-
-// Owner returns an account with its quota, confined to its own things.
-func (r *Registry) Owner(id string) consensus.Owner {
-	o := consensus.Owner{Name: id, Confined: true, Apart: r.tenants()}
-	if a := r.cached().accounts[id]; a != nil {
-		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
-	}
-	return o
-}
-
 func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
 	if w.ID == "" && w.Secret == "" {
 		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]

@@ -2,7 +2,7 @@
 //
 // The server renders all pages as HTML. Live parts of a page reload themselves at short intervals.
 // Pages load nothing from other hosts and have no inline scripts or styles; the
-// Content-Security-Policy forbids both. Each page has one Go file and one template of the same
+// Content-Security-Policy forbids both. A page has a template, and usually a Go file of the same
 // name.
 //
 // The console escapes all names that users choose, and rejects changes sent by pages of other

@@ -24,18 +24,6 @@ type place struct {
 	tree
 }
 
-// tree reads and changes the files of a place. Paths start with a slash.
-type tree interface {
-	// stat returns the entry at a path. Its error has the status 404 if nothing is there.
-	stat(p string) (entry, error)
-	mkdir(p string) error
-	move(from, to string, moved entry) error
-	remove(p string, folder bool) error
-	// addInto stores the upload in a folder, and swap replaces p with it.
-	addInto(folder string) error
-	swap(p string) error
-}
-
 func (c *call) filesPlace() place { return place{"Files", filesRoot, nil, filesTree{c}} }
 
 func (c *call) namePlace(n wire.Name) place {

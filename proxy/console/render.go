@@ -10,11 +10,13 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -173,4 +175,51 @@ func userText(user access.Identity) string {
 		return fmt.Sprintf("Signed in as %s (%s)", user.Name, scopes)
 	}
 	return fmt.Sprintf("Signed in as %s (%s)", user, scopes)
+}
+
+// notice reports the result of the last action at the top of a page. Undo is the ID of a removal
+// that the user can undo.
+type notice struct {
+	Text, Undo string
+	Bad        bool
+}
+
+// noticeOf returns the notice for the action in the query of a URL. Anybody can write a link, so
+// no text comes from there.
+func noticeOf(r *http.Request) notice {
+	q := r.URL.Query()
+	n, err := strconv.Atoi(q.Get("n"))
+	if err != nil || n < 1 {
+		n = 1
+	}
+	pins := human.Plural(n, "pin")
+	switch q.Get("done") {
+	case "changed", "project", "label", "extend", "copies":
+		return notice{Text: fmt.Sprintf("Saved: %s changed.", pins)}
+	case "recovered", "retry":
+		return notice{Text: fmt.Sprintf("Retrying: the peers fetch the missing parts of %s.", pins)}
+	case "remove":
+		return notice{Text: fmt.Sprintf("Removed %s. You can undo this until the next garbage "+
+			"collection frees the space.", pins), Undo: q.Get("undo")}
+	case "undone":
+		return notice{Text: fmt.Sprintf("Restored %s, with all labels.", pins)}
+	case "pinned":
+		return notice{Text: "Pinned. The peers are fetching it."}
+	case "replaced":
+		return notice{Text: "New version uploaded. Undo restores the old one beside it.",
+			Undo: q.Get("undo")}
+	case "saved":
+		return notice{Text: "Saved."}
+	case "revoked":
+		return notice{Text: "Access revoked."}
+	case "left":
+		return notice{Text: "The peer is no longer a member."}
+	case "deleted":
+		return notice{Text: "Deleted, with all its versions."}
+	case "mended":
+		return notice{Text: "Missing content uploaded. The other peers are fetching it."}
+	case "address":
+		return notice{Text: "Source added. The peers are trying to fetch from it."}
+	}
+	return notice{}
 }
