@@ -42,8 +42,8 @@ func newAttempts(now func() time.Time) *attempts {
 }
 
 // take counts an attempt in advance. If the client has none left, wait is the time until the next.
-// begins reports the first attempt of a burst.
-func (a *attempts) take(c client) (wait time.Duration, begins bool) {
+// first reports whether the attempt begins a burst.
+func (a *attempts) take(c client) (wait time.Duration, first bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.now()

@@ -25,8 +25,8 @@ func (r Row) audited() bool {
 	return false
 }
 
-// acting returns the context in which a request acts for its caller.
-func (g *Guard) acting(r *http.Request, who Identity, audited bool) context.Context {
+// callerContext returns the context in which a request acts for its caller.
+func (g *Guard) callerContext(r *http.Request, who Identity, audited bool) context.Context {
 	owner := who.Owner()
 	owner.Apart = owner.Confined && g.registry.tenants()
 	request.SetAccount(r.Context(), cmp.Or(owner.Name, consensus.ByCluster))
@@ -44,7 +44,7 @@ func (g *Guard) acting(r *http.Request, who Identity, audited bool) context.Cont
 
 // signingIn returns a request whose next commit is a sign-in for the audit log.
 func (g *Guard) signingIn(r *http.Request, who Identity) *http.Request {
-	ctx := g.acting(r, who, true)
+	ctx := g.callerContext(r, who, true)
 	consensus.Describe(ctx, "sign in")
 	return r.WithContext(ctx)
 }

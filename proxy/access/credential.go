@@ -158,8 +158,8 @@ func (b *snapshot) token(secret string) *credential {
 	return nil
 }
 
-// admins reports whether a credential with the scope admin is left, besides a given one.
-func (b *snapshot) admins(now time.Time, without string) bool {
+// hasOtherAdmin reports whether a credential with the scope admin is left, besides a given one.
+func (b *snapshot) hasOtherAdmin(now time.Time, without string) bool {
 	for key, c := range b.byKey {
 		if key != without && c.Parent == "" && !c.isS3() && c.Scopes.allows(Admin) && !c.expired(now) {
 			return true

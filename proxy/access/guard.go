@@ -98,15 +98,15 @@ func (g *Guard) Use(t Terms) {
 
 // Configured reports whether this peer knows of any credential.
 func (g *Guard) Configured() bool {
-	return g.terms.Load().admin != nil || g.hasOthers()
+	return g.terms.Load().admin != nil || g.hasCredentials()
 }
 
-// hasOthers reports whether there is a credential besides the ones in the terms.
-func (g *Guard) hasOthers() bool { return len(g.kubo) > 0 || g.registry.exist() }
+// hasCredentials reports whether there is a credential besides the ones in the terms.
+func (g *Guard) hasCredentials() bool { return len(g.kubo) > 0 || g.registry.exist() }
 
 // Closed reports whether these terms would lock out everybody: a credential is needed, but this
 // peer knows of none.
-func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !g.hasOthers() }
+func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !g.hasCredentials() }
 
 // Wrap passes authorized requests to next, without their credentials, and refuses others in the
 // dialect. It also serves the API of credentials.
@@ -127,7 +127,7 @@ func (g *Guard) WrapPinning(next http.Handler) http.Handler {
 func (g *Guard) wrap(next http.Handler, dialect Dialect,
 	find func(*http.Request) (Row, bool)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r = g.named(r)
+		r = g.allowHosts(r)
 		row, _ := find(r)
 		need := row.Needs
 		if need == open || g.preflight(r) {
@@ -156,7 +156,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			dialect.refuse(w, r, fault)
 			return
 		}
-		r = passedOn(r.WithContext(g.acting(r, who, row.audited())))
+		r = withoutCredential(r.WithContext(g.callerContext(r, who, row.audited())))
 		if row.adds {
 			r = r.WithContext(adding.With(r.Context()))
 		}
@@ -176,16 +176,17 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 // API returns the API of credentials, for requests that are already authorized.
 func (g *Guard) API() http.Handler { return g.api }
 
-// named sets the host names that a page may use. Where credentials are needed, any name is safe.
-func (g *Guard) named(r *http.Request) *http.Request {
+// allowHosts sets the host names that a page may use. Where credentials are needed, any name is
+// safe.
+func (g *Guard) allowHosts(r *http.Request) *http.Request {
 	if terms := g.terms.Load(); terms.open && !g.Configured() {
 		return origin.AllowHost(r, terms.hosts)
 	}
 	return origin.AllowAnyHost(r)
 }
 
-// passedOn returns the request without its credential.
-func passedOn(r *http.Request) *http.Request {
+// withoutCredential returns the request without its credential.
+func withoutCredential(r *http.Request) *http.Request {
 	if r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != "" {
 		r.Header = maps.Clone(r.Header)
 		r.Header.Del("Authorization")
@@ -290,14 +291,14 @@ func (g *Guard) token(r *http.Request, secret string) (Identity, *refusal) {
 		return Identity{}, fault
 	}
 	if c := b.token(secret); c != nil {
-		return g.valid(c, stale)
+		return g.checkExpiry(c, stale)
 	}
 	sender := client{addr: addressOf(r), kind: "token"}
-	wait, begins := g.attempts.take(sender)
+	wait, first := g.attempts.take(sender)
 	if wait > 0 {
 		return Identity{}, tooMany(wait)
 	}
-	return Identity{}, g.refuseWrong(r, sender, begins, "the token is unknown or was revoked")
+	return Identity{}, g.refuseWrong(r, sender, first, "the token is unknown or was revoked")
 }
 
 // user authenticates a user by password.
@@ -314,11 +315,11 @@ func (g *Guard) user(r *http.Request, name, password string) (Identity, *refusal
 	if fault := g.checkPassword(r, name, hash, password); fault != nil {
 		return Identity{}, fault
 	}
-	return g.valid(c, stale)
+	return g.checkExpiry(c, stale)
 }
 
-// valid checks the expiry of an authenticated credential.
-func (g *Guard) valid(c *credential, stale bool) (Identity, *refusal) {
+// checkExpiry checks the expiry of an authenticated credential.
+func (g *Guard) checkExpiry(c *credential, stale bool) (Identity, *refusal) {
 	if c.expired(g.now()) {
 		return Identity{}, refuse(http.StatusUnauthorized, "%s expired at %s", c,
 			c.Expires.Format(time.RFC3339))
@@ -328,9 +329,9 @@ func (g *Guard) valid(c *credential, stale bool) (Identity, *refusal) {
 	return who, nil
 }
 
-// refuseWrong refuses a wrong credential, and logs it if it begins a burst.
-func (g *Guard) refuseWrong(r *http.Request, sender client, begins bool, text string) *refusal {
-	if begins {
+// refuseWrong refuses a wrong credential, and logs it if it is the first of a burst.
+func (g *Guard) refuseWrong(r *http.Request, sender client, first bool, text string) *refusal {
+	if first {
 		g.logger.Warn("refused a wrong credential; further ones from this client are not logged "+
 			"until it pauses", "client", sender.addr, "kind", sender.kind, "method", r.Method,
 			"path", r.URL.Path)

@@ -33,7 +33,7 @@ func (g *Guard) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
 	if w.Password != "" {
 		return nil, invalid("password: a token has none")
 	}
-	c, secret := g.freshToken(r, w.Name)
+	c, secret := g.mintToken(r, w.Name)
 	s, err := g.add(r.Context(), c, w)
 	s.Token = secret
 	return s, err
@@ -46,19 +46,19 @@ func (g *Guard) makeUser(r *http.Request, w wire.GrantRequest) (any, error) {
 	if w.Password == "" {
 		return nil, invalid("password: must not be empty")
 	}
-	return g.add(r.Context(), g.fresh(r, userKeys+w.Name, w.Name), w)
+	return g.add(r.Context(), g.newCredential(r, userKeys+w.Name, w.Name), w)
 }
 
-// fresh returns a new credential, created by the caller of a request.
-func (g *Guard) fresh(r *http.Request, key, name string) *credential {
+// newCredential returns a new credential, created by the caller of a request.
+func (g *Guard) newCredential(r *http.Request, key, name string) *credential {
 	return &credential{key: key, Name: name, Created: g.now().UTC().Truncate(time.Millisecond),
 		CreatedBy: IdentityOf(r.Context()).String()}
 }
 
-func (g *Guard) freshToken(r *http.Request, name string) (c *credential, secret string) {
+func (g *Guard) mintToken(r *http.Request, name string) (c *credential, secret string) {
 	secret = newToken()
 	hash := hashSecret(secret)
-	c = g.fresh(r, tokenKeys+idOf(hash), name)
+	c = g.newCredential(r, tokenKeys+idOf(hash), name)
 	c.Hash = hash
 	return c, secret
 }
@@ -109,7 +109,7 @@ func (g *Guard) derive(r *http.Request, parent *credential, lasts time.Duration)
 		}
 		parent = root
 	}
-	c, secret := g.freshToken(r, "of "+parent.String())
+	c, secret := g.mintToken(r, "of "+parent.String())
 	c.Scopes, c.Parent, c.ParentHash = parent.Scopes, parent.key, parent.Hash
 	c.Expires = c.Created.Add(lasts)
 	err = g.registry.change(r.Context(), func(e *edit) error {
@@ -170,7 +170,7 @@ func (g *Guard) update(r *http.Request, key string,
 		consensus.Describe(r.Context(), "change %s %q: %s, for %s, new password: %t", old, old.Name,
 			next.Scopes, cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.Scopes.allows(Admin) {
-			if err := g.mayLose(e.snapshot, old, r); err != nil {
+			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
 				return err
 			}
 		}
@@ -190,7 +190,7 @@ func (k collection) remove(r *http.Request) (any, error) {
 			return k.refuseName(e.snapshot, r.PathValue("id"))
 		}
 		consensus.Describe(r.Context(), "revoke %s", c)
-		if err := k.mayLose(e.snapshot, c, r); err != nil {
+		if err := k.checkLastAdmin(e.snapshot, c, r); err != nil {
 			return err
 		}
 		e.remove(c)
@@ -223,14 +223,15 @@ func (k collection) refuseName(b *snapshot, name string) error {
 		strings.Join(ids, " or "))
 }
 
-// mayLose refuses to remove the last credential with the scope admin, unless the request has force.
-func (g *Guard) mayLose(b *snapshot, c *credential, r *http.Request) error {
+// checkLastAdmin refuses to remove the last credential with the scope admin, unless the request
+// has force.
+func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
 	if force, _ := strconv.ParseBool(r.URL.Query().Get("force")); force ||
 		g.terms.Load().admin != nil || c.Parent != "" {
 		return nil
 	}
 	now := g.now()
-	if c.isS3() || !c.Scopes.allows(Admin) || c.expired(now) || b.admins(now, c.key) {
+	if c.isS3() || !c.Scopes.allows(Admin) || c.expired(now) || b.hasOtherAdmin(now, c.key) {
 		return nil
 	}
 	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; "+

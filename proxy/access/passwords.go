@@ -97,12 +97,12 @@ func (g *Guard) checkPassword(r *http.Request, name string, hash []byte, passwor
 	}
 	result, _, _ := p.checks.Do(mark, func() (any, error) {
 		sender := client{addressOf(r), "password", p.group(name)}
-		wait, begins := g.attempts.take(sender)
+		wait, first := g.attempts.take(sender)
 		if wait > 0 {
 			return tooMany(attemptPause), nil
 		}
 		if !p.matches(hash, password) {
-			return g.refuseWrong(r, sender, begins, "wrong user or password"), nil
+			return g.refuseWrong(r, sender, first, "wrong user or password"), nil
 		}
 		g.attempts.giveBack(sender)
 		p.good.Add(mark, time.Now())

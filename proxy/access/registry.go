@@ -170,7 +170,7 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 	if since.After(next.since) {
 		next.since = since
 	}
-	at, err := r.changed()
+	at, err := r.lastChange()
 	if err != nil {
 		return nil, err
 	}
@@ -194,8 +194,8 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 	return next.snapshot, nil
 }
 
-// changed returns the log entry of the latest applied change. It does not wait.
-func (r *Registry) changed() (uint64, error) {
+// lastChange returns the log entry of the latest applied change. It does not wait.
+func (r *Registry) lastChange() (uint64, error) {
 	past, cancel := context.WithCancel(context.Background())
 	cancel()
 	at, err := r.values.NextValues(past, space.Access, r.seen)

@@ -32,8 +32,8 @@ type inFlight struct {
 	cut     context.CancelCauseFunc
 }
 
-// holds reports whether the request may continue. Expiry and tenancy end only endless ones.
-func (q *inFlight) holds(b *snapshot, now time.Time) bool {
+// mayContinue reports whether the request may continue. Expiry and tenancy end only endless ones.
+func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
 	c := b.find(q.key)
 	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.allows(q.need) &&
 		!(q.endless && (c.expired(now) || q.seesAll && b.tenancy.on() && c.owner().Confined))
@@ -49,7 +49,7 @@ func (r *Registry) begin(ctx context.Context, c *credential, need Scopes,
 	r.running.mu.Lock()
 	r.running.requests[q] = struct{}{}
 	r.running.mu.Unlock()
-	if !q.holds(r.cached(), r.peers.Now()) { // it was revoked meanwhile
+	if !q.mayContinue(r.cached(), r.peers.Now()) { // it was revoked meanwhile
 		q.cut(errCut)
 	}
 	return ctx, func() bool {
@@ -74,7 +74,7 @@ func (n *running) cut(b *snapshot, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for q := range n.requests {
-		if !q.holds(b, now) {
+		if !q.mayContinue(b, now) {
 			q.cut(errCut)
 		}
 	}

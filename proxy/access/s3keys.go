@@ -52,7 +52,7 @@ func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
 		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
 		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
 	}
-	c, s3 := g.fresh(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3
+	c, s3 := g.newCredential(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3
 	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames)); err != nil {
 		return nil, err
 	}

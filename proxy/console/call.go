@@ -31,7 +31,7 @@ type call struct {
 	r   *http.Request
 	ctx context.Context
 
-	cluster wire.Overview // set by reading and withLeader
+	cluster wire.Overview // set by withOverview and withLeader
 	form    url.Values    // set by withForm and withUpload
 	upload  *upload       // set by withUpload
 	failed  error         // for the page to show
@@ -95,9 +95,9 @@ func explain(status int) (title, advice string) {
 	return "Something went wrong", "Try again. If it still fails, check the log of this peer."
 }
 
-// reading loads the overview for a page that also works without a leader. Its reads then return the
-// last known state of this peer.
-func reading(page handler) handler {
+// withOverview loads the overview for a page that also works without a leader. Its reads then
+// return the last known state of this peer.
+func withOverview(page handler) handler {
 	return func(c *call) (err error) {
 		if c.cluster, err = c.o.Overview(c.ctx); err != nil {
 			return err

@@ -120,13 +120,13 @@ type route struct {
 
 // routes lists all routes. Package access has the scopes that each one requires.
 func routes() []route {
-	pin, admin := reading(withPin(pinPage)), withLeader(adminPage)
-	unpinning := reading(withPin(unpinPage))
+	pin, admin := withOverview(withPin(pinPage)), withLeader(adminPage)
+	unpinning := withOverview(withPin(unpinPage))
 	accounts, moves := withLeader(accountsPage), withLeader(movesPage)
 	return append(append(placeRoutes(), bucketRoutes()...), []route{
-		{"GET", Root + "{$}", reading(overviewPage)},
+		{"GET", Root + "{$}", withOverview(overviewPage)},
 		{"POST", Root + "retry", retryAll},
-		{"GET", pinsRoot, reading(pinsPage)},
+		{"GET", pinsRoot, withOverview(pinsPage)},
 		{"POST", pinsRoot, withForm(pinByCID)},
 		{"POST", pinsRoot + "/selected", withForm(changeSelected)},
 		{"POST", pinsRoot + "/undo", withForm(undo)},
@@ -141,12 +141,12 @@ func routes() []route {
 		{"POST", pinsRoot + "/{cid}/recover", withPin(recoverPin).orShow(pin)},
 		{"GET", pinsRoot + "/{cid}/unpin", withLeader(withPin(unpinPage))},
 		{"POST", pinsRoot + "/{cid}/unpin", withPinForm(unpin).orShow(unpinning)},
-		{"GET", Root + "add", reading(addPage)},
-		{"POST", Root + "add", withUpload(add).orShow(reading(addPage))},
+		{"GET", Root + "add", withOverview(addPage)},
+		{"POST", Root + "add", withUpload(add).orShow(withOverview(addPage))},
 		{"GET", Root + "health", healthPage},
 		{"GET", Root + "health/hour", hourJSON},
-		{"GET", historyRoot, reading(historyPage)},
-		{"GET", Root + "events", reading(eventsPage)},
+		{"GET", historyRoot, withOverview(historyPage)},
+		{"GET", Root + "events", withOverview(eventsPage)},
 		{"GET", access.SignInPath, signInPage},
 		{"POST", access.SignInPath, withForm(signIn).orShow(signInPage)},
 		{"GET", access.SignInPath + "/provider", handler(toProvider).orShow(signInPage)},
@@ -156,7 +156,7 @@ func routes() []route {
 		{"POST", access.AccountPath + "/sign-out", signOut},
 		{"GET", adminRoot, admin},
 		{"GET", adminRoot + "/settings", settingsPage},
-		{"GET", adminRoot + "/audit", reading(auditPage)},
+		{"GET", adminRoot + "/audit", withOverview(auditPage)},
 		{"GET", accountsRoot, accounts},
 		{"POST", accountsRoot, withForm(changeAccounts).orShow(accounts)},
 		{"POST", adminRoot + "/tokens", withForm(createToken).orShow(admin)},
@@ -173,7 +173,7 @@ func routes() []route {
 
 // placeRoutes lists the routes of names and of the tree of `ipfs files`.
 func placeRoutes() []route {
-	name, item := namePath("{name}"), reading(withPlace(itemPage))
+	name, item := namePath("{name}"), withOverview(withPlace(itemPage))
 	routes := []route{
 		{"GET", filesRoot, withLeader(withPlace(itemPage))},
 		{"POST", namesRoot, withUpload(publishUpload)},

@@ -58,7 +58,7 @@ const (
 func newGraph(links member.Answers[wire.Links]) graphData {
 	g := graphData{Width: graphWidth, Height: graphHeight}
 	for i := range links.All {
-		g.Peers = append(g.Peers, placed(newGraphPeer(links, i), i, len(links.All)))
+		g.Peers = append(g.Peers, positioned(newGraphPeer(links, i), i, len(links.All)))
 	}
 	var missing []string
 	add := func(kind, state, text string, from, to point) {
@@ -115,15 +115,15 @@ func newGraphPeer(links member.Answers[wire.Links], i int) graphPeer {
 		}
 	}
 	others := len(links.All) - 1
-	p.Others, p.Nodes = reached(others, noPeer), reached(others, noNode)
+	p.Others, p.Nodes = connectionText(others, noPeer), connectionText(others, noNode)
 	if beyond := len(a.Value.Swarm) - (others - len(noNode)); beyond > 0 {
 		p.Nodes += fmt.Sprintf("; %d outside the cluster", beyond)
 	}
 	return p
 }
 
-// reached says how many of the others are connected, and names the missing ones.
-func reached(others int, missing []string) string {
+// connectionText says how many of the others are connected, and names the missing ones.
+func connectionText(others int, missing []string) string {
 	text := fmt.Sprintf("%d of %d", others-len(missing), others)
 	if len(missing) > 0 {
 		text += "; missing: " + strings.Join(missing, ", ")
@@ -153,9 +153,9 @@ func linkState(one, other bool) string {
 	return "bad"
 }
 
-// placed sets the position of peer i of n. The inner circle is turned a little, so that links do
-// not cover each other.
-func placed(p graphPeer, i, n int) graphPeer {
+// positioned sets the position of peer i of n. The inner circle is turned a little, so that links
+// do not cover each other.
+func positioned(p graphPeer, i, n int) graphPeer {
 	step := 2 * math.Pi / float64(n)
 	angle := float64(i)*step - math.Pi/2
 	inner := angle + min(0.3, step/3)

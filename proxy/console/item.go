@@ -76,7 +76,7 @@ func (c *call) targets(pl place, p string) (folders []link) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
 		up = path.Dir(up)
-		folders = append(folders, link{Title: pl.called(up), Path: strings.TrimSuffix(up, "/") + "/"})
+		folders = append(folders, link{Title: pl.nameAt(up), Path: strings.TrimSuffix(up, "/") + "/"})
 	}
 	above, _ := pl.stat(dir)
 	entries, _ := c.list(c.ctx, above.Hash)

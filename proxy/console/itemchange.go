@@ -110,7 +110,7 @@ func removeItem(c *call, pl place, p string) (next string, err error) {
 func (c *call) checkUnchanged(pl place, p string) error {
 	now, err := pl.stat(p)
 	if seen := c.form.Get("seen"); err == nil && seen != "" && seen != now.Hash {
-		return outdated(pl.called(p))
+		return outdated(pl.nameAt(p))
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func uploadInto(c *call, pl place, p string) (next string, err error) {
 func replaceItem(c *call, pl place, p string) (next string, err error) {
 	if old, err := pl.stat(p); err == nil && old.isFolder() && c.isOneFile() {
 		return "", badRequest("%q is a folder; choose a folder to replace it, or add the file to it",
-			pl.called(p))
+			pl.nameAt(p))
 	}
 	return p, c.uploadTo(pl, p, pl.swap)
 }

@@ -62,7 +62,7 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	for _, v := range n.Versions {
 		cids = append(cids, v.Cid)
 	}
-	p.About, p.State, d.Published = c.look(c.ctx, cids...), c.nameStates(n)[0], p
+	p.About, p.State, d.Published = c.describe(c.ctx, cids...), c.nameStates(n)[0], p
 	return nil
 }
 

@@ -38,7 +38,7 @@ func (c *call) addNames(d *pinsData) error {
 	}
 	c.sortNames(all, d.Sort)
 	if d.Top = !d.Searches(); d.Text != "" {
-		found, complete := c.findFiles(c.ctx, c.searched(all, d.hidden), d.Text)
+		found, complete := c.findFiles(c.ctx, c.foldersToSearch(all, d.hidden), d.Text)
 		if d.Files = c.rows(found...); !complete {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
@@ -90,7 +90,7 @@ func isOwnClaim(c consensus.Claim) bool { return !strings.HasPrefix(c.Owner, con
 func (c *call) sortNames(names []wire.Name, sort string) {
 	var known map[string]contents.About
 	if sort == bySize {
-		known = c.look(c.ctx, hashes(c.tops(names))...)
+		known = c.describe(c.ctx, hashes(c.tops(names))...)
 	}
 	slices.SortStableFunc(names, func(a, b wire.Name) int {
 		if sort == byName {
@@ -101,15 +101,15 @@ func (c *call) sortNames(names []wire.Name, sort string) {
 	})
 }
 
-// searched returns the readable folders that a search opens.
-func (c *call) searched(names []wire.Name, hidden map[api.Cid]bool) []located {
+// foldersToSearch returns the readable folders that a search opens.
+func (c *call) foldersToSearch(names []wire.Name, hidden map[api.Cid]bool) []located {
 	tops := c.tops(names)
 	latest, _, _ := pinquery.Collect(c.ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
 		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hidden[p.Cid] }})
 	for _, p := range latest {
 		tops = append(tops, c.pinTop(nameOr(p.Name, p.Cid), p.Cid))
 	}
-	known := c.look(c.ctx, hashes(tops)...)
+	known := c.describe(c.ctx, hashes(tops)...)
 	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
 	if files := c.filesPlace(); !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
 		if root, err := files.stat("/"); err == nil {

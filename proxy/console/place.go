@@ -67,8 +67,8 @@ func withQuery(to string, q url.Values) string {
 	return to + "?" + q.Encode()
 }
 
-// called returns the name of the file or folder at a path.
-func (pl place) called(p string) string {
+// nameAt returns the name of the file or folder at a path.
+func (pl place) nameAt(p string) string {
 	if p == "/" {
 		return pl.Title
 	}
@@ -79,7 +79,7 @@ func (pl place) called(p string) string {
 func (pl place) crumbs(p string) (above []link) {
 	for p != "/" {
 		p = path.Dir(p)
-		above = append(above, link{Title: pl.called(p), Path: pl.page(p)})
+		above = append(above, link{Title: pl.nameAt(p), Path: pl.page(p)})
 	}
 	above = append(above, link{Title: "Content", Path: pinsRoot})
 	slices.Reverse(above)
@@ -95,7 +95,7 @@ func (pl place) checkFree(p string) error {
 	}
 	above, err := pl.stat(path.Dir(p))
 	if err == nil && !above.isFolder() {
-		return badRequest("%s is not a folder", pl.called(path.Dir(p)))
+		return badRequest("%s is not a folder", pl.nameAt(path.Dir(p)))
 	}
 	return err
 }

@@ -81,7 +81,7 @@ func publishUpload(c *call) error {
 // publishPin gives pinned content a new name. The pin stays.
 func publishPin(c *call, pin pinned) error {
 	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
-	if c.look(c.ctx, req.Cid)[req.Cid].Kind == "file" {
+	if c.describe(c.ctx, req.Cid)[req.Cid].Kind == "file" {
 		req.File, req.Title = path.Base(req.Title), titleOf(req.Title)
 	}
 	return c.createName(req)

@@ -25,8 +25,8 @@ type row struct {
 // Folder reports whether the row has entries.
 func (r row) Folder() bool { return isFolder(r.Kind) }
 
-// look returns the kinds and sizes of content by CID, as far as they are known.
-func (c *Console) look(ctx context.Context, texts ...string) map[string]contents.About {
+// describe returns the kinds and sizes of content by CID, as far as they are known.
+func (c *Console) describe(ctx context.Context, texts ...string) map[string]contents.About {
 	var cids []api.Cid
 	for _, text := range texts {
 		if cid, err := api.DecodeCid(text); err == nil {
@@ -42,7 +42,7 @@ func (c *Console) look(ctx context.Context, texts ...string) map[string]contents
 
 // rows describes entries. Links to the entries of a name always point to its current version.
 func (c *call) rows(all ...located) []row {
-	known, rows := c.look(c.ctx, hashes(all)...), make([]row, len(all))
+	known, rows := c.describe(c.ctx, hashes(all)...), make([]row, len(all))
 	for i, at := range all {
 		about, file := known[at.Hash], at.Hash
 		if at.isFolder() && about.Kind != "website" {
@@ -50,7 +50,7 @@ func (c *call) rows(all ...located) []row {
 		}
 		d := row{Name: at.Name, CID: at.Hash}
 		if at.path != "" {
-			d.Name, d.Page = at.place.called(at.path), at.place.page(at.path)
+			d.Name, d.Page = at.place.nameAt(at.path), at.place.page(at.path)
 			d.In = at.place.Title + strings.TrimSuffix(path.Dir(at.path), "/")
 			file = cmp.Or(at.Name, d.Name)
 		}

@@ -127,7 +127,7 @@ type version struct {
 
 func (v version) stat(p string) (entry, error) {
 	e := entry{Name: v.at.File, Hash: v.at.Cid}
-	if isFolder(v.c.look(v.c.ctx, e.Hash)[e.Hash].Kind) {
+	if isFolder(v.c.describe(v.c.ctx, e.Hash)[e.Hash].Kind) {
 		e.Type = folderType
 	}
 	for name := range strings.FieldsFuncSeq(v.below()+p, func(r rune) bool { return r == '/' }) {
