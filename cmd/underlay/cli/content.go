@@ -96,6 +96,7 @@ func lsCommand(g *globals) *cobra.Command {
 		Long: "List the contents of directories. Without arguments, list the pins, as \"underlay pin " +
 			"ls\" does.",
 		Example:           "  underlay ls\n  underlay ls bafybei.../photos",
+		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {

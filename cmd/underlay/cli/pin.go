@@ -194,6 +194,7 @@ func pinRecoverCommand(g *globals) *cobra.Command {
 		Short: "Retry failed pins now",
 		Long: "Retry failed pins now, not after the next pause. To repair a cluster that has lost most " +
 			"of its peers, see \"underlay recover-majority\".",
+		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "retry all failed pins")

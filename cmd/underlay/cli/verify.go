@@ -21,6 +21,7 @@ func verifyCommand(g *globals) *cobra.Command {
 		Long: "Read and check all blocks of the given peers, by name or ID, or of all peers one after " +
 			"another. Peers also do this slowly in the background, and fetch copies of damaged blocks " +
 			"from each other.",
+		Args: cobra.ArbitraryArgs,
 	}
 	cmd.Flags().BoolVar(&repair, "repair", false, "wait until damaged blocks are replaced by copies "+
 		"from other peers")
