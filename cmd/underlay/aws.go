@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,10 +20,9 @@ func awsCommand(env environment) *cobra.Command {
 		Long: "Tools for a peer on EC2; the boot scripts of deploy/aws use them. Credentials and " +
 			"region come from the environment, the shared AWS files, or the instance profile.",
 	}
-	// Each word of use after the first is an argument.
 	add := func(use, short string, run func(context.Context, *aws.Cloud, []string) error) {
 		cmd.AddCommand(&cobra.Command{
-			Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")),
+			Use: use, Short: short,
 			RunE: func(cmd *cobra.Command, args []string) error {
 				cloud, err := aws.Open(cmd.Context())
 				if err != nil {
@@ -68,15 +66,6 @@ func awsCommand(env environment) *cobra.Command {
 			return cloud.Put(ctx, args[0], args[1])
 		})
 	return cmd
-}
-
-// storeOnAWS uploads a file to s3://BUCKET/KEY.
-func storeOnAWS(ctx context.Context, file, url string) error {
-	cloud, err := aws.Open(ctx)
-	if err != nil {
-		return err
-	}
-	return cloud.Put(ctx, file, url)
 }
 
 // printLine prints a line, or returns err.

@@ -44,7 +44,6 @@ func devCommand(env environment) *cobra.Command {
 		Short: "Run a cluster of three peers on this machine",
 		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process " +
 			"of its own. They listen only on loopback and stay out of the public IPFS network.",
-		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return dev(cmd.Context(), o, env) },
 	}
 	cmd.Flags().StringVar(&o.dir, "dir", "", "data `directory` (default: a temporary one, removed at "+

@@ -46,23 +46,17 @@ func run(ctx context.Context, args []string, env environment) int {
 	root.SetArgs(args)
 	root.SetOut(env.stdout)
 	root.SetErr(env.stderr)
-	root.AddCommand(
-		inGroup(cli.GroupRun, daemonCommand(env)), inGroup(cli.GroupRun, devCommand(env)),
-		inGroup(cli.GroupRun, configCommand(env)), versionCommand(env),
-		inGroup(cli.GroupRun, awsCommand(env)),
-		inGroup(cli.GroupMend, recoverCommand(env)))
+	cli.AddToGroup(root, cli.GroupRun, daemonCommand(env), devCommand(env), configCommand(env),
+		awsCommand(env))
+	cli.AddToGroup(root, cli.GroupMend, recoverCommand(env))
+	root.AddCommand(versionCommand(env))
 	cli.Complete(root, cli.Environment{Lookup: env.lookup, Stdin: env.stdin, Stdout: env.stdout,
-		Stderr: env.stderr, Store: storeOnAWS, Program: env.program})
+		Stderr: env.stderr, Program: env.program})
 	err := root.ExecuteContext(ctx)
 	if err != nil {
 		fmt.Fprintln(env.stderr, cli.Pasteable(env.program, "underlay: "+err.Error()))
 	}
 	return cli.ExitCode(err)
-}
-
-func inGroup(id string, cmd *cobra.Command) *cobra.Command {
-	cmd.GroupID = id
-	return cmd
 }
 
 func daemonCommand(env environment) *cobra.Command {
@@ -73,7 +67,6 @@ func daemonCommand(env environment) *cobra.Command {
 		Short:      "Run one peer",
 		Long: "Run one peer until it is interrupted. The first start creates the data directory. Flags " +
 			"override environment variables (UNDERLAY_...), and these override the file (--config).",
-		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env.warnOfVariables()
 			conf, err := load()
@@ -92,7 +85,6 @@ func configCommand(env environment) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Print the settings in effect, without secrets",
-		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			env.warnOfVariables()
 			conf, err := load()

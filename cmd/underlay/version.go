@@ -45,7 +45,6 @@ func versionCommand(env environment) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version of this program",
-		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			text := version()
 			if quiet, _ := cmd.Flags().GetBool("quiet"); !quiet {

@@ -20,18 +20,15 @@ func accountCommand(g *globals) *cobra.Command {
 	}, g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List accounts with their credentials and usage",
-		Args:  cobra.NoArgs,
 	}, listAccounts), g.command(&cobra.Command{
 		Use:   "rename ACCOUNT NAME",
 		Short: "Rename an account; it keeps its ID, content and credentials",
-		Args:  cobra.ExactArgs(2),
 	}, renameAccount), g.command(&cobra.Command{
 		Use:   "give FROM TO",
 		Short: "Transfer everything an account owns to another",
 		Long: "Transfer everything an account owns to another. Content and published addresses stay " +
 			"available. The operator's account is called cluster. If the command is interrupted, repeat it.",
 		Example: "  underlay account give ann ci-website",
-		Args:    cobra.ExactArgs(2),
 	}, giveAccount), g.command(&cobra.Command{
 		Use:       "tenants [on|off]",
 		Short:     "Show or change whether accounts see only what they own",

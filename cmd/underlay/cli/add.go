@@ -43,7 +43,6 @@ func addCommand(g *globals) *cobra.Command {
 		Example: "  underlay add --cid-version=1 picture.jpg\n" +
 			"  underlay add --recursive --name=website --replication=2 --wait public/\n" +
 			"  tar c directory | underlay add -q -",
-		Args: cobra.MinimumNArgs(1),
 	}
 	flags := cmd.Flags()
 	o.flags, o.pin = flags, pinFlags(g, cmd)

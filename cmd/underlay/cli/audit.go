@@ -19,7 +19,6 @@ func auditCommand(g *globals) *cobra.Command {
 		Long: "Show who has signed in, or changed credentials, settings, members, pins, names and " +
 			"denied content, oldest first. With --json each line is an object for a log collector, which " +
 			"begins with --since=0 and continues with the last ID.",
-		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&q.Since, "since", "", "show the entries after this `ID`, not the latest")
 	cmd.Flags().IntVar(&q.Limit, "limit", 1000, "show at most this `number` of entries")

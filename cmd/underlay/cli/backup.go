@@ -14,6 +14,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/privatefile"
@@ -27,7 +28,6 @@ func restoreCommand(g *globals) *cobra.Command {
 		Long: "Restore the pins, keys, names and settings of a new cluster from a backup. If the " +
 			"cluster already has any, the command changes nothing without --force. The whole file is " +
 			"checked before the first change.",
-		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().BoolVar(&how.Force, "force", false, "replace the existing pins, keys, names and "+
 		"settings")
@@ -43,7 +43,6 @@ func importCommand(g *globals) *cobra.Command {
 		Short: "Import pins from \"ipfs-cluster-service state export\"",
 		Long: "Import the pins in a file from \"ipfs-cluster-service state export\". Existing pins " +
 			"stay, but take the options of the file if it has them too.",
-		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, s *session, args []string) error {
 		return sendBackup(ctx, s, args[0], client.RestoreOptions{}, true)
 	})
@@ -229,11 +228,15 @@ func (s *session) backupToBucket(ctx context.Context, url string) (pins int, err
 	if pins, err = s.saveBackup(ctx, file); err != nil {
 		return 0, err
 	}
-	if err := s.Store(ctx, file, url); err != nil {
+	cloud, err := aws.Open(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if err := cloud.Put(ctx, file, url); err != nil {
 		return 0, err
 	}
 	prefix := url[:strings.LastIndexByte(url, '/')+1]
-	return pins, s.Store(ctx, file, prefix+latestBackup)
+	return pins, cloud.Put(ctx, file, prefix+latestBackup)
 }
 
 // removeOldBackups keeps only the newest backups of a host in a directory.

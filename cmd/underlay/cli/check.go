@@ -15,7 +15,7 @@ func checkCommand(g *globals) *cobra.Command {
 		Short: "Look for content as a stranger would",
 		Long: "Look for content in the public IPFS network with a new node on the peer's machine, and " +
 			"show the step at which that fails.",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: g.completing(offerPins),
+		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if _, err := s.api.Name(ctx, args[0]); err != nil { // the peer resolves published names
 			if err := s.replaceNames(ctx, args); err != nil {

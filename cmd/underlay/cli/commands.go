@@ -16,8 +16,6 @@ type Environment struct {
 	Stdin  io.Reader
 	Stdout io.Writer
 	Stderr io.Writer
-	// Store uploads a local file to s3://BUCKET/KEY.
-	Store func(ctx context.Context, file, url string) error
 	// Program is the result of [Program].
 	Program string
 }
@@ -48,22 +46,14 @@ func Complete(root *cobra.Command, env Environment) {
 		&cobra.Group{ID: GroupUse, Title: "Use a cluster:"},
 		&cobra.Group{ID: GroupRun, Title: "Run peers:"},
 		&cobra.Group{ID: GroupMend, Title: "Back up and repair:"})
-	for _, cmd := range []*cobra.Command{
-		statusCommand(g), addCommand(g), publishCommand(g), namesCommand(g),
+	AddToGroup(root, GroupUse, statusCommand(g), addCommand(g), publishCommand(g), namesCommand(g),
 		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g), s3Command(g),
 		peersCommand(g), idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		tokenCommand(g), userCommand(g), denyCommand(g), useCommand(g),
-		secretCommand(g), accountCommand(g),
-	} {
-		cmd.GroupID = GroupUse
-		root.AddCommand(cmd)
-	}
-	for _, cmd := range []*cobra.Command{backupCommand(g), restoreCommand(g), importCommand(g),
+		secretCommand(g), accountCommand(g))
+	AddToGroup(root, GroupMend, backupCommand(g), restoreCommand(g), importCommand(g),
 		adoptCommand(g), exportCommand(g), movesCommand(g),
-		checkCommand(g), verifyCommand(g), diagCommand(g)} {
-		cmd.GroupID = GroupMend
-		root.AddCommand(cmd)
-	}
+		checkCommand(g), verifyCommand(g), diagCommand(g))
 	root.AddCommand(manCommand(g))
 	flags := root.PersistentFlags()
 	flags.StringVar(&g.api, "api", "", "`URL` of the peer's API; \"underlay help\" explains the "+
@@ -86,6 +76,14 @@ func Complete(root *cobra.Command, env Environment) {
 	checkUsage(root)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { showHelp(cmd.OutOrStdout(), cmd) })
 	root.SetFlagErrorFunc(unknownFlag)
+}
+
+// AddToGroup adds commands to root, under one of the headings of its help.
+func AddToGroup(root *cobra.Command, group string, commands ...*cobra.Command) {
+	for _, cmd := range commands {
+		cmd.GroupID = group
+		root.AddCommand(cmd)
+	}
 }
 
 // action is the work of a command that uses a peer.

@@ -23,7 +23,6 @@ func catCommand(g *globals) *cobra.Command {
 		Use:               "cat NAME|CID|PATH...",
 		Short:             "Print files",
 		Example:           "  underlay cat bafybei... > picture.jpg",
-		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		for _, name := range args {
@@ -49,7 +48,6 @@ func getCommand(g *globals) *cobra.Command {
 			"files are never overwritten.",
 		Example: "  underlay get bafybei...\n" +
 			"  underlay get --output=site bafybei.../public",
-		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "`file` or directory to create (default: its "+
@@ -96,7 +94,6 @@ func lsCommand(g *globals) *cobra.Command {
 		Long: "List the contents of directories. Without arguments, list the pins, as \"underlay pin " +
 			"ls\" does.",
 		Example:           "  underlay ls\n  underlay ls bafybei.../photos",
-		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {

@@ -37,7 +37,6 @@ func denyAddCommand(g *globals) *cobra.Command {
 		Example: "  underlay deny add --reason='ticket 17' bafybei...\n" +
 			"  underlay deny add --legal /ipns/example.org/page.html\n" +
 			"  underlay deny add --content 'hxxps://gw[.]example/ipfs/bafybei.../login.html'",
-		Args: cobra.MinimumNArgs(1),
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "`reason` for operators; the public does not see it")
 	cmd.Flags().BoolVar(&legal, "legal", false, "return 451, Unavailable For Legal Reasons (default: "+
@@ -109,7 +108,6 @@ func denyRemoveCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
 		Use:               "rm RULE...",
 		Short:             "Stop denying content",
-		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: g.completing(offerRules),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if err := s.replaceNames(ctx, args); err != nil {
@@ -132,7 +130,6 @@ func denyListCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the cluster's rules, without those of denylists",
-		Args:  cobra.NoArgs,
 	}, func(ctx context.Context, s *session, _ []string) error {
 		all, err := s.api.Denied(ctx)
 		if err != nil {

@@ -19,7 +19,6 @@ func diagCommand(g *globals) *cobra.Command {
 			"consensus, recent log lines, goroutines, memory, disk and limits. It works without a quorum. " +
 			"Secrets are removed; names, addresses and CIDs are not.\n\n" +
 			"FILE defaults to underlay-diag-TIME.tar.gz; - is standard output.",
-		Args: cobra.MaximumNArgs(1),
 	}
 	durationVar(cmd.Flags(), &cpu, "cpu", "add a CPU profile of this `time`, at most 1m")
 	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {

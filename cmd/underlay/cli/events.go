@@ -27,7 +27,6 @@ func eventsCommand(g *globals) *cobra.Command {
 			"was, with any reachable peer.",
 		Example: "  underlay events --type=pinned --json | jq -r .cid\n" +
 			"  underlay events --since=4711 --count=1",
-		Args: cobra.NoArgs,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.Since, "since", "", "start after the event with this `index` or ID (default: "+

@@ -36,17 +36,6 @@ func usagef(format string, args ...any) error { return UsageError{fmt.Errorf(for
 // interruption reports that the user has interrupted a command.
 type interruption struct{ text string }
 
-// interrupted returns an interruption with the progress that err reports.
-func interrupted(err error) error {
-	if known, ok := errors.AsType[interruption](err); ok {
-		return known
-	}
-	if wait, ok := errors.AsType[waitError](err); ok {
-		return interruption{"interrupted while waiting; the peers continue: " + wait.text}
-	}
-	return interruption{"interrupted"}
-}
-
 // Error implements error.
 func (i interruption) Error() string { return i.text }
 
@@ -89,24 +78,36 @@ func exitOfStatus(status int) int {
 	return exitFailed
 }
 
-// checkUsage makes the argument errors of cmd and its subcommands usage errors.
+// checkUsage makes cmd and its subcommands check their arguments, by default against their usage
+// line. All faults are usage errors.
 func checkUsage(cmd *cobra.Command) {
-	if check := cmd.Args; check != nil {
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			err := check(cmd, args)
-			if errors.As(err, new(UsageError)) {
-				return err
-			}
-			if slip := checkSlips(cmd, args); slip != nil || err == nil {
-				return slip
-			}
-			return usagef("wrong number of arguments; the usage is: %s\nSee \"%s --help\"", cmd.UseLine(),
-				cmd.CommandPath())
+	check := cmd.Args
+	if check == nil {
+		check = argumentsOf(cmd.Use)
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
+		if errors.As(err, new(UsageError)) {
+			return err
 		}
+		if slip := checkSlips(cmd, args); slip != nil || err == nil {
+			return slip
+		}
+		return usagef("wrong number of arguments; the usage is: %s\nSee \"%s --help\"", cmd.UseLine(),
+			cmd.CommandPath())
 	}
 	for _, sub := range cmd.Commands() {
 		checkUsage(sub)
 	}
+}
+
+// argumentsOf returns the check for a usage line such as "rollback NAME [CID]" or "rm NAME...".
+func argumentsOf(use string) cobra.PositionalArgs {
+	named, optional := strings.Count(use, " "), strings.Count(use, "[")
+	if strings.Contains(use, "...") {
+		return cobra.MinimumNArgs(named - optional)
+	}
+	return cobra.RangeArgs(named-optional, named)
 }
 
 // checkSlips refuses empty arguments, which would name the current directory, and flags whose

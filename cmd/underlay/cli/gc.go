@@ -21,7 +21,6 @@ func gcCommand(g *globals) *cobra.Command {
 		Short: "Collect garbage: remove blocks that no pin protects",
 		Long: "Remove the blocks that no pin protects, on one peer after another. --quiet prints their " +
 			"CIDs.",
-		Args: cobra.NoArgs,
 	}
 	cmd.Flags().BoolVar(&local, "local", false, "only on the peer that receives the request")
 	return g.command(cmd, func(ctx context.Context, s *session, _ []string) error {

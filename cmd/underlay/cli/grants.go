@@ -27,7 +27,6 @@ func (k grants) listCommand() *cobra.Command {
 	return k.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List " + k.noun + "s with their scopes, expiry and usage",
-		Args:  cobra.NoArgs,
 	}, func(ctx context.Context, s *session, _ []string) error {
 		all, err := s.api.Grants(ctx, k.kind)
 		if err != nil {
@@ -50,7 +49,6 @@ func (k grants) removeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "rm " + k.heads[0] + "...",
 		Short:             "Revoke " + k.noun + "s on all peers at once; their pins stay",
-		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: k.completing(k.offer),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
@@ -75,7 +73,6 @@ func (k grants) updateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "update " + k.heads[0],
 		Short:             "Change the scopes, expiry or quota of a " + k.noun,
-		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: k.completing(k.offer),
 	}
 	flags := addGrantFlags(cmd, true)
@@ -129,7 +126,6 @@ func tokenCreateCommand(g *globals) *cobra.Command {
 			"  export UNDERLAY_TOKEN=$(underlay token create -q --scope=add,pin ci)\n" +
 			"  underlay token create --scope=add,pin --for ci-website runner\n" +
 			"  underlay token create --scope=add --max-pins=1000 --max-bytes=50GB uploads",
-		Args: cobra.ExactArgs(1),
 	}
 	flags := addGrantFlags(cmd, false)
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
@@ -154,7 +150,6 @@ func tokenSelfCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:   "self",
 		Short: "Show your own identity, scopes and usage",
-		Args:  cobra.NoArgs,
 	}, func(ctx context.Context, s *session, _ []string) error {
 		self, err := s.api.Self(ctx)
 		switch {

@@ -18,7 +18,6 @@ func healthCommand(g *globals) *cobra.Command {
 		Short: "Check whether the peer takes part in the cluster",
 		Long: "Check whether the peer takes part in the cluster. The exit code is 0 if it does, and 4 " +
 			"if it does not or cannot be reached. \"underlay status\" shows all peers.",
-		Args: cobra.NoArgs,
 	}, showHealth)
 }
 

@@ -12,7 +12,6 @@ func idCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:   "id",
 		Short: "Show the name, versions and addresses of a peer",
-		Args:  cobra.NoArgs,
 	}, showID)
 }
 

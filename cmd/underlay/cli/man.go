@@ -12,7 +12,7 @@ import (
 // manCommand prints the manual page for the packages.
 func manCommand(g *globals) *cobra.Command {
 	return &cobra.Command{
-		Use: "man", Hidden: true, Args: cobra.NoArgs,
+		Use: "man", Hidden: true,
 		Short: "Print the manual page",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out := &sink{w: g.env.Stdout}

@@ -34,7 +34,6 @@ func adoptCommand(g *globals) *cobra.Command {
 			"from the usual AWS variables. Repeating the command resumes it.",
 		Example: "  underlay adopt --dry-run ~/.ipfs\n  underlay adopt http://127.0.0.1:9094\n" +
 			"  underlay adopt pins.csv --gateway https://gateway.example.org",
-		Args: cobra.MinimumNArgs(1),
 	}
 	f := cmd.Flags()
 	f.StringVar(&r.Kind, "kind", "", "`kind` of the source: cluster, service, file or filebase")
@@ -58,7 +57,6 @@ func exportCommand(g *globals) *cobra.Command {
 		Long: "Write pins, published names and the files as CAR files with a list, to a folder on the " +
 			"peer's machine or to s3://BUCKET/PREFIX. Repeating the command writes only missing or " +
 			"truncated files.",
-		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&r.Name, "name", "", "only pins whose name has this `prefix`")
 	cmd.Flags().StringVar(&r.Label, "label", "", "only the published name with this `label`, or "+
@@ -231,7 +229,6 @@ func movesCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "moves [ID]",
 		Short: "List adoptions and exports, or follow or stop one",
-		Args:  cobra.MaximumNArgs(1),
 	}
 	stop := cmd.Flags().Bool("stop", false, "stop the move; what has been copied stays")
 	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {

@@ -18,21 +18,25 @@ import (
 const operator = "cluster"
 
 func namesCommand(g *globals) *cobra.Command {
-	return family(&cobra.Command{
+	cmd := family(&cobra.Command{
 		Use:   "names",
 		Short: "Manage the names of published content",
 		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may " +
 			"also be one of its host names, or its IPNS name.",
-	}, namesListCommand(g), namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g),
-		namesSetCommand(g), namesCheckCommand(g), namesGiveCommand(g), namesHistoryCommand(g),
-		namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g))
+	}, namesLogCommand(g), namesRollbackCommand(g), namesRenameCommand(g), namesSetCommand(g),
+		namesCheckCommand(g), namesGiveCommand(g), namesHistoryCommand(g), namesDownCommand(g),
+		namesUpCommand(g), namesRemoveCommand(g))
+	for _, takesName := range cmd.Commands() {
+		takesName.ValidArgsFunction = g.completing(offerNames)
+	}
+	cmd.AddCommand(namesListCommand(g))
+	return cmd
 }
 
 func namesListCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the names",
-		Args:  cobra.NoArgs,
 	}, func(ctx context.Context, s *session, _ []string) error {
 		all, err := s.api.Names(ctx)
 		if err != nil {
@@ -55,10 +59,8 @@ func namesListCommand(g *globals) *cobra.Command {
 
 func namesLogCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
-		Use:               "log NAME",
-		Short:             "List the versions of a name, latest first",
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "log NAME",
+		Short: "List the versions of a name, latest first",
 	}, func(ctx context.Context, s *session, args []string) error {
 		n, err := s.api.Name(ctx, args[0])
 		if err != nil {
@@ -95,10 +97,8 @@ func (s *session) accountNames(ctx context.Context) func(string) string {
 
 func namesHistoryCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
-		Use:               "history [NAME]",
-		Short:             "List who changed what, latest first",
-		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "history [NAME]",
+		Short: "List who changed what, latest first",
 	}, func(ctx context.Context, s *session, args []string) error {
 		changes, err := s.api.NameHistory(ctx, append(args, "")[0])
 		if err != nil {
@@ -116,10 +116,8 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 
 func namesCheckCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
-		Use:               "check NAME",
-		Short:             "Show and check the DNS records for the custom domains of a name",
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "check NAME",
+		Short: "Show and check the DNS records for the custom domains of a name",
 	}, func(ctx context.Context, s *session, args []string) (failed error) {
 		domains, err := s.api.CheckDomains(ctx, args[0])
 		if err != nil {
@@ -146,10 +144,8 @@ func namesCheckCommand(g *globals) *cobra.Command {
 
 func namesGiveCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
-		Use:               "give NAME ACCOUNT",
-		Short:             "Transfer a name to another account, with its versions and its key",
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "give NAME ACCOUNT",
+		Short: "Transfer a name to another account, with its versions and its key",
 	}, func(ctx context.Context, s *session, args []string) error {
 		return s.changeName(ctx, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
 			owner := cmp.Or(n.Account, operator)
@@ -184,8 +180,6 @@ func namesRollbackCommand(g *globals) *cobra.Command {
 		Short: "Go back to an earlier version",
 		Long: "Make an earlier version current again, by default the one before the current. " +
 			"\"underlay names log\" lists them.",
-		Args:              cobra.RangeArgs(1, 2),
-		ValidArgsFunction: g.completing(offerNames),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 1 || args[1] == wire.ReturnPrevious {
 			return s.changeName(ctx, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, leadsNow)
@@ -199,10 +193,8 @@ func namesRollbackCommand(g *globals) *cobra.Command {
 
 func namesRenameCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
-		Use:               "rename NAME NEW",
-		Short:             "Rename a name; its earlier address still works",
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "rename NAME NEW",
+		Short: "Rename a name; its earlier address still works",
 	}, func(ctx context.Context, s *session, args []string) error {
 		return s.changeName(ctx, args[0], wire.NameRequest{Label: args[1]},
 			func(n wire.Name) string { return "renamed to " + n.Label })
@@ -214,11 +206,9 @@ func namesSetCommand(g *globals) *cobra.Command {
 	var hosts, keepFor string
 	var keep int
 	cmd := &cobra.Command{
-		Use:               "set NAME",
-		Short:             "Set the title and custom domains of a name, and which versions it keeps",
-		Example:           "  underlay names set --host=www.example.org --keep=30 my-site",
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:     "set NAME",
+		Short:   "Set the title and custom domains of a name, and which versions it keeps",
+		Example: "  underlay names set --host=www.example.org --keep=30 my-site",
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&hosts, "host", "", "`names` of hosts that lead here, separated by commas; empty "+
@@ -256,8 +246,6 @@ func namesDownCommand(g *globals) *cobra.Command {
 		Short: "Take a name down on all gateways at once",
 		Long: "Take a name down on all gateways at once. Its addresses then report that it is gone; " +
 			"\"underlay names up\" brings it back. Copies made by others are not affected.",
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
 	}
 	content := cmd.Flags().Bool("content", false, "also deny the CIDs of all versions; needs the "+
 		"scope admin")
@@ -271,10 +259,8 @@ func namesDownCommand(g *globals) *cobra.Command {
 
 func namesUpCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
-		Use:               "up NAME",
-		Short:             "Bring back a name that was taken down",
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "up NAME",
+		Short: "Bring back a name that was taken down",
 	}, func(ctx context.Context, s *session, args []string) error {
 		return s.changeName(ctx, args[0], wire.NameRequest{Gone: new(false)}, leadsNow)
 	})
@@ -282,10 +268,8 @@ func namesUpCommand(g *globals) *cobra.Command {
 
 func namesRemoveCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
-		Use:               "rm NAME...",
-		Short:             "Remove names with all their versions",
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: g.completing(offerNames),
+		Use:   "rm NAME...",
+		Short: "Remove names with all their versions",
 	}, func(ctx context.Context, s *session, args []string) error {
 		for _, name := range args {
 			if err := s.api.RemoveName(ctx, name); err != nil {

@@ -20,7 +20,6 @@ func peersCommand(g *globals) *cobra.Command {
 	}, g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
-		Args:  cobra.NoArgs,
 	}, listPeers), peersAddCommand(g), peersRemoveCommand(g))
 }
 
@@ -104,7 +103,6 @@ func peersAddCommand(g *globals) *cobra.Command {
 		Short: "Readmit a removed peer",
 		Long: "Readmit a removed peer. New peers need no permission: they join by themselves when they " +
 			"have the cluster's secret and the address of a member.",
-		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if _, err := peer.Decode(args[0]); err != nil {
 			return usagef("%q is not a peer ID", args[0])
@@ -137,7 +135,6 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 		Short: "Remove a member from the cluster",
 		Long: "Remove a member from the cluster. Its process ends, and cannot join again before " +
 			"\"underlay peers add\" readmits it. The other peers fetch the content that it held.",
-		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
 	}, func(ctx context.Context, s *session, args []string) error {
 		id, err := findPeer(ctx, s, args[0])

@@ -36,7 +36,6 @@ func pinAddCommand(g *globals) *cobra.Command {
 		Example: "  underlay pin add --name=website --replication=2 bafybei...\n" +
 			"  underlay pin add --wait --timeout=5m /ipfs/bafybei.../docs\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin add --name=kept -",
-		Args: cobra.MinimumNArgs(1),
 	}
 	o := pinFlags(g, cmd)
 	cmd.Flags().BoolVar(&direct, "direct", false, "pin only this block, without the blocks that it "+
@@ -116,7 +115,6 @@ func pinRemoveCommand(g *globals) *cobra.Command {
 			"reads CIDs from standard input, one per line, and unpins them in batches.",
 		Example: "  underlay pin rm bafybei... old-website\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
-		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
@@ -141,7 +139,6 @@ func pinUpdateCommand(g *globals) *cobra.Command {
 		Short: "Pin NEW with the options and holders of OLD",
 		Long: "Pin NEW with the options and holders of OLD. Blocks that both have in common are not " +
 			"fetched again. OLD stays pinned unless --unpin is set.",
-		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().StringVarP(&name, "name", "n", "", "`name` of the new pin (default: OLD's)")

@@ -48,7 +48,6 @@ func pinListCommand(g *globals) *cobra.Command {
 		Example: "  underlay pin ls --prefix=website-\n" +
 			"  underlay pin ls --status=error,queued\n" +
 			"  underlay pin ls --json --meta=owner=ann | jq -r .cid",
-		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: g.completing(offerPins),
 	}
 	cmd.Flags().StringSliceVar(&o.statuses, "status", nil, "only pins with one of these `statuses` "+

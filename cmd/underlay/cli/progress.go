@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 )
@@ -42,7 +41,7 @@ func (p *progress) show(what string, done, total uint64, text string) {
 	if total > 0 {
 		line += bar(done, total) + "  "
 	}
-	fmt.Fprint(p.w, clearLine+cut(line+text, p.width()))
+	fmt.Fprintf(p.w, "%s%.*s", clearLine, p.width()-1, line+text) // a longer line would wrap
 	p.shown, p.drawn = true, time.Now()
 }
 
@@ -71,12 +70,4 @@ func bar(done, total uint64) string {
 	full := int(done * barWidth / total)
 	return fmt.Sprintf("[%s%s] %3d%%", strings.Repeat("=", full), strings.Repeat(" ", barWidth-full),
 		done*100/total)
-}
-
-// cut shortens a line, so that the terminal does not wrap it.
-func cut(line string, width int) string {
-	if utf8.RuneCountInString(line) < width {
-		return line
-	}
-	return string([]rune(line)[:max(0, width-1)])
 }

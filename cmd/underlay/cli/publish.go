@@ -37,7 +37,6 @@ func publishCommand(g *globals) *cobra.Command {
 		Example: "  underlay publish --name=price-list prices.pdf\n" +
 			"  underlay publish --name=my-site public/\n" +
 			"  underlay publish --name=my-site --preview public/",
-		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.name, "name", "", "`name` of the address (default: derived from the file name)")

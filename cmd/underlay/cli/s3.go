@@ -36,7 +36,6 @@ func bucketsCommand(g *globals) *cobra.Command {
 	return g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List buckets with their owners, sizes and websites",
-		Args:  cobra.NoArgs,
 	}, func(ctx context.Context, s *session, _ []string) error {
 		all, err := s.api.Buckets(ctx)
 		if err != nil {
@@ -70,7 +69,6 @@ func snapshotCommand(g *globals) *cobra.Command {
 		Short: "Pin the objects of a bucket as a folder, and print its CID",
 		Long: "Pin the objects of a bucket as a folder, and print its CID. The folder does not follow " +
 			"later changes, and keeps its content until \"underlay pin rm\" removes it.",
-		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, s *session, args []string) error {
 		b, err := s.api.SnapshotBucket(ctx, bucketName(args[0]))
 		if err != nil {
@@ -84,7 +82,6 @@ func giveBucketCommand(g *globals) *cobra.Command {
 	return g.command(&cobra.Command{
 		Use:   "give BUCKET ACCOUNT",
 		Short: "Transfer a bucket to another account",
-		Args:  cobra.ExactArgs(2),
 	}, func(ctx context.Context, s *session, args []string) error {
 		b, err := s.api.GiveBucket(ctx, bucketName(args[0]), args[1])
 		if err != nil {
@@ -106,7 +103,6 @@ func s3KeyCommand(g *globals) *cobra.Command {
 			"  underlay s3 key create --for backups --max-bytes 2TB\n" +
 			"  underlay s3 key create --bucket photos --read-only viewer\n" +
 			"  underlay s3 key create --import OLDACCESSKEY < secret.txt",
-		Args: cobra.MaximumNArgs(1),
 	}
 	var r wire.S3KeyRequest
 	flags := addGrantFlags(cmd, false)

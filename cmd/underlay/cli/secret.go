@@ -28,7 +28,6 @@ func secretRotateCommand(g *globals) *cobra.Command {
 			"put it into cluster.secret, or its file, on all hosts. --quiet prints only the secret.",
 		Example: "  underlay secret rotate\n" +
 			"  underlay secret rotate --file=new-secret",
-		Args: cobra.NoArgs,
 	}
 	cmd.Flags().StringVar(&file, "file", "", "use the secret in this `file`, 64 hexadecimal digits "+
 		"(default: a random one)")

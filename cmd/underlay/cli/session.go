@@ -71,7 +71,7 @@ func (s *session) explain(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, context.Canceled):
-		return interrupted(err)
+		return interruption{"interrupted"}
 	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
 		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
 	case answer != nil && answer.Message == otherServer:

@@ -198,11 +198,8 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	if errors.Is(err, fs.ErrNotExist) && named == "" {
 		return settingsFile{}, nil
 	}
-	if err != nil {
-		return settingsFile{}, usagef("read the client settings: %w", err)
-	}
-	raw, err := textfile.Read(path)
-	if err != nil {
+	raw, unread := textfile.Read(path)
+	if err := cmp.Or(err, unread); err != nil {
 		return settingsFile{}, usagef("read the client settings: %w", err)
 	}
 	file := settingsFile{path: path}

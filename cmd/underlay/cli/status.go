@@ -26,7 +26,7 @@ func statusCommand(g *globals) *cobra.Command {
 		Short: "Show the state of the cluster, or of pins",
 		Long: "Show the state of the cluster: its peers, leader, pins and disks, and the log entries " +
 			"that each peer has still to apply. With names or CIDs, show these pins on every peer.",
-		Args: cobra.ArbitraryArgs, ValidArgsFunction: g.completing(offerPins),
+		ValidArgsFunction: g.completing(offerPins),
 	}, func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 0 {
 			return showOverview(ctx, s)

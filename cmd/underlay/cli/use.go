@@ -30,7 +30,6 @@ func useCommand(g *globals) *cobra.Command {
 		Long: "Choose the cluster for the other commands when several run on this machine. NAME is the " +
 			"name, address or data directory of one of its peers. Without NAME, list the clusters.",
 		Example: "  underlay use peer1\n  underlay use http://127.0.0.1:9195\n  underlay use --none",
-		Args:    cobra.MaximumNArgs(1),
 	}
 	cmd.Flags().BoolVar(&none, "none", false, "forget the choice")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {

@@ -37,7 +37,6 @@ func userAddCommand(g *globals) *cobra.Command {
 		Long:  "Add a user. " + passwordFrom,
 		Example: "  underlay user add --scope=admin alice\n" +
 			"  underlay user add --scope=add,pin --max-bytes=50GB --password-file=secret bob",
-		Args: cobra.ExactArgs(1),
 	}
 	flags := addGrantFlags(cmd, false)
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")
@@ -70,7 +69,6 @@ func userPasswdCommand(k grants) *cobra.Command {
 		Short: "Change a user's password",
 		Long: "Change a user's password, and revoke the tokens created with the old one. " +
 			passwordFrom,
-		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: k.completing(k.offer),
 	}
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")

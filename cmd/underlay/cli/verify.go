@@ -21,16 +21,11 @@ func verifyCommand(g *globals) *cobra.Command {
 		Long: "Read and check all blocks of the given peers, by name or ID, or of all peers one after " +
 			"another. Peers also do this slowly in the background, and fetch copies of damaged blocks " +
 			"from each other.",
-		Args: cobra.ArbitraryArgs,
 	}
 	cmd.Flags().BoolVar(&repair, "repair", false, "wait until damaged blocks are replaced by copies "+
 		"from other peers")
 	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {
-		peers, err := membersNamed(ctx, s, args)
-		if err != nil {
-			return err
-		}
-		return verifyAll(ctx, s, peers, repair)
+		return verifyAll(ctx, s, args, repair)
 	})
 }
 
@@ -50,7 +45,11 @@ func membersNamed(ctx context.Context, s *session, names []string) (found []api.
 	return found, nil
 }
 
-func verifyAll(ctx context.Context, s *session, peers []api.ID, repair bool) error {
+func verifyAll(ctx context.Context, s *session, names []string, repair bool) error {
+	peers, err := membersNamed(ctx, s, names)
+	if err != nil {
+		return err
+	}
 	s.columns("PEER", "CHECKED", "DAMAGED", "ERROR")
 	var faults []error
 	for _, p := range peers {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -153,7 +154,7 @@ func poll(ctx context.Context, ask func(*round) error) error {
 			}
 		}
 		if ctx.Err() != nil || !pause.For(ctx, wait) {
-			return notYet(ctx, known.last, len(known.unfinished))
+			return gaveUp(context.Cause(ctx), known.String())
 		}
 	}
 }
@@ -166,10 +167,11 @@ func (r *round) fetched() string {
 	return fmt.Sprintf(", fetched %s, %s", human.Size(r.Bytes), human.Plural(r.Nodes, "node"))
 }
 
-// notYet returns an error with the state of an unfinished pin.
-func notYet(ctx context.Context, info client.PinStatus, pins int) error {
+// String describes one of the unfinished pins, and counts the others.
+func (r *round) String() string {
+	info := r.last
 	if info.Cid == "" {
-		return waitError{"the progress is unknown", context.Cause(ctx)}
+		return "the progress is unknown"
 	}
 	text := fmt.Sprintf("%s: %s", info.Cid, summarize(info))
 	var missing []string
@@ -182,23 +184,19 @@ func notYet(ctx context.Context, info client.PinStatus, pins int) error {
 	if len(missing) > 0 {
 		text += " (" + strings.Join(missing, ", ") + ")"
 	}
-	if pins > 1 {
-		text += fmt.Sprintf(", and %s more", human.Plural(pins-1, "pin"))
+	if others := len(r.unfinished) - 1; others > 0 {
+		text += fmt.Sprintf(", and %s more", human.Plural(others, "pin"))
 	}
-	return waitError{text, context.Cause(ctx)}
+	return text
 }
 
-// waitError reports a cancelled wait. Its text has only the progress, not the cause.
-type waitError struct {
-	text string
-	why  error
+// gaveUp returns the error of a wait that has ended early. Its text has only the progress.
+func gaveUp(cause error, progress string) error {
+	if errors.Is(cause, context.Canceled) {
+		return interruption{"interrupted while waiting; the peers continue: " + progress}
+	}
+	return fmt.Errorf("%s%.0w", progress, cause)
 }
-
-// Error implements error.
-func (e waitError) Error() string { return e.text }
-
-// Unwrap returns the cause.
-func (e waitError) Unwrap() error { return e.why }
 
 // peerLabel returns a peer's name, or its ID if it has none.
 func peerLabel(id string, p client.PeerStatus) string { return printable(cmp.Or(p.Name, id)) }

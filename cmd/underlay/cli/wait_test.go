@@ -2,10 +2,12 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/client"
 )
@@ -36,5 +38,22 @@ func TestWaitShowsProgress(t *testing.T) {
 	}
 	if want := "1 of 3 peers, fetched 2.0 KiB, 10"; !strings.Contains(shown.String(), want) {
 		t.Errorf("shown %q, want %q", shown.String(), want)
+	}
+}
+
+// A wait that ends early reports its progress, and whether the user or the timeout has ended it.
+func TestWaitEndsEarly(t *testing.T) {
+	s := &session{settings: settings{timeout: time.Second}}
+	for _, c := range []struct {
+		cause error
+		want  string
+		code  int
+	}{
+		{context.Canceled, "interrupted while waiting; the peers continue: 1 of 3", exitInterrupted},
+		{context.DeadlineExceeded, "timed out after 1s: 1 of 3", exitFailed},
+	} {
+		if err := s.explain(gaveUp(c.cause, "1 of 3")); err.Error() != c.want || ExitCode(err) != c.code {
+			t.Errorf("%v: %q with exit code %d", c.cause, err, ExitCode(err))
+		}
 	}
 }
