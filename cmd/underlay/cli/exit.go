@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/suggest"
 )
 
 // The exit codes. The program's help and docs/reference/cli.md describe them.
@@ -141,4 +144,64 @@ func family(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 		return usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
 	}
 	return cmd
+}
+
+// unknownFlag adds the most similar flag to the error.
+func unknownFlag(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || unknown.GetSpecifiedShortnames() != "" {
+		return usagef("%w; see \"%s --help\"", err, cmd.CommandPath())
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+	text := fmt.Sprintf("%s has no flag --%s", cmd.Name(), unknown.GetSpecifiedName())
+	if near := suggest.Closest(unknown.GetSpecifiedName(), names); near != "" {
+		text += "; did you mean --" + near + "?"
+	}
+	return usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
+}
+
+// suggestedFor returns the subcommand, at any depth, that has name among its SuggestFor; or nil.
+func suggestedFor(cmd *cobra.Command, name string) *cobra.Command {
+	for _, sub := range cmd.Commands() {
+		if slices.Contains(sub.SuggestFor, name) {
+			return sub
+		}
+		if meant := suggestedFor(sub, name); meant != nil {
+			return meant
+		}
+	}
+	return nil
+}
+
+// nearCommand returns the subcommand that the user probably meant, or nil.
+func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
+	if meant := suggestedFor(cmd, name); meant != nil {
+		return meant
+	}
+	var names []string
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	if near := suggest.Closest(name, names); near != "" {
+		sub, _, _ := cmd.Find([]string{near}) // it exists
+		return sub
+	}
+	return nil
+}
+
+// isStatus reports whether err is a response with this status.
+func isStatus(err error, status int) bool {
+	answer, ok := errors.AsType[*client.Error](err)
+	return ok && answer.Status == status
+}
+
+// about adds the name of the object to an error.
+func about(name string, err error) error {
+	if strings.HasPrefix(err.Error(), name+" ") {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/underlay/underlay/internal/suggest"
 )
 
 // helpWidth is the usual width of a terminal.
@@ -180,48 +177,85 @@ func wrap(text, indent string) string {
 	return strings.Join(lines, "\n")
 }
 
-// unknownFlag adds the most similar flag to the error.
-func unknownFlag(cmd *cobra.Command, err error) error {
-	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	if !ok || unknown.GetSpecifiedShortnames() != "" {
-		return usagef("%w; see \"%s --help\"", err, cmd.CommandPath())
+// manCommand prints the manual page for the packages.
+func manCommand(g *globals) *cobra.Command {
+	return &cobra.Command{
+		Use: "man", Hidden: true,
+		Short: "Print the manual page",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			out := &sink{w: g.env.Stdout}
+			writeManual(out, cmd.Root())
+			return out.err
+		},
 	}
-	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-	text := fmt.Sprintf("%s has no flag --%s", cmd.Name(), unknown.GetSpecifiedName())
-	if near := suggest.Closest(unknown.GetSpecifiedName(), names); near != "" {
-		text += "; did you mean --" + near + "?"
-	}
-	return usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
 }
 
-// suggestedFor returns the subcommand, at any depth, that has name among its SuggestFor; or nil.
-func suggestedFor(cmd *cobra.Command, name string) *cobra.Command {
-	for _, sub := range cmd.Commands() {
-		if slices.Contains(sub.SuggestFor, name) {
-			return sub
-		}
-		if meant := suggestedFor(sub, name); meant != nil {
-			return meant
-		}
-	}
-	return nil
+func writeManual(w io.Writer, root *cobra.Command) {
+	fmt.Fprintf(w, ".TH UNDERLAY 1 \"\" \"underlay %s\"\n.SH NAME\nunderlay \\- %s\n",
+		roff(root.Version), roff(root.Short))
+	fmt.Fprintf(w, ".SH SYNOPSIS\n.B underlay\n.I COMMAND\n[\\fIFLAG\\fR...] [\\fIARGUMENT\\fR...]\n")
+	fmt.Fprint(w, ".SH DESCRIPTION\n")
+	writeText(w, root.Long)
+	fmt.Fprint(w, ".SH COMMANDS\n")
+	writeCommands(w, root)
+	fmt.Fprint(w, ".SH COMMON FLAGS\n")
+	writeFlags(w, root.PersistentFlags())
 }
 
-// nearCommand returns the subcommand that the user probably meant, or nil.
-func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
-	if meant := suggestedFor(cmd, name); meant != nil {
-		return meant
-	}
-	var names []string
-	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() {
-			names = append(names, sub.Name())
+func writeCommands(w io.Writer, parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		if !cmd.IsAvailableCommand() {
+			continue
+		}
+		if cmd.HasAvailableSubCommands() {
+			writeCommands(w, cmd)
+			continue
+		}
+		fmt.Fprintf(w, ".SS %s\n", roff(cmd.CommandPath()+strings.TrimPrefix(cmd.Use, cmd.Name())))
+		writeText(w, description(cmd))
+		if where := cmd.Annotations[otherFlags]; where != "" {
+			first, _ := splitFlags(cmd)
+			writeFlags(w, first)
+			writeText(w, where)
+		} else {
+			writeFlags(w, cmd.LocalNonPersistentFlags())
+		}
+		if cmd.Example != "" {
+			fmt.Fprintf(w, ".PP\n.nf\n%s\n.fi\n", roff(cmd.Example))
 		}
 	}
-	if near := suggest.Closest(name, names); near != "" {
-		sub, _, _ := cmd.Find([]string{near}) // it exists
-		return sub
+}
+
+// writeText writes paragraphs. Indented ones keep their line breaks.
+func writeText(w io.Writer, text string) {
+	for paragraph := range strings.SplitSeq(text, "\n\n") {
+		if strings.HasPrefix(paragraph, " ") {
+			fmt.Fprintf(w, ".PP\n.nf\n%s\n.fi\n", roff(paragraph))
+			continue
+		}
+		fmt.Fprintf(w, ".PP\n%s\n", roff(paragraph))
 	}
-	return nil
+}
+
+func writeFlags(w io.Writer, flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Hidden || f.Name == "help" {
+			return
+		}
+		value, usage := pflag.UnquoteUsage(f)
+		name := "--" + f.Name
+		if f.Shorthand != "" {
+			name = "-" + f.Shorthand + ", " + name
+		}
+		fmt.Fprintf(w, ".TP\n\\fB%s\\fR %s\n%s\n", roff(name), roff(value), roff(usage))
+	})
+}
+
+// roff escapes text for roff.
+func roff(text string) string {
+	text = strings.NewReplacer(`\`, `\e`, "-", `\-`, "\n.", "\n\\&.", "\n'", "\n\\&'").Replace(text)
+	if strings.HasPrefix(text, ".") || strings.HasPrefix(text, "'") {
+		return `\&` + text
+	}
+	return text
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -137,10 +136,4 @@ func dropUpload(ctx context.Context, s *session, name string, change wire.NameRe
 	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {
 		_, _ = s.api.Unpin(ctx, change.Cid) // otherwise it expires
 	}
-}
-
-// isStatus reports whether err is a response with this status.
-func isStatus(err error, status int) bool {
-	answer, ok := errors.AsType[*client.Error](err)
-	return ok && answer.Status == status
 }
