@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -57,14 +58,8 @@ func (l *loader) decode(path string, data []byte) error {
 	if len(doc.Content) == 0 || isNull(doc.Content[0]) {
 		return nil
 	}
-	f := fileReader{loader: l, file: filepath.Base(path), byPath: make(map[string]Setting),
-		sections: make(map[string]bool), lines: make(map[string]int)}
-	for _, fd := range l.config.table() {
-		f.byPath[fd.Path] = fd
-		if end := strings.LastIndexByte(fd.Path, '.'); end > 0 {
-			f.sections[fd.Path[:end]] = true
-		}
-	}
+	f := fileReader{loader: l, file: filepath.Base(path), table: l.config.table(),
+		lines: make(map[string]int)}
 	f.section(doc.Content[0], "")
 	return nil
 }
@@ -80,10 +75,9 @@ func yamlError(path string, err error) error {
 // fileReader walks the nodes of a settings file.
 type fileReader struct {
 	*loader
-	file     string
-	byPath   map[string]Setting
-	sections map[string]bool
-	lines    map[string]int // of the settings read so far, by path
+	file  string
+	table []Setting
+	lines map[string]int // of the settings read so far, by path
 }
 
 func (f *fileReader) at(n *yaml.Node) string { return fmt.Sprintf("%s line %d", f.file, n.Line) }
@@ -94,15 +88,15 @@ func (f *fileReader) fault(n *yaml.Node, path, format string, args ...any) {
 
 // section reads a mapping of settings and nested sections.
 func (f *fileReader) section(n *yaml.Node, prefix string) {
-	for _, p := range f.pairs(n, strings.TrimSuffix(prefix, ".")) {
+	for _, p := range f.pairs(n, prefix) {
 		path := prefix + p.key.Value
-		fd, known := f.byPath[path]
+		row := slices.IndexFunc(f.table, func(s Setting) bool { return s.Path == path })
 		switch {
-		case f.sections[path]:
+		case slices.ContainsFunc(f.table, func(s Setting) bool { return s.in(path) }):
 			if !isNull(p.value) {
 				f.section(p.value, path+".")
 			}
-		case !known:
+		case row < 0:
 			f.fault(p.key, prefix+shownKey(p.key.Value), "unknown setting%s",
 				didYouMean("", f.meant(prefix, p.key.Value)))
 		case f.lines[path] != 0: // as a.b and as b below a
@@ -111,7 +105,7 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 			f.ipfs(p.value)
 		default:
 			f.lines[path] = p.key.Line
-			f.setting(fd, p.value)
+			f.setting(f.table[row], p.value)
 		}
 	}
 }
@@ -120,7 +114,7 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 // of that name in other sections.
 func (f *fileReader) meant(prefix, key string) string {
 	var siblings, elsewhere []string
-	for _, s := range Settings() {
+	for _, s := range f.table {
 		if rest, ok := strings.CutPrefix(s.Path, prefix); ok {
 			first, _, _ := strings.Cut(rest, ".")
 			siblings = append(siblings, first)
@@ -137,13 +131,10 @@ func (f *fileReader) meant(prefix, key string) string {
 
 type pair struct{ key, value *yaml.Node }
 
-// pairs returns the entries of a mapping. A repeated key is a fault. path names the mapping in
-// faults.
-func (f *fileReader) pairs(n *yaml.Node, path string) []pair {
-	shown := path
-	if shown == "" {
-		shown = "(the whole file)"
-	}
+// pairs returns the entries of a mapping. A repeated key is a fault. prefix begins the paths of
+// its keys.
+func (f *fileReader) pairs(n *yaml.Node, prefix string) []pair {
+	shown := cmp.Or(strings.TrimSuffix(prefix, "."), "(the whole file)")
 	if n.Kind != yaml.MappingNode {
 		f.fault(n, shown, notMapping)
 		return nil
@@ -157,11 +148,7 @@ func (f *fileReader) pairs(n *yaml.Node, path string) []pair {
 			continue
 		}
 		if line, twice := lines[key.Value]; twice {
-			at := shownKey(key.Value)
-			if path != "" {
-				at = path + "." + at
-			}
-			f.fault(key, at, "is set twice, first at line %d", line)
+			f.fault(key, prefix+shownKey(key.Value), "is set twice, first at line %d", line)
 			continue
 		}
 		lines[key.Value] = key.Line
@@ -170,37 +157,35 @@ func (f *fileReader) pairs(n *yaml.Node, path string) []pair {
 	return found
 }
 
-// setting reads the value of one setting.
-func (f *fileReader) setting(fd Setting, n *yaml.Node) {
-	target := fd.value()
-	before, value := len(f.faults), reflect.Value{}
+// setting reads the value of one setting. After a fault the setting keeps its value.
+func (f *fileReader) setting(s Setting, n *yaml.Node) {
+	target := s.value()
+	before, value := len(f.faults), reflect.Zero(target.Type())
 	switch kind := target.Kind(); {
 	case isNull(n) && (kind == reflect.Slice || kind == reflect.Map):
 		return
-	case kind == reflect.Slice && n.Kind == yaml.SequenceNode:
-		value = reflect.Zero(target.Type())
+	case n.Kind == yaml.SequenceNode && kind == reflect.Slice:
 		for _, e := range n.Content {
-			text, _ := f.scalar(e, fd.Path)
-			value = reflect.Append(value, reflect.ValueOf(text).Convert(target.Type().Elem()))
+			value = reflect.Append(value, reflect.ValueOf(f.scalar(e, s.Path)).Convert(target.Type().Elem()))
 		}
 	case n.Kind == yaml.MappingNode && target.Type() == reflect.TypeFor[map[string]Host]():
-		value = reflect.ValueOf(f.hosts(fd, n))
+		value = reflect.ValueOf(entries(f, n, s.Path, shownHost, f.host))
 	case n.Kind == yaml.MappingNode && kind == reflect.Map:
-		value = reflect.ValueOf(f.stringMap(fd, n))
+		value = reflect.ValueOf(entries(f, n, s.Path, shownKey, f.scalar))
 	default: // lists and maps have a text form too
-		if text, ok := f.scalar(n, fd.Path); ok {
-			f.setText(fd, text, f.at(n))
+		if text := f.scalar(n, s.Path); len(f.faults) == before {
+			f.setText(s, text, f.at(n))
 		}
 		return
 	}
 	if len(f.faults) == before {
 		target.Set(value)
-		f.sources[fd.Path] = f.at(n)
+		f.sources[s.Path] = f.at(n)
 	}
 }
 
-// scalar returns a value as it is written in the file.
-func (f *fileReader) scalar(n *yaml.Node, path string) (string, bool) {
+// scalar returns a value as it is written in the file, and adds a fault unless it is a single one.
+func (f *fileReader) scalar(n *yaml.Node, path string) string {
 	switch {
 	case n.Kind == yaml.AliasNode:
 		f.fault(n, path, "uses a YAML alias; write the value itself")
@@ -208,20 +193,18 @@ func (f *fileReader) scalar(n *yaml.Node, path string) (string, bool) {
 		f.fault(n, path, "must be a single value")
 	case isNull(n):
 		f.fault(n, path, `has no value; write "" for an empty one`)
-	default:
-		return n.Value, true
 	}
-	return "", false
+	return n.Value
 }
 
-func (f *fileReader) stringMap(fd Setting, n *yaml.Node) (m map[string]string) {
-	for _, p := range f.pairs(n, fd.Path) {
-		if text, good := f.scalar(p.value, fd.Path+"."+shownKey(p.key.Value)); good {
-			if m == nil {
-				m = make(map[string]string)
-			}
-			m[p.key.Value] = text
+// entries reads a mapping whose names the user chooses. shown returns a name for messages.
+func entries[V any](f *fileReader, n *yaml.Node, path string, shown func(string) string,
+	read func(*yaml.Node, string) V) (m map[string]V) {
+	for _, p := range f.pairs(n, path+".") {
+		if m == nil {
+			m = make(map[string]V)
 		}
+		m[p.key.Value] = read(p.value, path+"."+shown(p.key.Value))
 	}
 	return m
 }
@@ -249,7 +232,7 @@ func (f *fileReader) any(n *yaml.Node, path string, lines map[string]string) any
 	switch n.Kind {
 	case yaml.MappingNode:
 		m := make(map[string]any)
-		for _, p := range f.pairs(n, path) {
+		for _, p := range f.pairs(n, path+".") {
 			below := path + "." + p.key.Value
 			m[p.key.Value] = f.any(p.value, below, lines)
 			// A nested mapping starts on the line after its name, but readers look for the name.

@@ -51,60 +51,27 @@ func hostKinds() []string {
 	return []string{HostDeserialised, HostSubdomain, HostTrustless, HostWebsite, HostNone}
 }
 
-// splitHosts reads name=kind,name=kind, the short form.
-func splitHosts(text string) (hosts map[string]Host, problem string) {
-	kinds, problem := splitMap(text)
-	if problem != "" {
-		return nil, problem
+// host reads the kind or the details of one host.
+func (f *fileReader) host(n *yaml.Node, path string) (h Host) {
+	if n.Kind != yaml.MappingNode {
+		return Host{Kind: f.scalar(n, path)}
 	}
-	for name, kind := range kinds {
-		if hosts == nil {
-			hosts = make(map[string]Host)
-		}
-		hosts[name] = Host{Kind: kind}
-	}
-	return hosts, ""
-}
-
-// hosts reads a mapping of host names to kinds or to details.
-func (f *fileReader) hosts(fd Setting, n *yaml.Node) (hosts map[string]Host) {
-	for _, p := range f.pairs(n, fd.Path) {
-		path := fd.Path + "." + shownHost(p.key.Value)
-		if hosts == nil {
-			hosts = make(map[string]Host)
-		}
-		if p.value.Kind == yaml.MappingNode {
-			hosts[p.key.Value] = f.host(path, p.value)
-		} else if kind, good := f.scalar(p.value, path); good {
-			hosts[p.key.Value] = Host{Kind: kind}
-		}
-	}
-	return hosts
-}
-
-// host reads the details of one host.
-func (f *fileReader) host(path string, n *yaml.Node) (h Host) {
-	for _, p := range f.pairs(n, path) {
+	for _, p := range f.pairs(n, path+".") {
 		below := path + "." + shownKey(p.key.Value)
 		switch p.key.Value {
 		case "kind":
-			h.Kind, _ = f.scalar(p.value, below)
+			h.Kind = f.scalar(p.value, below)
 		case "dnslink":
-			var serve bool
-			if p.value.ShortTag() != "!!bool" || p.value.Decode(&serve) != nil {
+			if p.value.ShortTag() != "!!bool" || p.value.Decode(&h.DNSLink) != nil {
 				f.fault(p.value, below, "must be true or false")
-				continue
 			}
-			h.DNSLink = &serve
 		case "paths":
 			if p.value.Kind != yaml.SequenceNode {
 				f.fault(p.value, below, "must be a list, for example [/ipfs, /ipns]")
 				continue
 			}
 			for _, e := range p.value.Content {
-				if text, good := f.scalar(e, below); good {
-					h.Paths = append(h.Paths, text)
-				}
+				h.Paths = append(h.Paths, f.scalar(e, below))
 			}
 		default:
 			f.fault(p.key, below, "unknown setting%s", didYouMean(path+".",

@@ -46,13 +46,13 @@ func (s Setting) setText(text string) (problem string) {
 	case *[]weburl.URL:
 		*p = splitList[weburl.URL](text)
 	case *map[string]string:
-		m, problem := splitMap(text)
+		m, problem := splitMap(text, func(value string) string { return value })
 		if problem != "" {
 			return problem
 		}
 		*p = m
 	case *map[string]Host:
-		hosts, problem := splitHosts(text)
+		hosts, problem := splitMap(text, func(kind string) Host { return Host{Kind: kind} })
 		if problem != "" {
 			return problem
 		}
@@ -85,7 +85,7 @@ func splitList[T ~string](text string) []T {
 }
 
 // splitMap reads k=v,k=v.
-func splitMap(text string) (m map[string]string, problem string) {
+func splitMap[V any](text string, valueOf func(string) V) (m map[string]V, problem string) {
 	for _, part := range splitList[string](text) {
 		key, value, ok := strings.Cut(part, "=")
 		key = strings.TrimSpace(key)
@@ -96,9 +96,9 @@ func splitMap(text string) (m map[string]string, problem string) {
 			return nil, "has the key " + shownKey(key) + " twice"
 		}
 		if m == nil {
-			m = make(map[string]string)
+			m = make(map[string]V)
 		}
-		m[key] = strings.TrimSpace(value)
+		m[key] = valueOf(strings.TrimSpace(value))
 	}
 	return m, ""
 }
