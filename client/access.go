@@ -10,15 +10,21 @@ import (
 // Credentials is a kind of credential: [Tokens], [Users] or [S3Keys].
 type Credentials string
 
-// Kinds of credentials. Tokens are identified by ID, users by name.
+// Kinds of credentials. Tokens are identified by ID, users by name, S3 keys by their access key.
 const (
 	Tokens Credentials = "/access/tokens"
 	Users  Credentials = "/access/users"
+	S3Keys Credentials = "/access/s3keys"
 )
 
 // Grant creates a credential.
 func (c *Client) Grant(ctx context.Context, kind Credentials, r GrantRequest) (Grant, error) {
 	return call[Grant](ctx, c, route("POST "+string(kind)).with(r))
+}
+
+// CreateS3Key creates a key of the S3 API.
+func (c *Client) CreateS3Key(ctx context.Context, r wire.S3KeyRequest) (wire.S3Key, error) {
+	return call[wire.S3Key](ctx, c, route("POST "+string(S3Keys)).with(r))
 }
 
 // Grants lists the credentials of a kind.

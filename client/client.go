@@ -3,15 +3,21 @@
 package client
 
 import (
+	"bytes"
+	"crypto/tls"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -29,7 +35,7 @@ type Options struct {
 
 // Client sends requests to one peer or load balancer. It is safe for concurrent use.
 type Client struct {
-	base *url.URL
+	base string // URL
 	o    Options
 	http *http.Client
 }
@@ -59,11 +65,11 @@ func New(o Options) (*Client, error) {
 		MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:     time.Minute,
 	}
-	return &Client{base: base, o: o, http: &http.Client{Transport: transport}}, nil
+	return &Client{base: base.String(), o: o, http: &http.Client{Transport: transport}}, nil
 }
 
 // URL returns the URL of the API.
-func (c *Client) URL() string { return c.base.String() }
+func (c *Client) URL() string { return c.base }
 
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
@@ -82,3 +88,48 @@ type (
 
 // TypeStart is the type of the first event of a stream, which has its position.
 const TypeStart = wire.EventStart
+
+// TLS has the names of PEM files. All are optional.
+type TLS struct {
+	CA        string // certificate authorities that replace those of the system
+	Cert, Key string // the client's certificate
+	// Own is the server's certificate. Without CA the client trusts only this one, for any host name.
+	Own string
+}
+
+var errOtherCertificate = errors.New("the server's certificate differs from the one")
+
+// isOwn checks that the server has the certificate in t.Own.
+func (t TLS) isOwn(c tls.ConnectionState) error {
+	raw, err := os.ReadFile(t.Own)
+	if err != nil {
+		return fmt.Errorf("read the server certificate: %w", err)
+	}
+	block, _ := pem.Decode(textfile.Plain(raw))
+	if block == nil || len(c.PeerCertificates) == 0 || !bytes.Equal(c.PeerCertificates[0].Raw,
+		block.Bytes) {
+		return fmt.Errorf("%w in %s", errOtherCertificate, t.Own)
+	}
+	return nil
+}
+
+func (t TLS) config() (*tls.Config, error) {
+	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if t.CA != "" {
+		var err error
+		if c.RootCAs, _, err = tlsfiles.ReadAuthorities(t.CA); err != nil {
+			return nil, fmt.Errorf("read the certificate authorities: %w", err)
+		}
+	}
+	if t.CA == "" && t.Own != "" {
+		c.InsecureSkipVerify, c.VerifyConnection = true, t.isOwn
+	}
+	if t.Cert != "" || t.Key != "" {
+		pair, err := tlsfiles.LoadPair(t.Cert, t.Key)
+		if err != nil {
+			return nil, fmt.Errorf("load the client certificate: %w", err)
+		}
+		c.Certificates = []tls.Certificate{pair}
+	}
+	return c, nil
+}

@@ -143,3 +143,60 @@ func (c *Client) Denied(ctx context.Context) ([]wire.DenyRule, error) {
 func (c *Client) Allow(ctx context.Context, rule string) error {
 	return c.do(ctx, route("DELETE /deny").param("rule", rule))
 }
+
+// Names returns the published names of the cluster.
+func (c *Client) Names(ctx context.Context) ([]wire.Name, error) {
+	return call[[]wire.Name](ctx, c, route("GET /names"))
+}
+
+// Name returns the published name with a label, a host name or an IPNS name.
+func (c *Client) Name(ctx context.Context, address string) (wire.Name, error) {
+	return call[wire.Name](ctx, c, route("GET /names/{}", address))
+}
+
+// ChangeName makes one change to a published name, and returns the updated name. A request with
+// a CID creates the name if there is none.
+func (c *Client) ChangeName(ctx context.Context, address string,
+	change wire.NameRequest) (wire.Name, error) {
+	return call[wire.Name](ctx, c, route("POST /names/{}", address).with(change))
+}
+
+// RemoveName deletes a published name with its versions.
+func (c *Client) RemoveName(ctx context.Context, address string) error {
+	return c.do(ctx, route("DELETE /names/{}", address))
+}
+
+// NameHistory returns the last 100 changes of a name, latest first. Without an address it returns
+// those of all names.
+func (c *Client) NameHistory(ctx context.Context, address string) ([]wire.NameChange, error) {
+	if address == "" {
+		return call[[]wire.NameChange](ctx, c, route("GET /history/names"))
+	}
+	return call[[]wire.NameChange](ctx, c, route("GET /names/{}/history", address))
+}
+
+// CheckDomains checks whether the custom domains of a name point to it.
+func (c *Client) CheckDomains(ctx context.Context, address string) ([]wire.Domain, error) {
+	return call[[]wire.Domain](ctx, c, route("GET /names/{}/domains", address))
+}
+
+// Buckets returns the buckets of the caller's account, or all for an administrator.
+func (c *Client) Buckets(ctx context.Context) ([]wire.Bucket, error) {
+	return call[[]wire.Bucket](ctx, c, route("GET /buckets"))
+}
+
+// Bucket returns a bucket, and counts its objects.
+func (c *Client) Bucket(ctx context.Context, name string) (wire.Bucket, error) {
+	return call[wire.Bucket](ctx, c, route("GET /buckets/{}", name))
+}
+
+// SnapshotBucket pins the objects of a bucket as a folder. The result has its CID.
+func (c *Client) SnapshotBucket(ctx context.Context, name string) (wire.Bucket, error) {
+	return call[wire.Bucket](ctx, c, route("POST /buckets/{}/snapshot", name))
+}
+
+// GiveBucket transfers a bucket to the account with a name or ID.
+func (c *Client) GiveBucket(ctx context.Context, name, account string) (wire.Bucket, error) {
+	return call[wire.Bucket](ctx, c,
+		route("POST /buckets/{}/give", name).with(wire.BucketRequest{Account: account}))
+}
