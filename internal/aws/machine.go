@@ -1,13 +1,16 @@
 package aws
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 )
@@ -57,6 +60,79 @@ func (c *Cloud) Signal(ctx context.Context, stack, resource string) error {
 	}
 	if err != nil {
 		return fmt.Errorf("signal %s of stack %s: %w", resource, stack, err)
+	}
+	return nil
+}
+
+// DrainHook is the lifecycle hook with which an auto scaling group lets a machine drain before it
+// terminates the machine.
+const DrainHook = "drain"
+
+// Kind is the kind of a notice.
+type Kind string
+
+// Kinds of notices.
+const (
+	// SpotInterruption: EC2 takes the machine back two minutes after the notice.
+	SpotInterruption Kind = "spot interruption"
+	// Termination: the machine's auto scaling group terminates it as soon as
+	// [Cloud.CompleteTermination] is called.
+	Termination Kind = "termination by the auto scaling group"
+	// Rebalance: EC2 may take the machine back soon.
+	Rebalance Kind = "rebalance recommendation"
+)
+
+// Notice is EC2's announcement of a machine's end.
+type Notice struct {
+	Kind Kind
+	At   time.Time // time of the end, or of a recommendation; zero: unknown
+}
+
+// Notices returns EC2's current notices for this machine, the most urgent first. There may be none.
+// With an error it may still return some.
+func (c *Cloud) Notices(ctx context.Context) (notices []Notice, err error) {
+	for _, ask := range []struct {
+		kind Kind
+		key  string
+	}{
+		{SpotInterruption, "spot/instance-action"}, // whether the machine ends, hibernates or stops
+		{Termination, "autoscaling/target-lifecycle-state"},
+		{Rebalance, "events/recommendations/rebalance"},
+	} {
+		switch text, failure := c.Metadata(ctx, ask.key); {
+		case errors.Is(failure, ErrNoMetadata):
+		case failure != nil:
+			err = errors.Join(err, failure)
+		case ask.kind != Termination: // the notice counts even if it cannot be parsed
+			var times struct{ Time, NoticeTime time.Time }
+			if failure := json.Unmarshal([]byte(text), &times); failure != nil {
+				err = errors.Join(err, fmt.Errorf("read %s of this machine: %w", ask.key, failure))
+			}
+			notices = append(notices, Notice{ask.kind, cmp.Or(times.Time, times.NoticeTime)})
+		case text == "Terminated":
+			notices = append(notices, Notice{Kind: Termination})
+		}
+	}
+	return notices, err
+}
+
+// CompleteTermination allows the machine's auto scaling group to terminate it now. It needs
+// autoscaling:CompleteLifecycleAction, and the machine's tags in its metadata.
+func (c *Cloud) CompleteTermination(ctx context.Context) error {
+	me, err := c.Metadata(ctx, "instance-id")
+	if err != nil {
+		return err
+	}
+	group, err := c.Metadata(ctx, "tags/instance/aws:autoscaling:groupName")
+	if err != nil {
+		return err
+	}
+	err = c.query(ctx, "autoscaling", "2011-01-01", "CompleteLifecycleAction", url.Values{
+		"AutoScalingGroupName": {group}, "InstanceId": {me}, "LifecycleHookName": {DrainHook},
+		"LifecycleActionResult": {"CONTINUE"},
+	}, nil)
+	if err != nil {
+		return fmt.Errorf("tell auto scaling group %s that %s has drained: %w", group, me, err)
 	}
 	return nil
 }

@@ -6,13 +6,15 @@
 package textfile
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxBytes bounds a file, and each line of a text that is read by lines.
@@ -57,20 +59,63 @@ func Decode(data []byte) ([]byte, error) {
 // Plain returns a text in UTF-8 without byte-order marks. A mark at its start shows whether it is
 // in UTF-16.
 func Plain(data []byte) []byte {
-	var order binary.ByteOrder
 	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
+	case bytes.HasPrefix(data, []byte{0xff, 0xfe}), bytes.HasPrefix(data, []byte{0xfe, 0xff}):
+		whole := data[:len(data)-len(data)%2]
+		data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), whole) // it replaces faults
 	case bytes.Contains(data, []byte("\ufeff")): // joined files have marks in the middle
-		return bytes.ReplaceAll(data, []byte("\ufeff"), nil)
-	default:
-		return data
+		data = bytes.ReplaceAll(data, []byte("\ufeff"), nil)
 	}
-	units := make([]uint16, 0, len(data)/2)
-	for data = data[2:]; len(data) > 1; data = data[2:] {
-		units = append(units, order.Uint16(data))
+	return data
+}
+
+// LineError reports a line that cannot be read as text.
+type LineError struct {
+	Number  int // from 1
+	Problem string
+}
+
+func (e *LineError) Error() string { return fmt.Sprintf("line %d %s", e.Number, e.Problem) }
+
+const notUTF8 = "is not in UTF-8; save the file in that encoding"
+
+// Lines reads a text of any length line by line, with the line ends of any system. It decodes the
+// encodings of [Decode]. A line in another encoding, or of more than [MaxBytes], is a [LineError].
+func Lines(r io.Reader) *bufio.Scanner {
+	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	lines.Buffer(nil, MaxBytes+2) // with its line end
+	s := splitter{number: 1}
+	lines.Split(func(data []byte, atEnd bool) (int, []byte, error) {
+		return s.split(data, atEnd && lines.Err() == nil)
+	})
+	return lines
+}
+
+// splitter has the state of a [bufio.SplitFunc].
+type splitter struct {
+	number int // of the current line
+	seen   int // bytes of that line known to have no line end
+}
+
+func (s *splitter) split(data []byte, atEnd bool) (int, []byte, error) {
+	end := len(data)
+	if i := bytes.IndexAny(data[s.seen:], "\r\n"); i >= 0 {
+		end = s.seen + i
 	}
-	return []byte(string(utf16.Decode(units)))
+	after := data[end:]
+	if len(data) == 0 || !atEnd && (len(after) == 0 || string(after) == "\r") { // "\n" may follow
+		if s.seen = end; end > MaxBytes {
+			return 0, nil, &LineError{s.number, fmt.Sprintf("is longer than %d MiB", MaxBytes>>20)}
+		}
+		return 0, nil, nil
+	}
+	if !utf8.Valid(data[:end]) {
+		return 0, nil, &LineError{s.number, notUTF8}
+	}
+	s.number, s.seen = s.number+1, 0
+	next := min(end+1, len(data))
+	if bytes.HasPrefix(after, []byte("\r\n")) {
+		next++
+	}
+	return next, bytes.TrimPrefix(data[:end], []byte("\ufeff")), nil // joined files have several marks
 }

@@ -2,10 +2,12 @@ package diag
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/request"
 )
 
 // localTimeout is the timeout of parts that need no other peer.
@@ -26,9 +29,7 @@ const localTimeout = 10 * time.Second
 // include a CPU profile of that length.
 func Process(version string, cpu time.Duration) []Part {
 	parts := []Part{
-		{"version.txt", func(_ context.Context, w io.Writer) error {
-			return writeVersion(w, version)
-		}, localTimeout},
+		Text("version.txt", func() []byte { return describeBuild(version) }),
 		{"goroutines.txt", profile("goroutine", 2), localTimeout},
 		{"heap.pprof", profile("heap", 0), localTimeout},
 		{"limits.txt", writeLimits, localTimeout},
@@ -47,13 +48,13 @@ func Text(name string, content func() []byte) Part {
 	}, localTimeout}
 }
 
-func writeVersion(w io.Writer, version string) error {
-	fmt.Fprintf(w, "underlay %s\n%s %s/%s\ntime %s\n\n", version, runtime.Version(), runtime.GOOS,
-		runtime.GOARCH, time.Now().UTC().Format(time.RFC3339))
+func describeBuild(version string) []byte {
+	text := fmt.Appendf(nil, "underlay %s\n%s %s/%s\ntime %s\n\n", version, runtime.Version(),
+		runtime.GOOS, runtime.GOARCH, time.Now().UTC().Format(time.RFC3339))
 	if info, ok := debug.ReadBuildInfo(); ok {
-		fmt.Fprintln(w, info)
+		text = fmt.Appendln(text, info)
 	}
-	return nil
+	return text
 }
 
 func profile(name string, form int) func(context.Context, io.Writer) error {
@@ -136,4 +137,35 @@ func Disk(dir string) Part {
 		}
 		return err
 	}, localTimeout}
+}
+
+// askTimeout is how long the process's own API may take to respond. Without a leader, some
+// requests never return.
+const askTimeout = 5 * time.Second
+
+// Ask returns a part with a handler's response to a request line, such as "GET /health". The
+// headers are pairs.
+func Ask(name string, h http.Handler, line string, headers ...string) Part {
+	method, url, _ := strings.Cut(line, " ")
+	return Part{name, func(ctx context.Context, w io.Writer) error {
+		r, err := http.NewRequestWithContext(ctx, method, url, nil)
+		if err != nil {
+			return err
+		}
+		r.RequestURI, r.RemoteAddr, r.Host = url, "127.0.0.1:0", "127.0.0.1"
+		for i := 0; i+1 < len(headers); i += 2 {
+			r.Header.Set(headers[i], headers[i+1])
+		}
+		a := request.Record(h, r)
+		if _, err := a.Body.WriteTo(w); err != nil {
+			return err
+		}
+		switch {
+		case a.Status == http.StatusNotFound:
+			return errors.New("there is no such route")
+		case a.Status >= 400:
+			return fmt.Errorf("%s: status %d", line, a.Status)
+		}
+		return ctx.Err()
+	}, askTimeout}
 }
