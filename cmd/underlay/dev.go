@@ -22,13 +22,21 @@ import (
 	"github.com/underlay/underlay/cmd/underlay/cli"
 )
 
-// devOptions are the flags of the dev command.
-type devOptions struct {
-	dir      string
-	peers    int
-	basePort int
-	config   string
-	public   bool
+// devCluster is a cluster of child processes on this machine.
+type devCluster struct {
+	env environment
+
+	// The flags of the dev command.
+	dir, config    string
+	size, basePort int
+	public         bool
+
+	peers     []*devPeer
+	drain     time.Duration // drain_delay of the peers
+	began     time.Time
+	ended     chan *devPeer // has each peer whose process has ended
+	terminate func()        // asks all peers to stop
+	ready     bool          // all peers have been in the cluster
 }
 
 const (
@@ -38,61 +46,57 @@ const (
 )
 
 func devCommand(env environment) *cobra.Command {
-	var o devOptions
+	c := &devCluster{env: env}
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a cluster of three peers on this machine",
 		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process " +
 			"of its own. They listen only on loopback and stay out of the public IPFS network.",
-		RunE: func(cmd *cobra.Command, _ []string) error { return dev(cmd.Context(), o, env) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
-	cmd.Flags().StringVar(&o.dir, "dir", "", "data `directory` (default: a temporary one, removed at "+
+	cmd.Flags().StringVar(&c.dir, "dir", "", "data `directory` (default: a temporary one, removed at "+
 		"the end)")
-	cmd.Flags().IntVar(&o.peers, "peers", 3, "`number` of peers")
-	cmd.Flags().IntVar(&o.basePort, "base-port", 0, "use other ports, from `P` upwards. Peer n "+
+	cmd.Flags().IntVar(&c.size, "peers", 3, "`number` of peers")
+	cmd.Flags().IntVar(&c.basePort, "base-port", 0, "use other ports, from `P` upwards. Peer n "+
 		"listens on P+100(n-1)+80 (gateway), +95 (API), +94 (REST API), +97 (pinning service), +98 "+
 		"(S3), +96 and +1 (peers)")
-	cmd.Flags().StringVar(&o.config, "config", "", "settings `file` in YAML for all peers")
-	cmd.Flags().BoolVar(&o.public, "public", false, "join the public IPFS network")
+	cmd.Flags().StringVar(&c.config, "config", "", "settings `file` in YAML for all peers")
+	cmd.Flags().BoolVar(&c.public, "public", false, "join the public IPFS network")
 	return cmd
 }
 
-func dev(ctx context.Context, o devOptions, env environment) (err error) {
-	temporary := o.dir == ""
+// run runs the cluster until ctx ends or no peer is left.
+func (c *devCluster) run(ctx context.Context) (err error) {
+	temporary := c.dir == ""
 	keep := false
 	if temporary {
-		if o.dir, err = os.MkdirTemp("", "underlay-dev-"); err != nil {
+		if c.dir, err = os.MkdirTemp("", "underlay-dev-"); err != nil {
 			return fmt.Errorf("make temporary directory: %w", err)
 		}
 		defer func() {
 			if !keep {
-				err = errors.Join(err, os.RemoveAll(o.dir))
+				err = errors.Join(err, os.RemoveAll(c.dir))
 			}
 		}()
 	}
-	if o.dir, err = filepath.Abs(o.dir); err != nil {
+	if c.dir, err = filepath.Abs(c.dir); err != nil {
 		return fmt.Errorf("find directory: %w", err)
 	}
-	layout, err := newDevLayout(o, env)
-	if err != nil {
+	if err := c.prepare(); err != nil {
 		return err
 	}
-	if err := layout.removeClusterFile(); err != nil { // left over from an earlier run
+	if err := c.start(); err != nil {
 		return err
 	}
-	cluster, err := startDevCluster(layout, env)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(env.stdout, "Starting %d peers in %s\n", o.peers, o.dir)
+	fmt.Fprintf(c.env.stdout, "Starting %d peers in %s\n", c.size, c.dir)
 	ending := "Ctrl-C stops all peers and keeps their data."
 	if temporary {
 		ending = "Ctrl-C stops all peers and deletes their data. With --dir the data stays."
 	}
-	err = errors.Join(cluster.run(ctx, ending), cluster.stop(), layout.removeClusterFile())
-	if keep = temporary && cluster.ready && askToKeep(env); keep {
-		fmt.Fprint(env.stdout, cli.Pasteable(env.program, "To continue, run:\n  underlay dev --dir "+
-			o.dir+"\nThe system may clear that directory at its next start; move it to keep it longer.\n"))
+	err = errors.Join(c.attend(ctx, ending), c.stop(), c.removeFile())
+	if keep = temporary && c.ready && askToKeep(c.env); keep {
+		c.env.printf("To continue, run:\n  underlay dev --dir %s\nThe system may clear that directory "+
+			"at its next start; move it to keep it longer.\n", c.dir)
 	}
 	return err
 }
@@ -128,9 +132,9 @@ func askToKeep(env environment) bool {
 	return false
 }
 
-// run waits for the peers, describes them, and returns when ctx ends or none is left. ending tells
-// the user the effect of Ctrl-C.
-func (c *devCluster) run(ctx context.Context, ending string) error {
+// attend waits for the peers, describes them, and returns when ctx ends or none is left. ending
+// tells the user the effect of Ctrl-C.
+func (c *devCluster) attend(ctx context.Context, ending string) error {
 	if err := c.awaitReady(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil // interrupted
@@ -146,31 +150,21 @@ func (c *devCluster) run(ctx context.Context, ending string) error {
 	return c.watch(ctx)
 }
 
-// devCluster is the set of child processes.
-type devCluster struct {
-	layout    devLayout
-	peers     []*devProcess
-	env       environment
-	began     time.Time
-	terminate func() // asks all peers to stop
-	ready     bool   // all peers have been in the cluster
-}
-
-func startDevCluster(layout devLayout, env environment) (*devCluster, error) {
+// start starts all peers, or none.
+func (c *devCluster) start() error {
 	exe, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the program file: %w", err)
+		return fmt.Errorf("find the program file: %w", err)
 	}
 	ctx, terminate := context.WithCancel(context.Background())
-	c := &devCluster{layout: layout, env: env, began: time.Now(), terminate: terminate}
-	for _, p := range layout.peers {
-		process, err := startDevProcess(ctx, exe, p, devStopTimeout+layout.drain)
-		if err != nil {
-			return nil, errors.Join(err, c.stop())
+	c.began, c.ended, c.terminate = time.Now(), make(chan *devPeer, c.size), terminate
+	for i, p := range c.peers {
+		if err := p.start(ctx, exe, devStopTimeout+c.drain, c.ended); err != nil {
+			c.peers = c.peers[:i]
+			return errors.Join(err, c.stop())
 		}
-		c.peers = append(c.peers, process)
 	}
-	return c, nil
+	return nil
 }
 
 // awaitReady waits until all peers are in the cluster.
@@ -191,6 +185,15 @@ func (c *devCluster) awaitReady(ctx context.Context) error {
 	return g.Wait()
 }
 
+func (c *devCluster) file() string { return filepath.Join(c.dir, "cluster.json") }
+
+func (c *devCluster) removeFile() error {
+	if err := os.Remove(c.file()); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("remove the cluster file of an earlier run: %w", err)
+	}
+	return nil
+}
+
 // writeFile writes DIR/cluster.json. It reads the IDs from the data directories, because the APIs
 // may need a credential.
 func (c *devCluster) writeFile() error {
@@ -206,7 +209,7 @@ func (c *devCluster) writeFile() error {
 	if err != nil {
 		return fmt.Errorf("encode cluster.json: %w", err)
 	}
-	path := c.layout.clusterFile() // renamed, so that readers never see a part of it
+	path := c.file() // renamed, so that readers never see a part of it
 	if err := os.WriteFile(path+".tmp", append(raw, '\n'), 0o644); err != nil {
 		return fmt.Errorf("write cluster.json: %w", err)
 	}
@@ -229,7 +232,11 @@ func (c *devCluster) describe() {
 	}
 	table.Flush()
 	first, last := c.peers[0], c.peers[len(c.peers)-1]
-	fmt.Fprint(c.env.stdout, cli.Pasteable(c.env.program, fmt.Sprintf(`
+	network := "The cluster is private and stays on this machine."
+	if c.public {
+		network = "The cluster is part of the public IPFS network."
+	}
+	c.env.printf(`
 The console is at %[1]s/ui/
 %[7]s
 
@@ -248,29 +255,20 @@ So do clients of S3, with the settings from:
   underlay s3 key create
 
 Data, settings and logs are in %[6]s.
-`, first.API, cli.Choice(c.env.lookup, first.API), last.PID, last.api, first.rest,
-		c.layout.dir, c.layout.network)))
+`, first.API, cli.Choice(c.env.lookup, first.API), last.PID, last.api, first.rest, c.dir, network)
 }
 
 // watch reports ended peers, until ctx ends or none is left.
 func (c *devCluster) watch(ctx context.Context) error {
-	ended := make(chan *devProcess, len(c.peers))
-	for _, p := range c.peers {
-		go func() {
-			<-p.ended
-			ended <- p
-		}()
-	}
-	for left := len(c.peers); left > 0; left-- {
+	for range c.peers {
 		select {
 		case <-ctx.Done():
 			fmt.Fprintln(c.env.stdout, "\nStopping")
 			return nil
-		case p := <-ended:
-			fmt.Fprint(c.env.stdout, cli.Pasteable(c.env.program, fmt.Sprintf(
-				"%s (process %d) ended: %v; its log is %s\nTo restart it, run:\n"+
-					"  underlay daemon --config %s\n",
-				p.Name, p.PID, p.cmd.ProcessState, p.logFile(), p.configFile())))
+		case p := <-c.ended:
+			c.env.printf("%s (process %d) ended: %v; its log is %s\nTo restart it, run:\n"+
+				"  underlay daemon --config %s\n",
+				p.Name, p.PID, p.cmd.ProcessState, p.logFile(), p.configFile())
 		}
 	}
 	return errors.New("all peers have ended")

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -18,25 +18,8 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// devLayout has the directories and ports of a dev cluster.
-type devLayout struct {
-	dir     string
-	peers   []devPeer
-	drain   time.Duration // drain_delay of the peers
-	network string        // a sentence for the user
-}
-
-func (l devLayout) clusterFile() string { return filepath.Join(l.dir, "cluster.json") }
-
-func (l devLayout) removeClusterFile() error {
-	if err := os.Remove(l.clusterFile()); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("remove the cluster file of an earlier run: %w", err)
-	}
-	return nil
-}
-
-// devPeer has a peer's directory and its ports on loopback. The exported fields are its entry in
-// DIR/cluster.json, for tests and tools.
+// devPeer has a peer's directory, its ports on loopback, and its process. The exported fields are
+// its entry in DIR/cluster.json, for tests and tools.
 type devPeer struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
@@ -50,12 +33,16 @@ type devPeer struct {
 	dir string
 
 	gateway, api, rest, psa, s3, cluster, swarm int
+
+	cmd    *exec.Cmd
+	ended  chan struct{} // closed when the process has ended
+	killed bool          // it did not stop in time; valid after the end
 }
 
-func (p devPeer) dataDir() string { return filepath.Join(p.dir, "data") }
+func (p *devPeer) dataDir() string { return filepath.Join(p.dir, "data") }
 
-func (p devPeer) configFile() string { return filepath.Join(p.dir, "underlay.yaml") }
-func (p devPeer) logFile() string    { return filepath.Join(p.dir, "underlay.log") }
+func (p *devPeer) configFile() string { return filepath.Join(p.dir, "underlay.yaml") }
+func (p *devPeer) logFile() string    { return filepath.Join(p.dir, "underlay.log") }
 
 func loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
@@ -64,76 +51,71 @@ const portStep = 100
 
 // newDevPeer returns peer n, counted from 0. Without a base port the first one has the default
 // ports. Its private APIs use scheme.
-func newDevPeer(dir string, n, base int, scheme string) devPeer {
+func newDevPeer(dir string, n, base int, scheme string) *devPeer {
 	name, shift := "peer"+strconv.Itoa(n+1), base+n*portStep
 	gateway, private, swarm := shift, shift, shift
 	if base == 0 {
 		gateway, private, swarm = 8000+shift, 9000+shift, 4000+shift
 	}
-	p := devPeer{Name: name, dir: filepath.Join(dir, name), gateway: gateway + 80, swarm: swarm + 1,
+	p := &devPeer{Name: name, dir: filepath.Join(dir, name), gateway: gateway + 80, swarm: swarm + 1,
 		rest: private + 94, api: private + 95, cluster: private + 96, psa: private + 97, s3: private + 98}
 	p.Gateway, p.API = "http://"+loopback(p.gateway), scheme+loopback(p.api)
 	p.REST, p.PSA, p.S3 = scheme+loopback(p.rest), scheme+loopback(p.psa), scheme+loopback(p.s3)
 	return p
 }
 
-// newDevLayout checks the options and writes each peer's directory and settings file.
-func newDevLayout(o devOptions, env environment) (devLayout, error) {
-	if o.peers < 1 || o.basePort < 0 || o.basePort+o.peers*portStep > 65535 {
-		return devLayout{}, cli.UsageError{Err: errors.New("--peers must be at least 1, and all ports " +
+// prepare checks the options and writes each peer's directory and settings file.
+func (c *devCluster) prepare() error {
+	if c.size < 1 || c.basePort < 0 || c.basePort+c.size*portStep > 65535 {
+		return cli.UsageError{Err: errors.New("--peers must be at least 1, and all ports " +
 			"from --base-port on must be below 65536")}
 	}
-	settings, drain, err := devSettings(o, env)
+	settings, err := c.givenSettings()
 	if err != nil {
-		return devLayout{}, err
-	}
-	layout := devLayout{dir: o.dir, drain: drain,
-		network: "The cluster is private and stays on this machine."}
-	if o.public {
-		layout.network = "The cluster is part of the public IPFS network."
+		return err
 	}
 	scheme := "http://"
 	if section(settings, "api")["tls_cert"] != nil {
 		scheme = "https://"
 	}
 	var members []string
-	for n := range o.peers {
-		p := newDevPeer(o.dir, n, o.basePort, scheme)
-		layout.peers = append(layout.peers, p)
+	for n := range c.size {
+		p := newDevPeer(c.dir, n, c.basePort, scheme)
+		c.peers = append(c.peers, p)
 		members = append(members, loopback(p.cluster))
 	}
-	if err := layout.checkPorts(); err != nil {
-		return devLayout{}, err
+	if err := c.checkPorts(); err != nil {
+		return err
 	}
-	secret, err := devSecret(o.dir)
+	secret, err := devSecret(c.dir)
 	if err != nil {
-		return devLayout{}, err
+		return err
 	}
-	for _, p := range layout.peers {
-		p.apply(settings, members, secret, o.public)
+	for _, p := range c.peers {
+		p.apply(settings, members, secret, c.public)
 		if err := p.writeSettings(settings); err != nil {
-			return devLayout{}, err
+			return err
 		}
 	}
-	return layout, nil
+	return c.removeFile() // left over from an earlier run
 }
 
-// devSettings returns the settings of the user's file, which must be valid by itself, and its
-// drain_delay.
-func devSettings(o devOptions,
-	env environment) (settings map[string]any, drain time.Duration, err error) {
-	settings = make(map[string]any)
-	if o.config == "" {
-		return settings, 0, nil
+// givenSettings returns the settings of the user's file, which must be valid by itself. It sets
+// c.drain.
+func (c *devCluster) givenSettings() (map[string]any, error) {
+	settings := make(map[string]any)
+	if c.config == "" {
+		return settings, nil
 	}
-	conf, err := config.Load(config.LoadOptions{File: o.config, Getenv: env.lookup})
+	conf, err := config.Load(config.LoadOptions{File: c.config, Getenv: c.env.lookup})
 	if err != nil {
-		return nil, 0, wrongSettings(err)
+		return nil, wrongSettings(err)
 	}
-	raw, err := textfile.Read(o.config)
+	c.drain = conf.DrainDelay
+	raw, err := textfile.Read(c.config)
 	var doc yaml.Node
 	if err := cmp.Or(err, yaml.Unmarshal(raw, &doc)); err != nil {
-		return nil, 0, fmt.Errorf("read %s: %w", o.config, err)
+		return nil, fmt.Errorf("read %s: %w", c.config, err)
 	}
 	if len(doc.Content) > 0 { // else the file is empty
 		if given, ok := written(doc.Content[0]).(map[string]any); ok {
@@ -146,7 +128,7 @@ func devSettings(o devOptions,
 			delete(settings, key)
 		}
 	}
-	return settings, conf.DrainDelay, nil
+	return settings, nil
 }
 
 // written returns a node as maps and lists. Scalars stay nodes, because a decoded 1.10 would lose
@@ -170,7 +152,7 @@ func written(n *yaml.Node) any {
 }
 
 // apply sets the peer's name, directory and ports, and the settings that form the cluster.
-func (p devPeer) apply(settings map[string]any, members []string, secret string, public bool) {
+func (p *devPeer) apply(settings map[string]any, members []string, secret string, public bool) {
 	settings["name"] = p.Name
 	settings["data_dir"] = p.dataDir()
 	settings["public_network"] = public
@@ -208,7 +190,7 @@ func section(settings map[string]any, name string) map[string]any {
 	return m
 }
 
-func (p devPeer) writeSettings(settings map[string]any) error {
+func (p *devPeer) writeSettings(settings map[string]any) error {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return fmt.Errorf("make directory of %s: %w", p.Name, err)
 	}
@@ -243,10 +225,10 @@ func devSecret(dir string) (string, error) {
 }
 
 // checkPorts returns an error with all ports that cannot be used.
-func (l devLayout) checkPorts() error {
+func (c *devCluster) checkPorts() error {
 	var ports []string
 	var reason error
-	for _, p := range l.peers {
+	for _, p := range c.peers {
 		for _, port := range []int{p.gateway, p.api, p.rest, p.psa, p.s3, p.cluster, p.swarm} {
 			listener, err := net.Listen("tcp", loopback(port))
 			if err == nil {

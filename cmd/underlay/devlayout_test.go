@@ -17,7 +17,7 @@ func TestDevKeepsTexts(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := environment{lookup: func(name string) (string, bool) { return dir, name == "HOME" }}
-	settings, _, err := devSettings(devOptions{config: file}, env)
+	settings, err := (&devCluster{config: file, env: env}).givenSettings()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,25 +16,17 @@ import (
 	"github.com/underlay/underlay/config"
 )
 
-// devProcess is a child process that runs a peer.
-type devProcess struct {
-	devPeer
-	cmd    *exec.Cmd
-	ended  chan struct{} // closed when the process has ended
-	killed bool          // it did not stop in time; valid after the end
-}
-
-// startDevProcess starts a peer, without the environment variables that would override its settings
-// file. When ctx ends the peer is asked to stop, and it is killed after the timeout.
-func startDevProcess(ctx context.Context, exe string, place devPeer,
-	timeout time.Duration) (*devProcess, error) {
-	log, err := os.OpenFile(place.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+// start starts the peer, without the environment variables that would override its settings file.
+// When ctx ends the peer is asked to stop, and it is killed after the timeout. At its end it is
+// sent to ended, which must have room.
+func (p *devPeer) start(ctx context.Context, exe string, timeout time.Duration,
+	ended chan<- *devPeer) error {
+	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open log of %s: %w", place.Name, err)
+		return fmt.Errorf("open log of %s: %w", p.Name, err)
 	}
 	defer log.Close() // the child has its own descriptor
-	p := &devProcess{devPeer: place, ended: make(chan struct{})}
-	p.cmd = exec.CommandContext(ctx, exe, "daemon", "--config", place.configFile())
+	p.cmd = exec.CommandContext(ctx, exe, "daemon", "--config", p.configFile())
 	var deadline time.Time // zero until the peer is asked to stop
 	p.cmd.Cancel = func() error {
 		deadline = time.Now().Add(timeout)
@@ -48,21 +40,22 @@ func startDevProcess(ctx context.Context, exe string, place devPeer,
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.SysProcAttr = childAttributes()
 	if err := p.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start %s: %w", place.Name, err)
+		return fmt.Errorf("start %s: %w", p.Name, err)
 	}
-	p.PID = p.cmd.Process.Pid
+	p.PID, p.ended = p.cmd.Process.Pid, make(chan struct{})
 	go func() {
 		defer close(p.ended)
 		_ = p.cmd.Wait() // ProcessState has the result
 		status := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
 		p.killed = status.Signal() == syscall.SIGKILL && !deadline.IsZero() &&
 			!time.Now().Before(deadline)
+		ended <- p
 	}()
-	return p, nil
+	return nil
 }
 
 // awaitReady polls the peer's health until it is in the cluster. An error has the last reason.
-func (p *devProcess) awaitReady(ctx context.Context) error {
+func (p *devPeer) awaitReady(ctx context.Context) error {
 	// The peer is a child on loopback, so its certificate proves nothing.
 	client := &http.Client{
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
@@ -91,7 +84,7 @@ func checkHealth(ctx context.Context, client *http.Client, rest string) error {
 }
 
 // lastLog returns the last lines of the peer's log.
-func (p *devProcess) lastLog() string {
+func (p *devPeer) lastLog() string {
 	const lines = 5
 	raw, err := os.ReadFile(p.logFile())
 	if err != nil {

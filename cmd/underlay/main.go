@@ -1,17 +1,22 @@
 // Command underlay runs an IPFS cluster peer, and is the command line of the cluster.
 //
-// Start reading at run.go for the commands, process.go and serve.go for the life of a peer, and
+// Start reading at run for the commands, process.go and serve.go for the life of a peer, and
 // dev.go for the local cluster.
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
 
+	"github.com/spf13/cobra"
+
 	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/config"
 )
 
 func main() {
@@ -33,4 +38,128 @@ func main() {
 func endAtOnce(err error) {
 	fmt.Fprintln(os.Stderr, "underlay: fatal error, exiting at once:", err)
 	os.Exit(3)
+}
+
+// environment is the part of the operating system that the program uses. Tests replace it.
+type environment struct {
+	lookup  func(string) (string, bool)
+	environ []string // all variables, to find misspelled ones
+	stdin   io.Reader
+	stdout  io.Writer
+	stderr  io.Writer
+	program string      // see cli.Program
+	fatal   func(error) // ends the process or the test
+}
+
+const rootHelp = `An IPFS node, cluster peer and gateway in one program, and the command line of the cluster.
+
+"underlay dev" runs a cluster of three peers on this machine, and "underlay daemon" runs one peer.
+The other commands use the API of a peer. Its address comes from --api, UNDERLAY_API,
+~/.config/underlay/client.yaml, or a peer that you run on this machine, in this order. The default
+is 127.0.0.1:9095.
+
+Exit codes: 0 success, 1 failure, 2 wrong usage or settings, 3 not found, 4 peer unreachable or
+without a quorum, 5 not authorized, 130 interrupted.`
+
+// run executes the command line and returns the exit code.
+func run(ctx context.Context, args []string, env environment) int {
+	root := &cobra.Command{
+		Use:           "underlay",
+		Short:         "IPFS node, cluster peer and gateway in one program",
+		Long:          rootHelp,
+		Version:       version(),
+		SilenceErrors: true,
+		SilenceUsage:  true,
+	}
+	root.SetArgs(args)
+	root.SetOut(env.stdout)
+	root.SetErr(env.stderr)
+	cli.AddToGroup(root, cli.GroupRun, daemonCommand(env), devCommand(env), configCommand(env),
+		awsCommand(env))
+	cli.AddToGroup(root, cli.GroupMend, recoverCommand(env))
+	root.AddCommand(versionCommand(env))
+	cli.Complete(root, cli.Environment{Lookup: env.lookup, Stdin: env.stdin, Stdout: env.stdout,
+		Stderr: env.stderr, Program: env.program})
+	err := root.ExecuteContext(ctx)
+	if err != nil {
+		fmt.Fprintln(env.stderr, cli.Pasteable(env.program, "underlay: "+err.Error()))
+	}
+	return cli.ExitCode(err)
+}
+
+func daemonCommand(env environment) *cobra.Command {
+	var load func() (config.Config, error)
+	cmd := &cobra.Command{
+		Use:        "daemon",
+		SuggestFor: []string{"start", "init", "serve", "run"},
+		Short:      "Run one peer",
+		Long: "Run one peer until it is interrupted. The first start creates the data directory. Flags " +
+			"override environment variables (UNDERLAY_...), and these override the file (--config).",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			env.warnOfVariables()
+			conf, err := load()
+			if err != nil {
+				return wrongSettings(err)
+			}
+			return runProcess(cmd.Context(), conf, load, env)
+		},
+	}
+	load = withConfig(cmd, env)
+	return cmd
+}
+
+func configCommand(env environment) *cobra.Command {
+	var load func() (config.Config, error)
+	cmd := &cobra.Command{
+		Use:   "config",
+		Short: "Print the settings in effect, without secrets",
+		RunE: func(*cobra.Command, []string) error {
+			env.warnOfVariables()
+			conf, err := load()
+			printed := conf.WriteYAML(env.stdout)
+			return errors.Join(printed, wrongSettings(errors.Join(err, env.checkAccess(conf))))
+		},
+	}
+	load = withConfig(cmd, env)
+	return cmd
+}
+
+// withConfig adds a flag for each setting to cmd. It returns a function that loads the settings,
+// for use after the flags are parsed.
+func withConfig(cmd *cobra.Command, env environment) func() (config.Config, error) {
+	file := cmd.Flags().String("config", "", "settings `file` in YAML ["+config.EnvFile+"]")
+	config.BindFlags(cmd.Flags())
+	if cmd.Name() != "config" {
+		cli.ShowFirst(cmd, "All settings are flags; \"underlay config --help\" lists them.",
+			"config", "data-dir", "name", "public-network", "gateway-listen", "api-listen",
+			"cluster-peers", "cluster-secret-file")
+	}
+	return func() (config.Config, error) {
+		conf, err := config.Load(config.LoadOptions{File: *file, Getenv: env.lookup, Flags: cmd.Flags()})
+		if err == nil && keepsPublicGateway(conf) {
+			conf.Gateway.Listen = publicGateway
+		}
+		return conf, err
+	}
+}
+
+// warnOfVariables warns of environment variables that are probably misspelled settings.
+func (e environment) warnOfVariables() {
+	for _, warning := range config.UnknownVariables(e.environ, cli.Variables()...) {
+		e.warn(warning)
+	}
+}
+
+// printf prints a text with commands that the user can paste.
+func (e environment) printf(format string, args ...any) {
+	fmt.Fprint(e.stdout, cli.Pasteable(e.program, fmt.Sprintf(format, args...)))
+}
+
+func (e environment) warn(warning any) { fmt.Fprintln(e.stderr, "underlay: warning:", warning) }
+
+func wrongSettings(err error) error {
+	if err == nil {
+		return nil
+	}
+	return cli.UsageError{Err: fmt.Errorf("invalid settings:\n%w", err)}
 }

@@ -28,11 +28,10 @@ type machine interface {
 // watch stops the peer before EC2 ends its machine. It then completes the lifecycle hook of the
 // auto scaling group, so that the machine ends at once.
 type watch struct {
-	machine  machine
-	interval time.Duration
-	logger   *slog.Logger
-	seen     map[aws.Kind]bool
-	stopped  time.Time // when the peer was first asked to stop
+	machine machine
+	logger  *slog.Logger
+	seen    map[aws.Kind]bool
+	stopped time.Time // when the peer was first asked to stop
 }
 
 // openWatch returns nil unless the settings name EC2.
@@ -44,11 +43,11 @@ func openWatch(ctx context.Context, conf config.Config, logger *slog.Logger) (*w
 	if err != nil {
 		return nil, err
 	}
-	return newWatch(cloud, noticeInterval, logger), nil
+	return newWatch(cloud, logger), nil
 }
 
-func newWatch(m machine, interval time.Duration, logger *slog.Logger) *watch {
-	return &watch{machine: m, interval: interval, logger: logger, seen: make(map[aws.Kind]bool)}
+func newWatch(m machine, logger *slog.Logger) *watch {
+	return &watch{machine: m, logger: logger, seen: make(map[aws.Kind]bool)}
 }
 
 // Serve polls for notices until ctx ends, also while the peer stops. stop begins the stop, and may
@@ -70,7 +69,7 @@ func (w *watch) Serve(ctx context.Context, stop func(), yield func(context.Conte
 				w.react(ctx, n, stop, yield)
 			}
 		}
-		if !pause.For(ctx, w.interval) {
+		if !pause.For(ctx, noticeInterval) {
 			return nil
 		}
 	}
@@ -115,7 +114,7 @@ func (w *watch) Stopped(ctx context.Context) {
 			w.logger.Info("completed the lifecycle hook of the auto scaling group")
 			return
 		}
-		if !pause.For(trying, w.interval) {
+		if !pause.For(trying, noticeInterval) {
 			w.logger.Warn("could not complete the lifecycle hook; the auto scaling group ends the machine "+
 				"after the timeout of the hook", "error", err)
 			return

@@ -35,10 +35,10 @@ import (
 // This file converts the settings into the options of the peer and the gateway, which do not
 // import config.
 
-func (d *daemon) peerOptions() peer.Options {
+func (d *daemon) openPeer(ctx context.Context) (err error) {
 	c := d.conf
 	secret, _ := c.Cluster.Secret.Bytes() // validated when loaded; none if empty
-	return peer.Options{
+	o := peer.Options{
 		Dir:            c.DataDir,
 		Name:           c.Name,
 		Listen:         c.Cluster.Listen,
@@ -65,14 +65,10 @@ func (d *daemon) peerOptions() peer.Options {
 		NoteFailure:    rpc.NoteFailure,
 		Fatal:          d.fatal,
 	}
-}
-
-func (d *daemon) openPeer(ctx context.Context) (err error) {
-	o := d.peerOptions()
-	if err := addSources(ctx, d.conf, &o); err != nil {
+	if err := addSources(ctx, c, &o); err != nil {
 		return err
 	}
-	if o.Sites, err = siteOptions(d.conf.Gateway, d.settings); err != nil {
+	if o.Sites, err = siteOptions(c.Gateway, d.settings); err != nil {
 		return wrongSettings(err)
 	}
 	if d.peer, err = peer.Open(ctx, o); err != nil {
