@@ -56,7 +56,7 @@ UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE
 
 # Clusters wait more than they compute, so more of them run than there are processors.
 test-clusters:
-	$(TEST_PROGRAMS) -parallel $$(($(CORES) + 2)) -skip $(CLIENTS) ./test/itest
+	$(TEST_PROGRAMS) -parallel $$(($(CORES) + 3)) -skip $(CLIENTS) ./test/itest
 test-objects:
 	$(TEST_PROGRAMS) -skip $(CLIENTS) ./test/s3test
 test-units:

@@ -16,9 +16,10 @@ import (
 	"time"
 )
 
-// needFiles raises this process's limit of open files to n, or skips the test.
-func needFiles(t testing.TB, n uint64) {
+// needFiles raises this process's limit of open files, or skips the test.
+func needFiles(t testing.TB) {
 	t.Helper()
+	const n = 15_000 // enough for the tests that run at the same time
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
@@ -36,8 +37,9 @@ func needFiles(t testing.TB, n uint64) {
 
 // 5,000 connections that never finish their requests do not affect other clients.
 func TestAttackSlowloris(t *testing.T) {
+	t.Parallel()
 	const connections, addresses = 5000, 50
-	needFiles(t, 3*connections)
+	needFiles(t)
 	x := StartTarget(t)
 	address := strings.TrimPrefix(x.Gateway, "http://")
 	attackers := make([]*attacker, addresses)
@@ -81,6 +83,7 @@ func TestAttackSlowloris(t *testing.T) {
 
 // The gateway limits the connections of one address.
 func TestAttackConnectionsOfOneAddress(t *testing.T) {
+	t.Parallel()
 	const share = 50
 	x := StartTarget(t, "--gateway-client-connections", fmt.Sprint(share))
 	a := newAttacker(1)
@@ -114,8 +117,9 @@ func TestAttackConnectionsOfOneAddress(t *testing.T) {
 // Up to 10,000 concurrent requests for missing content end with 429, 503 or 504. Other content is
 // served meanwhile.
 func TestAttackMissingContent(t *testing.T) {
+	t.Parallel()
 	const requests = 10_000
-	needFiles(t, 8192)
+	needFiles(t)
 	x := StartTarget(t)
 	x.Withstand(400, func(ctx context.Context, ready func()) error {
 		var got tally
@@ -147,6 +151,7 @@ func TestAttackMissingContent(t *testing.T) {
 // The gateway lists only the beginning of a directory with a million entries, and serves every
 // entry.
 func TestAttackLargeDirectory(t *testing.T) {
+	t.Parallel()
 	x := StartTarget(t)
 	entries := scaled(100_000, 1_000_000)
 	root := x.importSharded(entries)
@@ -177,6 +182,7 @@ func TestAttackLargeDirectory(t *testing.T) {
 
 // Requests for a DAG with 10,000 levels cost no more than its blocks, in any format.
 func TestAttackDeepDAG(t *testing.T) {
+	t.Parallel()
 	x := StartTarget(t)
 	root := x.importChain(10_000)
 	targets := []string{"?format=car", "?format=tar", "/", strings.Repeat("/a", 200) + "/",
@@ -196,6 +202,7 @@ func TestAttackDeepDAG(t *testing.T) {
 
 // Clients that disconnect early or stop reading leave no memory or goroutines in use.
 func TestAttackCutConnections(t *testing.T) {
+	t.Parallel()
 	x := StartTarget(t, "--gateway-max-read-pause", "2s")
 	large := x.mustAdd(t, make([]byte, 32<<20), "")
 	address := strings.TrimPrefix(x.Gateway, "http://")
@@ -244,6 +251,7 @@ func (a *attacker) awaitEnd(ctx context.Context, conn net.Conn) {
 
 // Invalid requests of every kind leave no memory in use.
 func TestAttackGarbage(t *testing.T) {
+	t.Parallel()
 	x := StartTarget(t)
 	kinds := []func(n int) string{
 		func(n int) string {
@@ -300,6 +308,7 @@ func TestAttackGarbage(t *testing.T) {
 
 // The gateway's port serves no route of the private APIs and no debug information.
 func TestPrivateRoutesAreNotOnTheGateway(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../docs/reference/access-matrix.md")
 	if err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ func (p *Peer) owners(cid string) (names []string, err error) {
 
 // Other owners cannot remove or rename somebody's pin. A pin exists until its last claim ends.
 func TestPinsOfSeveralOwners(t *testing.T) {
+	t.Parallel()
 	c := startWithAdmin(t, "")
 	aliceID, alice, err := c.Peers[0].MakeToken("alice", `"add", "pin"`)
 	if err != nil {
@@ -42,7 +43,7 @@ func TestPinsOfSeveralOwners(t *testing.T) {
 		!strings.Contains(err.Error(), "somebody else") {
 		t.Errorf("bob calls pin/rm for content that only alice has pinned: %v, want an error", err)
 	}
-	if err := c.Peers[1].restAdd("cid-version=1&name=his&expire-in=2s", content); err != nil {
+	if err := c.Peers[1].restAdd("cid-version=1&name=his&expire-in=10s", content); err != nil {
 		t.Fatal(err)
 	}
 	if pin, err := c.Peers[2].Allocation(cid); err != nil || pin.Name != "his" {

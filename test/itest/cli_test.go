@@ -260,6 +260,13 @@ func TestCommandLineCluster(t *testing.T) {
 	}
 	u.compare("cluster")
 	u.sparesOtherFiles()
+}
+
+// The commands that repair blocks, remove a member and change the secret.
+func TestCommandLineMaintenance(t *testing.T) {
+	t.Parallel()
+	c := Start(t)
+	u := c.shell()
 	u.seesRepair(c, c.Peers[1])
 
 	removed := c.Peers[2]

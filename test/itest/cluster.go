@@ -54,6 +54,13 @@ type Peer struct {
 // are ready.
 func Start(t testing.TB, args ...string) *Cluster {
 	t.Helper()
+	return startWithEnv(t, nil, args...)
+}
+
+// startWithEnv is Start with further environment variables, in the form name=value. They apply to
+// the first start of the peers only.
+func startWithEnv(t testing.TB, env []string, args ...string) *Cluster {
+	t.Helper()
 	c := &Cluster{t: t, Dir: t.TempDir(), acked: make(map[string]bool), ended: make(chan struct{})}
 	if i := slices.Index(args, "--dir"); i >= 0 {
 		c.Dir = args[i+1]
@@ -66,7 +73,7 @@ func Start(t testing.TB, args ...string) *Cluster {
 	}
 	defer log.Close()
 	c.dev.Stdout, c.dev.Stderr = log, log
-	c.dev.Env = append(environ(), c.runtimeDir())
+	c.dev.Env = append(append(environ(), c.runtimeDir()), env...)
 	began := time.Now()
 	if err := c.dev.Start(); err != nil {
 		t.Fatal(err)
@@ -145,8 +152,14 @@ func (c *Cluster) KillAll(peers ...*Peer) {
 // Stop ends a peer's process with SIGTERM and waits for its end.
 func (c *Cluster) Stop(p *Peer) {
 	c.t.Helper()
-	cmd := p.cmd
 	c.signal(p, syscall.SIGTERM)
+	c.awaitStop(p)
+}
+
+// awaitStop waits for the end of a process that has got SIGTERM, and checks its exit code.
+func (c *Cluster) awaitStop(p *Peer) {
+	c.t.Helper()
+	cmd := p.cmd
 	c.awaitExit(p)
 	if cmd != nil && !cmd.ProcessState.Success() {
 		c.t.Errorf("%s ended with %s after SIGTERM, want exit code 0", p.Name, cmd.ProcessState)
@@ -259,19 +272,24 @@ func (c *Cluster) close() {
 	}
 }
 
-// end stops all processes.
+// end stops all processes at the same time, so that their drain delays overlap.
 func (c *Cluster) end() {
 	for _, p := range c.Peers {
 		if p.paused { // a paused process does not handle SIGTERM
 			c.Resume(p)
 		}
 		if p.cmd != nil {
-			c.Stop(p)
+			c.signal(p, syscall.SIGTERM)
 		}
 	}
 	if c.dev != nil {
 		_ = c.dev.Process.Signal(syscall.SIGTERM) // fails if it has ended
 		<-c.ended
+	}
+	for _, p := range c.Peers {
+		if p.cmd != nil {
+			c.awaitStop(p)
+		}
 	}
 	if c.t.Failed() {
 		c.showLogs()

@@ -5,5 +5,5 @@
 // and with the stock programs ([IPFS], [Ctl]). When a test ends, the cluster checks that every
 // acknowledged pin exists, and that all peers have the same pinset and the same files.
 //
-// Tests run in parallel, except those that measure times or set environment variables.
+// Tests run in parallel, except those with time limits that a busy machine could miss.
 package itest

@@ -19,50 +19,54 @@ type faultRow struct {
 	faults []fault // strike in turn
 	rounds int     // faults per epoch
 	epochs int     // each has a new workload
-	timed  bool    // has time limits, so it does not run beside other rows
 }
 
-func faultRows() []faultRow {
-	const large = 256 << 10
-	return []faultRow{
+// The faults of these rows have time limits, so no other test runs beside them.
+func TestFaultsWithTimeLimits(t *testing.T) {
+	for _, row := range []faultRow{
 		{"no clients, failover and restarts", noClients, []fault{failover, restartInTurn,
 			startInOrder(2, 0, 1), startInOrder(0, 1, 2), startInOrder(0, 2, 1), startInOrder(1, 0, 2),
-			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, scaled(4, 8), 1, true},
-		{"pins, long absence", pinsOnly, []fault{victimAbsent, othersAbsent}, 2, 1, true},
+			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, scaled(4, 8), 1},
+		{"pins, long absence", pinsOnly, []fault{victimAbsent, othersAbsent}, 2, 1},
 		{"pins and files, all killed", pinsAndFiles, []fault{within(15*time.Second, allKilled)},
-			scaled(2, 50), 1, true},
+			scaled(2, 50), 1},
 		{"pins and files, leader stops", writesThatNeverFail, []fault{leaderStops},
-			1, scaled(1, 10), true},
-		{"linearizable pins, leader killed or frozen", pinHistory,
-			[]fault{leaderRestarts, leaderRestarts, leaderRestarts, leaderFrozen},
-			scaled(4, 12), scaled(1, 20), false},
-		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, scaled(2, 10), 1, false},
-		{"names, leader killed", publications, []fault{leaderDown}, scaled(2, 30), 1, false},
-		{"settings, leader killed", settingChanges, []fault{leaderDown}, scaled(1, 5), 1, false},
-		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
-			scaled(2, 6), 1, false},
-		{"quota, leader killed", quotaChurn, []fault{leaderDown}, 2, 1, false},
-		{"add, peer killed", single(addFile, dagShape{roots: 1, branches: 1, leaves: scaled(60, 800),
-			size: large}), []fault{victimRestarts}, scaled(2, 10), 1, false},
-		{"import, peer killed", single(importCAR, dagShape{roots: 2, branches: 1,
-			leaves: scaled(30, 400), size: large}), []fault{victimRestarts}, scaled(2, 10), 1, false},
-		{"pin, peer killed", single(pinFromOther, dagShape{roots: 1, branches: scaled(2, 500),
-			leaves: 200, size: 100}), []fault{victimRestarts}, 2, 1, false},
+			1, scaled(1, 10)},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			t.Parallel()
+			row.play(t, Start(t), seed(t))
+		})
 	}
 }
 
 // TestFaults runs each workload while faults strike the cluster. The workloads and the faults state
 // their invariants.
 func TestFaults(t *testing.T) {
-	for _, row := range faultRows() {
+	t.Parallel()
+	const large = 256 << 10
+	for _, row := range []faultRow{
+		{"linearizable pins, leader killed or frozen", pinHistory,
+			[]fault{leaderRestarts, leaderRestarts, leaderRestarts, leaderFrozen},
+			scaled(4, 12), scaled(1, 20)},
+		{"file system, leader killed", fileChanges, []fault{leaderRestarts}, scaled(2, 10), 1},
+		{"names, leader killed", publications, []fault{leaderDown}, scaled(2, 30), 1},
+		{"settings, leader killed", settingChanges, []fault{leaderDown}, scaled(1, 5), 1},
+		{"pinning requests, leader or all killed", pinningRequestLoad, []fault{leaderDown, allKilled},
+			scaled(2, 6), 1},
+		{"quota, leader killed", quotaChurn, []fault{leaderDown}, 2, 1},
+		{"add, peer killed", single(addFile, dagShape{roots: 1, branches: 1, leaves: scaled(60, 800),
+			size: large}), []fault{victimRestarts}, scaled(2, 10), 1},
+		{"import, peer killed", single(importCAR, dagShape{roots: 2, branches: 1,
+			leaves: scaled(30, 400), size: large}), []fault{victimRestarts}, scaled(2, 10), 1},
+		{"pin, peer killed", single(pinFromOther, dagShape{roots: 1, branches: scaled(2, 500),
+			leaves: 200, size: 100}), []fault{victimRestarts}, 2, 1},
+	} {
 		t.Run(row.name, func(t *testing.T) {
-			if !row.timed {
-				t.Parallel()
-			}
+			t.Parallel()
 			row.play(t, Start(t), seed(t))
 		})
 	}
-	t.Parallel() // the timed rows have ended, and the others may run beside other tests
 }
 
 // trial is a running row.

@@ -12,8 +12,8 @@ import (
 // A write through a follower has its request ID in the leader's log, and the leader's part in its
 // trace.
 func TestTheLeaderKnowsAForwardedRequest(t *testing.T) {
-	traces := traced(t)
-	c := Start(t, "--config", settingsFile(t, "log: {format: json}\n"))
+	t.Parallel()
+	c, traces := startTraced(t)
 	leader := c.leader()
 	leader.setLevel(t, "underlay/consensus", "debug")
 	follower := c.others(leader)[0]

@@ -16,12 +16,13 @@ const gatewayHosts = "gateway: {hosts: {" + gatewayspec.PathHost + ": deserialis
 // Three peers behind a balancer follow every rule of the gateway specifications. The content and
 // the IPNS records were stored through one of them.
 func TestGatewaySpecificationsThroughTheBalancer(t *testing.T) {
+	t.Parallel()
 	f, err := gatewayspec.New()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("IPFS_NS_MAP", f.DNSLinks())
-	c := Start(t, "--config", settingsFile(t, gatewayHosts))
+	c := startWithEnv(t, []string{"IPFS_NS_MAP=" + f.DNSLinks()}, "--config",
+		settingsFile(t, gatewayHosts))
 	gateways := c.Balance().Gateway
 	first := c.Peers[0]
 	c.must(first.Upload("dag/import?pin-roots=false", f.CAR()))

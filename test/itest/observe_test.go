@@ -35,20 +35,19 @@ func (p *Peer) setLevel(t *testing.T, logger, level string) {
 	}
 }
 
-// traced makes peers that start later send their traces to a collector.
-func traced(t *testing.T) *Collector {
+// startTraced starts a cluster that logs in JSON and sends its traces to a collector.
+func startTraced(t *testing.T) (*Cluster, *Collector) {
 	traces := StartCollector(t)
-	t.Setenv("OTEL_TRACES_EXPORTER", "otlp")
-	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", traces.URL)
-	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "100")
-	return traces
+	env := []string{"OTEL_TRACES_EXPORTER=otlp", "OTEL_EXPORTER_OTLP_ENDPOINT=" + traces.URL,
+		"OTEL_BSP_SCHEDULE_DELAY=100"}
+	return startWithEnv(t, env, "--config", settingsFile(t, "log: {format: json}\n")), traces
 }
 
 // One request ID connects the log lines of all peers that had a part in a request, and one trace
 // their spans.
 func TestARequestIsSeenOnAllPeers(t *testing.T) {
-	traces := traced(t)
-	c := Start(t, "--config", settingsFile(t, "log: {format: json}\n"))
+	t.Parallel()
+	c, traces := startTraced(t)
 	for _, p := range c.Peers {
 		p.setLevel(t, "underlay/requests", "debug")
 	}

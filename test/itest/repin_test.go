@@ -46,7 +46,8 @@ func (c *Cluster) pinOn(n, copies int, preferred *Peer) {
 // If a member is down for longer than cluster.repin_after, other peers hold its pins. A restart
 // within that time changes nothing.
 func TestPinsOfAbsentMember(t *testing.T) {
-	c := Start(t, "--config", settingsFile(t, "cluster:\n  repin_after: 4s\n"))
+	t.Parallel()
+	c := Start(t, "--config", settingsFile(t, "cluster:\n  repin_after: 12s\n"))
 	gone := c.others(c.leader())[0]
 	stay := c.others(gone)
 	const files = 10

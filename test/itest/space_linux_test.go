@@ -15,6 +15,7 @@ import (
 // pins stay complete and the blocks stay within the limit. In fault mode the storage is a disk of 2
 // GiB, and visitors request 20 GiB.
 func TestGatewayLeftAlone(t *testing.T) {
+	t.Parallel()
 	const file, most = 32 << 20, 300 << 20 // bytes
 	dir := t.TempDir()
 	if faultMode() {

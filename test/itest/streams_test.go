@@ -38,13 +38,14 @@ func (p *Peer) openStream(t *testing.T, url, token string) <-chan error {
 // Endless streams end on all peers after their credential is revoked or has expired. They end with
 // an error, so that they do not look complete.
 func TestStreamsEndWithTheirCredential(t *testing.T) {
+	t.Parallel()
 	c := startWithAdmin(t, "")
 	id, token, err := c.Peers[0].MakeToken("revoked", `"admin"`)
 	if err != nil {
 		t.Fatal(err)
 	}
 	lasting := mustToken(t, c.Peers[0], `"read"`)
-	const shortLife = 4 * time.Second
+	const shortLife = 10 * time.Second
 	_, short := c.Peers[0].makeLimited(t, `"expire_in": "`+shortLife.String()+`"`)
 	revoked, expired := make(map[string]<-chan error), make(map[string]<-chan error)
 	for _, p := range c.Peers {
