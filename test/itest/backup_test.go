@@ -174,9 +174,7 @@ func TestRestoreBesideThePins(t *testing.T) {
 
 // `underlay import` adds the output of `ipfs-cluster-service state export` to the pinset. Pins
 // allocated to unknown peers get new holders.
-func TestImportOfStockExport(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testImportOfStockExport(t *testing.T, c *Cluster) {
 	c.add(c.Peers[0], []byte("was here before"), "")
 	moved := c.Peers[0].mustAdd(t, []byte("moved over"), "pin=false")
 	ci, err := api.DecodeCid(moved)

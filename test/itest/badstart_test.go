@@ -38,9 +38,7 @@ func flagsFor(t *testing.T, dir string) []string {
 }
 
 // A peer that cannot start ends with a message about the reason.
-func TestBadStarts(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testBadStarts(t *testing.T, c *Cluster) {
 	taken := strings.TrimPrefix(c.Peers[0].Gateway, "http://")
 	unwritable := filepath.Join(t.TempDir(), "file", "dir")
 	if err := os.WriteFile(filepath.Dir(unwritable), []byte("in the way"), 0o600); err != nil {

@@ -3,12 +3,15 @@ package itest
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // randomContent returns bytes that only this seed gives.
@@ -154,40 +157,21 @@ func TestPeerThatWasAwayCatchesUp(t *testing.T) {
 }
 
 // pin/ls on any peer includes the indirect pins below a pin of another peer.
-func TestListsHaveWhatOthersHold(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
-	content := make([]byte, 3_000_000) // three blocks and their root
-	for i := range content {
-		content[i] = byte(i >> 20)
-	}
-	if err := c.Peers[1].restAdd("cid-version=1&replication=1&name=far&user-allocations="+
-		c.Peers[1].ID, content); err != nil {
-		t.Fatal(err)
-	}
-	pins, err := c.Peers[1].Allocations()
-	if err != nil || len(pins) != 1 {
-		t.Fatal(pins, err)
-	}
-	for root := range pins {
-		below, err := c.Peers[1].RPC("refs", root)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var ref struct{ Ref string }
-		if err := json.Unmarshal([]byte(strings.SplitN(below, "\n", 2)[0]), &ref); err != nil {
-			t.Fatal(err)
-		}
-		for _, p := range c.Peers {
-			if answer, err := p.RPC("pin/ls", ref.Ref); err != nil ||
-				!strings.Contains(answer, "indirect through "+root) {
-				t.Errorf("pin/ls of a block through %s: %s, %v, want indirect through %s", p.Name,
-					answer, err, root)
-			}
-			if answer, err := p.RPC("pin/ls", "type=indirect"); err != nil ||
-				!strings.Contains(answer, ref.Ref) {
-				t.Errorf("pin/ls type=indirect through %s: %s, %v, want %s", p.Name, answer, err, ref.Ref)
-			}
+func testListsHaveWhatOthersHold(t *testing.T, c *Cluster) {
+	holder, content := c.Peers[1], randomContent(300, 3_000_000) // three blocks and their root
+	c.must(nil, holder.restAdd("cid-version=1&replication=1&name=far&user-allocations="+holder.ID,
+		content))
+	var pin api.Pin
+	c.must(nil, holder.get("/allocations?name-prefix=far", &pin))
+	root := pin.Cid.String()
+	below, err := holder.RPC("refs", root)
+	c.must(nil, err)
+	var first struct{ Ref string }
+	c.must(nil, json.NewDecoder(strings.NewReader(below)).Decode(&first))
+	for _, p := range c.Peers {
+		if err := errors.Join(p.reads("indirect through "+root, "pin/ls", first.Ref),
+			p.reads(first.Ref, "pin/ls", "type=indirect")); err != nil {
+			t.Errorf("through %s: %v", p.Name, err)
 		}
 	}
 }

@@ -41,9 +41,7 @@ func (p *Peer) bulk(lines io.Reader) ([]bulkAnswer, error) {
 }
 
 // POST /pins answers each line by itself, and processes lines about the same CID in order.
-func TestBulk(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testBulk(t *testing.T, c *Cluster) {
 	one, two, again := InlineCID("one"), InlineCID("two"), InlineCID("again and again")
 	lines := []struct {
 		text   string
@@ -108,9 +106,7 @@ func TestBulk(t *testing.T) {
 }
 
 // A client of POST /pins can wait for each answer before it sends the next line.
-func TestBulkAnswersAtOnce(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testBulkAnswersAtOnce(t *testing.T, c *Cluster) {
 	body, lines := io.Pipe()
 	answered := make(chan *http.Response, 1)
 	failed := make(chan error, 1)

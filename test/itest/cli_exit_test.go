@@ -12,9 +12,7 @@ import (
 )
 
 // Each kind of failure has its exit code. Errors go to standard error only.
-func TestCommandLineExitCodes(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testCommandLineExitCodes(t *testing.T, c *Cluster) {
 	u := c.shell()
 	closed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("WWW-Authenticate", "Basic")

@@ -11,9 +11,7 @@ import (
 )
 
 // Each shell loads its completion script, and completes commands, flags and names of peers.
-func TestCommandLineCompletion(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testCommandLineCompletion(t *testing.T, c *Cluster) {
 	u := c.shell()
 	bin := t.TempDir()
 	if err := os.Symlink(u.exe, filepath.Join(bin, "underlay")); err != nil {
@@ -60,7 +58,7 @@ complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C '
 		"peer1,peer2") {
 		t.Errorf("completion behind a comma: %s, want peer1,peer2", got)
 	}
-	cid := strings.TrimSpace(u.must("pin", "add", "-q", "--name=the name", idCID))
+	cid := strings.TrimSpace(u.must("pin", "add", "-q", "--name=the name", InlineCID("completed")))
 	for _, command := range [][]string{{"status"}, {"pin", "rm"}, {"pin", "recover"}} {
 		if got := u.must(append(append([]string{"__complete"}, command...), "baf")...); !strings.Contains(
 			got, cid+"\tthe name") {
@@ -70,13 +68,11 @@ complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C '
 }
 
 // On a terminal, add and --wait show progress and remove it at the end.
-func TestCommandLineAtATerminal(t *testing.T) {
-	t.Parallel()
+func testCommandLineAtATerminal(t *testing.T, c *Cluster) {
 	script, err := exec.LookPath("script")
 	if err != nil {
 		t.Skip("script, which simulates a terminal, is not installed")
 	}
-	c := Start(t)
 	u := c.shell()
 	file := filepath.Join(u.dir, "large")
 	if err := os.WriteFile(file, make([]byte, 30<<20), 0o644); err != nil {

@@ -11,9 +11,7 @@ import (
 )
 
 // A file written through the balancer is read at once through it, on whichever peer.
-func TestFilesThroughBalancer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testFilesThroughBalancer(t *testing.T, c *Cluster) {
 	balancer := c.Balance()
 	pairs := scaled(100, 1000)
 	writeThenRead := roundTrip{"files", func(w, r *Peer, label string) error {
@@ -40,9 +38,7 @@ func TestFilesThroughBalancer(t *testing.T) {
 }
 
 // A change through one peer is visible at once through the others, also with flush=false.
-func TestFilesAreOneFileSystem(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testFilesAreOneFileSystem(t *testing.T, c *Cluster) {
 	for i, p := range c.Peers {
 		q := c.Peers[(i+1)%3]
 		r := c.Peers[(i+2)%3]

@@ -18,9 +18,7 @@ import (
 )
 
 // All ways to name content accept all forms in which users paste it.
-func TestContentInAllForms(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testContentInAllForms(t *testing.T, c *Cluster) {
 	p, user := c.Peers[0], c.shell()
 	cid := p.mustAdd(t, []byte("pasted in many forms"), "cid-version=1&pin=false")
 	json := func(url, format string) func(string) error {
@@ -77,9 +75,7 @@ func TestContentInAllForms(t *testing.T) {
 }
 
 // All ways to give a duration or a time accept the usual forms, and refuse ambiguous ones.
-func TestTimesInAllForms(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testTimesInAllForms(t *testing.T, c *Cluster) {
 	p, user := c.Peers[0], c.shell()
 	cid := InlineCID("timed")
 	places := map[string]func(form string) bool{

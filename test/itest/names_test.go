@@ -85,11 +85,9 @@ func (c *Cluster) expectName(name, cid string, content []byte) {
 }
 
 // Through the balancer, every key command sees the effect of the one before, on whichever peers.
-func TestKeysThroughTheBalancer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testKeysThroughTheBalancer(t *testing.T, c *Cluster) {
 	all := c.Balance()
-	var kept []string
+	kept := all.keyNames(t) // of other tests
 	for i := range scaled(12, 50) {
 		first, second := fmt.Sprintf("key %d", i), fmt.Sprintf("renamed %d", i)
 		id := all.keyCommand(t, "key/gen", first).Id
@@ -125,9 +123,7 @@ func TestKeysThroughTheBalancer(t *testing.T) {
 }
 
 // A name published through the balancer resolves to the new content on every peer at once.
-func TestPublishThroughTheBalancer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testPublishThroughTheBalancer(t *testing.T, c *Cluster) {
 	all := c.Balance()
 	names := map[string]string{"self": "", "key": all.keyCommand(t, "key/gen", "key").Id}
 	for i := range scaled(30, 200) {

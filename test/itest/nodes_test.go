@@ -112,9 +112,7 @@ func addThroughAnother(t *testing.T, c *Cluster, b *Peer) {
 
 // For clients the cluster is one node. Unpinned blocks of one peer can be listed, read, pinned and
 // removed through the others, with offline=true too.
-func TestUnpinnedBlocksAreThoseOfTheCluster(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testUnpinnedBlocksAreThoseOfTheCluster(t *testing.T, c *Cluster) {
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	put := func(name string) (cid string) {
 		t.Helper()

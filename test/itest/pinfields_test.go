@@ -116,9 +116,7 @@ func (c *Cluster) checkLocalMode(cid string, spec pinSpec) {
 }
 
 // A new pin request for a CID replaces all options of the old one.
-func TestRepinReplacesFields(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testRepinReplacesFields(t *testing.T, c *Cluster) {
 	cid := c.Peers[0].mustAdd(t, []byte("pinned twice"), "")
 	first := pinSpec{name: "first", meta: map[string]string{"k": "v"},
 		expiry: time.Now().Add(time.Hour).UTC().Truncate(time.Second)}

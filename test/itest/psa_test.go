@@ -116,14 +116,12 @@ func TestPinRemoteOfKubo(t *testing.T) {
 		}
 		k.run("pin", "remote", "service", "rm", service)
 	}
+	expectAllPages(t, c, k)
 }
 
-// Kubo's client lists more requests than fit on a page.
-func TestKuboListsAllPages(t *testing.T) {
-	t.Parallel()
+// expectAllPages checks that kubo's client lists more requests than fit on a page.
+func expectAllPages(t *testing.T, c *Cluster, k *plainKubo) {
 	const total = 45
-	c := Start(t)
-	k := startPlainKubo(t)
 	var want []string
 	for n := range total {
 		name := fmt.Sprintf("request %d", n)
@@ -146,9 +144,7 @@ func TestKuboListsAllPages(t *testing.T) {
 
 // Pinning requests and pins of other APIs for the same content are independent, through whichever
 // peers they come.
-func TestRequestsBesidePins(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testRequestsBesidePins(t *testing.T, c *Cluster) {
 	added := c.Peers[0].mustAdd(t, []byte("pinned by both"), "cid-version=1")
 	made, err := c.Peers[1].RequestPin(added, "ours")
 	if err != nil {
@@ -169,7 +165,8 @@ func TestRequestsBesidePins(t *testing.T) {
 	status(c.Peers[0], "pinned") // the request still has its claim
 	c.must(c.Peers[2].RPC("pin/rm", added))
 	status(c.Peers[0], "failed")
-	if list, err := c.Peers[1].PinRequests("status=failed"); err != nil || list.Count != 1 {
+	if list, err := c.Peers[1].PinRequests("status=failed", "name=ours"); err != nil ||
+		list.Count != 1 {
 		t.Errorf("failed requests: %+v, %v, want one", list, err)
 	}
 	c.must(c.Peers[0].RPC("pin/add", added))
@@ -187,10 +184,8 @@ func TestRequestsBesidePins(t *testing.T) {
 
 // Many clients create and delete requests for the same content at once, through all peers. Content
 // with a request is always pinned, and nothing remains at the end.
-func TestManyRequestsForOneCid(t *testing.T) {
-	t.Parallel()
+func testManyRequestsForOneCid(t *testing.T, c *Cluster) {
 	const each, rounds = 3, 8
-	c := Start(t)
 	contents := []string{InlineCID("one of two"), InlineCID("two of two")}
 	began := time.Now()
 	defer func() {
@@ -219,7 +214,8 @@ func TestManyRequestsForOneCid(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range c.Peers {
-		if list, err := p.PinRequests(anyStatus); err != nil || list.Count != 0 {
+		list, err := p.PinRequests(anyStatus, "cid="+strings.Join(contents, ","))
+		if err != nil || list.Count != 0 {
 			t.Errorf("requests on %s: %+v, %v, want none", p.Name, list, err)
 		}
 		for _, content := range contents {
@@ -231,9 +227,7 @@ func TestManyRequestsForOneCid(t *testing.T) {
 }
 
 // A request right after an unpin through another peer creates a new pin.
-func TestRequestRightAfterUnpin(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testRequestRightAfterUnpin(t *testing.T, c *Cluster) {
 	content := InlineCID("pinned and unpinned")
 	for n := range 30 {
 		p, q, r := c.Peers[n%3], c.Peers[(n+1)%3], c.Peers[(n+2)%3]

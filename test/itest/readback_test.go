@@ -175,9 +175,7 @@ var roundTrips = []roundTrip{
 }
 
 // A write through one peer is visible through every other one, and through the balancer, at once.
-func TestWriteHereReadThere(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testWriteHereReadThere(t *testing.T, c *Cluster) {
 	balanced := []*Peer{c.Balance()}
 	for _, clients := range []int{scaled(6, 16), 1} {
 		for name, peers := range map[string][]*Peer{"peers": c.Peers, "balancer": balanced} {
@@ -229,9 +227,7 @@ func repeat(trip roundTrip, peers []*Peer, clients, count int) error {
 
 // dag/import pins each root with a complete DAG, on whichever peers its blocks are. With
 // pin-roots=false it pins none.
-func TestImportOfAPartialCAR(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testImportOfAPartialCAR(t *testing.T, c *Cluster) {
 	d := dagShape{seed: 3, roots: 3, branches: 2, leaves: 5, size: 2000}
 	roots, err := c.Peers[1].importDAG(d, "pin-roots=false")
 	if err != nil {
@@ -251,14 +247,16 @@ func TestImportOfAPartialCAR(t *testing.T) {
 		if err := c.Peers[2].readsPin(root, "recursive"); err != nil {
 			t.Error(err)
 		}
+		for _, p := range c.Peers {
+			Eventually(t, time.Minute, func() error {
+				return errors.Join(p.PinnedOn(root, len(c.Peers)), p.hasDAG(root))
+			})
+		}
 	}
-	Eventually(t, time.Minute, func() error { _, err := c.checkWhole(); return err })
 }
 
 // A peer that pins a node also fetches the blocks below it from other peers.
-func TestPinnedNodeAboveABlockElsewhere(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testPinnedNodeAboveABlockElsewhere(t *testing.T, c *Cluster) {
 	for name, put := range map[string]func(p *Peer, below string) ([]byte, error){
 		"dag put": func(p *Peer, below string) ([]byte, error) {
 			return p.Upload("dag/put?pin=true", fmt.Appendf(nil, `{"below":{"/":%q}}`, below))

@@ -179,14 +179,13 @@ func (c *Cluster) spread() map[string]int {
 }
 
 // The replication factor limits the holders of a pin. The gateways of all peers serve it.
-func TestReplicationFactor(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testReplicationFactor(t *testing.T, c *Cluster) {
+	probe := missingCIDOf("on three of three")
 	Eventually(t, time.Minute, func() error { // allocation needs the metrics of all peers
-		_, err := c.Peers[0].Do("POST", "/pins/"+missingCID+"?replication=3")
+		_, err := c.Peers[0].Do("POST", "/pins/"+probe+"?replication=3")
 		return err
 	})
-	c.must(c.Peers[0].Do("DELETE", "/pins/"+missingCID))
+	c.must(c.Peers[0].Do("DELETE", "/pins/"+probe))
 	cid := c.Peers[1].mustAdd(t, []byte("on two of three"), "pin=false")
 	c.must(c.Peers[0].Do("POST", "/pins/"+cid+"?replication=2"))
 	c.Acked(cid)

@@ -13,9 +13,7 @@ import (
 
 // A large directory added with the stock client through one peer is served byte by byte by the
 // other gateways. The stock client of IPFS Cluster shows it as pinned on all peers.
-func TestTreeThroughStockClients(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testTreeThroughStockClients(t *testing.T, c *Cluster) {
 	goroot, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {
 		t.Fatal(err)

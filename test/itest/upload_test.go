@@ -69,9 +69,7 @@ func cutRequest(t testing.TB, url string) {
 
 // A client can add many files through a balancer that streams in both directions. The answer to the
 // first file does not end the upload of the others.
-func TestAddOfManyFilesThroughBalancer(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 	b := c.Balance()
 	for _, query := range []string{"", "progress=true", "wrap-with-directory=true&progress=true",
 		"silent=true"} {
@@ -160,9 +158,7 @@ func TestStandingUploadLetsCollectionsPass(t *testing.T) {
 }
 
 // `pin add --progress` reports the fetched blocks, through the balancer too.
-func TestPinAddShowsProgress(t *testing.T) {
-	t.Parallel()
-	c := Start(t)
+func testPinAddShowsProgress(t *testing.T, c *Cluster) {
 	for i, p := range []*Peer{c.Peers[1], c.Balance()} {
 		d := dagShape{seed: uint64(i), roots: 1, branches: 4, leaves: 200, size: 5000}
 		roots, err := c.Peers[0].importDAG(d, "pin-roots=false")

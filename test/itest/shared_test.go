@@ -1,0 +1,73 @@
+package itest
+
+import (
+	"testing"
+)
+
+// sharedTest is a test that needs only a cluster with the default settings. It stops no peer and
+// changes no setting or credential. It uses content of its own and ignores all other content, so
+// that it passes alone and in any order.
+type sharedTest struct {
+	name string
+	run  func(*testing.T, *Cluster)
+}
+
+// share runs tests on one cluster, one after the other. The invariants are checked after each.
+func share(t *testing.T, tests []sharedTest) {
+	t.Parallel()
+	c := Start(t)
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			own := *c
+			own.t = t
+			test.run(t, &own)
+			own.checkInvariants()
+		})
+	}
+}
+
+func TestPinsOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"Bulk", testBulk},
+		{"BulkAnswersAtOnce", testBulkAnswersAtOnce},
+		{"RepinReplacesFields", testRepinReplacesFields},
+		{"ReplicationFactor", testReplicationFactor},
+		{"ListsHaveWhatOthersHold", testListsHaveWhatOthersHold},
+		{"ImportOfStockExport", testImportOfStockExport},
+		{"ImportOfAPartialCAR", testImportOfAPartialCAR},
+		{"PinnedNodeAboveABlockElsewhere", testPinnedNodeAboveABlockElsewhere},
+		{"PinAddShowsProgress", testPinAddShowsProgress},
+		{"RequestsBesidePins", testRequestsBesidePins},
+		{"ManyRequestsForOneCid", testManyRequestsForOneCid},
+		{"RequestRightAfterUnpin", testRequestRightAfterUnpin},
+	})
+}
+
+func TestAddsAndReadsOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"WriteHereReadThere", testWriteHereReadThere},
+		{"UnpinnedBlocksAreThoseOfTheCluster", testUnpinnedBlocksAreThoseOfTheCluster},
+		{"AddOfManyFilesThroughBalancer", testAddOfManyFilesThroughBalancer},
+		{"TreeThroughStockClients", testTreeThroughStockClients},
+	})
+}
+
+func TestFilesAndNamesOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"FilesThroughBalancer", testFilesThroughBalancer},
+		{"FilesAreOneFileSystem", testFilesAreOneFileSystem},
+		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
+		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
+	})
+}
+
+func TestCommandLineOnASharedCluster(t *testing.T) {
+	share(t, []sharedTest{
+		{"CommandLineExitCodes", testCommandLineExitCodes},
+		{"CommandLineCompletion", testCommandLineCompletion},
+		{"CommandLineAtATerminal", testCommandLineAtATerminal},
+		{"ContentInAllForms", testContentInAllForms},
+		{"TimesInAllForms", testTimesInAllForms},
+		{"BadStarts", testBadStarts},
+	})
+}
