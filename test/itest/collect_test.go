@@ -7,154 +7,99 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"sync"
+	"slices"
 	"testing"
 	"time"
 )
+
+// startCollecting runs garbage collections on peers without a pause. None may fail.
+func startCollecting(t *testing.T, peers ...*Peer) *clients {
+	collectors := newClients(t, 0)
+	t.Cleanup(collectors.expectNoFailures)
+	for _, p := range peers {
+		collectors.run(p.Name, time.Millisecond, func(int) error { return p.collect() })
+	}
+	return collectors
+}
 
 // Clients add, pin and unpin through all peers while every peer runs garbage collections. In the
 // end every peer holds all blocks of every acknowledged pin, and a last collection leaves no
 // others.
 func TestCollectionsUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := Start(t)
-	start := c.startBlocks()
-	lasts := time.Duration(scaled(5, 120)) * time.Second
-	over := time.After(lasts)
-	quit := make(chan struct{})
-	s := &stress{t: t, quit: quit, random: seed(t), pinned: make(map[string]bool)}
-	var all sync.WaitGroup
+	start, seed := c.startBlocks(), seed(t)
+	over := time.After(time.Duration(scaled(5, 120)) * time.Second)
+	collectors, l, folders := startCollecting(t, c.Peers...), c.startLoad(""), newClients(t, 0)
 	for i, p := range c.Peers {
-		all.Go(func() { s.collect(p) })
 		for j := range 3 {
-			all.Go(func() { s.write(p, c.others(p)[0], uint64(10*i+j)) })
+			random := rand.New(rand.NewPCG(seed, uint64(10*i+j)))
+			l.run(fmt.Sprint(p.Name, " ", j), time.Millisecond, func(int) error {
+				return l.pinRandom(p, c.others(p)[0], random)
+			})
 		}
-		all.Go(func() { s.addDirectories(p, i) })
+		dir := t.TempDir()
+		folders.run(p.Name, time.Millisecond, func(n int) error {
+			return l.addFolder(p, dir, fmt.Sprint(seed, i, n))
+		})
 	}
+	l.await("pins", 10, l.ackedKeys)
+	collectors.awaitSteps(3)
+	folders.awaitSteps(3)
 	<-over
-	close(quit)
-	all.Wait()
-	t.Logf("%d adds and pins, %d unpins, %d directories, %d collections", s.pins, s.unpins,
-		s.directories, s.collections)
-	if s.collections < 3 || s.pins < 10 || s.directories < 3 {
-		t.Errorf("too little load: %d collections, %d pins, %d directories; want 3, 10 and 3",
-			s.collections, s.pins, s.directories)
+	for _, cs := range []*clients{folders, l.clients, collectors} {
+		cs.stop()
+		cs.expectNoFailures()
 	}
-	for cid := range s.pinned {
-		c.Acked(cid)
-	}
+	l.end()
 	Eventually(t, time.Minute, func() error { _, err := c.checkWhole(); return err })
 	Eventually(t, time.Minute, func() error { return c.checkCollected(start) })
 	pins, err := c.Peers[0].Allocations()
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.must(nil, err)
 	for cid := range pins {
-		if !s.pinned[cid] && !s.unsure[cid] {
+		if !slices.Contains(l.possible(cid), pinned) {
 			t.Errorf("%s is pinned, but no client has pinned it", cid)
 		}
 	}
 }
 
-// stress is a load of clients and garbage collections, with its results.
-type stress struct {
-	t      testing.TB
-	quit   chan struct{}
-	random uint64
-
-	mu                                     sync.Mutex
-	pinned                                 map[string]bool // acknowledged, and not unpinned
-	unsure                                 map[string]bool // pinned or not, after a failed request
-	pins, unpins, directories, collections int
-}
-
-func (s *stress) goesOn() bool {
-	select {
-	case <-s.quit:
-		return false
-	default:
-		return !s.t.Failed()
+// pinRandom pins a new file, and unpins every second one again. It adds most through p, and stores
+// the others there as a block that it pins through other.
+func (l *load) pinRandom(p, other *Peer, random *rand.Rand) (err error) {
+	content := make([]byte, 8+random.IntN(700_000))
+	for i := range content {
+		content[i] = byte(random.Uint32())
 	}
-}
-
-func (s *stress) count(counter *int, cid string, pinned bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	*counter++
-	if pinned {
-		s.pinned[cid] = true
-	} else if cid != "" {
-		delete(s.pinned, cid)
-	}
-}
-
-// collect runs garbage collections on p.
-func (s *stress) collect(p *Peer) {
-	for s.goesOn() {
-		if err := p.collect(); err != nil {
-			s.t.Error(err)
-		}
-		s.count(&s.collections, "", false)
-	}
-}
-
-// write pins files and unpins half of them. It adds most through p, and stores the others there as
-// a block that it pins through other.
-func (s *stress) write(p, other *Peer, stream uint64) {
-	random := rand.New(rand.NewPCG(s.random, stream))
-	for n := 0; s.goesOn(); n++ {
-		content := make([]byte, 1+random.IntN(700_000))
-		for i := range content {
-			content[i] = byte(random.Uint32())
-		}
-		var cid string
-		var err error
-		if random.IntN(3) > 0 {
-			cid, err = p.Add(content, "cid-version=1")
-		} else if cid, err = p.PutBlock(content); err == nil {
-			if _, err := other.RPC("pin/add", cid, "timeout=2s"); err != nil {
-				s.mayBePinned(cid) // a collection may have removed the block before
-				continue
-			}
-		}
-		if err != nil {
-			s.t.Error(err)
-			return
-		}
-		s.count(&s.pins, cid, true)
-		if random.IntN(2) == 0 {
-			if _, err := other.RPC("pin/rm", cid); err != nil {
-				s.t.Errorf("unpin: %v", err)
-			}
-			s.count(&s.unpins, cid, false)
+	var cid string
+	if random.IntN(3) > 0 {
+		cid, err = p.Add(content, "cid-version=1")
+	} else if cid, err = p.PutBlock(content); err == nil {
+		if _, err := other.RPC("pin/add", cid, "timeout=2s"); err != nil {
+			l.attempt(cid, pinned) // a collection may have removed the block before
+			return nil
 		}
 	}
-}
-
-// mayBePinned records a CID that a failed request may have pinned.
-func (s *stress) mayBePinned(cid string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.unsure == nil {
-		s.unsure = make(map[string]bool)
+	if err != nil {
+		return err
 	}
-	s.unsure[cid] = true
+	l.attempt(cid, pinned)()
+	if random.IntN(2) == 0 {
+		return nil
+	}
+	return l.write(cid, gone, func() error { _, err := other.RPC("pin/rm", cid); return err })
 }
 
-// addDirectories adds directories of many files with kubo's stock client. Such an add lets garbage
+// addFolder adds a directory of many files with kubo's stock client. Such an add lets garbage
 // collections run in between.
-func (s *stress) addDirectories(p *Peer, stream int) {
-	dir := s.t.TempDir()
-	for n := 0; s.goesOn(); n++ {
-		for i := range 40 {
-			content := fmt.Sprintf("%d, %d, %d, %d", s.random, stream, n, i)
-			if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), []byte(content), 0o600); err != nil {
-				s.t.Error(err)
-				return
-			}
+func (l *load) addFolder(p *Peer, dir, label string) error {
+	for i := range 40 {
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), fmt.Append(nil, label, " ", i),
+			0o600); err != nil {
+			return err
 		}
-		s.count(&s.directories, lastLine(IPFS(s.t, "--api", Multiaddr(p.API), "add", "-r", "-Q", dir)),
-			true)
 	}
+	l.attempt(lastLine(IPFS(l.t, "--api", Multiaddr(p.API), "add", "-r", "-Q", dir)), pinned)()
+	return nil
 }
 
 // Garbage collections spare the blocks that a peer has fetched for a pin so far.
@@ -163,19 +108,13 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 	c := Start(t)
 	start := c.startBlocks()
 	content := randomContent(seed(t), scaled(24, 200)<<20)
-	s := &stress{t: t, quit: make(chan struct{}), pinned: make(map[string]bool)}
-	var collectors sync.WaitGroup
-	for _, p := range c.Peers[1:] {
-		collectors.Go(func() { s.collect(p) })
-	}
+	collectors := startCollecting(t, c.Peers[1:]...)
 	cid, err := c.Peers[0].Add(content, "cid-version=1&chunker=size-65536")
-	close(s.quit)
-	collectors.Wait()
+	collectors.stop()
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.Acked(cid)
-	t.Logf("%d collections on the other peers during the add", s.collections)
 
 	// Also if a peer fetches from another one, and pins only afterwards.
 	d := dagShape{seed: uint64(len(content)), roots: 1, branches: scaled(2, 20), leaves: 200,
@@ -184,13 +123,9 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.quit = make(chan struct{})
-	for _, p := range c.Peers[1:] {
-		collectors.Go(func() { s.collect(p) })
-	}
+	collectors = startCollecting(t, c.Peers[1:]...)
 	_, err = c.Peers[1].RPC("pin/add", roots[0])
-	close(s.quit)
-	collectors.Wait()
+	collectors.stop()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,51 +2,27 @@ package itest
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
-// visitors request one page repeatedly over kept connections, and count failures.
-type visitors struct {
-	requests, failed atomic.Int64
-	group            *errgroup.Group
-	stop             context.CancelFunc
-}
-
-// startVisitors starts n visitors, each with a request per interval. They want the given content.
-func startVisitors(t testing.TB, n int, every time.Duration, url string, want []byte) *visitors {
-	ctx, stop := context.WithCancel(context.Background())
-	v := &visitors{group: new(errgroup.Group), stop: stop}
-	client := newClient()
-	for range n {
-		v.group.Go(func() error {
-			tick := time.NewTicker(every)
-			defer tick.Stop()
-			for {
-				select {
-				case <-ctx.Done():
-					return nil
-				case <-tick.C:
-				}
-				v.requests.Add(1)
-				if err := visit(client, url, want); err != nil {
-					v.failed.Add(1)
-					t.Errorf("request %d of visitors: %v", v.requests.Load(), err)
-				}
-			}
-		})
+// startVisitors starts n clients that request one page at each interval, over kept connections. A
+// request that does not return the given content fails the test.
+func startVisitors(t testing.TB, n int, every time.Duration, url string, want []byte) *clients {
+	visitors, client := newClients(t, 0), newClient()
+	t.Cleanup(func() {
+		visitors.stop()
+		visitors.expectNoFailures()
+	})
+	for i := range n {
+		visitors.run(fmt.Sprint("visitor ", i), every, func(int) error { return visit(client, url, want) })
 	}
-	t.Cleanup(v.end)
-	return v
+	return visitors
 }
 
 func visit(client *http.Client, url string, want []byte) error {
@@ -60,23 +36,6 @@ func visit(client *http.Client, url string, want []byte) error {
 		err = fmt.Errorf("status %s with %d bytes, want 200 with %d", resp.Status, len(got), len(want))
 	}
 	return err
-}
-
-// await waits for n more requests.
-func (v *visitors) await(t testing.TB, n int64) {
-	t.Helper()
-	target := v.requests.Load() + n
-	Eventually(t, time.Minute, func() error {
-		if requests := v.requests.Load(); requests < target {
-			return fmt.Errorf("%d requests of visitors, want %d", requests, target)
-		}
-		return nil
-	})
-}
-
-func (v *visitors) end() {
-	v.stop()
-	_ = v.group.Wait() // returns nil
 }
 
 // After SIGTERM a peer first reports to load balancers that it drains, and still answers requests
@@ -93,7 +52,7 @@ func TestStopBehindABalancer(t *testing.T) {
 	b := startChecked(t, gateways, "/readyz", 200*time.Millisecond)
 	v := startVisitors(t, 10, 100*time.Millisecond, b.URL+"/ipfs/"+cid, content)
 	for _, p := range c.Peers[1:] { // at least one of them is a follower
-		v.await(t, 100)
+		v.awaitSteps(100)
 		c.signal(p, syscall.SIGTERM)
 		began := time.Now()
 		expectDraining(t, p, cid, content)
@@ -103,14 +62,13 @@ func TestStopBehindABalancer(t *testing.T) {
 			t.Errorf("%s stopped after %s, want at least the 5 s of drain_delay", p.Name, took)
 		}
 		t.Logf("%s stopped after %s", p.Name, took.Round(time.Millisecond))
-		v.await(t, 100)
+		v.awaitSteps(100)
 		c.Restart(p)
 		awaitReadyz(t, p)
 		c.AwaitReady(p)
 	}
-	v.await(t, 100)
-	v.end()
-	t.Logf("%d requests, %d failed", v.requests.Load(), v.failed.Load())
+	v.awaitSteps(100)
+	v.stop()
 }
 
 // expectDraining checks that the peer is not ready, but answers requests.

@@ -77,25 +77,7 @@ func TestCollectionsSpareFiles(t *testing.T) {
 	c := Start(t)
 	contents := make(map[string][]byte)
 	var mu sync.Mutex
-	quit := make(chan struct{})
-	var all sync.WaitGroup
-	collections := make([]int, len(c.Peers))
-	for i, p := range c.Peers {
-		all.Go(func() {
-			for {
-				select {
-				case <-quit:
-					return
-				default:
-				}
-				if err := p.collect(); err != nil {
-					t.Error(err)
-					return
-				}
-				collections[i]++
-			}
-		})
-	}
+	collectors := startCollecting(t, c.Peers...)
 	var writers sync.WaitGroup
 	for i, p := range c.Peers {
 		writers.Go(func() {
@@ -121,9 +103,7 @@ func TestCollectionsSpareFiles(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	close(quit)
-	all.Wait()
-	t.Logf("%d files, collections %v", len(contents), collections)
+	collectors.stop()
 	check := func() {
 		t.Helper()
 		Eventually(t, time.Minute, c.checkFilesHeld)

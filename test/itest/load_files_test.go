@@ -2,244 +2,168 @@ package itest
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
-// gone stands for the content of a file that does not exist.
-const gone = ""
-
-// filesClient changes files of its own, one after the other, and records their possible contents.
-type filesClient struct {
-	run     *filesRun
-	number  int
-	random  *rand.Rand
-	files   map[string][]string  // possible contents by name; several after an unknown outcome
-	moves   map[string][2]string // moves with an unknown outcome, by content
-	failure error                // of the current step
-}
+const (
+	sharedDirs = 40
+	directory  = "a directory" // its value in a ledger
+)
 
 // filesRun changes files through all peers. The final tree is the same on all peers. It has all
 // acknowledged changes and no others, and of several clients that create the same directory one
 // succeeds.
 type filesRun struct {
-	*clients
+	*ledger
 	c       *Cluster
-	people  []*filesClient
-	created map[string]int             // acknowledged creations of shared directories
-	unsure  map[string]bool            // shared directories with a creation of unknown outcome
-	shared  map[string]map[string]bool // contents that clients have written to shared files
+	created sync.Map    // shared directories with an acknowledged creation
+	moves   [][3]string // source, target and content of moves with an unknown outcome
+}
+
+// filesClient changes files of its own, one after the other, and some shared ones.
+type filesClient struct {
+	*filesRun
+	number int
+	random *rand.Rand
 }
 
 func fileChanges(r *trial) workload {
-	run := &filesRun{clients: newClients(r.t, scaled(100, 910)), c: r.Cluster,
-		created: make(map[string]int), unsure: make(map[string]bool),
-		shared: make(map[string]map[string]bool)}
+	run := &filesRun{ledger: newLedger(r.t, scaled(100, 910), oneByOne(readEntry)), c: r.Cluster}
+	for i := range sharedDirs {
+		run.watch(fmt.Sprint("/shared-", i))
+	}
 	for i := range scaled(12, 100) {
-		f := &filesClient{run: run, number: i, random: rand.New(rand.NewPCG(r.seed, uint64(i))),
-			files: make(map[string][]string), moves: make(map[string][2]string)}
-		run.people = append(run.people, f)
+		f := filesClient{run, i, rand.New(rand.NewPCG(r.seed, uint64(i)))}
 		run.run(fmt.Sprint("client ", i), 100*time.Millisecond, f.step)
 	}
 	return run
 }
 
+// readEntry returns the content of a file, or whether a shared directory exists.
+func readEntry(p *Peer, name string) (value string, err error) {
+	if strings.HasPrefix(name, "/shared-") {
+		value = directory
+		_, err = p.RPC("files/stat", name)
+	} else {
+		value, err = p.ReadFile(name)
+	}
+	if refusedFile(err, "file does not exist") {
+		return gone, nil
+	}
+	return value, err
+}
+
 func (r *filesRun) finish() {
 	r.stop()
 	Eventually(r.t, time.Minute, r.c.checkFilesHeld)
+	r.expect(0, r.c.Peers...)
 	for _, p := range r.c.Peers {
-		r.check(p)
+		for _, move := range r.moves {
+			from, to, content := move[0], move[1], move[2]
+			got, err := r.read(p, []string{from, to})
+			if err != nil || got[from] == content && got[to] == content {
+				r.t.Errorf("%s has both names of a move: %v, %v", p.Name, got, err)
+			}
+		}
 	}
 }
 
-func (f *filesClient) step(n int) error {
-	f.failure = nil
+func (f filesClient) step(n int) error {
+	own, content := fmt.Sprintf("/own/%d/%d", f.number, f.random.IntN(8)), fmt.Sprint(f.number, "-", n)
 	switch f.random.IntN(10) {
 	case 0:
-		f.makeShared()
+		return f.mkdir(fmt.Sprint("/shared-", f.random.IntN(sharedDirs)))
 	case 1:
-		f.writeShared(n)
+		shared := fmt.Sprint("/both/", f.random.IntN(5))
+		f.attempt(shared, content)
+		return f.writeFile(shared, content)
 	case 2:
-		f.remove()
+		return f.remove(own)
 	case 3, 4:
-		f.move(n)
-	default:
-		f.write(n)
+		return f.move(own, fmt.Sprintf("/own/%d/moved-%d", f.number, n))
 	}
-	return f.failure
+	defer f.readBack(own)
+	return f.write(own, content, func() error { return f.writeFile(own, content) })
 }
 
-func (f *filesClient) name() string {
-	return fmt.Sprintf("/own/%d/%d", f.number, f.random.IntN(8))
-}
-
-// try sends an operation through one peer after the other until it connects. The outcome is absent
-// if kubo refuses the operation with the given error.
-func (f *filesClient) try(refusal string, do func(*Peer) error) outcome {
+// try sends a request through one peer after the other until it connects. Kubo may refuse it only
+// with the given error, which is then no failure.
+func (f filesClient) try(refusal string, request func(*Peer) error) (refused bool, err error) {
 	for attempt := f.random.IntN(3); ; attempt++ {
-		err := do(f.run.c.Peers[attempt%3])
+		err := request(f.c.Peers[attempt%3])
 		if refusal != "" && refusedFile(err, refusal) {
-			return absent
+			return true, nil
 		}
-		if refusedFile(err, "") {
-			f.run.t.Errorf("client %d: %v", f.number, err)
-			return unknown
+		result, invalid := outcomeOf(err)
+		if invalid != nil || refusedFile(err, "") {
+			f.t.Errorf("client %d: %v", f.number, err)
 		}
-		learned, invalid := outcomeOf(err)
-		if invalid != nil {
-			f.run.t.Errorf("client %d: %v", f.number, invalid)
-		}
-		if learned != unsent {
-			f.failure = err
-			return learned
+		if result != unsent {
+			return false, err
 		}
 	}
 }
 
-func (f *filesClient) write(n int) {
-	name, content := f.name(), fmt.Sprintf("%d-%d", f.number, n)
-	switch f.try("", func(p *Peer) error { return p.WriteFile(name, []byte(content)) }) {
-	case done:
-		f.files[name] = []string{content}
-		f.read(name)
-	default:
-		f.files[name] = append(f.may(name), content)
-	}
+// call is try for a command without a body.
+func (f filesClient) call(refusal, command string, args ...string) (refused bool, err error) {
+	return f.try(refusal, func(p *Peer) error { _, err := p.RPC(command, args...); return err })
 }
 
-// may returns the possible contents of a file.
-func (f *filesClient) may(name string) []string {
-	if held, ok := f.files[name]; ok {
-		return slices.Clone(held)
-	}
-	return []string{gone}
+// readBack checks files through a random peer, which may be down.
+func (f filesClient) readBack(names ...string) { _ = f.check(f.c.Peers[f.random.IntN(3)], names...) }
+
+func (f filesClient) writeFile(name, content string) error {
+	_, err := f.try("", func(p *Peer) error { return p.WriteFile(name, []byte(content)) })
+	return err
 }
 
-// read checks the content of a file through a random peer.
-func (f *filesClient) read(name string) {
-	p := f.run.c.Peers[f.random.IntN(3)]
-	got, err := p.ReadFile(name)
-	if refusedFile(err, "file does not exist") {
-		got, err = gone, nil
-	}
-	if err == nil && !slices.Contains(f.may(name), got) {
-		f.run.t.Errorf("client %d: %s through %s is %q, want one of %q", f.number, name, p.Name, got,
-			f.may(name))
-	}
-}
-
-func (f *filesClient) remove() {
-	name := f.name()
-	learned := f.try("file does not exist", func(p *Peer) error {
-		_, err := p.RPC("files/rm", name)
+func (f filesClient) remove(name string) error {
+	before := f.possible(name)
+	return f.write(name, gone, func() error {
+		missing, err := f.call("file does not exist", "files/rm", name)
+		fits := func(value string) bool { return (value == gone) == missing }
+		if err == nil && !slices.ContainsFunc(before, fits) {
+			f.t.Errorf("files/rm finds %s missing: %t, but it is one of %q", name, missing, before)
+		}
 		return err
 	})
-	held := f.may(name)
-	switch {
-	case learned == unknown:
-		f.files[name] = append(held, gone)
-		return
-	case learned == done && slices.Equal(held, []string{gone}):
-		f.run.t.Errorf("client %d has removed %s, which did not exist", f.number, name)
-	case learned == absent && !slices.Contains(held, gone):
-		f.run.t.Errorf("client %d: %s does not exist, want one of %q", f.number, name, held)
-	}
-	f.files[name] = []string{gone}
 }
 
 // move renames a file with a known content to an unused name.
-func (f *filesClient) move(n int) {
-	name, to := f.name(), fmt.Sprintf("/own/%d/moved-%d", f.number, n)
-	held := f.may(name)
-	if len(held) != 1 || held[0] == gone {
-		return
+func (f filesClient) move(from, to string) error {
+	before := f.possible(from)
+	if len(before) != 1 || before[0] == gone {
+		return nil
 	}
-	switch f.try("", func(p *Peer) error { _, err := p.RPC("files/mv", name, to); return err }) {
-	case done:
-		f.files[to], f.files[name] = held, []string{gone}
-		f.read(to)
-		f.read(name)
-	default:
-		f.files[to], f.files[name] = []string{held[0], gone}, []string{held[0], gone}
-		f.moves[held[0]] = [2]string{name, to}
-	}
-}
-
-func (f *filesClient) makeShared() {
-	name := fmt.Sprintf("/shared-%d", f.random.IntN(40))
-	learned := f.try("file already exists", func(p *Peer) error {
-		_, err := p.RPC("files/mkdir", name)
+	left, arrived := f.attempt(from, gone), f.attempt(to, before[0])
+	if _, err := f.call("", "files/mv", from, to); err != nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.moves = append(f.moves, [3]string{from, to, before[0]})
 		return err
-	})
-	f.run.mu.Lock()
-	defer f.run.mu.Unlock()
-	switch learned {
-	case done:
-		f.run.created[name]++
-	case unknown:
-		f.run.unsure[name] = true
 	}
+	left()
+	arrived()
+	f.readBack(to, from)
+	return nil
 }
 
-func (f *filesClient) writeShared(n int) {
-	name, content := fmt.Sprintf("/both/%d", f.random.IntN(5)),
-		fmt.Sprintf("%d-%d-shared", f.number, n)
-	f.run.mu.Lock()
-	if f.run.shared[name] == nil {
-		f.run.shared[name] = make(map[string]bool)
+func (f filesClient) mkdir(name string) error {
+	exists, err := f.call("file already exists", "files/mkdir", name)
+	if exists {
+		return nil
 	}
-	f.run.shared[name][content] = true
-	f.run.mu.Unlock()
-	f.try("", func(p *Peer) error { return p.WriteFile(name, []byte(content)) })
-}
-
-// check compares the tree of a peer with the records of the clients.
-func (r *filesRun) check(p *Peer) {
-	r.t.Helper()
-	for _, f := range r.people {
-		now := make(map[string]string)
-		for _, name := range slices.Sorted(maps.Keys(f.files)) {
-			got, err := p.ReadFile(name)
-			if refusedFile(err, "file does not exist") {
-				got, err = gone, nil
-			}
-			if err != nil || !slices.Contains(f.files[name], got) {
-				r.t.Errorf("%s on %s is %q, %v, want one of %q", name, p.Name, got, err, f.files[name])
-			}
-			now[name] = got
-		}
-		for content, move := range f.moves {
-			if now[move[0]] == content && now[move[1]] == content {
-				r.t.Errorf("%s has both names of a move from %s to %s", p.Name, move[0], move[1])
-			}
-		}
-	}
-	for name, n := range r.created {
-		if n > 1 {
-			r.t.Errorf("%s was created successfully %d times, want once", name, n)
-		}
-		if _, err := p.RPC("files/stat", name); n == 1 && err != nil {
-			r.t.Errorf("%s lacks the created directory %s: %v", p.Name, name, err)
-		}
-	}
-	for name, tried := range r.shared {
-		got, err := p.ReadFile(name)
-		if err != nil && !refusedFile(err, "file does not exist") || err == nil && !tried[got] {
-			r.t.Errorf("%s on %s is %q, %v, which no client has written", name, p.Name, got, err)
-		}
-	}
-	list, err := p.RPC("files/ls", "/")
+	ack := f.attempt(name, directory)
 	if err != nil {
-		r.t.Error(err)
+		return err
 	}
-	for i := range 40 {
-		name := fmt.Sprintf("/shared-%d", i)
-		if strings.Contains(list, fmt.Sprintf("%q", name[1:])) && r.created[name] == 0 &&
-			!r.unsure[name] {
-			r.t.Errorf("%s has %s, which no client has created", p.Name, name)
-		}
+	ack()
+	if _, again := f.created.LoadOrStore(name, true); again {
+		f.t.Errorf("%s was created successfully twice", name)
 	}
+	return nil
 }

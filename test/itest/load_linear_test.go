@@ -59,7 +59,7 @@ func pinHistory(r *trial) workload {
 
 // progress has a calm part of random length before the rush.
 func (h *linearRun) progress() {
-	h.await("requests", 3*h.batch+h.r.random.IntN(h.batch/2), h.succeeded)
+	h.awaitSteps(3*h.batch + h.r.random.IntN(h.batch/2))
 	h.clients.progress()
 }
 

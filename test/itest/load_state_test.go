@@ -9,86 +9,55 @@ import (
 	"time"
 )
 
-// nameLoad publishes names repeatedly, through one peer after the other. No peer returns an older
-// value of a name than the latest acknowledged one.
+// nameLoad publishes names repeatedly, through one peer after the other. The keys of its ledger are
+// the names.
 type nameLoad struct {
-	*clients
-	peers      []*Peer
-	publishers []*publisher
-}
-
-// publisher has one name. A value without acknowledgement may have taken effect.
-type publisher struct {
-	key, name string
-	values    string // directory of the published paths
-	tried     int    // latest published value
-	acked     int    // latest acknowledged value; 0 means none
+	*ledger
+	peers []*Peer
 }
 
 func publications(r *trial) workload {
-	l := &nameLoad{clients: newClients(r.t, 0), peers: r.Peers}
+	l := nameLoad{newLedger(r.t, 0, oneByOne(resolveName)), r.Peers}
 	content := r.add(r.Peers[0], []byte("content"), "cid-version=1")
 	for i := range 4 {
 		key := fmt.Sprint("key", i)
-		p := &publisher{key: key, name: r.Peers[i%3].keyCommand(r.t, "key/gen", key).Id,
-			values: "/ipfs/" + content + "/"}
-		l.publishers = append(l.publishers, p)
-		l.run(key, 10*time.Millisecond, func(n int) error { return l.publish(p, l.peers[n%3]) })
+		name := r.Peers[i%3].keyCommand(r.t, "key/gen", key).Id
+		l.watch(name)
+		l.run(key, 10*time.Millisecond, func(n int) error {
+			path := fmt.Sprintf("/ipfs/%s/%d", content, n)
+			ack := l.attempt(name, path)
+			if _, err := r.Peers[n%3].RPC("name/publish", path, "resolve=false", "key="+key); err != nil {
+				return err
+			}
+			ack()
+			for _, p := range r.Peers {
+				_ = l.check(p, name) // the peer may be down
+			}
+			return nil
+		})
 	}
 	return l
 }
 
-func (l *nameLoad) publish(p *publisher, through *Peer) error {
-	p.tried++
-	if _, err := through.RPC("name/publish", p.values+strconv.Itoa(p.tried), "resolve=false",
-		"key="+p.key); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	p.acked = p.tried
-	l.mu.Unlock()
-	for _, q := range l.peers {
-		if got, err := p.read(q); err == nil && got != p.tried {
-			l.t.Errorf("%s on %s has the value %d, but %s has acknowledged %d", p.key, q.Name, got,
-				through.Name, p.tried)
-		}
-	}
-	return nil
-}
-
-// read returns the value of the name on a peer.
-func (p *publisher) read(through *Peer) (int, error) {
-	body, err := through.RPC("name/resolve", p.name)
+func resolveName(p *Peer, name string) (string, error) {
+	body, err := p.RPC("name/resolve", name)
 	if err != nil {
-		return 0, err
+		return "", err
 	}
-	var answer struct{ Path string }
-	if err := json.Unmarshal([]byte(body), &answer); err != nil {
-		return 0, err
-	}
-	return strconv.Atoi(strings.TrimPrefix(answer.Path, p.values))
+	var answer keyAnswer
+	err = json.Unmarshal([]byte(body), &answer)
+	return answer.Path, err
 }
 
-func (l *nameLoad) progress() {
-	for _, p := range l.publishers {
-		l.await("values of "+p.key, 3, func() int { return p.acked })
+func (l nameLoad) progress() {
+	for _, name := range l.allKeys() {
+		l.await("values of "+name, 3, func() int { return l.of(name).acked })
 	}
 }
 
-func (l *nameLoad) finish() {
+func (l nameLoad) finish() {
 	l.stop()
-	for _, p := range l.publishers {
-		for _, q := range l.peers {
-			Eventually(l.t, time.Minute, func() error {
-				got, err := p.read(q)
-				if err == nil && (got < p.acked || got > p.tried) {
-					l.t.Fatalf("%s on %s has the value %d, want one from %d (acknowledged) to %d (published)",
-						p.key, q.Name, got, p.acked, p.tried)
-				}
-				return err
-			})
-		}
-	}
+	l.expect(time.Minute, l.peers...)
 }
 
 // settingsLoad changes settings through all peers. In the end every peer has all acknowledged
@@ -152,23 +121,20 @@ func (l *settingsLoad) finish() {
 }
 
 // requestLoad creates requests of the pinning service through all peers. Every peer has all
-// acknowledged requests with their pins, until they are deleted.
+// acknowledged requests with their pins, until they are deleted. Its ledger has their CIDs by ID.
 type requestLoad struct {
-	*clients
-	c     *Cluster
-	acked map[string]string // CIDs by request ID
+	*ledger
+	c *Cluster
 }
 
 func pinningRequestLoad(r *trial) workload {
-	l := &requestLoad{clients: newClients(r.t, 25), c: r.Cluster, acked: make(map[string]string)}
+	l := requestLoad{newLedger(r.t, 25, oneByOne(readRequest)), r.Cluster}
 	for i := range 8 {
 		l.run(fmt.Sprint("client ", i), 500*time.Millisecond, func(n int) error {
 			name := fmt.Sprintf("client %d request %d", i, n)
 			made, err := r.Peers[i%len(r.Peers)].RequestPin(InlineCID(name), name)
 			if err == nil {
-				l.mu.Lock()
-				defer l.mu.Unlock()
-				l.acked[made.RequestID] = InlineCID(name)
+				l.attempt(made.RequestID, InlineCID(name))()
 			}
 			return err
 		})
@@ -176,36 +142,27 @@ func pinningRequestLoad(r *trial) workload {
 	return l
 }
 
-func (l *requestLoad) verify() {
-	l.mu.Lock() // blocks the clients, which could else create requests faster than they are read
-	defer l.mu.Unlock()
-	for _, p := range l.c.running() {
-		Eventually(l.t, time.Minute, func() error {
-			pins, err := p.Allocations()
-			if err != nil {
-				return err
-			}
-			for id, cid := range l.acked {
-				if got, err := p.PinRequest(id); err != nil || got.Pin.Cid != cid || got.Status != "pinned" {
-					return fmt.Errorf("request %s on %s: %+v, %v, want status pinned", id, p.Name, got, err)
-				}
-				if pins[cid] == "" {
-					return fmt.Errorf("%s has no pin of the request for %s", p.Name, cid)
-				}
-			}
-			return nil
-		})
+// readRequest returns the CID of a request. It fails until the content is pinned.
+func readRequest(p *Peer, id string) (cid string, err error) {
+	got, err := p.PinRequest(id)
+	if isStatus(err, http.StatusNotFound) {
+		return gone, nil
 	}
+	if err != nil || got.Status != "pinned" {
+		return "", fmt.Errorf("%+v, %v, want status pinned", got, err)
+	}
+	_, err = p.Allocation(got.Pin.Cid)
+	return got.Pin.Cid, err
 }
 
-func (l *requestLoad) finish() {
+func (l requestLoad) verify() { l.expect(time.Minute, l.c.running()...) }
+
+func (l requestLoad) finish() {
 	l.stop()
-	for id := range l.acked {
-		l.c.must(nil, l.c.Peers[0].DeleteRequest(id))
+	for _, id := range l.allKeys() {
+		l.c.must(nil, l.write(id, gone, func() error { return l.c.Peers[0].DeleteRequest(id) }))
 		for _, p := range l.c.Peers {
-			if _, err := p.PinRequest(id); !isStatus(err, http.StatusNotFound) {
-				l.t.Fatalf("deleted request %s on %s: %v, want status 404", id, p.Name, err)
-			}
+			l.c.must(nil, l.check(p, id))
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestMachinesThatEnd(t *testing.T) {
 	first := c.leader()
 	machines[first].Set("events/recommendations/rebalance", `{"noticeTime": "2026-01-02T03:04:05Z"}`)
 	leader := c.awaitLeaderAfter(first)
-	api.await(t, 100)
+	api.awaitSteps(100)
 
 	process, machine := leader.cmd, machines[leader]
 	machine.Set("autoscaling/target-lifecycle-state", "Terminated")
@@ -93,10 +93,10 @@ func TestMachinesThatEnd(t *testing.T) {
 	if code := process.ProcessState.ExitCode(); code != 0 {
 		t.Errorf("the peer ended with code %d, want 0, so that systemd does not restart it", code)
 	}
-	gateway.await(t, 100)
-	api.await(t, 100)
-	gateway.end()
-	api.end()
+	gateway.awaitSteps(100)
+	api.awaitSteps(100)
+	gateway.stop()
+	api.stop()
 	if sent := machine.Requests(); len(sent) != 1 ||
 		sent[0].Get("Action") != "CompleteLifecycleAction" ||
 		sent[0].Get("LifecycleActionResult") != "CONTINUE" {
@@ -107,8 +107,6 @@ func TestMachinesThatEnd(t *testing.T) {
 	if err := health(first); err != nil {
 		t.Errorf("the peer with the recommendation: %v, want ready", err)
 	}
-	t.Logf("%d requests to gateways, %d failed; %d to APIs, %d failed", gateway.requests.Load(),
-		gateway.failed.Load(), api.requests.Load(), api.failed.Load())
 	machine.Set("autoscaling/target-lifecycle-state", "InService") // else the peer stops again
 	c.RestartReady(leader)
 }

@@ -122,7 +122,7 @@ func (h *hosts) round(f outsideFault) {
 	h.t.Logf("round %d: %s (%s); the clock of %s is off by %s", h.rounds, f.name, victim.Name,
 		late.Name, shift)
 
-	h.load = startLoad(h.t, fmt.Sprint("round ", h.rounds),
+	h.load = h.startLoad(fmt.Sprint("round ", h.rounds),
 		through(h.Peers, true, 700*time.Millisecond)...)
 	h.setClock(late, shift)
 	stopWaiting := h.pinMissing(h.Peers[h.random.IntN(3)])
@@ -132,12 +132,9 @@ func (h *hosts) round(f outsideFault) {
 	h.awaitWhole()
 	h.collectEventually(victim)
 	stopWaiting()
-	h.load.stop()
 
-	h.load.verify(h.Peers...)
-	h.load.handOver(h.Cluster)
-	_, added := h.load.acknowledged()
-	for _, a := range added {
+	h.load.end()
+	for _, a := range h.load.added {
 		h.files[a.cid] = a.content
 	}
 	h.checkInvariants()

@@ -179,7 +179,7 @@ func TestPowerCuts(t *testing.T) {
 // powerCut strikes one peer and all peers in turn, after a random number of writes.
 func powerCut(disks map[string]*disk) fault {
 	return func(r *trial) {
-		r.work.(*pinLoad).awaitAcks(r.random.IntN(60), r.random.IntN(6))
+		r.work.(*load).awaitAcks(r.random.IntN(60), r.random.IntN(6))
 		victims := r.Peers
 		if r.round%2 == 0 {
 			victims = []*Peer{r.Peers[r.random.IntN(len(r.Peers))]}

@@ -104,8 +104,8 @@ func TestSettingsAreReadAgain(t *testing.T) {
 	expectLogged(t, r.p, "are invalid; keeping the old ones", 2)
 	r.expect(long, "", http.StatusRequestURITooLong)
 	r.expect("/id", "", http.StatusUnauthorized)
-	v.await(t, 50)
-	v.end()
+	v.awaitSteps(50)
+	v.stop()
 	r.reset(c)
 }
 

@@ -27,7 +27,7 @@ func TestReplaceLostVolume(t *testing.T) {
 	}
 	Eventually(t, time.Minute, func() error { return stay[0].checkHeld(c.Peers...) })
 
-	l := startLoad(t, "replacement", through(stay, true, 100*time.Millisecond)...)
+	l := c.startLoad("replacement", through(stay, true, 100*time.Millisecond)...)
 	c.Kill(old)
 	cloud.set(func(e *ec2) { e.states["i-"+letter(slot)] = "terminated" })
 	fresh := c.prepare("peer4", 0, 1, 2)
@@ -47,14 +47,8 @@ func TestReplaceLostVolume(t *testing.T) {
 	l.stop()
 	Eventually(t, time.Minute, func() error { return stay[0].checkHeld(three...) })
 	t.Logf("all pins held again after %s", time.Since(began).Round(time.Millisecond))
-	l.verify(three...)
-	l.handOver(c)
-	want, added := l.acknowledged()
-	t.Logf("%d CIDs, %d of them files, acknowledged meanwhile; longest time without an acknowledged "+
-		"write %s", len(want), len(added), l.longestGap().Round(time.Millisecond))
-	if failed := l.failed(); failed != nil {
-		t.Errorf("writes failed during the replacement: %s", strings.Join(failed, "\n"))
-	}
+	l.end()
+	l.expectNoFailures()
 }
 
 // letter returns the name of the n-th slot.

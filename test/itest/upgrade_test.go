@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
@@ -53,7 +52,7 @@ func TestRollingUpgrade(t *testing.T) {
 	job := c.signed(func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) })
 	anna := c.signed(func(r *http.Request) { r.SetBasicAuth("anna", password) })
 
-	l := startLoad(t, "upgrade", writer{"token", job, true, 100 * time.Millisecond},
+	l := c.startLoad("upgrade", writer{"token", job, true, 100 * time.Millisecond},
 		writer{"user", anna, true, 100 * time.Millisecond})
 	things := c.makeThings(job, 0)
 	for n, step := range []struct {
@@ -73,12 +72,8 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		things = c.makeThings(job, n+1)
 	}
-	l.stop()
-	l.verify(c.Peers...)
-	l.handOver(c)
-	if failed := l.failed(); failed != nil {
-		t.Errorf("writes failed during the upgrade: %s", strings.Join(failed, "\n"))
-	}
+	l.end()
+	l.expectNoFailures()
 }
 
 // signing changes each request before it is sent.

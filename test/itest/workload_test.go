@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -95,8 +96,11 @@ func (cs *clients) stop() {
 func (cs *clients) progress() {
 	cs.t.Helper()
 	cs.rush.Store(int64(2 * cs.batch))
-	cs.await("steps", cs.batch, cs.succeeded)
+	cs.awaitSteps(cs.batch)
 }
+
+// awaitSteps waits for n more successful steps.
+func (cs *clients) awaitSteps(n int) { cs.t.Helper(); cs.await("steps", n, cs.succeeded) }
 
 func (cs *clients) verify() {}
 
@@ -130,6 +134,13 @@ func (cs *clients) failed() (latest []string) {
 			errs[len(errs)-1]))
 	}
 	return latest
+}
+
+func (cs *clients) expectNoFailures() {
+	cs.t.Helper()
+	if failed := cs.failed(); failed != nil {
+		cs.t.Errorf("requests failed: %s", strings.Join(failed, "\n"))
+	}
 }
 
 // longestGap returns the longest time between two successive successful steps.
