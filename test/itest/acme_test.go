@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/dnstest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // pebble is the ACME test server with its DNS server. Both stay on loopback.
@@ -46,7 +47,7 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 	}
 	dir, base := t.TempDir(), portsFor(t, 1)
 	listen, manage := fmt.Sprint("127.0.0.1:", base+94), fmt.Sprint("127.0.0.1:", base+95)
-	writeTree(t, dir, map[string]string{
+	testkit.WriteTree(t, dir, map[string]string{
 		"cert": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE",
 			Bytes: model.Certificate().Raw})),
 		"key": string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})),
@@ -155,7 +156,7 @@ func TestCertificates(t *testing.T) {
 	c := Start(t, "--config", a.settings)
 	u, leader := c.shell(), c.leader()
 	rest := c.others(leader)
-	writeTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
+	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
 	u.must("publish", "shop")
 	u.must("names", "set", "--host=www.shop.test", "shop")
 	if out := u.run("", "names", "check", "shop"); out.code != 1 ||
@@ -211,7 +212,7 @@ func TestCertificateIsRetriedAndRenewed(t *testing.T) {
 	c := Start(t, "--peers", "1", "--config", a.settings)
 	u, p := c.shell(), c.Peers[0]
 	a.route.Store(new(func(bool) string { return "" }))
-	writeTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
+	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
 	u.must("publish", "shop")
 	u.must("names", "set", "--host=shop.test", "shop")
 	Eventually(t, time.Minute, func() error {

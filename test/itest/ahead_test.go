@@ -78,6 +78,17 @@ func (a *slowAdd) end(content []byte) string {
 	return a.cid
 }
 
+// cancel disconnects in the middle of the file.
+func (a *slowAdd) cancel() {
+	a.t.Helper()
+	a.pipe.CloseWithError(errCancelled)
+	if err := <-a.answer; !errors.Is(err, errCancelled) {
+		a.t.Errorf("upload after the client has disconnected: %v, want %v", err, errCancelled)
+	}
+}
+
+var errCancelled = errors.New("the client disconnects")
+
 // stores returns nil if the peer's own node stores at least so many bytes.
 func (p *Peer) stores(bytes int) error {
 	n, err := p.repoSize()
@@ -142,10 +153,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 	start := c.startBlocks()
 	add := c.Peers[0].beginAdd(t, addRoutes[0], randomContent(2, slowSize))
 	c.awaitHelper(t)
-	add.pipe.CloseWithError(errCancelled)
-	if err := <-add.answer; !errors.Is(err, errCancelled) {
-		t.Errorf("cancelled add: %v, want %v", err, errCancelled)
-	}
+	add.cancel()
 	for _, p := range c.Peers {
 		if pins, err := p.Allocations(); err != nil || len(pins) > 0 {
 			t.Errorf("pins on %s after a cancelled add: %v, %v, want none", p.Name, pins, err)

@@ -66,11 +66,12 @@ func crossOrigin(t *testing.T, url string) int {
 	return resp.StatusCode
 }
 
-// state returns pins, members, credentials, pinning requests, keys, files and settings as one text.
+// state returns the replicated state as one text: pins, members, credentials, rules, pinning
+// requests, keys, files and settings.
 func (p *Peer) state(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
-	for _, path := range []string{"/allocations", "/access/tokens", "/access/users"} {
+	for _, path := range []string{"/allocations", "/access/tokens", "/access/users", "/deny"} {
 		body, err := p.Do(http.MethodGet, path)
 		if err != nil {
 			t.Fatal(err)
@@ -89,7 +90,8 @@ func (p *Peer) state(t *testing.T) string {
 	ids := regexp.MustCompile(`(?m)^\{"id":"\w+"`).FindAllString(string(members), -1)
 	slices.Sort(ids)
 	fmt.Fprintf(&all, "members: %q\n", ids)
-	for _, command := range []string{"key/list", "files/stat?arg=/", "config/show", "pin/ls"} {
+	for _, command := range []string{"key/list", "files/stat?arg=/", "config/show", "pin/ls",
+		"bootstrap/list"} {
 		body, err := p.Do(http.MethodPost, p.API+"/api/v0/"+command)
 		if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // balancerConfig returns the configuration of an nginx that listens at an address and sends each
@@ -144,13 +146,7 @@ func isReady(ctx context.Context, client *http.Client, url string) bool {
 // ID. config is the content of its http block. Without nginx the test is skipped, except in CI.
 func startNginx(t testing.TB, dir, listen, config string) (pid int) {
 	t.Helper()
-	nginx, err := exec.LookPath("nginx")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip("needs nginx (Debian: apt-get install nginx-light)")
-	}
+	nginx := testkit.Program(t, "nginx", "nginx-light")
 	if err := writeNginxConfig(dir, config); err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 var updateTranscripts = flag.Bool("update", false, "write the transcripts in testdata/cli "+
@@ -170,14 +171,8 @@ func difference(want, got string) string {
 // files creates files to add.
 func (u *commandLine) files() {
 	u.t.Helper()
-	for path, content := range map[string]string{"site/index.html": "<h1>hello</h1>\n",
-		"site/img/dot": "dot\n", "site/.hidden": "hidden\n", "note": "a note\n"} {
-		path = filepath.Join(u.dir, path)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content),
-			0o644)); err != nil {
-			u.t.Fatal(err)
-		}
-	}
+	testkit.WriteTree(u.t, u.dir, map[string]string{"site/index.html": "<h1>hello</h1>\n",
+		"site/img/dot": "dot\n", "site/.hidden": "hidden\n", "note": "a note\n"})
 }
 
 // idCID is InlineCID("inlined"), as the transcripts show it.

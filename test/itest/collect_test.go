@@ -144,17 +144,17 @@ func TestClientsThatGoAwayPinNothing(t *testing.T) {
 	start := c.startBlocks()
 	absent := missingCIDOf("nobody has it")
 	car := dagShape{seed: 1, roots: 2, branches: 1, leaves: 20, size: 100_000}.mustCAR(t)
-	for _, api := range []string{c.Peers[0].API, b.API} {
+	for _, p := range []*Peer{c.Peers[0], b} {
 		text := bytes.Repeat([]byte("half of it "), 200_000)
 		for command, half := range map[string][]byte{
 			"add?cid-version=1": text, "add?wrap-with-directory=true": text, "block/put?pin=true": text,
 			"dag/put?pin=true": append([]byte{'"'}, text...), "dag/import?": car[:len(car)/2],
 		} {
-			cutUpload(t, api+"/api/v0/"+command, half)
+			p.beginAdd(t, "/api/v0/"+command, half).cancel()
 		}
-		for _, c := range []string{absent, c.storeBroken(api == b.API)} {
-			cutRequest(t, api+"/api/v0/pin/add?arg="+c)
-			cutRequest(t, api+"/api/v0/pin/add?progress=true&arg="+c)
+		for _, c := range []string{absent, c.storeBroken(p == b)} {
+			cutRequest(t, p.API+"/api/v0/pin/add?arg="+c)
+			cutRequest(t, p.API+"/api/v0/pin/add?progress=true&arg="+c)
 		}
 	}
 	// A collection would wait for a pin lock that is still held.

@@ -3,13 +3,13 @@ package itest
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // awaitGateways waits until the gateways of all peers answer a path with a status.
@@ -116,22 +116,14 @@ func TestDenylistFiles(t *testing.T) {
 	c := Start(t, "--peers", "1")
 	p := c.Peers[0]
 	cid := p.mustAdd(t, []byte("denied by a file"), "cid-version=1")
-	list := filepath.Join(p.dir, "data", "denylists", "one.deny")
-	writeList(t, list, "/ipfs/"+cid+"\n")
+	writeList := func(text string) {
+		testkit.WriteTree(t, p.dir, map[string]string{"data/denylists/one.deny": text})
+	}
+	writeList("/ipfs/" + cid + "\n")
 	c.awaitGateways("/ipfs/"+cid, 410)
 	c.Kill(p)
 	c.Restart(p)
 	c.awaitGateways("/ipfs/"+cid, 410)
-	writeList(t, list, "version: 1\nname: another\n---\n")
+	writeList("version: 1\nname: another\n---\n")
 	c.awaitGateways("/ipfs/"+cid, 200)
-}
-
-func writeList(t *testing.T, file, content string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
 }

@@ -39,24 +39,12 @@ func unpackReport(t *testing.T, file string) map[string]string {
 			t.Fatal(err)
 		}
 		if strings.HasSuffix(header.Name, ".pprof") {
-			content = expand(t, content)
+			if content, err = gunzip(content); err != nil {
+				t.Fatal(err)
+			}
 		}
 		files[filepath.Base(header.Name)] = string(content)
 	}
-}
-
-// expand decompresses a profile.
-func expand(t *testing.T, content []byte) []byte {
-	t.Helper()
-	zipped, err := gzip.NewReader(bytes.NewReader(content))
-	if err != nil {
-		t.Fatal(err)
-	}
-	plain, err := io.ReadAll(zipped)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return plain
 }
 
 // privateKeys returns the private keys in a peer's data directory.

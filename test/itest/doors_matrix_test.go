@@ -1,7 +1,6 @@
 package itest
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -90,7 +89,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	}
 	c.must(p.Do(http.MethodDelete, "/access/tokens/"+revoked))
 	callers["revoked"] = gone
-	rows, before, tried := accessMatrix(t, p), sharedState(t, p), 0
+	rows, before, tried := accessMatrix(t, p), p.state(t), 0
 	client := &http.Client{Timeout: 20 * time.Second}
 	for _, r := range rows {
 		for scopes, token := range callers {
@@ -134,32 +133,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 			}
 		}
 	}
-	if after := sharedState(t, p); after != before {
+	if after := p.state(t); after != before {
 		t.Errorf("refused requests have changed the cluster from\n%s\nto\n%s", before, after)
 	}
-}
-
-// sharedState returns the replicated state as an administrator sees it.
-func sharedState(t *testing.T, p *Peer) (state string) {
-	t.Helper()
-	for _, path := range []string{"/allocations", "/access/tokens", "/access/users", "/deny",
-		"/peers"} {
-		answer, err := p.Do(http.MethodGet, path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if path == "/peers" {
-			answer = fmt.Appendf(nil, "%d lines", strings.Count(string(answer), "\n"))
-		}
-		state += string(answer)
-	}
-	for _, command := range []string{"files/stat /", "key/list", "config/show", "bootstrap/list"} {
-		name, arg, _ := strings.Cut(command, " ")
-		answer, err := p.RPC(name, strings.Fields(arg)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		state += answer
-	}
-	return state
 }

@@ -20,7 +20,9 @@ func startVisitors(t testing.TB, n int, every time.Duration, url string, want []
 		visitors.expectNoFailures()
 	})
 	for i := range n {
-		visitors.run(fmt.Sprint("visitor ", i), every, func(int) error { return visit(client, url, want) })
+		visitors.run(fmt.Sprint("visitor ", i), every, func(int) error {
+			return visit(client, url, want)
+		})
 	}
 	return visitors
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	wire "github.com/underlay/underlay/api"
@@ -160,10 +159,7 @@ func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte
 	defer api.Close()
 	key, err := api.CreateS3Key(t.Context(), wire.S3KeyRequest{})
 	c.must(nil, err)
-	at := func(p *Peer) *s3.Client {
-		return s3.New(s3.Options{BaseEndpoint: &p.S3, Region: key.Region, UsePathStyle: true,
-			Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})
-	}
+	at := func(p *Peer) *s3.Client { return s3Client(p.S3, key) }
 	name := new("object")
 	c.must(at(c.Peers[0]).CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: name}))
 	c.must(at(c.Peers[0]).PutObject(t.Context(), &s3.PutObjectInput{Bucket: name, Key: name,

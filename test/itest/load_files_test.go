@@ -114,7 +114,9 @@ func (f filesClient) call(refusal, command string, args ...string) (refused bool
 }
 
 // readBack checks files through a random peer, which may be down.
-func (f filesClient) readBack(names ...string) { _ = f.check(f.c.Peers[f.random.IntN(3)], names...) }
+func (f filesClient) readBack(names ...string) {
+	_ = f.check(f.c.Peers[f.random.IntN(3)], names...)
+}
 
 func (f filesClient) writeFile(name, content string) error {
 	_, err := f.try("", func(p *Peer) error { return p.WriteFile(name, []byte(content)) })

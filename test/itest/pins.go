@@ -19,13 +19,11 @@ import (
 const missingCID = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku"
 
 // missingCIDOf is like missingCID, with another CID for each label.
-func missingCIDOf(label string) string { return rawCID(multihash.SHA2_256, label) }
+func missingCIDOf(label string) string { return testkit.BlockCID(label) }
 
 // InlineCID returns a CID that contains its content, so that every peer can pin it at once.
-func InlineCID(content string) string { return rawCID(multihash.IDENTITY, content) }
-
-func rawCID(hash uint64, content string) string {
-	return testkit.RawBlock(hash, []byte(content)).Cid().String()
+func InlineCID(content string) string {
+	return testkit.RawBlock(multihash.IDENTITY, []byte(content)).Cid().String()
 }
 
 // Allocations returns the pinset as the peer reports it: the JSON of each pin, by CID.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // psaClients is the number of concurrent clients.
@@ -20,10 +22,7 @@ const psaClients = 16
 // BenchmarkPSA creates requests in the pinning service through all peers in turn, and then lists
 // them. There are 10,000, or BENCH_REQUESTS. Pins through the REST API are the reference.
 func BenchmarkPSA(b *testing.B) {
-	total := 10_000
-	if n, err := strconv.Atoi(os.Getenv("BENCH_REQUESTS")); err == nil {
-		total = n
-	}
+	total := testkit.EnvInt(b, "BENCH_REQUESTS", 10_000)
 	c := Start(b)
 	measure := func(what string, total int, one func(p *Peer, n int) error) {
 		began, before := time.Now(), c.cpu()

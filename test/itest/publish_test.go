@@ -12,19 +12,9 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"go.yaml.in/yaml/v3"
-)
 
-// writeTree writes files below a directory.
-func writeTree(t testing.TB, dir string, files map[string]string) {
-	t.Helper()
-	for name, text := range files {
-		name = filepath.Join(dir, name)
-		_ = os.MkdirAll(filepath.Dir(name), 0o700) // WriteFile fails too
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
+	"github.com/underlay/underlay/test/testkit"
+)
 
 // allShow reports the first gateway that answers a path with another text, or status.
 func (c *Cluster) allShow(want string, paths ...string) error {
@@ -69,7 +59,8 @@ func TestPublishedEverywhereAtOnce(t *testing.T) {
 		t.Logf("FIGURE %s: in the CDN after %v", what, time.Since(began))
 	}
 	write := func(v string) {
-		writeTree(t, u.dir, map[string]string{"site/index.html": v, "site/a.css": v, "site/js/b.js": v})
+		testkit.WriteTree(t, u.dir, map[string]string{"site/index.html": v, "site/a.css": v,
+			"site/js/b.js": v})
 	}
 	write("one")
 	u.must("publish", "site")
@@ -133,7 +124,7 @@ func TestPublishFromCI(t *testing.T) {
 	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
 	token := strings.TrimSpace(admin.must("token", "create", "-q", "--scope=publish:my-site", "ci"))
 	run := func(event, page string) string {
-		writeTree(t, runner.dir, map[string]string{"public/index.html": page,
+		testkit.WriteTree(t, runner.dir, map[string]string{"public/index.html": page,
 			"public/_redirects": "/a /b\n/c /d 999\n", "public/_headers": "X-Early: 1\n"})
 		return runWorkflow(t, runner, "${{ vars.UNDERLAY_API }}", p.REST,
 			"${{ secrets.UNDERLAY_TOKEN }}", token,
@@ -177,7 +168,7 @@ func TestPublishMistakes(t *testing.T) {
 	c := Start(t, "--peers", "1")
 	u := c.shell()
 	for _, version := range []string{"one", "two", "three"} {
-		writeTree(t, u.dir, map[string]string{"r.txt": version, "r.pdf": "other"})
+		testkit.WriteTree(t, u.dir, map[string]string{"r.txt": version, "r.pdf": "other"})
 		u.must("publish", "r.txt")
 	}
 	if out := u.run("", "publish", "r.pdf"); !strings.Contains(out.stderr, "r shows r.txt") {
@@ -205,7 +196,7 @@ func TestNamesInBackups(t *testing.T) {
 	secret, err := os.ReadFile(filepath.Join(from.Dir, "secret"))
 	from.must(nil, err)
 	dir := t.TempDir()
-	writeTree(t, dir, map[string]string{"secret": string(secret)})
+	testkit.WriteTree(t, dir, map[string]string{"secret": string(secret)})
 
 	to := Start(t, "--peers", "1", "--dir", dir)
 	to.must(nil, to.Peers[0].restore(backup, ""))

@@ -83,13 +83,7 @@ func TestTenants(t *testing.T) {
 // A leader of the previous release never writes a tenant's file into the shared tree. A peer that
 // goes back to that release can still show its history.
 func TestTenantsDuringAnUpgrade(t *testing.T) {
-	old := previousProgram(t)
-	c := newCluster(t)
-	for _, p := range c.prepareThree() {
-		p.program = old
-	}
-	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
+	c, old := startPrevious(t)
 	for _, p := range c.Peers {
 		c.must(nil, p.get("/id", &struct{ ID *string }{&p.ID}))
 	}

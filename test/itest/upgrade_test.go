@@ -34,16 +34,21 @@ func previousProgram(t *testing.T) string {
 	return out
 }
 
-// Peers of the previous release are replaced one by one, and one goes back in between. A token and
-// a user of that release work all the time, through old and new peers, and keep their things.
-func TestRollingUpgrade(t *testing.T) {
-	old := previousProgram(t)
-	c := newCluster(t)
+// startPrevious starts three peers of the previous release, and returns its program too.
+func startPrevious(t *testing.T) (c *Cluster, program string) {
+	program, c = previousProgram(t), newCluster(t)
 	for _, p := range c.prepareThree() {
-		p.program = old
+		p.program = program
 	}
 	t.Cleanup(c.close)
 	c.RestartReady(c.Peers...)
+	return c, program
+}
+
+// Peers of the previous release are replaced one by one, and one goes back in between. A token and
+// a user of that release work all the time, through old and new peers, and keep their things.
+func TestRollingUpgrade(t *testing.T) {
+	c, old := startPrevious(t)
 	c.As(mustToken(t, c.Peers[0], `"admin"`))
 	token := mustToken(t, c.Peers[0], `"add", "pin"`)
 	const password = "the password of anna"

@@ -19,12 +19,8 @@ import (
 // Members of the previous release know no objects, and stop at a state key of more than 512 bytes.
 // They replicate objects all the same, also as the leader, and serve them after their upgrade.
 func TestObjectsDuringUpgrade(t *testing.T) {
-	old, c, ctx, bucket := previousProgram(t), newCluster(t), t.Context(), new("kept")
-	for _, p := range c.prepareThree() {
-		p.program = old
-	}
-	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
+	c, _ := startPrevious(t)
+	ctx, bucket := t.Context(), new("kept")
 	c.As(mustToken(t, c.Peers[0], `"admin"`))
 	var key wire.S3Key
 	upgrade := func(p *Peer) *s3.Client {
@@ -35,9 +31,7 @@ func TestObjectsDuringUpgrade(t *testing.T) {
 		if key.ID == "" {
 			p.postFor(t, "/access/s3keys", `{}`, &key)
 		}
-		return s3.New(s3.Options{BaseEndpoint: new(localURL(port)), Region: key.Region,
-			UsePathStyle: true, HTTPClient: http.DefaultClient,
-			Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})
+		return s3Client(localURL(port), key)
 	}
 
 	writer, want := upgrade(c.Peers[0]), make(map[string]string)
@@ -90,4 +84,10 @@ func expectObjects(t *testing.T, from *s3.Client, bucket *string, want map[strin
 	if !slices.Equal(listed, slices.Sorted(maps.Keys(want))) {
 		t.Errorf("got the keys %q", listed)
 	}
+}
+
+func s3Client(url string, key wire.S3Key) *s3.Client {
+	return s3.New(s3.Options{BaseEndpoint: &url, Region: key.Region, UsePathStyle: true,
+		HTTPClient:  http.DefaultClient,
+		Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})
 }

@@ -13,42 +13,6 @@ import (
 	"time"
 )
 
-// cutUpload sends a part of a file to a command, and disconnects.
-func cutUpload(t testing.TB, url string, half []byte) {
-	t.Helper()
-	body, pipe := io.Pipe()
-	form := multipart.NewWriter(pipe)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", form.FormDataContentType())
-	over := make(chan error, 1)
-	go func() {
-		resp, err := newClient().Do(req)
-		if err == nil {
-			_, err = readAnswer(resp)
-		}
-		pipe.CloseWithError(errors.New("answered")) // unblocks the writer
-		over <- err
-	}()
-	part, err := form.CreateFormFile("file", "cut")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := part.Write(half); err != nil {
-		t.Fatal(err)
-	}
-	pipe.CloseWithError(errCancelled)
-	if err := <-over; !errors.Is(err, errCancelled) {
-		t.Errorf("%s after the client has disconnected: %v, want %v", url, err, errCancelled)
-	}
-}
-
-var errCancelled = errors.New("the client disconnects")
-
 // cutRequest sends a request without a body, and disconnects after a second.
 func cutRequest(t testing.TB, url string) {
 	t.Helper()

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -93,8 +94,8 @@ func load(ctx context.Context, peers []*itest.Peer) error {
 // TestDashboardAndAlertsHaveData checks that a cluster under load exports every series that the
 // dashboard and the alerts use.
 func TestDashboardAndAlertsHaveData(t *testing.T) {
-	tool(t, "promtool")
-	tool(t, "prometheus")
+	testkit.Program(t, "promtool", "prometheus")
+	testkit.Program(t, "prometheus", "prometheus")
 	c, token := startCluster(t)
 	p := startPrometheus(t, c.Peers, token)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -149,7 +150,7 @@ func checkOutput(t *testing.T, p *itest.Peer) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lint := exec.Command(tool(t, "promtool"), "check", "metrics")
+	lint := exec.Command(testkit.Program(t, "promtool", "prometheus"), "check", "metrics")
 	lint.Stdin = bytes.NewReader(out)
 	if problems, err := lint.CombinedOutput(); err != nil || len(problems) > 0 {
 		t.Errorf("promtool check metrics of %s: %v\n%s", p.Name, err, problems)

@@ -10,26 +10,14 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
 	folder   = "../../deploy/monitoring"
 	runbooks = "../../docs/operate/alerts.md"
 )
-
-// tool returns the path of a program of Prometheus. If it is not installed, the test is skipped, or
-// fails in CI.
-func tool(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skipf("needs %s (Debian: apt-get install prometheus)", name)
-	}
-	return path
-}
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
@@ -97,7 +85,7 @@ func panels(t *testing.T) map[string][]string {
 
 // TestRulesAndConfiguration runs promtool's checks, and its unit tests of the alerts.
 func TestRulesAndConfiguration(t *testing.T) {
-	promtool := tool(t, "promtool")
+	promtool := testkit.Program(t, "promtool", "prometheus")
 	for _, args := range [][]string{
 		{"check", "rules", "underlay.rules.yml"}, {"test", "rules", "underlay.rules.test.yml"},
 		{"check", "config", "--syntax-only", "prometheus.yml"},

@@ -34,7 +34,7 @@ scrape_configs:
 // startPrometheus runs a Prometheus that scrapes the peers until the test ends.
 func startPrometheus(t *testing.T, peers []*itest.Peer, tokenFile string) *prometheus {
 	t.Helper()
-	program, dir := tool(t, "prometheus"), t.TempDir()
+	program, dir := testkit.Program(t, "prometheus", "prometheus"), t.TempDir()
 	rules, err := filepath.Abs(filepath.Join(folder, "underlay.rules.yml"))
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,10 @@
 package restdiff
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/underlay/underlay/test/testkit"
+)
 
 // addCases cover uploads and their formats.
 func addCases() []testCase {
@@ -44,9 +48,9 @@ func addCases() []testCase {
 		}},
 		{"add CAR", []step{
 			rest("POST /add", "format=car").with(car("car one")),
-			rest("GET /allocations/{hash}").at("/allocations/" + blockCID("car one")),
+			rest("GET /allocations/{hash}").at("/allocations/" + testkit.BlockCID("car one")),
 			rest("POST /add", "format=car").with(car("car several a", "car several b")).named("two roots"),
-			rest("GET /allocations/{hash}").at("/allocations/" + blockCID("car several b")).named(
+			rest("GET /allocations/{hash}").at("/allocations/" + testkit.BlockCID("car several b")).named(
 				"the second root"),
 			rest("POST /add", "format=car", "stream-channels=false").with(car("car several c",
 				"car several d")).named("two roots in a list"),

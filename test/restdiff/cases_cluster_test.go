@@ -1,6 +1,10 @@
 package restdiff
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/underlay/underlay/test/testkit"
+)
 
 // clusterCases cover identities, health, metrics, members, tokens and garbage collection.
 func clusterCases() []testCase {
@@ -39,7 +43,7 @@ func clusterCases() []testCase {
 		{"gc", []step{
 			rest("POST /add", "no-pin=true", "raw-leaves=true").with(content("to be collected")),
 			rest("POST /ipfs/gc", "local=true").named("local").capture("found",
-				`"key":("`+blockCID("to be collected")+`")`).mask(`("keys":)\[[^]]*\]`),
+				`"key":("`+testkit.BlockCID("to be collected")+`")`).mask(`("keys":)\[[^]]*\]`),
 			rest("POST /ipfs/gc").mask(`("keys":)(?:\[[^]]*\]|null)`),
 			rest("POST /ipfs/gc", "local=banana").named("invalid local"),
 		}},

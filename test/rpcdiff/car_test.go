@@ -18,8 +18,3 @@ func partialCar() string {
 	other := testkit.RawBlock(multihash.SHA2_256, []byte("in the archive"))
 	return string(testkit.CAR([]cid.Cid{root}, []blocks.Block{other}))
 }
-
-// blockCID returns the CID of a raw block.
-func blockCID(text string) string {
-	return testkit.RawBlock(multihash.SHA2_256, []byte(text)).Cid().String()
-}

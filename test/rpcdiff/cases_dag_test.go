@@ -1,6 +1,10 @@
 package rpcdiff
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/underlay/underlay/test/testkit"
+)
 
 func blockCases() []testCase {
 	return []testCase{
@@ -116,11 +120,11 @@ func importCases() []testCase {
 		}},
 		{"dag import", []step{
 			rpc("dag/import").with(content(carOf("import one", "import two"))).inAnyOrder(),
-			rpc("pin/ls", "arg="+blockCID("import one"), "arg="+blockCID("import two")),
+			rpc("pin/ls", "arg="+testkit.BlockCID("import one"), "arg="+testkit.BlockCID("import two")),
 			rpc("pin/ls", "type=recursive", "names=true").named("roots"),
 			rpc("dag/import", "pin-roots=false").with(content(carOf("import unpinned"))).named("unpinned"),
-			rpc("pin/ls", "arg="+blockCID("import unpinned")).named("unpinned is not listed"),
-			rpc("cat", "arg="+blockCID("import unpinned")).named("unpinned is there"),
+			rpc("pin/ls", "arg="+testkit.BlockCID("import unpinned")).named("unpinned is not listed"),
+			rpc("cat", "arg="+testkit.BlockCID("import unpinned")).named("unpinned is there"),
 			rpc("dag/import", "stats=true").with(content(carOf("import stats"))).named("stats"),
 			rpc("dag/import", "silent=true").with(content(carOf("import silent"))).named("silent"),
 			rpc("dag/import", "stats=true", "silent=true").with(
@@ -138,7 +142,7 @@ func importCases() []testCase {
 			rpc("dag/import").with(content("")).named("empty"),
 			rpc("dag/import").with(content(carOf("import cut off")[:90])).named("cut off"),
 			rpc("dag/import", "offline=true").with(content(partialCar())).named("a root without its blocks"),
-			rpc("pin/ls", "arg="+blockCID(absentRoot)).named("is not pinned"),
+			rpc("pin/ls", "arg="+testkit.BlockCID(absentRoot)).named("is not pinned"),
 		}},
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func (u user) buckets(t *testing.T) (names string) {
@@ -108,28 +110,28 @@ func repairPolicy(t *testing.T, c *cluster, owner, reader user) {
 func quota(t *testing.T, c *cluster, _ user) {
 	u := c.newUser(t, "--for", "small", "--max-bytes", "1000")
 	b := u.makeBucket(t, "small")
-	refused(u.put(t, b, "a", random(1001)))(t, "StatusCode: 507")
-	must(u.put(t, b, "a", random(600)))(t)
-	must(u.put(t, b, "a", random(700)))(t)
-	refused(u.put(t, b, "b", random(600)))(t, "QuotaExceeded")
+	refused(u.put(t, b, "a", testkit.RandomBytes(1001)))(t, "StatusCode: 507")
+	must(u.put(t, b, "a", testkit.RandomBytes(600)))(t)
+	must(u.put(t, b, "a", testkit.RandomBytes(700)))(t)
+	refused(u.put(t, b, "b", testkit.RandomBytes(600)))(t, "QuotaExceeded")
 	refused(u.get(t, b, "b"))(t, "NoSuchKey")
 	c.underlay(t, "s3", "give", *b, "cluster")
 	again := u.makeBucket(t, "small-again")
-	must(u.put(t, again, "b", random(600)))(t)
+	must(u.put(t, again, "b", testkit.RandomBytes(600)))(t)
 
 	tiny := c.newUser(t, "--for", "tiny", "--max-bytes", "100")
 	c.underlay(t, "s3", "give", *again, "tiny")
 	must(tiny.get(t, again, "b"))(t)
-	refused(tiny.put(t, again, "c", random(10)))(t, "has 600 of 100 bytes")
-	must(u.put(t, u.makeBucket(t, "small-third"), "b", random(1000)))(t)
+	refused(tiny.put(t, again, "c", testkit.RandomBytes(10)))(t, "has 600 of 100 bytes")
+	must(u.put(t, u.makeBucket(t, "small-third"), "b", testkit.RandomBytes(1000)))(t)
 	must(tiny.remove(t, again, "b"))(t)
-	must(tiny.put(t, again, "c", random(100)))(t)
+	must(tiny.put(t, again, "c", testkit.RandomBytes(100)))(t)
 }
 
 func websiteQuota(t *testing.T, c *cluster, _ user) {
 	u := c.newUser(t, "--for", "author", "--max-bytes", "25000")
 	b := u.makeBucket(t, "crowded")
-	must(u.put(t, b, "big", random(10000)))(t)
+	must(u.put(t, b, "big", testkit.RandomBytes(10000)))(t)
 	must(u.publish(t, b))(t)
 	must(u.put(t, b, "index.html", []byte("new")))(t)
 	c.awaitListed(t, "names set --keep")
@@ -215,7 +217,8 @@ func badRequests(t *testing.T, c *cluster, u user) {
 		"403")
 	refused(u.PutObject(t.Context(),
 		&s3.PutObjectInput{Bucket: b, Key: key, ChecksumCRC32: new("AAAAAA=="),
-			Body: strings.NewReader(string(random(256 << 10)))}))(t, "BadDigest") // ends with a leaf
+			Body: strings.NewReader(string(testkit.RandomBytes(256 << 10))), // ends with a leaf
+		}))(t, "BadDigest")
 	refused(u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: b, Key: key,
 		SSECustomerAlgorithm: new("AES256")}))(t, "NotImplemented")
 	refused(u.get(t, b, *key))(t, "NoSuchKey")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // server is a server under load. The client is cheap, because it shares the processors.
@@ -94,12 +95,12 @@ func (s *server) measure(b *testing.B, what string, clients, n, units int, call 
 func (s *server) write(b *testing.B, objects, mib int) {
 	itest.Eventually(b, time.Minute, func() error { return s.do(0, "PUT", "/bench", nil) })
 	itest.Eventually(b, time.Minute, func() error {
-		return s.do(0, "PUT", "/bench/first", random(4096))
+		return s.do(0, "PUT", "/bench/first", testkit.RandomBytes(4096))
 	})
 	s.measure(b, "PUT 4 KiB, 64 clients", 64, objects, 1, func(i int) error {
-		return s.do(i, "PUT", fmt.Sprint("/bench/", i), random(4096))
+		return s.do(i, "PUT", fmt.Sprint("/bench/", i), testkit.RandomBytes(4096))
 	})
-	large := random(mib << 20)
+	large := testkit.RandomBytes(mib << 20)
 	s.measure(b, "PUT large, MiB", 1, 3, mib, func(i int) error {
 		for at := 0; at < len(large); at += 64 << 10 { // so that no block is stored already
 			binary.BigEndian.PutUint32(large[at:], uint32(i))
@@ -119,7 +120,7 @@ func (s *server) read(b *testing.B, objects, mib int, path func(key string) stri
 
 // BenchmarkS3 writes and reads BENCH_OBJECTS small objects, and three of BENCH_MIB MiB.
 func BenchmarkS3(b *testing.B) {
-	objects, mib := knob("BENCH_OBJECTS", 5000), knob("BENCH_MIB", 100)
+	objects, mib := testkit.EnvInt(b, "BENCH_OBJECTS", 5000), testkit.EnvInt(b, "BENCH_MIB", 100)
 	inBucket := func(key string) string { return "/bench/" + key }
 	for _, peers := range []string{"3", "1"} {
 		b.Run("peers="+peers, func(b *testing.B) {

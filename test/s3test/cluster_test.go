@@ -2,7 +2,6 @@ package s3test
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -209,12 +207,6 @@ func (u user) cid(t testing.TB, bucket *string, key string) string {
 	return head.Metadata["cid"]
 }
 
-func random(n int) []byte {
-	content := make([]byte, n)
-	_, _ = rand.Read(content)
-	return content
-}
-
 func same[T string | []byte](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if string(got) != string(want) {
@@ -229,22 +221,4 @@ func contains(t testing.TB, got string, all ...string) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-}
-
-// knob returns the number in an environment variable, or a default.
-func knob(name string, otherwise int) int {
-	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
-		return n
-	}
-	return otherwise
-}
-
-// writeTree writes files into a new directory.
-func writeTree(t testing.TB, files map[string][]byte) string {
-	dir := t.TempDir()
-	for name, content := range files {
-		check(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
-		check(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
-	}
-	return dir
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // One peer with tenants and little space, which stops at the end.
@@ -30,7 +31,7 @@ func TestLimits(t *testing.T) {
 	var err error
 	stored := 0
 	for ; err == nil && stored < 20; stored++ {
-		_, err = ann.put(t, b, fmt.Sprint(stored), random(4<<20))
+		_, err = ann.put(t, b, fmt.Sprint(stored), testkit.RandomBytes(4<<20))
 	}
 	refused(nil, err)(t, "StatusCode: 507")
 	refused(ann.get(t, b, fmt.Sprint(stored-1)))(t, "NoSuchKey")
@@ -39,7 +40,7 @@ func TestLimits(t *testing.T) {
 	}
 	itest.Eventually(t, time.Minute, func() error {
 		must(p.RPC("repo/gc"))(t)
-		_, err := ann.put(t, b, "again", random(4<<20))
+		_, err := ann.put(t, b, "again", testkit.RandomBytes(4<<20))
 		return err
 	})
 

@@ -9,10 +9,13 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func forms(t *testing.T, c *cluster, u user) {
-	b, content := u.makeBucket(t, "forms"), "${filename} stays in the file"+string(random(20000))
+	b, content := u.makeBucket(t, "forms"),
+		"${filename} stays in the file"+string(testkit.RandomBytes(20000))
 	form := must(s3.NewPresignClient(u.Client).PresignPostObject(t.Context(),
 		&s3.PutObjectInput{Bucket: b, Key: new("up/${filename}")}, func(o *s3.PresignPostOptions) {
 			o.Conditions = []any{[]any{"starts-with", "$key", "up/"},

@@ -55,7 +55,8 @@ func (c *cluster) stored(t *testing.T, cid string) (n int) {
 }
 
 func content(t *testing.T, c *cluster, u user) {
-	b, data, long := u.makeBucket(t, "content"), random(1000), strings.Repeat("é +%/", 170)+"last"
+	b, data, long := u.makeBucket(t, "content"), testkit.RandomBytes(1000),
+		strings.Repeat("é +%/", 170)+"last"
 	must(u.put(t, b, "first", data))(t)
 	must(u.put(t, b, long, data))(t)
 	refused(u.put(t, b, long+"!", data))(t, "KeyTooLong")
@@ -81,7 +82,7 @@ func content(t *testing.T, c *cluster, u user) {
 }
 
 func multipart(t *testing.T, c *cluster, u user) {
-	b, data := u.makeBucket(t, "multipart"), random(6<<20)
+	b, data := u.makeBucket(t, "multipart"), testkit.RandomBytes(6<<20)
 	want := must(c.Peers[0].Add(data, "cid-version=1&only-hash=true"))(t)
 	before := len(must(c.Peers[0].Allocations())(t))
 	for _, cut := range []int{5 << 20, 5<<20 + 1} {
@@ -165,14 +166,15 @@ func emptyBody(t *testing.T, c *cluster, u user) {
 
 func website(t *testing.T, c *cluster, u user) {
 	b := u.makeBucket(t, "my-site")
-	files := map[string][]byte{"index.html": []byte("one"), "a.txt": {}, "a/b/c": random(300 << 10),
-		"a/d": []byte("d"), "z": []byte("z")}
+	files := map[string][]byte{"index.html": []byte("one"), "a.txt": {},
+		"a/b/c": testkit.RandomBytes(300 << 10),
+		"a/d":   []byte("d"), "z": []byte("z")}
 	for key, data := range files {
 		must(u.put(t, b, key, data))(t)
 	}
 	must(u.publish(t, b))(t)
 	want := strings.TrimSpace(itest.IPFS(t, "--api", itest.Multiaddr(c.Peers[0].API), "add", "-rQn",
-		"--cid-version=1", writeTree(t, files)))
+		"--cid-version=1", testkit.TempTree(t, files)))
 	same(t, "the website", must(c.api.Name(t.Context(), *b))(t).Current().Cid, want)
 	same(t, "the snapshot", c.underlay(t, "s3", "snapshot", "s3://my-site"), want)
 	must(u.put(t, b, "index.html", []byte("two")))(t)
@@ -214,7 +216,7 @@ func websiteName(t *testing.T, c *cluster, u user) {
 
 func export(t *testing.T, c *cluster, operator user) {
 	u := c.newUser(t, "--for=mover")
-	b, data, dir := u.makeBucket(t, "exported"), random(300_000), t.TempDir()
+	b, data, dir := u.makeBucket(t, "exported"), testkit.RandomBytes(300_000), t.TempDir()
 	keys := []string{"a", "a/b//" + strings.Repeat("é", 500), "empty/"}
 	for i, key := range keys {
 		must(u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: b, Key: &key,
@@ -285,8 +287,8 @@ func expire(t *testing.T, u user, bucket *string, prefix string) (any, error) {
 
 func expiry(t *testing.T, _ *cluster, u user) {
 	b := u.makeBucket(t, "expiry")
-	must(u.put(t, b, "logs/old", random(10)))(t)
-	must(u.put(t, b, "kept", random(10)))(t)
+	must(u.put(t, b, "logs/old", testkit.RandomBytes(10)))(t)
+	must(u.put(t, b, "kept", testkit.RandomBytes(10)))(t)
 	must(expire(t, u, b, "logs/"))(t)
 	rules := must(u.GetBucketLifecycleConfiguration(t.Context(),
 		&s3.GetBucketLifecycleConfigurationInput{Bucket: b}))(t).Rules
@@ -306,7 +308,8 @@ func expiry(t *testing.T, _ *cluster, u user) {
 }
 
 func backup(t *testing.T, c *cluster, u user) {
-	b, data, file := u.makeBucket(t, "saved"), random(100), filepath.Join(t.TempDir(), "backup")
+	b, data, file := u.makeBucket(t, "saved"), testkit.RandomBytes(100),
+		filepath.Join(t.TempDir(), "backup")
 	must(u.put(t, b, "a", data))(t)
 	must(u.put(t, b, "b", data))(t)
 	c.underlay(t, "backup", file)
@@ -323,7 +326,7 @@ func backup(t *testing.T, c *cluster, u user) {
 }
 
 func outage(t *testing.T, c *cluster, u user) {
-	b, data := u.makeBucket(t, "outage"), random(1<<20)
+	b, data := u.makeBucket(t, "outage"), testkit.RandomBytes(1<<20)
 	must(u.at(c.Peers[2].S3).put(t, b, "key", data))(t)
 	c.Kill(c.Peers[2])
 	u = u.at(c.Peers[0].S3)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // tool returns a function that runs a client with the variables that `underlay s3 key create`
@@ -35,10 +36,10 @@ func syncTwice(t *testing.T, c *cluster) {
 	rclone := c.tool(t, "rclone", "RCLONE_S3_PROVIDER=Other", "RCLONE_S3_ENV_AUTH=true",
 		"RCLONE_S3_ENDPOINT="+c.url, "RCLONE_TRANSFERS=64", "RCLONE_CHECKERS=64", "RCLONE_RETRIES=1")
 	files := make(map[string][]byte)
-	for i := range knob("S3_FILES", 100) {
-		files[fmt.Sprintf("folder %d/file+é%d", i%37, i)] = random(i % 2000)
+	for i := range testkit.EnvInt(t, "S3_FILES", 100) {
+		files[fmt.Sprintf("folder %d/file+é%d", i%37, i)] = testkit.RandomBytes(i % 2000)
 	}
-	dir := writeTree(t, files)
+	dir := testkit.TempTree(t, files)
 	for _, step := range []struct{ command, want string }{
 		{"sync", fmt.Sprintf("%d / %[1]d, 100%%", len(files))}, {"sync", "nothing to transfer"},
 		{"check", fmt.Sprintf(" %d matching files", len(files))},
@@ -56,9 +57,10 @@ func syncTwice(t *testing.T, c *cluster) {
 func backUpWhileKilled(t *testing.T, c *cluster) {
 	restic := c.tool(t, "restic", "RESTIC_PASSWORD=password", "RESTIC_REPOSITORY=s3:"+c.url+"/restic",
 		"RESTIC_PACK_SIZE=4")
-	size, leader := knob("S3_MIB", 16)<<20, must(c.api.Overview(t.Context()))(t).Leader
-	kept := random(size / 2)
-	dir := writeTree(t, map[string][]byte{"kept": kept, "dropped": random(size / 2)})
+	size, leader := testkit.EnvInt(t, "S3_MIB", 16)<<20, must(c.api.Overview(t.Context()))(t).Leader
+	kept := testkit.RandomBytes(size / 2)
+	dir := testkit.TempTree(t, map[string][]byte{"kept": kept,
+		"dropped": testkit.RandomBytes(size / 2)})
 	must(restic("init"))(t)
 	done := make(chan error, 1)
 	go func() { // the limit leaves four seconds for the kill

@@ -108,7 +108,7 @@ func exportStory(t *testing.T, from, to operator) {
 }
 
 func carStory(t *testing.T, _, to operator) {
-	dir, files := t.TempDir(), knob("ADOPT_CARS", 30)
+	dir, files := t.TempDir(), testkit.EnvInt(t, "ADOPT_CARS", 30)
 	for i := range files {
 		writeFile(t, dir, fmt.Sprint("file ", i, ".car"), testkit.TextCAR(fmt.Sprint("text ", i)))
 	}
@@ -220,7 +220,7 @@ func stopStory(t *testing.T, _, to operator) {
 // ADOPT_LIST sets the number of pins.
 func longListStory(t *testing.T, _, to operator) {
 	var list bytes.Buffer
-	pins := knob("ADOPT_LIST", 600)
+	pins := testkit.EnvInt(t, "ADOPT_LIST", 600)
 	for i := range pins {
 		fmt.Fprintln(&list, itest.InlineCID(fmt.Sprint(i)), "recursive pin", i)
 	}

@@ -24,6 +24,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // repo is the repository of a kubo that is never online. ADOPT_KUBO may name another version's
@@ -115,7 +116,8 @@ func answers(ipfs func(args ...string) string, name string) (all []string) {
 // ADOPT_PINS, ADOPT_BLOCKS (of each pin), ADOPT_BYTES (of each block) and ADOPT_PEERS set the size.
 func TestAdoptRepository(t *testing.T) {
 	old := newRepo(t, "flatfs")
-	roots := old.fill(knob("ADOPT_PINS", 20), knob("ADOPT_BLOCKS", 20), knob("ADOPT_BYTES", 100))
+	roots := old.fill(testkit.EnvInt(t, "ADOPT_PINS", 20), testkit.EnvInt(t, "ADOPT_BLOCKS", 20),
+		testkit.EnvInt(t, "ADOPT_BYTES", 100))
 	old.ipfs("", "pin", "add", "-r=false", "--name=one block", old.ipfs("direct", "block", "put"))
 	old.ipfs("in the files", "files", "write", "--create", "--parents", "/docs/a.txt")
 	old.ipfs("", "config", "Ipns.RecordLifetime", "72h")
@@ -125,7 +127,7 @@ func TestAdoptRepository(t *testing.T) {
 	before := answers(func(args ...string) string { return old.ipfs("", args...) }, name)
 	identity, untouched := old.ipfs("", "config", "Identity.PeerID"), old.state()
 
-	c := itest.Start(t, "--peers", fmt.Sprint(knob("ADOPT_PEERS", 2)))
+	c := itest.Start(t, "--peers", fmt.Sprint(testkit.EnvInt(t, "ADOPT_PEERS", 2)))
 	p, last := c.Peers[0], c.Peers[len(c.Peers)-1]
 	op := operator{t: t, on: p}
 	pins := strings.Count(strings.Join(before, "\n"), "pin ls")
@@ -264,7 +266,7 @@ func releaseDamaged(t *testing.T, op operator) {
 
 // The peer is killed at ADOPT_KILLS moments of an adoption and as many of a release.
 func TestAdoptionSurvivesKills(t *testing.T) {
-	kills, old := knob("ADOPT_KILLS", 1), newRepo(t, "flatfs")
+	kills, old := testkit.EnvInt(t, "ADOPT_KILLS", 1), newRepo(t, "flatfs")
 	roots := old.fill(1500*kills, 2, 100)
 	c := itest.Start(t, "--peers", "1")
 	op := operator{t: t, on: c.Peers[0]}

@@ -26,14 +26,6 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// knob returns the number in an environment variable, or a default that suits every run.
-func knob(name string, small int) int {
-	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
-		return n
-	}
-	return small
-}
-
 func writeFile(t testing.TB, dir, name string, content []byte) string {
 	t.Helper()
 	check(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))

@@ -23,6 +23,11 @@ func RawBlock(hash uint64, content []byte) blocks.Block {
 	return block
 }
 
+// BlockCID returns the CID of a raw block with this text.
+func BlockCID(text string) string {
+	return RawBlock(multihash.SHA2_256, []byte(text)).Cid().String()
+}
+
 // TextCAR returns a CAR file with a raw block for each text. All blocks are roots.
 func TextCAR(texts ...string) []byte {
 	var roots []cid.Cid

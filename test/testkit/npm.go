@@ -11,14 +11,7 @@ import (
 // package.json and returns the directory. Without npm the test is skipped, except in CI.
 func NPMInstall(t testing.TB, from string, files ...string) string {
 	t.Helper()
-	npm, err := exec.LookPath("npm")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal(err)
-		}
-		t.Skip("needs npm and Node.js")
-	}
-	dir := t.TempDir()
+	npm, dir := Program(t, "npm", "npm"), t.TempDir()
 	for _, name := range files {
 		raw, err := os.ReadFile(filepath.Join(from, name))
 		if err != nil {

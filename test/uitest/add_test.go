@@ -2,7 +2,6 @@ package uitest
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -17,33 +16,8 @@ import (
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
-
-// writeTree writes files into a new folder, and returns it. A path that ends with a slash is an
-// empty folder.
-func writeTree(t testing.TB, tree map[string][]byte) string {
-	t.Helper()
-	dir := t.TempDir()
-	for path, content := range tree {
-		at := filepath.Join(dir, path)
-		err := os.MkdirAll(filepath.Dir(at), 0o755)
-		if strings.HasSuffix(path, "/") {
-			err = os.MkdirAll(at, 0o755)
-		} else if err == nil {
-			err = os.WriteFile(at, content, 0o644)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
-}
-
-func noise(n int) []byte {
-	content := make([]byte, n)
-	_, _ = rand.Read(content) // never fails
-	return content
-}
 
 // attribute returns an attribute of the first element for a selector.
 func attribute(b *browser.Tab, selector, name string) string {
@@ -68,11 +42,11 @@ func adds(b *browser.Tab, c *itest.Cluster) {
 
 func addsDropped(b *browser.Tab, c *itest.Cluster, page string) {
 	tree := map[string][]byte{
-		"large.bin": noise(24 << 20), `a "quoted" 100%25 ü.txt`: []byte("quoted"),
+		"large.bin": testkit.RandomBytes(24 << 20), `a "quoted" 100%25 ü.txt`: []byte("quoted"),
 		"photos/in ner/süß & more.txt": []byte("nested"),
 		"photos/empty.txt":             {}, "photos/in ner/+x.html": []byte("<b>x</b>"),
 	}
-	dir := writeTree(b.T, tree)
+	dir := testkit.TempTree(b.T, tree)
 	b.Goto(page, wide, "light")
 	b.Drop("form.upload", filepath.Join(dir, "large.bin"),
 		filepath.Join(dir, `a "quoted" 100%25 ü.txt`), filepath.Join(dir, "photos"))
@@ -137,7 +111,7 @@ func servesTree(b *browser.Tab, c *itest.Cluster, cid string, tree map[string][]
 
 // addsByKeyboard uploads files without a mouse.
 func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
-	dir := writeTree(b.T, map[string][]byte{"one.txt": []byte("one, by keyboard"),
+	dir := testkit.TempTree(b.T, map[string][]byte{"one.txt": []byte("one, by keyboard"),
 		"d/two.txt": []byte("two"), "d/deep/er/three.txt": []byte("three")})
 	b.Goto(page, wide, "light")
 	b.TabTo("#upload-files")
@@ -178,7 +152,8 @@ func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 // addsWithoutScripts uploads files without JavaScript.
 func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	const name = `a "b" ü 100%.txt`
-	dir := writeTree(b.T, map[string][]byte{name: []byte("without scripts"), "d/é/f": []byte("f")})
+	dir := testkit.TempTree(b.T, map[string][]byte{name: []byte("without scripts"),
+		"d/é/f": []byte("f")})
 	b.NoScripts()
 	b.Goto(page, narrow, "light")
 	b.Choose("#upload-files", filepath.Join(dir, name))
@@ -202,7 +177,7 @@ func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 // sparse creates a large file that takes no disk space.
 func sparse(t testing.TB, size int64) string {
 	t.Helper()
-	path := filepath.Join(writeTree(t, map[string][]byte{"large": nil}), "large")
+	path := filepath.Join(testkit.TempTree(t, map[string][]byte{"large": nil}), "large")
 	if err := os.Truncate(path, size); err != nil {
 		t.Fatal(err)
 	}

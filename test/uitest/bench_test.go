@@ -2,9 +2,7 @@ package uitest
 
 import (
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // timings returns the time to the first byte and to the first paint in milliseconds, and the size
@@ -26,7 +25,7 @@ const timings = `(() => {
 // BenchmarkConsole measures the pages of the console with many pins, and the memory of the peer
 // that serves them. It never fails for being slow.
 func BenchmarkConsole(b *testing.B) {
-	pins, rounds := fromEnv(b, "BENCH_PINS", 1_000_000), fromEnv(b, "BENCH_ROUNDS", 9)
+	pins, rounds := testkit.EnvInt(b, "BENCH_PINS", 1_000_000), testkit.EnvInt(b, "BENCH_ROUNDS", 9)
 	tab := browser.Open(b)
 	c := itest.Start(b)
 	peer := c.Peers[1]
@@ -115,16 +114,4 @@ func memoryOf(b *testing.B, p *itest.Peer) int {
 		b.Fatal(err)
 	}
 	return memory["proportional"]
-}
-
-func fromEnv(b *testing.B, name string, standard int) int {
-	text := os.Getenv(name)
-	if text == "" {
-		return standard
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 {
-		b.Fatalf("%s: %q is no number above 0", name, text)
-	}
-	return n
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // odd is a name with many special characters.
@@ -90,7 +91,7 @@ func makesFolder(b *browser.Tab, c *itest.Cluster, page string) {
 }
 
 func uploads(b *browser.Tab, c *itest.Cluster, page string) {
-	dir := writeTree(b.T, map[string][]byte{
+	dir := testkit.TempTree(b.T, map[string][]byte{
 		"one.txt": []byte("one"), odd: []byte("odd"), "photos/in ner/two.txt": []byte("two"),
 		"photos/nothing/": nil, "photos/empty": {},
 	})
@@ -125,7 +126,7 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 
 // replacesFile uploads a new version of a file. The name stays the same.
 func replacesFile(b *browser.Tab, c *itest.Cluster, page string) {
-	dir := writeTree(b.T, map[string][]byte{"another name": []byte("one, second version")})
+	dir := testkit.TempTree(b.T, map[string][]byte{"another name": []byte("one, second version")})
 	b.Goto(pageOf(page, "/"+odd+"/one.txt"), wide, "light")
 	b.Choose("#replace-file", filepath.Join(dir, "another name"))
 	says(b, time.Minute, "#about", "19 B")
@@ -184,7 +185,7 @@ func removes(b *browser.Tab, c *itest.Cluster, page string) {
 }
 
 func changesWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
-	dir := writeTree(b.T, map[string][]byte{"plain ü.txt": []byte("plain")})
+	dir := testkit.TempTree(b.T, map[string][]byte{"plain ü.txt": []byte("plain")})
 	b.NoScripts()
 	b.Goto(pageOf(page, "/"+odd), narrow, "light")
 	b.Choose("#upload-files", filepath.Join(dir, "plain ü.txt"))

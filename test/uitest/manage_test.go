@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Common tasks with content take few clicks.
@@ -36,7 +37,7 @@ func TestContentTasks(t *testing.T) {
 
 // uploadsIntoProject drops a folder on a project and copies its link, with one click.
 func uploadsIntoProject(b *browser.Tab, page string) {
-	dir := writeTree(b.T, website(b.T, "first edition"))
+	dir := testkit.TempTree(b.T, website(b.T, "first edition"))
 	b.Goto(page+"?project=Festival", wide, "light")
 	b.Drop("main", filepath.Join(dir, "harbour-festival"))
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
@@ -74,7 +75,7 @@ func replacesWebsite(b *browser.Tab, c *itest.Cluster, page string) {
 		"meta-project=Festival&replication-min=2&replication-max=2"); err != nil {
 		b.T.Fatal(err)
 	}
-	dir := writeTree(b.T, website(b.T, "second edition"))
+	dir := testkit.TempTree(b.T, website(b.T, "second edition"))
 	b.Goto(page, wide, "light")
 	b.Click("#pins a.pin")
 	says(b, live, "#replace", "Replace")
@@ -100,7 +101,7 @@ func addsAgain(b *browser.Tab, c *itest.Cluster, page string) {
 		"meta-project=Festival&replication-min=2&replication-max=2"); err != nil {
 		b.T.Fatal(err)
 	}
-	dir := writeTree(b.T, website(b.T, "second edition"))
+	dir := testkit.TempTree(b.T, website(b.T, "second edition"))
 	b.Goto(c.Peers[0].API+"/ui/add", wide, "light")
 	b.Choose("#upload-folder", filepath.Join(dir, "harbour-festival"))
 	says(b, live, ".chosen", "Selected: 4 files")
@@ -125,7 +126,7 @@ func publishesPin(b *browser.Tab, c *itest.Cluster, page string) {
 // fillCluster uploads photos into a project, and a dataset.
 func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	all := photos(t, 12)
-	dir := writeTree(t, all)
+	dir := testkit.TempTree(t, all)
 	var files []string
 	for name := range all {
 		files = append(files, filepath.Join(dir, name))
@@ -141,7 +142,7 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 	b.Goto(page+"?project=Tides", wide, "light")
-	b.Drop("main", filepath.Join(writeTree(t, dataset(6)), "tide-gauges"))
+	b.Drop("main", filepath.Join(testkit.TempTree(t, dataset(6)), "tide-gauges"))
 	says(b, time.Minute, "#outcome", "Uploaded and pinned")
 }
 
@@ -180,7 +181,8 @@ func searches(b *browser.Tab, page string) {
 // fixesStuckPin uploads a file that no peer could fetch.
 func fixesStuckPin(b *browser.Tab, c *itest.Cluster, page string) {
 	content := []byte("The log of the pilot boat, saved on an old laptop.\n")
-	dir := writeTree(b.T, map[string][]byte{"pilot.log": content, "other.log": []byte("another file")})
+	dir := testkit.TempTree(b.T, map[string][]byte{"pilot.log": content,
+		"other.log": []byte("another file")})
 	cid, err := c.Peers[0].Add(content, "cid-version=1&only-hash=true&pin=false")
 	if err != nil {
 		b.T.Fatal(err)

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/test/browser"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // previews uploads a version that visitors see only after it is published.
 func (o office) previews() {
 	o.open("harbour-festival")
-	o.Choose("#preview-file", filepath.Join(writeTree(o.T, website(o.T, "second edition")),
+	o.Choose("#preview-file", filepath.Join(testkit.TempTree(o.T, website(o.T, "second edition")),
 		"harbour-festival"))
 	o.did("Anna previewed")
 	own := strings.TrimPrefix(attribute(o.Tab, "#versions a.open", "href"), o.c.Peers[0].Gateway)

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/dnstest"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const password = "a long password"
@@ -27,7 +28,7 @@ type office struct {
 // The eight tasks of an office person take few clicks, and visitors of all gateways see the result.
 func TestOffice(t *testing.T) {
 	o := office{Tab: browser.Open(t), dns: dnstest.Start(t)}
-	dir := writeTree(t, map[string][]byte{"settings.yaml": fmt.Appendf(nil,
+	dir := testkit.TempTree(t, map[string][]byte{"settings.yaml": fmt.Appendf(nil,
 		"gateway: {dns_server: %q}\n", o.dns.Addr)})
 	o.c = itest.Start(t, "--config", filepath.Join(dir, "settings.yaml"))
 	o.ui = o.c.Peers[0].API + "/ui/"
@@ -125,7 +126,7 @@ func (o office) visitorsGet(address string, status int, text string) {
 
 // file writes a file, and returns its path.
 func (o office) file(name, content string) string {
-	return filepath.Join(writeTree(o.T, map[string][]byte{name: []byte(content)}), name)
+	return filepath.Join(testkit.TempTree(o.T, map[string][]byte{name: []byte(content)}), name)
 }
 
 func (o office) publishes() {
@@ -134,7 +135,7 @@ func (o office) publishes() {
 	for name, content := range photos(o.T, 3) {
 		tree["Spring fair/"+name] = content
 	}
-	o.Choose("#upload-folder", filepath.Join(writeTree(o.T, tree), "Spring fair"))
+	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T, tree), "Spring fair"))
 	o.did("Anna published Spring fair")
 	o.Click("#share .copy")
 	o.sees("#share .copy", "Copied")
@@ -262,7 +263,7 @@ func (o office) addsDomain() {
 	site["harbour-festival/_redirects"] = []byte("/plan /programme.html 301\n/tickets\n")
 	site["harbour-festival/.git/config"] = []byte("private")
 	site["harbour-festival/.well-known/security.txt"] = []byte("contact")
-	o.Choose("#upload-folder", filepath.Join(writeTree(o.T, site), "harbour-festival"))
+	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T, site), "harbour-festival"))
 	o.did("Anna published harbour-festival")
 	o.visitorsGet("/ipns/harbour-festival/.git/config", 404, "")
 	o.visitorsGet("/ipns/harbour-festival/.well-known/security.txt", 200, "contact")

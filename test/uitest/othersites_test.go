@@ -15,13 +15,15 @@ import (
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Neither pages of other sites nor names that users choose can act through the user's browser.
 func TestOtherSites(t *testing.T) {
 	t.Parallel()
 	b := browser.Open(t, chromedp.Flag("host-resolver-rules", "MAP *.example 127.0.0.1"))
-	dir := writeTree(t, map[string][]byte{"underlay.yaml": []byte("api: {hosts: [cluster.example]}")})
+	dir := testkit.TempTree(t,
+		map[string][]byte{"underlay.yaml": []byte("api: {hosts: [cluster.example]}")})
 	c := itest.Start(t, "--peers", "1", "--config", filepath.Join(dir, "underlay.yaml"))
 	step(b, "DNS rebinding", c, refusesReboundPages)
 	step(b, "hostile names", c, escapesLiveEvents)

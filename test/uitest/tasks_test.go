@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // within checks the number of clicks for a task.
@@ -37,7 +38,7 @@ func TestOperator(t *testing.T) {
 	c := itest.Start(t, "--config", settings)
 	url := c.Peers[0].API + "/ui/"
 	for i := range 12 {
-		if _, err := c.Peers[i%3].Add(noise(64<<10), fmt.Sprintf("pin-name=photo-%02d.jpg",
+		if _, err := c.Peers[i%3].Add(testkit.RandomBytes(64<<10), fmt.Sprintf("pin-name=photo-%02d.jpg",
 			i)); err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,68 @@
+package testkit
+
+import (
+	"crypto/rand"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+)
+
+// RandomBytes returns n bytes that differ in every call.
+func RandomBytes(n int) []byte {
+	content := make([]byte, n)
+	_, _ = rand.Read(content) // never fails
+	return content
+}
+
+// WriteTree writes files below a directory, and returns it. A path that ends with a slash is an
+// empty directory.
+func WriteTree[T string | []byte](t testing.TB, dir string, files map[string]T) string {
+	t.Helper()
+	for name, content := range files {
+		parent, base := filepath.Split(name)
+		err := os.MkdirAll(filepath.Join(dir, parent), 0o700)
+		if err == nil && base != "" {
+			err = os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// TempTree is WriteTree with a temporary directory.
+func TempTree[T string | []byte](t testing.TB, files map[string]T) string {
+	t.Helper()
+	return WriteTree(t, t.TempDir(), files)
+}
+
+// EnvInt returns the number in an environment variable, or byDefault if it is not set.
+func EnvInt(t testing.TB, name string, byDefault int) int {
+	t.Helper()
+	text := os.Getenv(name)
+	if text == "" {
+		return byDefault
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 {
+		t.Fatalf("%s: got %q, want a number", name, text)
+	}
+	return n
+}
+
+// Program returns the path of a program from a Debian package. If it is missing, the test is
+// skipped, or fails in CI.
+func Program(t testing.TB, name, debianPackage string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		if os.Getenv("CI") != "" {
+			t.Fatal(err)
+		}
+		t.Skipf("needs %s (Debian: apt-get install %s)", name, debianPackage)
+	}
+	return path
+}
