@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"runtime/pprof"
 	"strings"
 	"sync"
 	"testing"
@@ -76,11 +77,18 @@ func lockBeforeCollection(store blockstore.GCBlockstore) (unlock func()) {
 	ctx := context.Background()
 	pins := store.PinLock(ctx)
 	go func() { store.GCLock(ctx).Unlock(ctx) }()
-	for !store.GCRequested(ctx) {
+	for !store.GCRequested(ctx) || !writerWaits() {
 		time.Sleep(time.Millisecond)
 	}
-	time.Sleep(10 * time.Millisecond) // GCRequested becomes true just before GCLock blocks
 	return func() { pins.Unlock(ctx) }
+}
+
+// writerWaits reports whether a goroutine is blocked in RWMutex.Lock. GCRequested becomes true just
+// before GCLock gets there.
+func writerWaits() bool {
+	var stacks strings.Builder
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // writing to memory never fails
+	return strings.Contains(stacks.String(), "[sync.RWMutex.Lock")
 }
 
 func (f *fakeFiles) Root() (cid.Cid, error) {
