@@ -134,3 +134,26 @@ func (l *ledger) expect(limit time.Duration, peers ...*Peer) {
 		Eventually(l.t, limit, func() error { return l.check(p, keys...) })
 	}
 }
+
+// complaints counts the errors of a test instead of failing it.
+type complaints struct {
+	testing.TB
+	n int
+}
+
+func (c *complaints) Errorf(string, ...any) { c.n++ }
+
+// Tests the ledger itself, because one that accepts every value would prove nothing.
+func TestLedger(t *testing.T) {
+	for value, want := range map[string]int{gone: 1, "replaced": 1, "acknowledged": 0, "uncertain": 0,
+		"never written": 1} {
+		got := &complaints{TB: t}
+		l := newLedger(got, 0, oneByOne(func(*Peer, string) (string, error) { return value, nil }))
+		l.attempt("key", "replaced")()
+		l.attempt("key", "acknowledged")()
+		l.attempt("key", "uncertain")
+		if l.expect(0, new(Peer)); got.n != want {
+			t.Errorf("the value %q leads to %d errors, want %d", value, got.n, want)
+		}
+	}
+}
