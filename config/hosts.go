@@ -8,47 +8,16 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/internal/suggest"
 )
 
-// Kinds of gateway hosts.
-const (
-	// Files, pages and all other formats, under paths such as /ipfs/CID.
-	HostDeserialised = "deserialised"
-	// The same, with each CID and name on its own host below this one.
-	HostSubdomain = "subdomain"
-	HostTrustless = "trustless" // only what a client can verify: blocks, CARs and IPNS records
-	HostWebsite   = "website"   // only the website of the host's own DNSLink
-	HostNone      = "none"      // nothing
-)
-
-// OtherHosts matches every host that has no other entry.
-const OtherHosts = "*"
-
-// Host defines what the gateway serves under one host name.
-type Host struct {
-	// Kind is one of the constants above.
-	Kind string `yaml:"kind"`
-	// DNSLink serves the host's own DNSLink as a website, or does not. nil: see [Host.ServesDNSLink].
-	DNSLink *bool `yaml:"dnslink,omitempty"`
-	// Paths are the path prefixes that are served; none: all.
-	Paths []string `yaml:"paths,omitempty,flow"`
-}
-
-// ServesDNSLink reports whether the host's own website is served. It is, unless the settings or the
-// kind forbid it.
-func (h Host) ServesDNSLink() bool {
-	if h.DNSLink != nil {
-		return *h.DNSLink
-	}
-	return h.Kind != HostTrustless && h.Kind != HostNone
-}
-
-// hostPaths are the valid values of Host.Paths.
-func hostPaths() []string { return []string{"/ipfs", "/ipns", "/routing/v1"} }
+// Host is an entry of gateway.hosts.
+type Host = gatewayconf.Host
 
 func hostKinds() []string {
-	return []string{HostDeserialised, HostSubdomain, HostTrustless, HostWebsite, HostNone}
+	return []string{gatewayconf.Deserialised, gatewayconf.Subdomain, gatewayconf.Trustless,
+		gatewayconf.Website, gatewayconf.None}
 }
 
 // host reads the kind or the details of one host.
@@ -93,21 +62,22 @@ func checkHosts(fs *faults, setting string, hosts map[string]Host) {
 			fs.add(path, "must be %s", choices(hostKinds()))
 			continue
 		}
-		if _, err := netip.ParseAddr(name); h.Kind == HostSubdomain &&
-			(err == nil || name == OtherHosts) {
+		others := name == gatewayconf.OtherHosts
+		if _, err := netip.ParseAddr(name); h.Kind == gatewayconf.Subdomain && (err == nil || others) {
 			fs.add(path, "cannot be subdomain: only a name has hosts below it")
 		}
-		if h.DNSLink != nil && *h.DNSLink != (h.Kind == HostWebsite) &&
-			slices.Contains([]string{HostTrustless, HostWebsite, HostNone}, h.Kind) {
+		hasChoice := h.Kind == gatewayconf.Deserialised || h.Kind == gatewayconf.Subdomain
+		if h.DNSLink != nil && !hasChoice && *h.DNSLink != (h.Kind == gatewayconf.Website) {
 			fs.add(path+".dnslink", "cannot be %t for %s", *h.DNSLink, h.Kind)
 		}
-		if len(h.Paths) > 0 && (h.Kind == HostWebsite || h.Kind == HostNone || name == OtherHosts) {
-			fs.add(path+".paths", "cannot be set for %s", map[bool]string{true: "all other hosts",
-				false: h.Kind}[name == OtherHosts])
+		if len(h.Paths) > 0 && others {
+			fs.add(path+".paths", "cannot be set for all other hosts")
+		} else if len(h.Paths) > 0 && !h.ServesPaths() {
+			fs.add(path+".paths", "cannot be set for %s", h.Kind)
 		}
 		for _, p := range h.Paths {
-			if !slices.Contains(hostPaths(), p) {
-				fs.add(path+".paths", "must each be %s", choices(hostPaths()))
+			if !slices.Contains(gatewayconf.Paths(), p) {
+				fs.add(path+".paths", "must each be %s", choices(gatewayconf.Paths()))
 				break
 			}
 		}
@@ -117,7 +87,7 @@ func checkHosts(fs *faults, setting string, hosts map[string]Host) {
 // hostNameProblem returns the reason why a host name is invalid. The gateway compares names in
 // lower case and without ports.
 func hostNameProblem(name string) string {
-	if name == OtherHosts {
+	if name == gatewayconf.OtherHosts {
 		return ""
 	}
 	if _, err := netip.ParseAddr(name); err == nil {

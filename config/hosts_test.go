@@ -3,11 +3,14 @@ package config
 import (
 	"reflect"
 	"testing"
+
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
 func TestHostsInEveryForm(t *testing.T) {
 	no := false
-	short := map[string]Host{"a.example": {Kind: HostSubdomain}, "*": {Kind: HostNone}}
+	short := map[string]Host{"a.example": {Kind: gatewayconf.Subdomain},
+		"*": {Kind: gatewayconf.None}}
 	for name, tt := range map[string]struct {
 		file, env string
 		flags     []string
@@ -15,8 +18,8 @@ func TestHostsInEveryForm(t *testing.T) {
 	}{
 		"kinds in the file": {file: "gateway: {hosts: {a.example: subdomain, '*': none}}\n", want: short},
 		"details": {file: "gateway: {hosts: {a.example: {kind: subdomain, dnslink: false, " +
-			"paths: [/ipfs]}}}\n", want: map[string]Host{"a.example": {Kind: HostSubdomain, DNSLink: &no,
-			Paths: []string{"/ipfs"}}}},
+			"paths: [/ipfs]}}}\n", want: map[string]Host{"a.example": {Kind: gatewayconf.Subdomain,
+			DNSLink: &no, Paths: []string{"/ipfs"}}}},
 		"text in the file": {file: "gateway: {hosts: 'a.example=subdomain,*=none'}\n", want: short},
 		"environment": {file: "gateway: {hosts: {b.example: website}}\n",
 			env: "a.example=subdomain, *=none", want: short},
@@ -88,14 +91,15 @@ func TestFaultsOfHosts(t *testing.T) {
 }
 
 func TestDNSLinkByKind(t *testing.T) {
-	for kind, want := range map[string]bool{HostDeserialised: true, HostSubdomain: true,
-		HostWebsite: true, HostTrustless: false, HostNone: false} {
+	for kind, want := range map[string]bool{gatewayconf.Deserialised: true,
+		gatewayconf.Subdomain: true, gatewayconf.Website: true, gatewayconf.Trustless: false,
+		gatewayconf.None: false} {
 		if got := (Host{Kind: kind}).ServesDNSLink(); got != want {
 			t.Errorf("%s: %v", kind, got)
 		}
 	}
 	no := false
-	if (Host{Kind: HostDeserialised, DNSLink: &no}).ServesDNSLink() {
+	if (Host{Kind: gatewayconf.Deserialised, DNSLink: &no}).ServesDNSLink() {
 		t.Error("turned off and still served")
 	}
 }

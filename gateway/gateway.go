@@ -45,7 +45,7 @@ type Options struct {
 	IsSite func(host string) bool
 
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
-	// Names are in lower case and without ports. See OtherHosts for names with a star.
+	// Names are in lower case and without ports. See gatewayconf.OtherHosts for stars.
 	Hosts map[string]Host
 	// RootRedirect is the target of the path /; empty: the node's Gateway.RootRedirect.
 	RootRedirect string

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"github.com/ipfs/kubo/config"
 	"net"
 	"net/http"
 	"net/netip"
@@ -11,50 +10,30 @@ import (
 	"unicode"
 
 	boxo "github.com/ipfs/boxo/gateway"
+	"github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/gateway/content"
+	"github.com/underlay/underlay/internal/gatewayconf"
 )
-
-// Kind is the kind of content that a host serves.
-type Kind string
-
-// The kinds of hosts.
-const (
-	// Files, pages and all other formats, under paths such as /ipfs/CID.
-	Deserialised Kind = "deserialised"
-	// The same, with each CID and name on its own host below this one.
-	Subdomain Kind = "subdomain"
-	Trustless Kind = "trustless" // only verifiable formats: blocks, CARs and IPNS records
-	Website   Kind = "website"   // only the website of the host's own DNSLink
-	None      Kind = "none"      // nothing
-)
-
-// OtherHosts matches, in Options.Hosts, every host without another entry. A name there may begin
-// with *., which matches one label.
-const OtherHosts = "*"
 
 // Host defines the content that the gateway serves under one host name.
-type Host struct {
-	Kind    Kind
-	DNSLink bool     // serve the host's own DNSLink too, as a website
-	Paths   []string // prefixes that are served, such as /ipfs; none: all
-}
+type Host = gatewayconf.Host
 
-// rule returns the host's rule in boxo's form.
-func (h Host) rule() *boxo.PublicGateway {
+// ruleOf returns a host's rule in boxo's form.
+func ruleOf(h Host) *boxo.PublicGateway {
 	rule := &boxo.PublicGateway{
 		Paths:         h.Paths,
-		UseSubdomains: h.Kind == Subdomain,
+		UseSubdomains: h.Kind == gatewayconf.Subdomain,
 		// The same host with and without TLS. A certificate covers one label only.
-		InlineDNSLink:         h.Kind == Subdomain,
-		NoDNSLink:             !h.DNSLink,
-		DeserializedResponses: h.Kind != Trustless,
+		InlineDNSLink:         h.Kind == gatewayconf.Subdomain,
+		NoDNSLink:             !h.ServesDNSLink(),
+		DeserializedResponses: h.Kind != gatewayconf.Trustless,
 	}
 	switch {
-	case h.Kind == Website || h.Kind == None:
+	case !h.ServesPaths():
 		rule.Paths = nil
 	case len(h.Paths) == 0:
-		rule.Paths = []string{"/ipfs", "/ipns", "/routing/v1"}
+		rule.Paths = gatewayconf.Paths()
 	}
 	return rule
 }
@@ -94,13 +73,13 @@ func newHostRules(gw config.Gateway, hosts map[string]Host) hostRules {
 		}
 	}
 	for name, h := range hosts {
-		if name != OtherHosts {
-			rules.named[name] = h.rule()
+		if name != gatewayconf.OtherHosts {
+			rules.named[name] = ruleOf(h)
 			continue
 		}
-		rules.noDNSLink = !h.DNSLink
-		rules.others = h.Kind != Website && h.Kind != None
-		rules.deserialise = h.Kind != Trustless
+		rules.noDNSLink = !h.ServesDNSLink()
+		rules.others = h.ServesPaths()
+		rules.deserialise = h.Kind != gatewayconf.Trustless
 	}
 	return rules
 }

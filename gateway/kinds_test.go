@@ -7,6 +7,7 @@ import (
 
 	"github.com/ipfs/kubo/config"
 
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/test/gatewayspec"
 )
 
@@ -19,20 +20,20 @@ func TestKindsOfHosts(t *testing.T) {
 	node := newSpecNode(t, f)
 	root := f.Site()
 	hosts := map[string]Host{
-		"paths.test":      {Kind: Deserialised},
-		"ipfs-only.test":  {Kind: Deserialised, Paths: []string{"/ipfs"}},
-		"own.test":        {Kind: Subdomain},
-		"verify.test":     {Kind: Trustless},
-		"*.verify.test":   {Kind: Trustless},
-		"*.files.test":    {Kind: Deserialised},
-		"site.test":       {Kind: Website, DNSLink: true},
-		"off.test":        {Kind: None},
-		f.Website():       {Kind: Deserialised},
-		f.OtherWebsite():  {Kind: Website, DNSLink: true},
-		OtherHosts:        {Kind: None},
-		"203.0.113.7":     {Kind: Trustless},
-		"dnslink.test":    {Kind: Deserialised, DNSLink: true},
-		"xn--bcher-kva.t": {Kind: Deserialised},
+		"paths.test":           noSite(gatewayconf.Deserialised),
+		"ipfs-only.test":       noSite(gatewayconf.Deserialised, "/ipfs"),
+		"own.test":             noSite(gatewayconf.Subdomain),
+		"verify.test":          noSite(gatewayconf.Trustless),
+		"*.verify.test":        noSite(gatewayconf.Trustless),
+		"*.files.test":         noSite(gatewayconf.Deserialised),
+		"site.test":            withSite(gatewayconf.Website),
+		"off.test":             noSite(gatewayconf.None),
+		f.Website():            noSite(gatewayconf.Deserialised),
+		f.OtherWebsite():       withSite(gatewayconf.Website),
+		gatewayconf.OtherHosts: noSite(gatewayconf.None),
+		"203.0.113.7":          noSite(gatewayconf.Trustless),
+		"dnslink.test":         withSite(gatewayconf.Deserialised),
+		"xn--bcher-kva.t":      noSite(gatewayconf.Deserialised),
 	}
 	g := start(t, Options{Node: node, Hosts: hosts})
 	page, block := "/ipfs/"+root+"/index.html", "/ipfs/"+root+"?format=raw"
@@ -75,17 +76,18 @@ func TestOtherHosts(t *testing.T) {
 	}
 	node := newSpecNode(t, f)
 	page, block := "/ipfs/"+f.Site()+"/index.html", "/ipfs/"+f.Site()+"?format=raw"
+	others := func(h Host) map[string]Host { return map[string]Host{gatewayconf.OtherHosts: h} }
 	for name, c := range map[string]struct {
 		hosts             map[string]Host
 		page, block, site int
 	}{
 		"nothing said": {nil, 200, 200, 200},
-		"deserialised": {map[string]Host{OtherHosts: {Kind: Deserialised}}, 200, 200, 404},
-		"with websites": {map[string]Host{OtherHosts: {Kind: Deserialised, DNSLink: true}},
+		"deserialised": {others(noSite(gatewayconf.Deserialised)), 200, 200, 404},
+		"with websites": {others(withSite(gatewayconf.Deserialised)),
 			200, 200, 200},
-		"trustless":         {map[string]Host{OtherHosts: {Kind: Trustless}}, 406, 200, 404},
-		"websites":          {map[string]Host{OtherHosts: {Kind: Website, DNSLink: true}}, 404, 404, 200},
-		"nothing is served": {map[string]Host{OtherHosts: {Kind: None}}, 404, 404, 404},
+		"trustless":         {others(noSite(gatewayconf.Trustless)), 406, 200, 404},
+		"websites":          {others(withSite(gatewayconf.Website)), 404, 404, 200},
+		"nothing is served": {others(noSite(gatewayconf.None)), 404, 404, 404},
 	} {
 		g := start(t, Options{Node: node, Hosts: c.hosts})
 		for _, r := range []struct {
@@ -115,7 +117,8 @@ func TestTrustlessHostsOfTheNode(t *testing.T) {
 	if err := node.Blocks.AddBlocks(t.Context(), f.Blocks); err != nil {
 		t.Fatal(err)
 	}
-	g := start(t, Options{Node: node, Hosts: map[string]Host{"both.test": {Kind: Deserialised}}})
+	g := start(t, Options{Node: node,
+		Hosts: map[string]Host{"both.test": noSite(gatewayconf.Deserialised)}})
 	for host, status := range map[string]int{
 		"verify.test": 406, "verify.test:8080": 406, "VERIFY.test": 406, "a.wild.test": 406,
 		"a.wild.test:1": 406, "both.test": 200, "other.test": 200,
@@ -134,7 +137,7 @@ func TestRedirectsBehindTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := start(t, Options{
-		Node: newSpecNode(t, f), Hosts: map[string]Host{"own.test": {Kind: Subdomain}},
+		Node: newSpecNode(t, f), Hosts: map[string]Host{"own.test": noSite(gatewayconf.Subdomain)},
 		Trust: Trust{Proxies: prefixes(t, "127.0.0.0/8"), Headers: []string{"X-Forwarded-For",
 			"X-Forwarded-Host", "X-Forwarded-Proto"}},
 	})
@@ -206,3 +209,11 @@ func TestGatewayAsProxy(t *testing.T) {
 		}
 	}
 }
+
+// noSite returns a host that does not serve its own DNSLink.
+func noSite(kind string, paths ...string) Host {
+	return Host{Kind: kind, DNSLink: new(false), Paths: paths}
+}
+
+// withSite returns a host that serves its own DNSLink.
+func withSite(kind string) Host { return Host{Kind: kind, DNSLink: new(true)} }

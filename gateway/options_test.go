@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/test/gatewayspec"
 )
 
@@ -16,8 +17,8 @@ func TestOwnSettings(t *testing.T) {
 	}
 	node := newSpecNode(t, f)
 	name, record := f.Name()
-	known := map[string]Host{"known.test": {Kind: Deserialised}, "paths.test": {Kind: Deserialised,
-		Paths: []string{"/ipfs"}}}
+	known := map[string]Host{"known.test": noSite(gatewayconf.Deserialised),
+		"paths.test": noSite(gatewayconf.Deserialised, "/ipfs")}
 	plain := start(t, Options{Node: node, Hosts: known})
 	full := start(t, Options{Node: node, Hosts: known, RootRedirect: "/ipfs/" + f.Site() + "/",
 		CodecConversion: true, RoutingAPI: true})

@@ -8,15 +8,16 @@ import (
 	"github.com/ipfs/kubo/core/coreapi"
 	"github.com/ipfs/kubo/core/coreiface/options"
 
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/test/gatewayspec"
 )
 
 // specHosts returns the hosts in the rules of the specifications.
 func specHosts() map[string]Host {
 	return map[string]Host{
-		gatewayspec.PathHost:      {Kind: Deserialised},
-		gatewayspec.SubdomainHost: {Kind: Subdomain},
-		gatewayspec.TrustlessHost: {Kind: Trustless},
+		gatewayspec.PathHost:      noSite(gatewayconf.Deserialised),
+		gatewayspec.SubdomainHost: noSite(gatewayconf.Subdomain),
+		gatewayspec.TrustlessHost: noSite(gatewayconf.Trustless),
 	}
 }
 

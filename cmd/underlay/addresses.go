@@ -12,6 +12,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/gatewayconf"
 	"github.com/underlay/underlay/proxy/console"
 )
 
@@ -55,7 +56,7 @@ func multiaddrOf(address string, secure bool) string {
 func gatewayLinks(conf config.Gateway) console.Gateway {
 	_, port, _ := net.SplitHostPort(conf.Listen)
 	links := console.Gateway{URL: conf.PublicURL.Bare(), Port: port}
-	for _, kind := range []string{config.HostDeserialised, config.HostSubdomain} {
+	for _, kind := range []string{gatewayconf.Deserialised, gatewayconf.Subdomain} {
 		for _, name := range slices.Sorted(maps.Keys(conf.Hosts)) {
 			if conf.Hosts[name].Kind == kind && !strings.Contains(name, "*") && links.URL == "" {
 				// A load balancer terminates TLS; see docs/reference/gateway.md.

@@ -202,11 +202,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.CodecConversion, o.RoutingAPI = g.CodecConversion, g.RoutingAPI
 	o.Policy, o.Metrics, o.BoxoMetrics = d.policy, d.meter.Registry, d.meter.Boxo
 	o.Published, o.IsSite, o.ForBlocks = d.publishedName, siteHosts(g), blocks.ForVisitor
-	o.Hosts = make(map[string]gateway.Host)
-	for name, h := range g.Hosts {
-		o.Hosts[name] = gateway.Host{Kind: gateway.Kind(h.Kind), DNSLink: h.ServesDNSLink(),
-			Paths: h.Paths}
-	}
+	o.Hosts = g.Hosts
 	return o
 }
 
