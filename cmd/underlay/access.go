@@ -31,7 +31,7 @@ func readTokens(conf config.Config) (t tokens, err error) {
 	if t.admin, err = conf.API.ReadAdminToken(); err != nil {
 		return t, err
 	}
-	if t.admin == "" && conf.API.RequireToken { // makeOwn may have created one
+	if t.admin == "" && conf.API.RequireToken { // createAdmin may have created one
 		raw, err := os.ReadFile(ownTokenFile(conf))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return t, fmt.Errorf("api.require_token: %w", err)
@@ -42,8 +42,8 @@ func readTokens(conf config.Config) (t tokens, err error) {
 	return t, err
 }
 
-// makeOwn creates an admin token if the peer requires one and has none.
-func (t *tokens) makeOwn(conf config.Config) error {
+// createAdmin creates an admin token if the peer requires one and has none.
+func (t *tokens) createAdmin(conf config.Config) error {
 	if t.admin != "" || !conf.API.RequireToken {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (e environment) checkAccess(conf config.Config) (faults error) {
 	}
 	if !accessTerms(conf, tokens{}).Open && conf.API.AdminToken == "" && ownTokenFile(conf) == "" {
 		e.warn(fmt.Errorf("%w. Otherwise the peer starts only if its cluster already has credentials",
-			errNobody(conf)))
+			errNoCredentials(conf)))
 	}
 	return faults
 }
@@ -144,7 +144,7 @@ func (d *daemon) openAccess() (err error) {
 	})
 	p.Replicated().NameAccounts(d.guard.AccountName)
 	if d.guard.Closed(terms) {
-		return cli.UsageError{Err: errNobody(conf)}
+		return cli.UsageError{Err: errNoCredentials(conf)}
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func accessTerms(conf config.Config, t tokens) access.Terms {
 	}
 }
 
-func errNobody(conf config.Config) error {
+func errNoCredentials(conf config.Config) error {
 	return fmt.Errorf(
 		"%s: other hosts can reach this address, but no credentials are configured; set "+
 			"api.admin_token_file (see docs/reference/access.md), listen on 127.0.0.1, or set "+

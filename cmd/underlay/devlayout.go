@@ -118,7 +118,7 @@ func (c *devCluster) givenSettings() (map[string]any, error) {
 		return nil, fmt.Errorf("read %s: %w", c.config, err)
 	}
 	if len(doc.Content) > 0 { // else the file is empty
-		if given, ok := written(doc.Content[0]).(map[string]any); ok {
+		if given, ok := plainTree(doc.Content[0]).(map[string]any); ok {
 			settings = given
 		}
 	}
@@ -131,20 +131,20 @@ func (c *devCluster) givenSettings() (map[string]any, error) {
 	return settings, nil
 }
 
-// written returns a node as maps and lists. Scalars stay nodes, because a decoded 1.10 would lose
+// plainTree returns a node as maps and lists. Scalars stay nodes, because a decoded 1.10 would lose
 // its zero.
-func written(n *yaml.Node) any {
+func plainTree(n *yaml.Node) any {
 	switch n.Kind {
 	case yaml.MappingNode:
 		m := make(map[string]any, len(n.Content)/2)
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			m[n.Content[i].Value] = written(n.Content[i+1])
+			m[n.Content[i].Value] = plainTree(n.Content[i+1])
 		}
 		return m
 	case yaml.SequenceNode:
 		list := make([]any, len(n.Content))
 		for i, part := range n.Content {
-			list[i] = written(part)
+			list[i] = plainTree(part)
 		}
 		return list
 	}

@@ -37,8 +37,8 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// settleGateway marks a new data directory, or warns of a gateway that stays public.
-func settleGateway(conf config.Config, logger *slog.Logger) error {
+// recordGatewayDefault marks a new data directory, or warns of a gateway that stays public.
+func recordGatewayDefault(conf config.Config, logger *slog.Logger) error {
 	if keepsPublicGateway(conf) {
 		logger.Warn("the gateway is open to the network, which was the default in earlier versions; set "+
 			"gateway.listen to keep or change this", "gateway", conf.Gateway.Listen)

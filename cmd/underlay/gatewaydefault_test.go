@@ -61,7 +61,7 @@ func TestDefaultGatewayAddress(t *testing.T) {
 					t.Fatal(err)
 				}
 				var log bytes.Buffer
-				if err := settleGateway(conf, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+				if err := recordGatewayDefault(conf, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 					t.Fatal(err)
 				}
 				if conf.Gateway.Listen != c.want || strings.Contains(log.String(), "is open") != c.warns {

@@ -76,7 +76,7 @@ func run(ctx context.Context, args []string, env environment) int {
 	root.SetErr(env.stderr)
 	cli.AddToGroup(root, cli.GroupRun, daemonCommand(env), devCommand(env), configCommand(env),
 		awsCommand(env))
-	cli.AddToGroup(root, cli.GroupMend, recoverCommand(env))
+	cli.AddToGroup(root, cli.GroupRepair, recoverCommand(env))
 	root.AddCommand(versionCommand(env))
 	cli.Complete(root, cli.Environment{Lookup: env.lookup, Stdin: env.stdin, Stdout: env.stdout,
 		Stderr: env.stderr, Program: env.program})

@@ -25,17 +25,18 @@ type machine interface {
 	CompleteTermination(ctx context.Context) error
 }
 
-// watch stops the peer before EC2 ends its machine. It then completes the lifecycle hook of the
-// auto scaling group, so that the machine ends at once.
-type watch struct {
+// noticeWatcher stops the peer before EC2 ends its machine. It then completes the lifecycle hook of
+// the auto scaling group, so that the machine ends at once.
+type noticeWatcher struct {
 	machine machine
 	logger  *slog.Logger
 	seen    map[aws.Kind]bool
 	stopped time.Time // when the peer was first asked to stop
 }
 
-// openWatch returns nil unless the settings name EC2.
-func openWatch(ctx context.Context, conf config.Config, logger *slog.Logger) (*watch, error) {
+// openNoticeWatcher returns nil unless the settings name EC2.
+func openNoticeWatcher(ctx context.Context, conf config.Config,
+	logger *slog.Logger) (*noticeWatcher, error) {
 	if conf.Cloud != "ec2" {
 		return nil, nil
 	}
@@ -43,16 +44,17 @@ func openWatch(ctx context.Context, conf config.Config, logger *slog.Logger) (*w
 	if err != nil {
 		return nil, err
 	}
-	return newWatch(cloud, logger), nil
+	return newNoticeWatcher(cloud, logger), nil
 }
 
-func newWatch(m machine, logger *slog.Logger) *watch {
-	return &watch{machine: m, logger: logger, seen: make(map[aws.Kind]bool)}
+func newNoticeWatcher(m machine, logger *slog.Logger) *noticeWatcher {
+	return &noticeWatcher{machine: m, logger: logger, seen: make(map[aws.Kind]bool)}
 }
 
 // Serve polls for notices until ctx ends, also while the peer stops. stop begins the stop, and may
 // be called more than once. yield hands over leadership.
-func (w *watch) Serve(ctx context.Context, stop func(), yield func(context.Context) error) error {
+func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
+	yield func(context.Context) error) error {
 	failing := complaint.Complaint{
 		Logger: w.logger, Fails: "cannot read termination notices from EC2; retrying",
 		Works: "termination notices from EC2 can be read again",
@@ -77,7 +79,7 @@ func (w *watch) Serve(ctx context.Context, stop func(), yield func(context.Conte
 
 // react stops the peer, or after a rebalance recommendation only hands over leadership. Such a
 // machine may run on for days. If all peers got one and stopped, nobody would start them again.
-func (w *watch) react(ctx context.Context, n aws.Notice, stop func(),
+func (w *noticeWatcher) react(ctx context.Context, n aws.Notice, stop func(),
 	yield func(context.Context) error) {
 	logger := w.logger.With("cause", n.Kind)
 	if !n.At.IsZero() {
@@ -101,7 +103,7 @@ func (w *watch) react(ctx context.Context, n aws.Notice, stop func(),
 // it after the peer has stopped and Serve has returned. The group accepts only after the load
 // balancers have deregistered the machine, so Stopped retries until stopLimit. Then the group waits
 // for the timeout of the hook.
-func (w *watch) Stopped(ctx context.Context) {
+func (w *noticeWatcher) Stopped(ctx context.Context) {
 	if !w.seen[aws.Termination] {
 		return
 	}

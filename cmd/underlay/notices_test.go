@@ -64,7 +64,7 @@ func TestWatch(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var log strings.Builder
 				m := &doomed{began: time.Now(), notices: c.notices}
-				w := newWatch(m, slog.New(slog.NewTextHandler(&log, nil)))
+				w := newNoticeWatcher(m, slog.New(slog.NewTextHandler(&log, nil)))
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 				defer cancel()
 				var did []string
@@ -96,7 +96,7 @@ func TestWatchWithFailures(t *testing.T) {
 			began: time.Now(), notices: map[time.Duration]aws.Kind{0: aws.Termination}, accepts: time.Hour,
 			fails: func(since time.Duration) bool { return since < 50*time.Second },
 		}
-		w := newWatch(m, slog.New(slog.NewTextHandler(&log, nil)))
+		w := newNoticeWatcher(m, slog.New(slog.NewTextHandler(&log, nil)))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var stopped time.Duration
@@ -121,7 +121,7 @@ func TestWatchCompletesUntilTheGroupAccepts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &doomed{began: time.Now(), notices: map[time.Duration]aws.Kind{0: aws.Termination},
 			accepts: time.Minute}
-		w := newWatch(m, slog.New(slog.DiscardHandler))
+		w := newNoticeWatcher(m, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithTimeout(t.Context(), 27*time.Second)
 		defer cancel()
 		if err := w.Serve(ctx, func() {}, nil); err != nil {

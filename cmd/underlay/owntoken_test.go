@@ -21,7 +21,7 @@ func TestOwnToken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := files.makeOwn(conf); err != nil {
+		if err := files.createAdmin(conf); err != nil {
 			t.Fatal(err)
 		}
 		if len(files.admin) != 64 || first != "" && files.admin != first {

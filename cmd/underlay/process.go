@@ -36,7 +36,7 @@ type process struct {
 	logs     *logging.Stream  // nil in tests
 	tracer   trace.Tracer     // nil: no traces
 	hangups  <-chan os.Signal // reload the settings
-	watch    *watch           // for the machine's end; may be nil
+	watch    *noticeWatcher   // for the machine's end; may be nil
 	stop     func()           // begins a clean stop
 	stays    bool             // the peer may not leave its cluster, even if that is empty
 }
@@ -69,7 +69,7 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		logs: logs, tracer: tracer, hangups: hangups}
 	ctx, pr.stop = context.WithCancel(ctx)
 	defer pr.stop()
-	if pr.watch, err = openWatch(ctx, conf, logger); err != nil {
+	if pr.watch, err = openNoticeWatcher(ctx, conf, logger); err != nil {
 		return fmt.Errorf("watch for the end of the machine: %w", err)
 	}
 	return pr.serveUntilDone(ctx, conf.ShutdownTimeout)

@@ -141,7 +141,7 @@ func (d *daemon) prepareAccess(now config.Config) (use func(), err error) {
 	}
 	terms, useCerts := accessTerms(now, tokens), func() {}
 	if d.guard.Closed(terms) {
-		return nil, errNobody(now)
+		return nil, errNoCredentials(now)
 	}
 	if d.certs != nil {
 		useCerts, err = d.certs.Replace(certificates(now.API))

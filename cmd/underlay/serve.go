@@ -61,7 +61,8 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return err
 	}
 	defer joinClose(&err, "listeners", d.listeners)
-	if err := errors.Join(settleGateway(d.conf, d.logger), d.tokens.makeOwn(d.conf)); err != nil {
+	err = errors.Join(recordGatewayDefault(d.conf, d.logger), d.tokens.createAdmin(d.conf))
+	if err != nil {
 		return err
 	}
 	warnOfOpenSecrets(d.conf, d.logger)

@@ -22,9 +22,9 @@ type Environment struct {
 
 // The groups of commands in the help.
 const (
-	GroupUse  = "use"
-	GroupRun  = "run"
-	GroupMend = "mend"
+	GroupUse    = "use"
+	GroupRun    = "run"
+	GroupRepair = "repair"
 )
 
 // globals are the flags that all commands share.
@@ -45,13 +45,13 @@ func Complete(root *cobra.Command, env Environment) {
 	root.AddGroup(
 		&cobra.Group{ID: GroupUse, Title: "Use a cluster:"},
 		&cobra.Group{ID: GroupRun, Title: "Run peers:"},
-		&cobra.Group{ID: GroupMend, Title: "Back up and repair:"})
+		&cobra.Group{ID: GroupRepair, Title: "Back up and repair:"})
 	AddToGroup(root, GroupUse, statusCommand(g), addCommand(g), publishCommand(g), namesCommand(g),
 		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g), s3Command(g),
 		peersCommand(g), idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		tokenCommand(g), userCommand(g), denyCommand(g), useCommand(g),
 		secretCommand(g), accountCommand(g))
-	AddToGroup(root, GroupMend, backupCommand(g), restoreCommand(g), importCommand(g),
+	AddToGroup(root, GroupRepair, backupCommand(g), restoreCommand(g), importCommand(g),
 		adoptCommand(g), exportCommand(g), movesCommand(g),
 		checkCommand(g), verifyCommand(g), diagCommand(g))
 	root.AddCommand(manCommand(g))
