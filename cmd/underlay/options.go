@@ -236,7 +236,7 @@ func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 	return gateway.Options{
 		Trust: gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
 			Headers: c.Gateway.TrustedHeaders},
-		Limits:          gateway.Limits(c.Gateway.Limits),
+		Limits:          c.Gateway.Limits,
 		Unlimited:       config.Prefixes(c.Gateway.UnlimitedClients),
 		CacheBytes:      int64(c.Gateway.CacheMiB) << 20,
 		ShutdownTimeout: c.ShutdownTimeout / 2,

@@ -4,7 +4,7 @@
 // bounded. A refused request costs very little, and no lasting memory. The client learns the reason
 // for a refusal and when to retry.
 //
-// There are two layers. Clients is the outer one. It checks the form of requests, counts them by
+// There are two steps. Clients is the outer one. It checks the form of requests, counts them by
 // client, and requires a minimum read rate. Work directly wraps the expensive handler, behind any
 // cache. It bounds the number of concurrent requests and their wait for content. When all slots are
 // taken, a stuck request gives way to a new one, starting with the client with the most slots.
