@@ -121,11 +121,13 @@ func (s *Service) HandOver(ctx context.Context, from string, to consensus.Owner)
 	err error) {
 	const atOnce = 32 // a log entry fits this many requests of the largest size
 	err = s.eachRecord(ctx, query{}, func(page []record) error {
-		return each(func(some []record) error {
+		for some := range slices.Chunk(page, atOnce) {
 			n, err := s.handOver(ctx, some, from, to.Name)
-			moved += n
-			return err
-		})(slices.Collect(slices.Chunk(page, atOnce)))
+			if moved += n; err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	return moved, err
 }
@@ -207,5 +209,3 @@ func (d *draft) remove(r record, successor api.Cid) error {
 		consensus.DelValueOp(r.indexKey()))
 	return nil
 }
-
-func waitKey(c api.Cid) string { return waitSpace + c.String() }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -45,7 +46,7 @@ func newRig(t testing.TB) *rig {
 		t.Fatal("the peer never got ready")
 	}
 	cluster := &fakeCluster{pins: c.Local(), states: make(map[api.Cid]pinstatus.Holder), id: h.ID()}
-	s := New(Options{State: c, Cluster: cluster})
+	s := New(Options{State: c, Cluster: cluster, Logger: slog.New(slog.DiscardHandler)})
 	return &rig{Service: s, Consensus: c, t: t, cluster: cluster, handler: s.Handler()}
 }
 

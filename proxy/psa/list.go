@@ -20,11 +20,10 @@ type PinResults struct {
 
 // list returns the newest requests that match a query, and counts them all.
 func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
-	ctx, pins, err := s.pinsetNow(ctx)
+	ctx, tracker, err := s.newTracker(ctx)
 	if err != nil {
 		return PinResults{}, err
 	}
-	tracker := s.newTracker(pins)
 	if err := tracker.loadAll(ctx); err != nil {
 		return PinResults{}, err
 	}
@@ -40,16 +39,12 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 		return PinResults{}, err
 	}
 	newest = cut(newest, q.limit)
-	outcomes, err := tracker.outcomes(ctx, newest)
-	if err != nil {
-		return PinResults{}, err
-	}
 	for i, r := range newest {
 		if newest[i], err = r.whole(); err != nil {
 			return PinResults{}, err
 		}
 	}
-	shown, err := s.show(ctx, pins, newest, outcomes)
+	shown, err := tracker.show(ctx, newest)
 	return PinResults{Count: count, Results: shown}, err
 }
 
@@ -78,17 +73,12 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	if q.statuses == allStatuses {
 		return found, nil
 	}
-	outcomes, err := t.outcomes(ctx, found)
-	if err != nil {
+	if err := t.ask(ctx, found); err != nil {
 		return nil, err
 	}
-	kept := found[:0]
-	for i, r := range found {
-		if q.statuses.has(outcomes[i].status) {
-			kept = append(kept, r)
-		}
-	}
-	return kept, nil
+	return slices.DeleteFunc(found, func(r record) bool {
+		return !q.statuses.has(t.outcome(r).status)
+	}), nil
 }
 
 // cut limits a list. Clients find the next page by the time of the last request, and times in

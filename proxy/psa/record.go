@@ -84,6 +84,8 @@ func (r request) indexKey() string   { return indexKeys(r.pin.Cid) + timeKey(r.i
 // indexKeys returns the prefix of the index entries of a CID.
 func indexKeys(c api.Cid) string { return indexSpace + c.String() + "/" }
 
+func waitKey(c api.Cid) string { return waitSpace + c.String() }
+
 // recordVersion is the first byte of a record. The secret follows, then the CID and the name with
 // their lengths, and the rest as JSON.
 const recordVersion = 1

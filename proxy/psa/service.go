@@ -1,15 +1,35 @@
+// Package psa serves the IPFS Pinning Service API, version 1.0.0, for a cluster.
+//
+// Requests are replicated values, so all peers have the same ones. Each request has a claim on the
+// pin of its CID (consensus.Claim), and is committed together with it, so the pin exists as long as
+// a request needs it. An administrator can end the claims through another API. The requests then
+// have the status failed, until the CID is requested again.
+//
+// The claim alone cannot be the request. Members of earlier releases find requests only by their
+// records, and may end a claim without one.
+//
+// Start reading at the routes below. record.go has the stored form, change.go and claim.go create
+// and end requests, list.go lists them, and status.go finds their status.
 package psa
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"net/http"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/rs/cors"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/origin"
 )
 
 // Cluster allocates pins and knows their status.
@@ -24,11 +44,11 @@ type Cluster interface {
 	Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
 }
 
-// Options configure a pinning service. State and Cluster are required.
+// Options configure a pinning service. All but HTTPHeaders are required.
 type Options struct {
 	State   *consensus.Consensus
 	Cluster Cluster
-	Logger  *slog.Logger // nil discards
+	Logger  *slog.Logger
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site is selected.
 	HTTPHeaders map[string][]string
@@ -46,16 +66,151 @@ type Service struct {
 
 // New returns a pinning service.
 func New(o Options) *Service {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
 	return &Service{state: o.State, cluster: o.Cluster, logger: o.Logger, headers: o.HTTPHeaders,
 		notes: records.Table[[]byte]{State: o.State, Prefix: waitSpace, Codec: records.Bytes()}}
 }
 
-// pinsetNow returns the pinset with all changes that were acknowledged before the call. With the
-// returned context, further reads see them too, without another query to the leader.
-func (s *Service) pinsetNow(ctx context.Context) (context.Context, consensus.Pins, error) {
-	pins, err := s.state.Pins(ctx)
-	return consensus.WithStale(ctx), pins, err
+type route struct {
+	pattern string
+	serve   fault.Handler
+}
+
+func (s *Service) routes() []route {
+	return []route{
+		{"GET /pins", fault.JSON(http.StatusOK, s.getPins)},
+		{"POST /pins", fault.JSON(http.StatusAccepted, s.postPin)},
+		{"GET /pins/{requestid}", onRequest(http.StatusOK, s.getPin)},
+		{"POST /pins/{requestid}", onRequest(http.StatusAccepted, s.postReplacement)},
+		{"DELETE /pins/{requestid}", onRequest(http.StatusAccepted, s.deletePin)},
+	}
+}
+
+// Routes returns the method and pattern of every route, with the prefix /psa.
+func Routes() (routes []string) {
+	for _, r := range new(Service).routes() {
+		method, pattern, _ := strings.Cut(r.pattern, " ")
+		routes = append(routes, method+" /psa"+pattern)
+	}
+	return routes
+}
+
+// Handler serves the API, without the prefix /psa. It refuses writes by pages of other sites. The
+// server checks credentials and sets timeouts.
+func (s *Service) Handler() http.Handler {
+	mux := http.NewServeMux()
+	for _, route := range append(s.routes(),
+		route{"/pins", refuseMethod("GET", "POST")},
+		route{"/pins/{requestid}", refuseMethod("GET", "POST", "DELETE")},
+		route{"/", refuseRoute},
+	) {
+		mux.Handle(route.pattern, s.answer(func(w http.ResponseWriter, r *http.Request) error {
+			err := cmp.Or(fault.CheckURL(r, "cid", "status"), fault.CheckNames(r, parameters()))
+			if err != nil {
+				return err
+			}
+			return route.serve(w, r)
+		}))
+	}
+	return origin.WithCORS(s.headers, cors.Options{AllowedHeaders: []string{"Authorization"}},
+		s.answer(func(w http.ResponseWriter, r *http.Request) error {
+			if err := origin.Check(r); err != nil {
+				return fault.With(http.StatusForbidden, err)
+			}
+			mux.ServeHTTP(w, r)
+			return nil
+		}))
+}
+
+// answer converts a handler. It logs each error and sends it with its status.
+func (s *Service) answer(handle fault.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := handle(w, r); err != nil {
+			status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
+			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
+				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // by the specification
+			}
+			fault.WritePinning(w, status, reason, err.Error())
+		}
+	})
+}
+
+func refuseRoute(http.ResponseWriter, *http.Request) error {
+	return fault.Errorf(http.StatusNotFound, "not found; requests are at /pins")
+}
+
+func refuseMethod(allowed ...string) fault.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		return fault.NotAllowed(w, r, allowed)
+	}
+}
+
+func (s *Service) getPins(r *http.Request) (any, error) {
+	q, err := parseQuery(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	return s.list(r.Context(), q)
+}
+
+func (s *Service) postPin(r *http.Request) (any, error) { return s.accept(r, s.create) }
+
+func (s *Service) postReplacement(r *http.Request, id requestID) (any, error) {
+	return s.accept(r, func(ctx context.Context, pin Pin) (request, error) {
+		return s.replace(ctx, id, pin)
+	})
+}
+
+// accept commits a request for the pin in the body. It reports the status queued, without a query
+// to other peers.
+func (s *Service) accept(r *http.Request,
+	commit func(context.Context, Pin) (request, error)) (any, error) {
+	pin, err := readPin(r)
+	if err != nil {
+		return nil, err
+	}
+	made, err := commit(r.Context(), pin)
+	if err != nil {
+		return nil, err
+	}
+	_, tracker, err := s.newTracker(consensus.WithStale(r.Context()))
+	if err != nil {
+		return nil, err
+	}
+	tracker.unheld[pin.Cid] = outcome{status: statusQueued}
+	return tracker.showOne(r.Context(), record{request: made})
+}
+
+func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
+	ctx, tracker, err := s.newTracker(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.findOwn(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := tracker.load(ctx, found.pin.Cid); err != nil {
+		return nil, err
+	}
+	return tracker.showOne(ctx, found)
+}
+
+func (s *Service) deletePin(r *http.Request, id requestID) (any, error) {
+	return nil, s.remove(r.Context(), id)
+}
+
+// onRequest makes the handler of a route with the identifier of a request in its path.
+func onRequest(status int, call func(*http.Request, requestID) (any, error)) fault.Handler {
+	return fault.JSON(status, func(r *http.Request) (any, error) {
+		id, ok := parseRequestID(r.PathValue("requestid"))
+		if !ok {
+			return nil, errNoRequest
+		}
+		return call(r, id)
+	})
+}
+
+// badField returns the error for an invalid field or parameter.
+func badField(name, format string, args ...any) error {
+	return fault.Errorf(http.StatusBadRequest, "%s: %w", name, fmt.Errorf(format, args...))
 }

@@ -23,23 +23,17 @@ func (s *Service) Settling() duty.Duty {
 
 // settle checks all CIDs with a note. waiting reports whether some are left.
 func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
-	err = eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(values []consensus.Value) error {
-		settled, err := s.settleSome(ctx, values)
-		waiting = waiting || settled < len(values)
+	err = s.eachNote(ctx, func(cids []api.Cid, notes []consensus.Value) error {
+		settled, err := s.settleSome(ctx, cids, notes)
+		waiting = waiting || settled < len(notes)
 		return err
 	})
 	return waiting || err != nil, err
 }
 
 // settleSome returns the number of removed notes.
-func (s *Service) settleSome(ctx context.Context,
+func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	notes []consensus.Value) (settled int, err error) {
-	cids := make([]api.Cid, len(notes))
-	for i, v := range notes {
-		if cids[i], err = waitingCid(v); err != nil {
-			return 0, err
-		}
-	}
 	found, err := s.cluster.Summaries(ctx, cids)
 	if err != nil {
 		return 0, err
@@ -82,11 +76,17 @@ func (s *Service) succeed(ctx context.Context, c api.Cid,
 	return err == nil, err
 }
 
-// waitingCid returns the CID of a note.
-func waitingCid(v consensus.Value) (api.Cid, error) {
-	c, err := api.DecodeCid(v.Key[len(waitSpace):])
-	if err != nil {
-		return c, fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
-	}
-	return c, nil
+// eachNote calls f with pages of notes and their CIDs.
+func (s *Service) eachNote(ctx context.Context, f func([]api.Cid, []consensus.Value) error) error {
+	return eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(notes []consensus.Value) error {
+		cids := make([]api.Cid, len(notes))
+		for i, v := range notes {
+			c, err := api.DecodeCid(v.Key[len(waitSpace):])
+			if err != nil {
+				return fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
+			}
+			cids[i] = c
+		}
+		return f(cids, notes)
+	})
 }

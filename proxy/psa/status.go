@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
@@ -89,68 +90,71 @@ func outcomeOf(p pinstatus.Summary) outcome {
 // be held, and once about each.
 type tracker struct {
 	*Service
-	pins    consensus.Pins
-	waiting map[api.Cid]bool    // CIDs that are not known to be held
-	gone    map[api.Cid]bool    // CIDs that are no longer pinned
-	known   map[api.Cid]outcome // outcomes of waiting CIDs
+	pins consensus.Pins
+	// unheld has the CIDs that are not known to be held. An outcome is empty until ask sets it.
+	unheld map[api.Cid]outcome
 }
 
-func (s *Service) newTracker(pins consensus.Pins) *tracker {
-	return &tracker{Service: s, pins: pins, waiting: make(map[api.Cid]bool),
-		gone: make(map[api.Cid]bool), known: make(map[api.Cid]outcome)}
+// newTracker returns a tracker that sees all changes that were acknowledged before the call. With
+// the returned context, further reads see them too, without another query to the leader.
+func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, error) {
+	pins, err := s.state.Pins(ctx)
+	return consensus.WithStale(ctx), &tracker{s, pins, make(map[api.Cid]outcome)}, err
 }
 
 // load loads the state of one CID.
 func (t *tracker) load(ctx context.Context, c api.Cid) error {
 	note, failed := t.notes.Get(ctx, c.String())
 	pinned, err := t.pins.Has(ctx, c)
-	t.waiting[c], t.gone[c] = note.Revision != 0, !pinned
+	if !pinned {
+		t.unheld[c] = outcomeOf(pinstatus.Summary{})
+	} else if note.Revision != 0 {
+		t.unheld[c] = outcome{}
+	}
 	return cmp.Or(failed, err)
 }
 
 // loadAll loads the state of all CIDs.
-func (t *tracker) loadAll(ctx context.Context) (err error) {
-	if t.gone, err = t.orphansNow(ctx); err != nil {
+func (t *tracker) loadAll(ctx context.Context) error {
+	gone, err := t.orphansNow(ctx)
+	if err != nil {
 		return err
 	}
-	return eachValue(ctx, t.state, waitSpace, waitSpace+"\x7f", each(func(v consensus.Value) error {
-		c, err := waitingCid(v)
-		t.waiting[c] = true
-		return err
-	}))
+	err = t.eachNote(ctx, func(cids []api.Cid, _ []consensus.Value) error {
+		for _, c := range cids {
+			t.unheld[c] = outcome{}
+		}
+		return nil
+	})
+	removed := outcomeOf(pinstatus.Summary{})
+	for c := range gone {
+		t.unheld[c] = removed
+	}
+	return err
 }
 
-// outcomes returns the outcomes of requests, in their order.
-func (t *tracker) outcomes(ctx context.Context, requests []record) ([]outcome, error) {
-	var ask []api.Cid
+// ask queries the peers for the missing outcomes of requests.
+func (t *tracker) ask(ctx context.Context, requests []record) error {
+	var cids []api.Cid
 	for _, r := range requests {
-		c := r.pin.Cid
-		if _, known := t.known[c]; t.waiting[c] && !known {
-			t.known[c] = outcome{}
-			ask = append(ask, c)
+		if t.outcome(r).status == "" {
+			t.unheld[r.pin.Cid] = outcome{status: statusQueued} // so that a CID is listed once
+			cids = append(cids, r.pin.Cid)
 		}
 	}
-	if len(ask) > 0 {
-		found, err := t.cluster.Summaries(ctx, ask)
-		if err != nil {
-			return nil, err
-		}
-		for i, pin := range found {
-			t.known[ask[i]] = outcomeOf(pin)
-		}
+	found, err := t.cluster.Summaries(ctx, cids)
+	for i, pin := range found {
+		t.unheld[cids[i]] = outcomeOf(pin)
 	}
-	outcomes := make([]outcome, len(requests))
-	for i, r := range requests {
-		switch c := r.pin.Cid; {
-		case t.gone[c]:
-			outcomes[i] = outcomeOf(pinstatus.Summary{})
-		case t.waiting[c]:
-			outcomes[i] = t.known[c]
-		default:
-			outcomes[i].status = statusPinned
-		}
+	return err
+}
+
+// outcome returns the outcome of a request, after ask.
+func (t *tracker) outcome(r record) outcome {
+	if o, ok := t.unheld[r.pin.Cid]; ok {
+		return o
 	}
-	return outcomes, nil
+	return outcome{status: statusPinned}
 }
 
 // PinStatus is a request in the form of the API.
@@ -170,21 +174,23 @@ const maxDelegates = 20
 const createdFormat = "2006-01-02T15:04:05.000000Z"
 
 // show converts requests to the form of the API.
-func (s *Service) show(ctx context.Context, pins consensus.Pins, requests []record,
-	outcomes []outcome) ([]PinStatus, error) {
-	nodes, err := s.cluster.Nodes(ctx)
+func (t *tracker) show(ctx context.Context, requests []record) ([]PinStatus, error) {
+	if err := t.ask(ctx, requests); err != nil {
+		return nil, err
+	}
+	nodes, err := t.cluster.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	everywhere := delegates(nodes, nil)
 	shown := make([]PinStatus, len(requests))
 	for i, r := range requests {
+		o := t.outcome(r)
 		shown[i] = PinStatus{
-			RequestID: r.id.String(), Status: outcomes[i].status, Created: r.created().Format(createdFormat),
-			Pin:       r.pin,
-			Delegates: everywhere, Info: outcomes[i].info,
+			RequestID: r.id.String(), Status: o.status, Created: r.created().Format(createdFormat),
+			Pin: r.pin, Delegates: everywhere, Info: o.info,
 		}
-		pin, err := pins.Get(ctx, r.pin.Cid)
+		pin, err := t.pins.Get(ctx, r.pin.Cid)
 		switch {
 		case errors.Is(err, state.ErrNotFound):
 		case err != nil:
@@ -194,6 +200,14 @@ func (s *Service) show(ctx context.Context, pins consensus.Pins, requests []reco
 		}
 	}
 	return shown, nil
+}
+
+func (t *tracker) showOne(ctx context.Context, r record) (any, error) {
+	shown, err := t.show(ctx, []record{r})
+	if err != nil {
+		return nil, err
+	}
+	return shown[0], nil
 }
 
 // delegates returns addresses of the holders' nodes, or of all nodes if no holder is known. The
@@ -216,4 +230,40 @@ func delegates(nodes map[peer.ID][]api.Multiaddr, holders []peer.ID) []api.Multi
 			return addrs
 		}
 	}
+}
+
+// orphans caches the requested CIDs whose pin was removed through another API. An update only
+// checks the latest removals.
+type orphans struct {
+	mu   sync.Mutex
+	seen uint64 // the log entry of the cache
+	cids map[api.Cid]bool
+}
+
+// orphansNow returns the current orphans. The caller must not change them.
+func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
+	o := &s.orphans
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found := make(map[api.Cid]bool)
+	check := func(c api.Cid) error {
+		if pinned, err := s.state.Local().Has(ctx, c); err != nil || pinned {
+			return err
+		}
+		requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+		if len(requests) > 0 {
+			found[c] = true
+		}
+		return err
+	}
+	removed, now, known := s.state.Removed(o.seen)
+	var err error
+	if !known || o.cids == nil { // a restore can bring back requests without their pins
+		err = s.eachRecord(ctx, query{}, each(func(r record) error { return check(r.pin.Cid) }))
+	}
+	if err = cmp.Or(err, each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))); err != nil {
+		return nil, fmt.Errorf("find requests without a pin: %w", err)
+	}
+	o.seen, o.cids = now, found
+	return found, nil
 }
