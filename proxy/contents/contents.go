@@ -37,7 +37,7 @@ type Describer func(ctx context.Context, c api.Cid) (bytes uint64, kind string, 
 // Contents describes content, and caches the descriptions. It is safe for concurrent use.
 type Contents struct {
 	describe Describer
-	question *ask.Question[[]api.Cid, map[string]About]
+	question *ask.Question[[]api.Cid, map[api.Cid]About]
 	cache    *lru.Cache[api.Cid, About]
 }
 
@@ -49,13 +49,9 @@ func New(describe Describer, peers ask.Members) *Contents {
 	return s
 }
 
-func (s *Contents) answer(ctx context.Context, cids []api.Cid) (map[string]About, error) {
+func (s *Contents) answer(ctx context.Context, cids []api.Cid) (map[api.Cid]About, error) {
 	found, _ := s.local(ctx, cids)
-	byText := make(map[string]About, len(found))
-	for c, about := range found {
-		byText[c.String()] = about
-	}
-	return byText, nil
+	return found, nil
 }
 
 // Look describes the content of the CIDs, and omits unknown ones. It waits at most a second for
@@ -68,11 +64,9 @@ func (s *Contents) Look(ctx context.Context, cids []api.Cid) map[api.Cid]About {
 	}
 	answers, _ := s.question.Others(ctx, missing) // on an error the content stays unknown
 	for _, a := range answers {
-		for _, c := range missing {
-			if about, ok := a.Value[c.String()]; ok {
-				found[c] = about
-				s.cache.Add(c, about)
-			}
+		for c, about := range a.Value {
+			found[c] = about
+			s.cache.Add(c, about)
 		}
 	}
 	return found

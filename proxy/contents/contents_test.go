@@ -11,6 +11,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/test/proxytest"
@@ -70,6 +71,19 @@ func TestRefuses(t *testing.T) {
 		if h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/node/contents",
 			strings.NewReader(body))); w.Code != status {
 			t.Errorf("%q: %d %s", body, w.Code, w.Body)
+		}
+	}
+}
+
+// The keys of an answer are CIDs as text, as members of earlier releases expect them.
+func TestAnswerKeepsItsForm(t *testing.T) {
+	for _, c := range []cid.Cid{merkledag.NewRawNode(nil).Cid(), merkledag.NodeWithData(nil).Cid()} {
+		h, w := proxytest.NewNetwork().Join(t, "alone"), httptest.NewRecorder()
+		contents.New((&roots{sizes: map[api.Cid]uint64{api.NewCid(c): 7}}).describe, h)
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/node/contents",
+			strings.NewReader(fmt.Sprintf("[%q]", c))))
+		if want := fmt.Sprintf(`{%q:{"bytes":7,"kind":"file"}}`, c); w.Body.String() != want {
+			t.Errorf("got %s, want %s", w.Body, want)
 		}
 	}
 }
