@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/reconcile"
@@ -20,6 +19,7 @@ const answerGrace = 3 * time.Second
 var (
 	errStreamEnded = errors.New("the stream has ended")
 	errNoAnswer    = errors.New("no answer in time")
+	errClosed      = errors.New("the peer is closing")
 )
 
 // awaitClient asks other peers whether they hold pins. It keeps one open stream to each.
@@ -49,11 +49,10 @@ func (c *awaitClient) ask(ctx context.Context, id peer.ID,
 	late := time.NewTimer(r.Timeout + answerGrace)
 	defer late.Stop()
 	select {
-	case reply, ok := <-answer:
-		if !ok {
-			return reply, errStreamEnded
-		}
+	case reply := <-answer:
 		return reply, nil
+	case <-calls.out.ctx.Done():
+		return reconcile.AwaitReply{}, errStreamEnded
 	case <-late.C:
 		calls.out.end() // the next question takes a new stream
 		return reconcile.AwaitReply{}, errNoAnswer
@@ -85,7 +84,8 @@ func (c *awaitClient) to(ctx context.Context, id peer.ID) (*awaitCalls, error) {
 		}
 		return other, nil
 	}
-	calls = newAwaitCalls(stream)
+	calls = &awaitCalls{out: newOutbox(context.Background(), stream),
+		open: make(map[uint64]chan reconcile.AwaitReply)}
 	c.streams[id] = calls
 	c.running.Go(calls.out.run)
 	c.running.Go(func() {
@@ -93,7 +93,7 @@ func (c *awaitClient) to(ctx context.Context, id peer.ID) (*awaitCalls, error) {
 		c.mu.Lock()
 		delete(c.streams, id)
 		c.mu.Unlock()
-		calls.close()
+		calls.out.end()
 	})
 	return calls, nil
 }
@@ -113,25 +113,16 @@ func (c *awaitClient) close() {
 type awaitCalls struct {
 	out *outbox
 
-	mu    sync.Mutex
-	last  uint64
-	open  map[uint64]chan reconcile.AwaitReply
-	ended bool
+	mu   sync.Mutex
+	last uint64
+	open map[uint64]chan reconcile.AwaitReply
 }
 
-func newAwaitCalls(s network.Stream) *awaitCalls {
-	return &awaitCalls{out: newOutbox(s), open: make(map[uint64]chan reconcile.AwaitReply)}
-}
-
-// begin sends a question. The channel gets the answer, or is closed when the stream ends.
+// begin sends a question. The channel gets the answer.
 func (a *awaitCalls) begin(r reconcile.AwaitRequest) (uint64, <-chan reconcile.AwaitReply) {
 	answer := make(chan reconcile.AwaitReply, 1)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.ended {
-		close(answer)
-		return 0, answer
-	}
 	a.last++
 	a.open[a.last] = answer
 	a.out.post(awaitQuestion{a.last, r}.append)
@@ -151,16 +142,4 @@ func (a *awaitCalls) answer(got awaitAnswer) {
 		delete(a.open, got.number)
 		answer <- got.AwaitReply
 	}
-}
-
-// close ends the stream and fails the open questions.
-func (a *awaitCalls) close() {
-	a.out.end()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.ended = true
-	for _, answer := range a.open {
-		close(answer)
-	}
-	clear(a.open)
 }

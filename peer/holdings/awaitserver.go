@@ -22,24 +22,21 @@ type await func(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, 
 
 // serve answers the questions of a stream.
 func (answer await) serve(ctx context.Context, stream network.Stream) {
-	out := newOutbox(stream)
-	ctx, cancel := context.WithCancel(ctx)
+	out := newOutbox(ctx, stream)
 	var work sync.WaitGroup
 	defer work.Wait()
-	defer cancel()
-	defer context.AfterFunc(ctx, out.end)()
+	defer out.end()
 	work.Go(out.run)
 	places := make(chan struct{}, maxAwaits)
 	each(stream, readQuestion, func(q awaitQuestion) {
 		places <- struct{}{}
 		work.Go(func() {
 			defer func() { <-places }()
-			reply, err := answer(ctx, q.AwaitRequest)
+			reply, err := answer(out.ctx, q.AwaitRequest)
 			if err != nil {
 				reply.Error = err.Error()
 			}
 			out.post(awaitAnswer{q.number, reply}.append)
 		})
 	})
-	out.end()
 }

@@ -3,12 +3,9 @@ package holdings
 import (
 	"bufio"
 	"encoding/binary"
-	"fmt"
-	"io"
+	"math"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/peer/reconcile"
@@ -28,12 +25,6 @@ const (
 	awaitGone
 )
 
-const (
-	maxAwaitCID   = 1 << 17 // a CID may contain its content
-	maxAwaitError = 1 << 12
-	maxOrigin     = 1 << 10
-)
-
 type awaitQuestion struct {
 	number uint64
 	reconcile.AwaitRequest
@@ -48,30 +39,15 @@ func (q awaitQuestion) append(to []byte) []byte {
 	to = binary.AppendUvarint(to, q.number)
 	to = binary.AppendUvarint(to, q.Index)
 	to = binary.AppendUvarint(to, uint64(q.Timeout.Milliseconds()))
-	to = binary.AppendUvarint(to, uint64(q.Cid.ByteLen()))
-	return appendText(append(to, q.Cid.KeyString()...), q.Origin)
+	return appendText(appendText(to, q.Cid.KeyString()), q.Origin)
 }
 
 func readQuestion(r *bufio.Reader) (q awaitQuestion, err error) {
-	var timeout uint64
-	for _, to := range []*uint64{&q.number, &q.Index, &timeout} {
-		if *to, err = binary.ReadUvarint(r); err != nil {
-			return q, err
-		}
-	}
-	raw, err := readBytes(r, maxAwaitCID)
-	if err != nil {
-		return q, fmt.Errorf("read CID: %w", err)
-	}
-	c, err := cid.Cast(raw)
-	if err != nil {
-		return q, fmt.Errorf("read CID: %w", err)
-	}
-	q.Cid = api.NewCid(c)
-	q.Timeout = min(time.Duration(min(timeout, 1<<31))*time.Millisecond, maxAwait)
-	origin, err := readBytes(r, maxOrigin)
-	q.Origin = string(origin)
-	return q, err
+	f := fields{in: r}
+	q.number, q.Index = f.number("number"), f.number("log index")
+	q.Timeout = min(time.Duration(min(f.number("timeout"), 1<<31))*time.Millisecond, maxAwait)
+	q.Cid, q.Origin = f.cid(), string(f.bytes("origin", maxOrigin))
+	return q, f.err
 }
 
 func (a awaitAnswer) append(to []byte) []byte {
@@ -82,46 +58,17 @@ func (a awaitAnswer) append(to []byte) []byte {
 	if a.Gone {
 		flags |= awaitGone
 	}
-	text := a.Error[:min(len(a.Error), maxAwaitError)]
 	to = binary.AppendUvarint(to, a.number)
 	to = binary.AppendUvarint(to, flags)
 	to = binary.AppendUvarint(to, uint64(a.Blocks))
-	return appendText(to, text)
+	return appendError(to, a.Error)
 }
 
 func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
-	var flags, blocks uint64
-	for _, to := range []*uint64{&a.number, &flags, &blocks} {
-		if *to, err = binary.ReadUvarint(r); err != nil {
-			return a, err
-		}
-	}
-	text, err := readBytes(r, maxAwaitError)
-	if err != nil {
-		return a, fmt.Errorf("read error text: %w", err)
-	}
-	a.AwaitReply = reconcile.AwaitReply{
-		Held: flags&awaitHeld != 0, Gone: flags&awaitGone != 0, Blocks: int(blocks & (1<<31 - 1)),
-		Error: string(text),
-	}
-	return a, nil
-}
-
-// appendText appends the length of a text and the text.
-func appendText(to []byte, text string) []byte {
-	return append(binary.AppendUvarint(to, uint64(len(text))), text...)
-}
-
-// readBytes reads a length of at most limit, and then that many bytes.
-func readBytes(r *bufio.Reader, limit uint64) ([]byte, error) {
-	length, err := binary.ReadUvarint(r)
-	if err != nil {
-		return nil, err
-	}
-	if length > limit {
-		return nil, fmt.Errorf("field has %d bytes, more than %d", length, limit)
-	}
-	raw := make([]byte, length)
-	_, err = io.ReadFull(r, raw)
-	return raw, err
+	f := fields{in: r}
+	a.number = f.number("number")
+	flags := f.number("flags")
+	a.Held, a.Gone = flags&awaitHeld != 0, flags&awaitGone != 0
+	a.Blocks, a.Error = int(f.number("blocks")&math.MaxInt32), f.errorText()
+	return a, f.err
 }

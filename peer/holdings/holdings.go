@@ -1,8 +1,18 @@
+// Package holdings asks the members for the status of pins: whether a member holds a pin yet, the
+// status of all pins on all members, and each change of that status.
+//
+// Promise: a member that fails, is slow or has left never blocks an answer about the others; its
+// part of the answer is an error. Memory does not grow with the number of pins.
+//
+// Not promised: decisions about holders. Package placement makes them.
+//
+// Start reading at [Holdings]; survey.go merges the members' answers. awaitwire.go and
+// surveywire.go define the messages, which members of earlier versions must keep understanding.
+// They have streams of their own, because they are too frequent for package ask.
 package holdings
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"time"
 
@@ -20,15 +30,7 @@ import (
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// Pinset is the replicated pinset, see [consensus.Consensus].
-type Pinset interface {
-	Peers(ctx context.Context) ([]peer.ID, error)
-	Shown(ctx context.Context) (consensus.Pins, error)
-	Local() consensus.Pins
-	Applied() uint64
-}
-
-// Local is this peer's own part in the pins, see [reconcile.Reconciler].
+// Local has the status of pins on this peer, see [reconcile.Reconciler].
 type Local interface {
 	Self() api.PinInfoShort
 	Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error)
@@ -40,7 +42,7 @@ type Local interface {
 // Options configure Holdings. All but Tracer are required.
 type Options struct {
 	Host   host.Host // of the private network
-	Pinset Pinset
+	Pinset *consensus.Consensus
 	Local  Local
 	// LastKnown describes a member that does not answer.
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
@@ -111,6 +113,3 @@ func (h *Holdings) answerAwait(ctx context.Context,
 	span.Done(err)
 	return reply, err
 }
-
-// errClosed reports a question that is asked while this peer closes.
-var errClosed = errors.New("the peer is closing")

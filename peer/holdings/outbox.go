@@ -2,6 +2,7 @@ package holdings
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"runtime"
 	"sync"
@@ -18,16 +19,20 @@ const sendLimit = 10 * time.Second
 // outbox sends messages on a stream. Messages that are posted during a write share the next one.
 type outbox struct {
 	stream network.Stream
-	wake   chan struct{} // has a token while bytes is not empty
-	ended  chan struct{}
-	once   sync.Once
+	wake   chan struct{}   // has a token while bytes is not empty
+	ctx    context.Context // its end resets the stream, so reads from it fail
+	end    context.CancelFunc
 
 	mu    sync.Mutex
 	bytes []byte
 }
 
-func newOutbox(s network.Stream) *outbox {
-	return &outbox{stream: s, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+// newOutbox returns an outbox that ends with ctx.
+func newOutbox(ctx context.Context, s network.Stream) *outbox {
+	o := &outbox{stream: s, wake: make(chan struct{}, 1)}
+	o.ctx, o.end = context.WithCancel(ctx)
+	context.AfterFunc(o.ctx, func() { _ = s.Reset() })
+	return o
 }
 
 // post queues a message, which add appends.
@@ -38,14 +43,14 @@ func (o *outbox) post(add func([]byte) []byte) {
 	wake.One(o.wake)
 }
 
-// run sends until end is called or a write fails. Then the stream is reset.
+// run sends until the outbox ends. A failed write ends it.
 func (o *outbox) run() {
 	defer o.end()
 	var spare []byte
 	for {
 		select {
 		case <-o.wake:
-		case <-o.ended:
+		case <-o.ctx.Done():
 			return
 		}
 		runtime.Gosched() // so that messages of runnable goroutines share this write
@@ -61,14 +66,6 @@ func (o *outbox) run() {
 		}
 		spare = batch
 	}
-}
-
-// end resets the stream, so reads from it fail. It may be called more than once.
-func (o *outbox) end() {
-	o.once.Do(func() {
-		close(o.ended)
-		_ = o.stream.Reset()
-	})
 }
 
 // each calls f with every message of the stream, until read fails.

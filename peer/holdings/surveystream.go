@@ -81,17 +81,13 @@ func (r surveyReader) Read(p []byte) (n int, err error) {
 
 // answerSurvey sends the status of the pins on this peer.
 func (h *Holdings) answerSurvey(ctx context.Context, stream network.Stream) {
-	var question reconcile.Survey
-	var origin []byte
-	in, err := bufio.NewReader(stream), stream.SetReadDeadline(time.Now().Add(surveyTimeout))
-	if err == nil {
-		question, err = readSurvey(in)
-	}
-	if err == nil {
-		origin, err = readBytes(in, maxOrigin)
-	}
-	if err == nil {
-		asked, span := request.Receive(ctx, string(origin), h.o.Tracer, "survey")
+	_ = stream.SetReadDeadline(time.Now().Add(surveyTimeout)) // a broken stream fails the read too
+	f := fields{in: bufio.NewReader(stream)}
+	question, err := readSurvey(f.in)
+	f.fail("question", err)
+	origin := string(f.bytes("origin", maxOrigin))
+	if err = f.err; err == nil {
+		asked, span := request.Receive(ctx, origin, h.o.Tracer, "survey")
 		h.o.Logger.DebugContext(asked, "asked for the status of pins", "pins", len(question.Cids))
 		err = writeSurvey(asked, stream, h.o.Local, question)
 		span.Done(err)

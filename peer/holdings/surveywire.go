@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/internal/pinstatus"
@@ -37,11 +36,8 @@ const (
 	surveyFailed  = 4
 )
 
-const (
-	maxSurveyed    = 1 << 14 // CIDs of one question
-	maxSurveySelf  = 1 << 16
-	maxSurveyError = 1 << 12
-)
+// maxSurveyed bounds the CIDs of one question.
+const maxSurveyed = 1 << 14
 
 // surveyRecord is one record of an answer.
 type surveyRecord struct {
@@ -62,28 +58,16 @@ func appendSurvey(to []byte, s reconcile.Survey) []byte {
 }
 
 func readSurvey(r *bufio.Reader) (s reconcile.Survey, err error) {
-	if s.Index, err = binary.ReadUvarint(r); err != nil {
-		return s, fmt.Errorf("read log index: %w", err)
-	}
-	n, err := binary.ReadUvarint(r)
-	if err != nil {
-		return s, fmt.Errorf("read number of CIDs: %w", err)
-	}
+	f := fields{in: r}
+	s.Index = f.number("log index")
+	n := f.number("number of CIDs")
 	if n > maxSurveyed {
 		return s, fmt.Errorf("survey of %d CIDs, more than %d", n, maxSurveyed)
 	}
-	for range n {
-		raw, err := readBytes(r, maxAwaitCID)
-		if err != nil {
-			return s, fmt.Errorf("read CID: %w", err)
-		}
-		c, err := cid.Cast(raw)
-		if err != nil {
-			return s, fmt.Errorf("read CID: %w", err)
-		}
-		s.Cids = append(s.Cids, api.NewCid(c))
+	for ; n > 0 && f.err == nil; n-- {
+		s.Cids = append(s.Cids, f.cid())
 	}
-	return s, nil
+	return s, f.err
 }
 
 func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
@@ -95,30 +79,27 @@ func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
 }
 
 func readSelf(r *bufio.Reader) (self api.PinInfoShort, err error) {
-	text, err := readBytes(r, maxSurveySelf)
-	if err == nil {
-		err = json.Unmarshal(text, &self)
-	}
-	if err != nil {
-		return self, fmt.Errorf("read description of the peer: %w", err)
-	}
-	return self, nil
+	const what = "description of the peer"
+	f := fields{in: r}
+	text := f.bytes(what, maxSelf)
+	f.fail(what, json.Unmarshal(text, &self))
+	return self, f.err
 }
 
 func (s surveyRecord) append(to []byte) []byte {
 	to = append(to, s.kind)
-	if s.kind == surveyDiffers || s.kind == surveyPassed {
+	switch s.kind {
+	case surveyDiffers:
 		to = appendText(to, s.key)
-	}
-	if s.kind == surveyDiffers {
-		to = binary.AppendUvarint(to, uint64(s.Status))
-		to = binary.AppendUvarint(to, uint64(s.TS.UnixNano()))
-		to = binary.AppendUvarint(to, uint64(s.AttemptCount))
-		to = binary.AppendUvarint(to, uint64(s.fetched.Nodes))
-		to = binary.AppendUvarint(to, s.fetched.Bytes)
-	}
-	if s.kind == surveyDiffers || s.kind == surveyFailed {
-		to = appendText(to, s.Error[:min(len(s.Error), maxSurveyError)])
+		for _, n := range []uint64{uint64(s.Status), uint64(s.TS.UnixNano()), uint64(s.AttemptCount),
+			uint64(s.fetched.Nodes), s.fetched.Bytes} {
+			to = binary.AppendUvarint(to, n)
+		}
+		return appendError(to, s.Error)
+	case surveyPassed:
+		return appendText(to, s.key)
+	case surveyFailed:
+		return appendError(to, s.Error)
 	}
 	return to
 }
@@ -127,34 +108,22 @@ func readSurveyRecord(r *bufio.Reader) (s surveyRecord, err error) {
 	if s.kind, err = r.ReadByte(); err != nil {
 		return s, err
 	}
+	f := fields{in: r}
 	switch s.kind {
-	case surveyDiffers, surveyPassed, surveyEnd, surveyFailed:
+	case surveyDiffers:
+		s.key = string(f.bytes("CID", maxCID))
+		s.Status = api.TrackerStatus(f.number("status"))
+		s.TS = time.Unix(0, int64(f.number("status")))
+		s.AttemptCount = int(f.number("status"))
+		s.fetched = pinstatus.Progress{Nodes: int(f.number("status")), Bytes: f.number("status")}
+		s.Error = f.errorText()
+	case surveyPassed:
+		s.key = string(f.bytes("CID", maxCID))
+	case surveyFailed:
+		s.Error = f.errorText()
+	case surveyEnd:
 	default:
 		return s, fmt.Errorf("record of unknown kind %d", s.kind)
 	}
-	if s.kind == surveyDiffers || s.kind == surveyPassed {
-		key, err := readBytes(r, maxAwaitCID)
-		if err != nil {
-			return s, fmt.Errorf("read CID: %w", err)
-		}
-		s.key = string(key)
-	}
-	if s.kind == surveyDiffers {
-		var status, at, attempts, nodes uint64
-		for _, to := range []*uint64{&status, &at, &attempts, &nodes, &s.fetched.Bytes} {
-			if *to, err = binary.ReadUvarint(r); err != nil {
-				return s, fmt.Errorf("read status: %w", err)
-			}
-		}
-		s.Status, s.TS, s.AttemptCount = api.TrackerStatus(status), time.Unix(0, int64(at)), int(attempts)
-		s.fetched.Nodes = int(nodes)
-	}
-	if s.kind == surveyDiffers || s.kind == surveyFailed {
-		text, err := readBytes(r, maxSurveyError)
-		if err != nil {
-			return s, fmt.Errorf("read error text: %w", err)
-		}
-		s.Error = string(text)
-	}
-	return s, nil
+	return s, f.err
 }

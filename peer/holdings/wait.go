@@ -2,14 +2,17 @@ package holdings
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/reconcile"
@@ -23,16 +26,8 @@ const (
 )
 
 // ErrTooFewHolders reports a pin that is committed, but that too few members hold yet.
-var ErrTooFewHolders error = tooFewHolders{}
-
-type tooFewHolders struct{}
-
-func (tooFewHolders) Error() string {
-	return "the pin is committed, but too few peers hold its blocks yet"
-}
-
-// HTTPStatus is the status that the APIs return.
-func (tooFewHolders) HTTPStatus() int { return http.StatusGatewayTimeout }
+var ErrTooFewHolders = httperr.With(http.StatusGatewayTimeout,
+	errors.New("the pin is committed, but too few peers hold its blocks yet"))
 
 // Receipt identifies a committed pin.
 type Receipt struct {
@@ -71,29 +66,28 @@ func (h *Holdings) WaitAll(ctx context.Context, r Receipt, need int) (err error)
 // waitFor waits for more holders until need have the pin. It returns their number, and the last
 // failure.
 func (h *Holdings) waitFor(ctx context.Context, ids []peer.ID, r Receipt,
-	held, need int) (int, error) {
+	held, need int) (_ int, failure error) {
 	type outcome struct {
 		gone bool
 		err  error
 	}
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	outcomes := make(chan outcome, len(ids))
 	for _, id := range ids {
-		go func() {
+		waiting.Go(func() {
 			var o outcome
 			o.err = request.Run(ctx, func() (err error) {
 				o.gone, err = h.Wait(ctx, id, r)
 				return err
 			})
 			outcomes <- o
-		}()
+		})
 	}
-	heard := 0
-	var failure error
-	for heard < len(ids) && held < need {
-		o := <-outcomes
-		heard++
-		switch {
+	for left := len(ids); left > 0 && held < need; left-- {
+		switch o := <-outcomes; {
 		case o.err != nil:
 			failure = o.err
 		case o.gone:
@@ -101,10 +95,6 @@ func (h *Holdings) waitFor(ctx context.Context, ids []peer.ID, r Receipt,
 		default:
 			held++
 		}
-	}
-	cancel()
-	for ; heard < len(ids); heard++ {
-		<-outcomes
 	}
 	return held, failure
 }
