@@ -12,17 +12,21 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/reconcile"
 	"github.com/underlay/underlay/peer/secrets"
 )
 
 // API is the cluster's interface for the REST API and other clients in this process, with the types
-// of IPFS Cluster.
+// of IPFS Cluster. Most methods are those of the embedded parts.
 type API struct {
 	*pins.Pinset
+	*holdings.Holdings
+	*reconcile.Reconciler
 	*members.Others
 	*placement.Placement
 	*secrets.Secrets
@@ -112,24 +116,11 @@ func (a API) BandwidthByProtocol() api.BandwidthByProtocol {
 	return all
 }
 
-// StatusAll sends the status of every pin on every member and closes out; see holdings.Holdings.
-func (a API) StatusAll(ctx context.Context, filter api.TrackerStatus,
-	out chan<- pinstatus.Status) error {
-	return a.peer.status.StatusAll(ctx, filter, out)
-}
-
-// StatusOf is StatusAll for some pins of the pinset; see holdings.Holdings for their limit. It
-// returns one item per pin, nil where no member matches the filter.
-func (a API) StatusOf(ctx context.Context, pins []api.Pin,
-	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
-	return a.peer.status.StatusOf(ctx, pins, filter)
-}
-
 // Status returns the status of a CID on every member, pinned or not.
 func (a API) Status(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
 	pin, err := a.PinGet(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
-		return a.peer.status.Unpinned(ctx, c)
+		return a.Unpinned(ctx, c)
 	}
 	if err != nil {
 		return pinstatus.Status{}, err

@@ -3,14 +3,12 @@ package peer
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/ask"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/peer/compat"
 )
 
@@ -34,8 +32,12 @@ func (p *Peer) openQuestions(context.Context) error {
 			func(ctx context.Context, _ struct{}) (api.RepoGC, error) { return a.RepoGCLocal(ctx) }),
 		ask.New(p, "/node/cluster/recover", memberTimeout, a.RecoverLocal),
 		ask.New(p, "/node/cluster/recover/all", 0,
-			func(ctx context.Context, _ struct{}) ([]api.PinInfo, error) {
-				return gather(func(out chan<- api.PinInfo) error { return a.RecoverAllLocal(ctx, out) })
+			func(ctx context.Context, _ struct{}) (all []api.PinInfo, err error) {
+				err = a.RecoverAllLocal(ctx, func(info api.PinInfo) error {
+					all = append(all, info)
+					return nil
+				})
+				return all, err
 			}),
 	}
 	p.ask.id.Fallback = compat.Call[struct{}, api.ID](p.host, "Cluster", "ID")
@@ -43,29 +45,13 @@ func (p *Peer) openQuestions(context.Context) error {
 	p.ask.recover.Fallback = compat.Call[api.Cid, api.PinInfo](p.host, "PinTracker", "Recover")
 	p.ask.recoverAll.Fallback = func(ctx context.Context, id peer.ID,
 		_ struct{}) ([]api.PinInfo, error) {
-		return gather(func(out chan<- api.PinInfo) error {
-			return compat.RecoverAll(ctx, p.host, id, out)
-		})
+		return compat.RecoverAll(ctx, p.host, id)
 	}
 	end, err := compat.Serve(p.host, a, p.consensus.IsMember)
 	if err == nil {
 		p.onClose("calls of earlier releases", end)
 	}
 	return err
-}
-
-// gather returns the items that send sends. send must close its channel.
-func gather[T any](send func(chan<- T) error) (all []T, err error) {
-	items := make(chan T)
-	var reading sync.WaitGroup
-	reading.Go(func() {
-		for item := range items {
-			all = append(all, item)
-		}
-	})
-	err = send(items)
-	reading.Wait()
-	return all, err
 }
 
 // askAll asks all members. Outside a cluster it fails.
@@ -77,22 +63,18 @@ func askAll[Q, A any](ctx context.Context, p *Peer, q *ask.Question[Q, A],
 	return q.All(ctx, in)
 }
 
-// Peers sends the descriptions of all members and closes out. The description of a member that
-// fails has the error.
-func (a API) Peers(ctx context.Context, out chan<- api.ID) {
-	defer close(out)
+// Peers calls f with the description of each member. For a member that fails, it has the error.
+func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 	answers, err := askAll(ctx, a.peer, a.peer.ask.id, struct{}{})
-	if err != nil {
-		a.peer.logger.Error("cannot list the members", "error", err)
-	}
 	for _, answer := range answers {
 		if answer.Err != nil {
 			answer.Value = api.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Err.Error()}
 		}
-		if deliver.To(ctx, out, answer.Value) != nil {
-			return
+		if err := f(answer.Value); err != nil {
+			return err
 		}
 	}
+	return err
 }
 
 // RepoGC collects garbage on the nodes of all members.
@@ -121,9 +103,8 @@ func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) 
 	return status.GlobalPinInfo, err
 }
 
-// RecoverAll retries all failed pins on every member. It sends the status of each and closes out.
-func (a API) RecoverAll(ctx context.Context, out chan<- api.GlobalPinInfo) error {
-	defer close(out)
+// RecoverAll retries all failed pins on every member, and calls f with the status of each.
+func (a API) RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) error {
 	answers, err := askAll(ctx, a.peer, a.peer.ask.recoverAll, struct{}{})
 	all := make(map[api.Cid]api.GlobalPinInfo)
 	for _, answer := range answers {
@@ -137,7 +118,7 @@ func (a API) RecoverAll(ctx context.Context, out chan<- api.GlobalPinInfo) error
 		}
 	}
 	for _, pin := range all {
-		if err := deliver.To(ctx, out, pin); err != nil {
+		if err := f(pin); err != nil {
 			return err
 		}
 	}
@@ -158,26 +139,10 @@ func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
 	return found, err
 }
 
-// StatusLocal returns the status of a CID on this peer.
-func (a API) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
-	return a.peer.reconciler.Status(ctx, c)
-}
-
-// StatusAllLocal sends the status of all pins on this peer that the filter matches, and closes out.
-func (a API) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
-	out chan<- api.PinInfo) error {
-	return a.peer.reconciler.StatusAll(ctx, filter, out)
-}
-
 // RecoverLocal retries a failed pin on this peer.
 func (a API) RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error) {
 	if _, err := a.PinGet(ctx, c); err != nil {
 		return api.PinInfo{}, err
 	}
 	return a.peer.reconciler.Recover(ctx, c)
-}
-
-// RecoverAllLocal retries all failed pins on this peer, sends their status and closes out.
-func (a API) RecoverAllLocal(ctx context.Context, out chan<- api.PinInfo) error {
-	return a.peer.reconciler.RecoverAll(ctx, out)
 }

@@ -27,7 +27,9 @@ import (
 )
 
 // API returns the cluster's Go API. It belongs to the peer.
-func (p *Peer) API() API { return API{p.pinset, p.others, p.placement, p.secrets, p} }
+func (p *Peer) API() API {
+	return API{p.pinset, p.status, p.reconciler, p.others, p.placement, p.secrets, p}
+}
 
 // Replicated returns the state that all members share. It belongs to the peer.
 func (p *Peer) Replicated() *consensus.Consensus { return p.consensus }

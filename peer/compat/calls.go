@@ -3,6 +3,7 @@ package compat
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/version"
@@ -10,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -18,7 +20,7 @@ type Self interface {
 	ID(ctx context.Context) api.ID
 	RepoGCLocal(ctx context.Context) (api.RepoGC, error)
 	RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error)
-	RecoverAllLocal(ctx context.Context, out chan<- api.PinInfo) error
+	RecoverAllLocal(ctx context.Context, f func(api.PinInfo) error) error
 }
 
 // Service answers the RPC calls of members. The RPC library needs it exported.
@@ -68,7 +70,10 @@ func (s *Service) Recover(ctx context.Context, c api.Cid, out *api.PinInfo) erro
 // RecoverAllLocal retries the failed pins of this peer, and lists them.
 func (s *Service) RecoverAllLocal(ctx context.Context, _ <-chan struct{},
 	out chan<- api.PinInfo) error {
-	return s.gate.Run(ctx, func(ctx context.Context) error { return s.self.RecoverAllLocal(ctx, out) })
+	defer close(out)
+	return s.gate.Run(ctx, func(ctx context.Context) error {
+		return s.self.RecoverAllLocal(ctx, func(p api.PinInfo) error { return deliver.To(ctx, out, p) })
+	})
 }
 
 // Call returns a function that calls a method of another member's Service.
@@ -84,10 +89,18 @@ func Call[Q, A any](h host.Host, service,
 	}
 }
 
-// RecoverAll calls RecoverAllLocal on another member, and closes out.
-func RecoverAll(ctx context.Context, h host.Host, id peer.ID, out chan<- api.PinInfo) error {
-	nothing := make(chan struct{})
+// RecoverAll calls RecoverAllLocal on another member.
+func RecoverAll(ctx context.Context, h host.Host, id peer.ID) (all []api.PinInfo, err error) {
+	nothing, out := make(chan struct{}), make(chan api.PinInfo)
 	close(nothing)
-	return rpc.NewClient(h, version.RPCProtocol).Stream(ctx, id, "Cluster", "RecoverAllLocal",
-		nothing, out)
+	var calling sync.WaitGroup
+	calling.Go(func() { // Stream closes out
+		err = rpc.NewClient(h, version.RPCProtocol).Stream(ctx, id, "Cluster", "RecoverAllLocal",
+			nothing, out)
+	})
+	for info := range out {
+		all = append(all, info)
+	}
+	calling.Wait()
+	return all, err
 }

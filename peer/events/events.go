@@ -23,7 +23,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/reconcile"
@@ -55,8 +54,8 @@ type Feed struct{ o Options }
 // New returns a Feed. It holds no resources.
 func New(o Options) *Feed { return &Feed{o} }
 
-// FollowEvents calls emit with the events of the cluster, from one goroutine. It returns when emit
-// fails or ctx ends, with that error.
+// FollowEvents calls emit with the events of the cluster, from several goroutines. It returns when
+// emit fails or ctx ends, with that error.
 //
 // Changes of the pinset start after the given position, or now if it is nil. They are complete,
 // unique and in the order of the log. The error is consensus.ErrForgotten if this peer no longer
@@ -70,23 +69,9 @@ func (f *Feed) FollowEvents(ctx context.Context, after *consensus.Position,
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	events := make(chan wire.Event)
-	send := func(e wire.Event) error { return deliver.To(ctx, events, e) }
 	run := func(f func() error) { g.Go(func() error { return request.Run(ctx, f) }) }
-	run(func() error { return f.followPinset(ctx, *after, send) })
-	run(func() error { return f.followMembers(ctx, run, send) })
-	run(func() error {
-		for {
-			select {
-			case e := <-events:
-				if err := emit(e); err != nil {
-					return err
-				}
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-	})
+	run(func() error { return f.followPinset(ctx, *after, emit) })
+	run(func() error { return f.followMembers(ctx, run, emit) })
 	return g.Wait()
 }
 
@@ -198,12 +183,7 @@ func eventID(p consensus.Position) string {
 // changes of each member, in goroutines that run starts.
 func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 	send func(wire.Event) error) error {
-	following := make(map[peer.ID]context.CancelFunc)
-	defer func() {
-		for _, stop := range following {
-			stop()
-		}
-	}()
+	following := make(map[peer.ID]context.CancelFunc) // all end with ctx
 	var leader peer.ID
 	for first := true; ; first = false {
 		members, err := f.o.Log.Peers(ctx)
@@ -216,7 +196,7 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 			}
 			each, stop := context.WithCancel(ctx)
 			following[id] = stop
-			run(func() error { return f.followStatus(each, ctx, id, send) })
+			run(func() error { return f.followStatus(each, id, send) })
 			if err := f.sendMember(ctx, !first, id, wire.MemberAdded, send); err != nil {
 				return err
 			}
@@ -255,26 +235,25 @@ func (f *Feed) sendMember(ctx context.Context, isNew bool, id peer.ID, status st
 	return send(e)
 }
 
-// followStatus sends the status changes of a member while it is one. It reconnects after failures.
-func (f *Feed) followStatus(member, ctx context.Context, id peer.ID,
-	send func(wire.Event) error) error {
+// followStatus sends the status changes of a member until ctx ends. It reconnects after failures.
+func (f *Feed) followStatus(ctx context.Context, id peer.ID, send func(wire.Event) error) error {
+	who := consensus.OwnerOf(ctx)
 	for {
-		err := f.o.Follow(member, id, func(c reconcile.Change) error {
-			if who := consensus.OwnerOf(ctx); !who.May(consensus.See, consensus.AnEvent, consensus.Anybody) {
+		var unsent error
+		_ = f.o.Follow(ctx, id, func(c reconcile.Change) error {
+			if !who.May(consensus.See, consensus.AnEvent, consensus.Anybody) {
 				if pin, err := f.o.Log.Local().Entry(ctx, c.Cid); err != nil || !who.Sees(pin) {
 					return err
 				}
 			}
-			return send(wire.Event{
+			unsent = send(wire.Event{
 				Type: wire.EventStatus, Cid: c.Cid.String(), Peer: id.String(), Status: c.Status.String(),
 				Error: c.Error, At: c.At,
 			})
+			return unsent
 		})
-		if ctx.Err() != nil {
-			return err
-		}
-		if !pause.For(member, retryInterval) {
-			return nil
+		if unsent != nil || !pause.For(ctx, retryInterval) {
+			return unsent
 		}
 	}
 }

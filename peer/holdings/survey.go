@@ -1,34 +1,42 @@
 package holdings
 
 import (
+	"bufio"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/ask"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// surveyPage is how many pins are read from the pinset at a time, so that no view of the state
-// stays open for long.
-const surveyPage = 1024
+const (
+	// surveyPage is how many pins are read from the pinset at a time, so that no view of the state
+	// stays open for long.
+	surveyPage = 1024
+	// summaryPage is the number of CIDs in one survey for summaries.
+	summaryPage = 4096
+	// summaryTimeout is how long a member may take for such a survey. A slower one counts as away.
+	summaryTimeout = 2 * time.Second
+)
 
-// StatusAll sends the status of every pin on every member, in the order of the CIDs' bytes, and
-// closes out. A pin is left out if no member's status matches the filter. A member that fails has
-// the status cluster_error. It is part of an item only beside a member that matches.
+// StatusAll calls f with the status of every pin on every member, in the order of the CIDs' bytes.
+// It omits a pin if no member's status matches the filter. A member that fails has the status
+// cluster_error, and is listed only beside a member that matches.
 //
 // The members' answers have the same order and are merged, so one page of pins is in memory.
 func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
-	out chan<- pinstatus.Status) error {
-	defer close(out)
+	f func(pinstatus.Status) error) error {
 	pins, err := h.o.Pinset.Shown(ctx)
 	if err != nil {
 		return err
@@ -44,7 +52,7 @@ func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 			if !matches {
 				continue
 			}
-			if err := deliver.To(ctx, out, info); err != nil {
+			if err := f(info); err != nil {
 				return err
 			}
 		}
@@ -74,6 +82,33 @@ func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
 		return nil, err
 	}
 	return infos, nil
+}
+
+// Summarize returns the summary of each CID's pin. need is how many copies make a pin safe. Members
+// that fail or take more than two seconds count as away.
+func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
+	need int) ([]pinstatus.Summary, error) {
+	found := make([]pinstatus.Summary, len(cids))
+	for first := 0; first < len(cids); first += summaryPage {
+		page := cids[first:min(first+summaryPage, len(cids))]
+		timely, cancel := context.WithTimeout(ctx, summaryTimeout)
+		err := h.surveyOf(timely, page, func(n int, reports []*report) error {
+			pin, err := h.o.Pinset.Local().Get(ctx, page[n])
+			if errors.Is(err, state.ErrNotFound) {
+				return nil
+			} else if err != nil {
+				return fmt.Errorf("read pin of %s: %w", page[n], err)
+			}
+			status, _ := merge(pin, reports, api.TrackerStatusUndefined)
+			found[first+n] = status.Summary()
+			found[first+n].Need = need
+			return nil
+		})
+		if cancel(); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
 }
 
 // Unpinned returns the status of a CID that is not in the pinset. It asks no other member.
@@ -164,4 +199,42 @@ func merge(pin api.Pin, reports []*report, filter api.TrackerStatus) (pinstatus.
 		}
 	}
 	return info, matches
+}
+
+// report is one member's answer to a survey. It is read in the order of the CIDs' bytes.
+type report struct {
+	id   peer.ID
+	name string // the ID as text
+	self api.PinInfoShort
+	in   *bufio.Reader
+
+	ahead surveyRecord // the latest record that was read
+	whole bool         // the last record was read
+	err   error        // why the report ended early
+}
+
+// of returns the member's status of a pin. Pins must be asked for in order.
+func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
+	key := pin.Cid.KeyString()
+	for r.err == nil && !r.whole && r.ahead.key < key {
+		if r.ahead, r.err = readSurveyRecord(r.in); r.err == nil && r.ahead.kind == surveyFailed {
+			r.err = errors.New(r.ahead.Error)
+		}
+		r.whole = r.ahead.kind == surveyEnd
+	}
+	status = r.self
+	switch calm := reconcile.Calm(pin, r.id); {
+	case r.err != nil && calm != api.TrackerStatusRemote: // remote follows from the pinset alone
+		status.Status, status.TS, status.Error = api.TrackerStatusClusterError, time.Now(), r.err.Error()
+	case r.err == nil && r.ahead.key == key && r.ahead.kind == surveyDiffers:
+		status.Status, status.TS = r.ahead.Status, r.ahead.TS
+		status.AttemptCount, status.Error = r.ahead.AttemptCount, r.ahead.Error
+		fetched = r.ahead.fetched
+	default:
+		status.Status, status.TS = calm, pin.Timestamp
+		if status.TS.IsZero() {
+			status.TS = time.Now()
+		}
+	}
+	return status, fetched
 }

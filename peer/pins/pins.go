@@ -75,16 +75,6 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 	return p.o.Consensus.Shown(ctx)
 }
 
-// Pins sends all pins and closes out.
-func (p *Pinset) Pins(ctx context.Context, out chan<- api.Pin) error {
-	pins, err := p.o.Consensus.Shown(ctx)
-	if err != nil {
-		close(out)
-		return err
-	}
-	return pins.List(ctx, out)
-}
-
 // ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
 // change acknowledged before the call.
 func (p *Pinset) ScanPins(ctx context.Context, q consensus.Query,
@@ -165,7 +155,7 @@ func (p *Pinset) visibleClaims(ctx context.Context, c api.Cid,
 // Summaries returns for each CID the status of its pin on the members that should hold it; see
 // holdings.Holdings.
 func (p *Pinset) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
-	return p.o.Holdings.Summaries(ctx, cids, p.o.AckReplicas())
+	return p.o.Holdings.Summarize(ctx, cids, p.o.AckReplicas())
 }
 
 // Pin pins a CID with the given options.

@@ -18,10 +18,9 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/reach"
@@ -251,7 +250,7 @@ func (g *rig) awaitLocal(pin api.Pin, want api.IPFSPinStatus) {
 		func() bool { return g.local(pin) == want })
 }
 
-func (g *rig) status(pin api.Pin) api.PinInfo { return g.Status(g.t.Context(), pin.Cid) }
+func (g *rig) status(pin api.Pin) api.PinInfo { return g.StatusLocal(g.t.Context(), pin.Cid) }
 
 // pinLocally pins on the node without the reconciler.
 func (g *rig) pinLocally(pin api.Pin) {

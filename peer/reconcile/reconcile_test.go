@@ -224,8 +224,8 @@ func TestRecoverAllRetriesWhatFailed(t *testing.T) {
 	g.awaitLocal(good.pin(0), api.IPFSPinStatusRecursive)
 	g.failForLong(bad.pin(api.PinModeRecursive))
 	mend()
-	infos, err := collect(func(out chan<- api.PinInfo) error {
-		return g.RecoverAll(t.Context(), out)
+	infos, err := collect(func(out func(api.PinInfo) error) error {
+		return g.RecoverAllLocal(t.Context(), out)
 	})
 	if err != nil || len(infos) != 1 || infos[0].Cid.Cid != bad.root.Cid() {
 		t.Errorf("recovered %v, %v", infos, err)

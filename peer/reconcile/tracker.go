@@ -10,14 +10,14 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/human"
 )
 
 var errUnexpectedlyUnpinned = errors.New("the node does not pin this, but the pinset wants it to")
 
-// Status returns the status of c from its operation, or else from the pinset and the local pin.
-func (r *Reconciler) Status(ctx context.Context, c api.Cid) api.PinInfo {
+// StatusLocal returns the status of c from its operation, or else from the pinset and the local
+// pin.
+func (r *Reconciler) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
 	pin, err := r.feed.Local().Get(ctx, c)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
@@ -112,38 +112,34 @@ func (r *Reconciler) info(pin api.Pin, status api.TrackerStatus, err error) api.
 	return info
 }
 
-// StatusAll streams the status of every pin of the pinset that the filter matches, and closes out.
-func (r *Reconciler) StatusAll(ctx context.Context, filter api.TrackerStatus,
-	out chan<- api.PinInfo) error {
-	defer close(out)
+// StatusAllLocal calls f with the status of every pin of the pinset that the filter matches.
+func (r *Reconciler) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
+	f func(api.PinInfo) error) error {
 	return r.eachPin(ctx, func(pin api.Pin) error {
-		info := r.pinStatus(ctx, pin)
-		if !filter.Match(info.Status) {
-			return nil
+		if info := r.pinStatus(ctx, pin); filter.Match(info.Status) {
+			return f(info)
 		}
-		return deliver.To(ctx, out, info)
+		return nil
 	})
 }
 
-// RecoverAll queues every pin in error, streams their status, and closes out.
-func (r *Reconciler) RecoverAll(ctx context.Context, out chan<- api.PinInfo) error {
-	defer close(out)
+// RecoverAllLocal queues every pin in error, and calls f with its new status.
+func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(api.PinInfo) error) error {
 	return r.eachPin(ctx, func(pin api.Pin) error {
-		info := r.pinStatus(ctx, pin)
-		if !recoverable(info.Status) {
+		if !recoverable(r.pinStatus(ctx, pin).Status) {
 			return nil
 		}
 		r.retry(pin.Cid.Cid)
-		return deliver.To(ctx, out, r.pinStatus(ctx, pin))
+		return f(r.pinStatus(ctx, pin))
 	})
 }
 
 // Recover queues c if it is in error, and returns its status.
 func (r *Reconciler) Recover(ctx context.Context, c api.Cid) (api.PinInfo, error) {
-	info := r.Status(ctx, c)
+	info := r.StatusLocal(ctx, c)
 	if recoverable(info.Status) {
 		r.retry(c.Cid)
-		info = r.Status(ctx, c)
+		info = r.StatusLocal(ctx, c)
 	}
 	return info, nil
 }

@@ -7,16 +7,16 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/deliver"
 )
 
-// collect reads a stream of statuses to its end.
-func collect(stream func(chan<- api.PinInfo) error) (infos []api.PinInfo, err error) {
-	out, done := make(chan api.PinInfo), make(chan error, 1)
-	go func() { done <- stream(out) }()
-	for info := range out {
+func collect(stream func(func(api.PinInfo) error) error) (infos []api.PinInfo, err error) {
+	err = stream(func(info api.PinInfo) error {
 		infos = append(infos, info)
-	}
-	return infos, <-done
+		return nil
+	})
+	return infos, err
 }
 
 // allKinds prepares one CID of each status that follows from the pinset and the local pins alone.
@@ -99,8 +99,8 @@ func TestStatusAllFilters(t *testing.T) {
 		{"none has it", api.TrackerStatusUnpinning, nil},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			infos, err := collect(func(out chan<- api.PinInfo) error {
-				return g.StatusAll(t.Context(), r.filter, out)
+			infos, err := collect(func(out func(api.PinInfo) error) error {
+				return g.StatusAllLocal(t.Context(), r.filter, out)
 			})
 			var got []api.TrackerStatus
 			for _, info := range infos {
@@ -117,20 +117,19 @@ func TestStatusAllFilters(t *testing.T) {
 func TestStatusAllEndsWithItsContext(t *testing.T) {
 	g := newRig(t)
 	allKinds(g)
-	for name, stream := range map[string]func(context.Context, chan<- api.PinInfo) error{
-		"status": func(ctx context.Context, out chan<- api.PinInfo) error {
-			return g.StatusAll(ctx, api.TrackerStatusUndefined, out)
+	for name, stream := range map[string]func(context.Context, func(api.PinInfo) error) error{
+		"status": func(ctx context.Context, out func(api.PinInfo) error) error {
+			return g.StatusAllLocal(ctx, api.TrackerStatusUndefined, out)
 		},
-		"recover": g.RecoverAll,
+		"recover": g.RecoverAllLocal,
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		out, done := make(chan api.PinInfo), make(chan error, 1)
-		go func() { done <- stream(ctx, out) }()
+		send := func(info api.PinInfo) error { return deliver.To(ctx, out, info) }
+		go func() { done <- stream(ctx, send) }()
 		cancel() // without a reader
 		if err := <-done; !errors.Is(err, context.Canceled) {
 			t.Errorf("%s: error is %v", name, err)
-		}
-		for range out { // ends when the channel is closed
 		}
 	}
 }

@@ -1,8 +1,18 @@
+// Package overview describes the state of the whole cluster, as one peer sees it: its members, the
+// leader, and all problems with their repairs.
+//
+// An overview is at most a second old. It needs no leader, and waits only a few seconds for peers
+// that do not answer. Concurrent requests share one overview. Its parts may be of slightly
+// different times.
+//
+// Start reading at [Collector].
 package overview
 
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -80,4 +90,48 @@ func (c *Collector) combine(answers member.Answers[wire.Vitals]) draft {
 	}
 	c.seen = seen
 	return o
+}
+
+// draft is an unfinished overview.
+type draft struct {
+	wire.Overview
+	caution string // why no disk may be replaced now
+}
+
+// complete derives the other fields from the reports of the peers.
+func (o *draft) complete() {
+	slices.SortFunc(o.Peers, func(a, b wire.PeerOverview) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	var furthest uint64
+	for _, p := range o.Peers {
+		if !p.Answers() {
+			continue
+		}
+		furthest = max(furthest, p.Consensus.Applied)
+		// An isolated peer may report a former leader. The latest term is right.
+		if p.Consensus.Term > o.Term || p.Consensus.Term == o.Term && o.Leader == "" {
+			o.Leader, o.Term = p.Consensus.Leader, p.Consensus.Term
+		}
+		o.Pins = max(o.Pins, p.Pins.Total)
+	}
+	leader, _ := o.Peer(o.Leader)
+	for i := range o.Peers {
+		p := &o.Peers[i]
+		p.Behind = furthest - min(furthest, p.Consensus.Applied)
+		p.Waiting = leader.Consensus.Waiting[p.ID]
+	}
+	o.Alerts = o.alerts()
+	o.Verdict = o.verdict()
+}
+
+// reach returns the IDs of the reachable peers.
+func (o draft) reach() string {
+	var ids []string
+	for _, p := range o.Peers {
+		if p.Answers() {
+			ids = append(ids, p.ID)
+		}
+	}
+	return strings.Join(ids, " ")
 }

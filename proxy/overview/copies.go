@@ -7,12 +7,10 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pinstatus"
-	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/wake"
 )
 
@@ -28,8 +26,7 @@ const (
 
 // Statuses reads the states of all pins on all peers.
 type Statuses interface {
-	// StatusAll sends the status of every pin and closes out.
-	StatusAll(ctx context.Context, filter api.TrackerStatus, out chan<- pinstatus.Status) error
+	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
 }
 
 // Counter counts the copies of all pins, but only on demand. It is safe for concurrent use.
@@ -98,7 +95,12 @@ func (c *Counter) Serve(ctx context.Context) error {
 		reach := c.reach
 		c.mu.Unlock()
 		begin := time.Now()
-		found, err := count(ctx, c.pins)
+		var found wire.Copies
+		err := c.pins.StatusAll(consensus.WithStale(ctx), api.TrackerStatusUndefined,
+			func(s pinstatus.Status) error {
+				s.Summary().AddTo(&found)
+				return nil
+			})
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -122,18 +124,4 @@ func (c *Counter) save(reach string, found wire.Copies, lifetime time.Duration) 
 	defer c.mu.Unlock()
 	c.last, c.counted, c.expires = &found, reach, time.Now().Add(lifetime)
 	c.done.Wake()
-}
-
-func count(ctx context.Context, pins Statuses) (found wire.Copies, err error) {
-	g, ctx := errgroup.WithContext(consensus.WithStale(ctx))
-	all := make(chan pinstatus.Status, 256)
-	g.Go(func() error {
-		return request.Run(ctx, func() error {
-			return pins.StatusAll(ctx, api.TrackerStatusUndefined, all)
-		})
-	})
-	for s := range all {
-		s.Summary().AddTo(&found)
-	}
-	return found, g.Wait()
 }

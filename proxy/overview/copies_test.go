@@ -20,8 +20,7 @@ type statuses []string
 
 // StatusAll implements overview.Statuses.
 func (s statuses) StatusAll(_ context.Context, _ api.TrackerStatus,
-	out chan<- pinstatus.Status) error {
-	defer close(out)
+	f func(pinstatus.Status) error) error {
 	letters := map[rune]api.TrackerStatus{'h': api.TrackerStatusPinned,
 		'f': api.TrackerStatusPinning, 'd': api.TrackerStatusClusterError,
 		'r': api.TrackerStatusRemote, 's': api.TrackerStatusSharded}
@@ -37,7 +36,9 @@ func (s statuses) StatusAll(_ context.Context, _ api.TrackerStatus,
 			}
 			info.PeerMap[id.String()] = api.PinInfoShort{Status: letters[letter]}
 		}
-		out <- info
+		if err := f(info); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package rest
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -42,8 +41,8 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	store := func(ctx context.Context, out chan<- wire.Added) error {
-		return body.classify(u.store(ctx, reader, out))
+	store := func(ctx context.Context, emit func(wire.Added) error) error {
+		return body.classify(u.store(ctx, reader, emit))
 	}
 	// After an error the rest of the upload is not read.
 	w.Header().Set("Connection", "close")
@@ -51,7 +50,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 		setAddHeaders(w, u.params)
 		relay := upload.NewRelay(w)
 		defer relay.Close()
-		return writeStream(a, relay, r, store, keep)
+		return writeStream(a, relay, r, store)
 	}
 	// The response is held back until the upload completes, so an error can still set the status.
 	// Some proxies stop forwarding a request when its response begins.
@@ -69,21 +68,20 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 }
 
 // writeAdded runs store and writes its output, as JSON lines or as one list.
-func writeAdded(ctx context.Context, to io.Writer,
-	store func(context.Context, chan<- wire.Added) error, list bool) error {
+func writeAdded(ctx context.Context, to io.Writer, store producer[wire.Added], list bool) error {
 	prefix, separator, end := "", "\n", "\n"
 	if list {
 		prefix, separator, end = "[", ",", "]\n"
 	}
 	out := bufio.NewWriter(to) // Flush returns the first error
-	var encodeErr error
-	err := pump(ctx, store, func(o wire.Added, _ bool) {
+	err := store(ctx, func(o wire.Added) error {
 		text, err := json.Marshal(o)
 		fmt.Fprintf(out, "%s%s", prefix, text)
-		prefix, encodeErr = separator, cmp.Or(encodeErr, err)
+		prefix = separator
+		return err
 	})
 	fmt.Fprint(out, end)
-	return errors.Join(err, encodeErr, out.Flush())
+	return errors.Join(err, out.Flush())
 }
 
 // setAddHeaders sets the headers of a response to POST /add.
@@ -178,7 +176,8 @@ func (a *Adder) Add(ctx context.Context, options url.Values, form *multipart.Rea
 		return err
 	}
 	u.nameRoots = true
-	return pump(ctx, func(ctx context.Context, out chan<- wire.Added) error {
-		return u.store(ctx, form, out)
-	}, func(o wire.Added, _ bool) { stored(o.AddedOutput) })
+	return u.store(ctx, form, func(o wire.Added) error {
+		stored(o.AddedOutput)
+		return nil
+	})
 }

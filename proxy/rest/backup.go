@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,9 +11,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/backup"
-	"github.com/underlay/underlay/internal/deliver"
-	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
 )
@@ -22,7 +21,13 @@ import (
 // restoreBatch is the number of pins in one commit.
 const restoreBatch = 512
 
-var errNotEmpty = errors.New("the cluster already has pins; use force=true to replace them all")
+var (
+	errNotEmpty    = errors.New("the cluster already has pins; use force=true to replace them all")
+	errValuesExist = errors.New("the cluster already has keys, settings, files, requests or a " +
+		"denylist; use force=true to replace them all, or pins-only=true to keep them")
+	errOtherSecret = errors.New("the backup was made with another cluster secret, so its keys and " +
+		"settings cannot be read; start the cluster with that secret, or use pins-only=true")
+)
 
 // backup streams the pinset and the shared values.
 func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
@@ -148,36 +153,29 @@ func pinned(ctx context.Context, pinset Cluster) (bool, error) {
 func (j *restoreJob) replace(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	have := make(chan api.Cid, buffer)
-	listed := make(chan error, 1)
-	go func() {
-		defer close(have)
-		listed <- request.Run(ctx, func() error {
-			return j.pinset.EachSaved(ctx, func(p backup.Pin) error { return deliver.To(ctx, have, p.Cid) })
-		})
-	}()
-
-	next, more := <-have
+	have := start(ctx, buffer, j.pinset.EachSaved)
+	next, more := <-have.items
 	err := j.read(backup.Visitor{Pin: func(p backup.Pin) error {
-		for ; more && bytes.Compare(next.Bytes(), p.Cid.Bytes()) < 0; next, more = <-have {
-			if err := j.drop(ctx, next); err != nil {
+		for ; more && next.Cid.KeyString() < p.Cid.KeyString(); next, more = <-have.items {
+			if err := j.drop(ctx, next.Cid); err != nil {
 				return err
 			}
 		}
-		if more && next.Equals(p.Cid) {
-			next, more = <-have
+		if more && next.Cid.Equals(p.Cid) {
+			next, more = <-have.items
 		}
 		return j.add(ctx, p)
 	}})
-	for ; err == nil && more; next, more = <-have {
-		err = j.drop(ctx, next)
+	for ; err == nil && more; next, more = <-have.items {
+		err = j.drop(ctx, next.Cid)
 	}
 	if err != nil {
-		cancel() // ends the listing
-		<-listed
+		cancel()
+		for range have.items { // until the listing has ended
+		}
 		return err
 	}
-	return errors.Join(<-listed, j.flush(ctx))
+	return errors.Join(have.err, j.flush(ctx))
 }
 
 // add commits a pin with the next batch.
@@ -204,5 +202,66 @@ func (j *restoreJob) flush(ctx context.Context) error {
 	j.done.Pins += len(j.batch)
 	j.done.Removed += len(j.remove)
 	j.batch, j.remove = j.batch[:0], j.remove[:0]
+	return nil
+}
+
+// values replaces the shared values by those of the backup. Accounts and credentials are only
+// added; see access.Restores.
+func (j *restoreJob) values(ctx context.Context) error {
+	if ours, err := j.pinset.Accept(ctx, j.summary.Seal); err != nil {
+		return err
+	} else if !ours {
+		return fault.With(http.StatusConflict, errOtherSecret)
+	}
+	kept := make(map[string]bool)
+	if err := j.read(backup.Visitor{Value: func(v backup.Value) error {
+		kept[v.Key] = true
+		return nil
+	}}); err != nil {
+		return err
+	}
+	var gone, credentials []string
+	err := j.pinset.EachValue(ctx, func(key string, _ []byte) error {
+		of := space.Of(key)
+		switch {
+		case !j.force && !of.Overwritten:
+			return fault.With(http.StatusConflict, errValuesExist)
+		case of.Name == space.Access:
+			credentials = append(credentials, key)
+		case !kept[key] && of.Name != space.Audit: // a restore must not erase its own history
+			gone = append(gone, key)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	restores := access.Restores(credentials, j.force)
+	batch, size := make(map[string][]byte), 0
+	commit := func() error {
+		n := min(len(gone), restoreBatch)
+		if err := j.pinset.CommitValues(ctx, batch, gone[:n]); err != nil {
+			return err
+		}
+		j.done.Values += len(batch)
+		gone, batch, size = gone[n:], make(map[string][]byte), 0
+		return nil
+	}
+	err = j.read(backup.Visitor{Value: func(v backup.Value) error {
+		if !restores(v.Key) {
+			return nil
+		}
+		batch[v.Key] = v.Data
+		if size += len(v.Data); len(batch) < restoreBatch && size < bulkBytes {
+			return nil
+		}
+		return commit()
+	}})
+	for err == nil && len(batch)+len(gone) > 0 {
+		err = commit()
+	}
+	if err != nil {
+		return fmt.Errorf("restore the shared values: %w", err)
+	}
 	return nil
 }

@@ -19,15 +19,9 @@ func (a *handlers) buckets(r *http.Request) (any, error) {
 	return list, err
 }
 
-// onBucket returns the handler of a route for one of the caller's buckets.
-func (a *handlers) onBucket(f func(*http.Request, *buckets.Bucket) (any, error)) fault.Handler {
-	return returns(func(r *http.Request) (any, error) {
-		b, err := a.Buckets.Mine(r.Context(), mux.Vars(r)["name"])
-		if err != nil {
-			return nil, err
-		}
-		return f(r, b)
-	})
+// bucketParam returns the bucket of a request, if it is one of the caller's.
+func (a *handlers) bucketParam(r *http.Request) (*buckets.Bucket, error) {
+	return a.Buckets.Mine(r.Context(), mux.Vars(r)["name"])
 }
 
 func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {

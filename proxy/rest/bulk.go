@@ -16,7 +16,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
@@ -72,7 +71,7 @@ type listed struct {
 // change is committed, and keeps reading. A failed line changes nothing and does not end the
 // request.
 func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
-	if err := a.isMember(r.Context()); err != nil {
+	if _, err := a.Cluster.Members(r.Context()); err != nil { // outside a cluster all lines fail
 		return err
 	}
 	// The first result must not end the request.
@@ -82,30 +81,20 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	batches := make(chan *bulkBatch, bulkInFlight-1) // the loop below holds one more
-	// broken is written before batches is closed, and read afterwards.
-	var broken error
-	go func() { // ends with the body or the connection
-		defer close(batches)
-		broken = request.Run(ctx, func() error {
-			a.startBatches(ctx, r.Body, batches)
-			return nil
-		})
-	}()
-	lines := lineWriter{w: w, enc: json.NewEncoder(w)}
-	for b := range batches {
+	lines := newLineWriter(w)
+	batches := start(ctx, bulkInFlight-1, a.runBatches(r.Body)) // the loop below holds one more
+	for b := range batches.items {
 		<-b.done
-		for i := 0; i < len(b.results) && lines.err == nil; i++ {
-			lines.write(b.results[i], i == len(b.results)-1)
-		}
-		if lines.err != nil {
-			cancel() // the client has disconnected
+		for i, result := range b.results {
+			if !lines.write(result, i == len(b.results)-1) {
+				cancel()
+			}
 		}
 	}
 	switch {
-	case broken != nil && lines.sent == 0:
-		return broken
-	case broken != nil:
+	case batches.err != nil && lines.sent == 0:
+		return batches.err
+	case batches.err != nil:
 		panic(http.ErrAbortHandler) // lines are missing
 	case lines.sent == 0:
 		return writeEmpty(w)
@@ -113,23 +102,26 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// startBatches starts each batch of a body as soon as out has room for it. Batches with a common
-// CID run one after the other.
-func (a *handlers) startBatches(ctx context.Context, body io.Reader, out chan<- *bulkBatch) {
-	var recent []*bulkBatch // older batches are done, because out limits the running ones
-	readBulk(body, func(b *bulkBatch) bool {
-		for _, earlier := range recent {
-			if b.overlaps(earlier) {
-				<-earlier.done
+// runBatches emits the batches of a body, and runs each as soon as it is emitted. Batches with a
+// common CID run one after the other. The producer ends with the body or the connection.
+func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
+	return func(ctx context.Context, emit func(*bulkBatch) error) error {
+		var recent []*bulkBatch // older batches are done, because emit limits the running ones
+		readBulk(body, func(b *bulkBatch) bool {
+			for _, earlier := range recent {
+				if b.overlaps(earlier) {
+					<-earlier.done
+				}
 			}
-		}
-		if deliver.To(ctx, out, b) != nil {
-			return false
-		}
-		go b.run(ctx, a.Cluster)
-		recent = append(recent[max(0, len(recent)-bulkInFlight):], b)
-		return true
-	})
+			if emit(b) != nil {
+				return false
+			}
+			go b.run(ctx, a.Cluster)
+			recent = append(recent[max(0, len(recent)-bulkInFlight):], b)
+			return true
+		})
+		return nil
+	}
 }
 
 // bulkBatch has the changes of some lines.
@@ -215,9 +207,9 @@ func parseBulk(line []byte) (bulkChange, error) {
 	return change, pinopts.Check(url.Values{"mode": {change.Mode}}, change.PinOptions)
 }
 
-// readBulk calls start with each batch, until that returns false. A batch ends when it is full or
+// readBulk calls take with each batch, until that returns false. A batch ends when it is full or
 // when the client pauses.
-func readBulk(body io.Reader, start func(*bulkBatch) bool) {
+func readBulk(body io.Reader, take func(*bulkBatch) bool) {
 	in := bufio.NewReaderSize(body, bulkLine)
 	batch := newBulkBatch()
 	for number := 1; ; number++ {
@@ -232,11 +224,10 @@ func readBulk(body io.Reader, start func(*bulkBatch) bool) {
 			fallthrough
 		default:
 			batch.results = append(batch.results,
-				wire.BulkResult{Line: number, Status: http.StatusBadRequest,
-					Error: err.Error()})
+				wire.BulkResult{Line: number, Status: http.StatusBadRequest, Error: err.Error()})
 		}
 		if len(batch.results) > 0 && (err != nil || batch.full() || !hasBufferedLine(in)) {
-			if !start(batch) {
+			if !take(batch) {
 				return
 			}
 			batch = newBulkBatch()

@@ -17,9 +17,9 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// storeCARs stores the blocks of CAR files, pins their roots, and then sends the roots to out.
+// storeCARs stores the blocks of CAR files, pins their roots, and then emits the roots.
 func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
-	out chan<- wire.Added) error {
+	emit func(wire.Added) error) error {
 	var added []wire.Added
 	it := dir.Entries()
 	for it.Next() {
@@ -52,7 +52,7 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 	if err := u.pin(ctx); err != nil {
 		return err
 	}
-	return deliverAll(ctx, out, added)
+	return emitAll(added, emit)
 }
 
 // storeCAR stores the blocks of one CAR file, of version 1 or 2, and returns its roots.

@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/proxy/pinquery"
 )
 
-// Cluster is the cluster peer, with the types of IPFS Cluster. peer.API implements it and documents
-// the methods; this package cannot import it. Methods that send to a channel return after the last
-// item, and may close the channel.
+// Cluster is the cluster peer, with the types of IPFS Cluster. peer.API implements it, mostly by
+// embedding the parts that own and document the methods; this package cannot import them. Methods
+// that take a function call it for each item, and stop when it fails.
 type Cluster interface {
 	ID(ctx context.Context) api.ID
 	Version() string
@@ -28,13 +28,12 @@ type Cluster interface {
 	MetricNames(ctx context.Context) []string
 
 	Members(ctx context.Context) ([]peer.ID, error)
-	Peers(ctx context.Context, out chan<- api.ID)
+	Peers(ctx context.Context, f func(api.ID) error) error
 	PeerAdd(ctx context.Context, pid peer.ID) (*api.ID, error)
 	PeerRemove(ctx context.Context, pid peer.ID) error
 	RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []string, err error)
 
 	pinquery.Source
-	Pins(ctx context.Context, out chan<- api.Pin) error
 	PinGet(ctx context.Context, c api.Cid) (api.Pin, error)
 	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
 	Pin(ctx context.Context, c api.Cid, o api.PinOptions) (api.Pin, error)
@@ -52,15 +51,15 @@ type Cluster interface {
 
 	Status(ctx context.Context, c api.Cid) (pinstatus.Status, error)
 	StatusLocal(ctx context.Context, c api.Cid) api.PinInfo
-	StatusAll(ctx context.Context, filter api.TrackerStatus, out chan<- pinstatus.Status) error
+	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
-	StatusAllLocal(ctx context.Context, filter api.TrackerStatus, out chan<- api.PinInfo) error
+	StatusAllLocal(ctx context.Context, filter api.TrackerStatus, f func(api.PinInfo) error) error
 
 	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
 	RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error)
-	RecoverAll(ctx context.Context, out chan<- api.GlobalPinInfo) error
-	RecoverAllLocal(ctx context.Context, out chan<- api.PinInfo) error
+	RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) error
+	RecoverAllLocal(ctx context.Context, f func(api.PinInfo) error) error
 	Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error
 	RepoGC(ctx context.Context) (api.GlobalRepoGC, error)
 	RepoGCLocal(ctx context.Context) (api.RepoGC, error)

@@ -15,8 +15,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/deliver"
-	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -29,8 +27,8 @@ const (
 
 // Events is the source of GET /events.
 type Events interface {
-	// FollowEvents calls emit for each event after a position, from one goroutine, until ctx ends or
-	// emit fails. A nil position is now.
+	// FollowEvents calls emit for each event after a position, from several goroutines, until ctx
+	// ends or emit fails. A nil position is now.
 	FollowEvents(ctx context.Context, after *consensus.Position, emit func(wire.Event) error) error
 }
 
@@ -45,16 +43,13 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	if a.Ending != nil {
-		defer context.AfterFunc(a.Ending, cancel)()
-	}
-	texts := make(chan string)
-	go func() {
-		defer close(texts)
-		err = request.Run(ctx, func() error { return a.follow(ctx, after, types, texts) })
-	}()
+	defer context.AfterFunc(a.Ending, cancel)()
+	texts := start(ctx, 0, func(ctx context.Context, emit func(string) error) error {
+		return a.follow(ctx, after, types, emit)
+	})
 	defer http.NewResponseController(w).SetWriteDeadline(time.Time{}) // for the next request
-	switch begun := sendEvents(w, texts, cancel); {
+	begun := sendEvents(w, texts.items, cancel)
+	switch err := texts.err; {
 	case begun && ctx.Err() == nil: // the client reconnects, and may then get an error status
 		data, _ := json.Marshal(map[string]string{"message": err.Error()}) // never fails for a string
 		_ = sendText(w, fmt.Sprintf("event: error\ndata: %s\n\n", data))
@@ -104,9 +99,9 @@ func eventTypes(r *http.Request) (types []string, err error) {
 	return types, nil
 }
 
-// follow encodes the events of the selected types, and sends them to out.
+// follow encodes the events of the selected types, and emits them.
 func (a *handlers) follow(ctx context.Context, after *consensus.Position, types []string,
-	out chan<- string) error {
+	emit func(string) error) error {
 	return a.Events.FollowEvents(ctx, after, func(e wire.Event) error {
 		if e.Type != wire.EventStart && types != nil && !slices.Contains(types, e.Type) {
 			return nil
@@ -119,7 +114,7 @@ func (a *handlers) follow(ctx context.Context, after *consensus.Position, types 
 		if e.ID != "" {
 			text = "id: " + e.ID + "\n" + text
 		}
-		return deliver.To(ctx, out, text)
+		return emit(text)
 	})
 }
 
@@ -158,4 +153,31 @@ func sendText(w http.ResponseWriter, text string) error {
 		return err
 	}
 	return control.Flush()
+}
+
+// Audit is the cluster's audit log.
+type Audit interface {
+	Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error)
+}
+
+// audit writes the selected entries as lines of JSON, oldest first.
+func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
+	noPins, err := boolParam(r, "no-pins")
+	limit, limitErr := limitParam(r, 1000, wire.MaxAuditEntries)
+	if err = cmp.Or(err, limitErr); err != nil {
+		return err
+	}
+	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins, Limit: limit}
+	entries, err := a.Audit.Entries(r.Context(), q)
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	lines := json.NewEncoder(w)
+	for _, e := range entries {
+		if err := lines.Encode(e); err != nil {
+			return fmt.Errorf("write the audit log: %w", err)
+		}
+	}
+	return nil
 }

@@ -1,10 +1,12 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -20,6 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pinstatus"
 )
 
@@ -100,9 +103,8 @@ func (f *fakeCluster) BandwidthByProtocol() api.BandwidthByProtocol {
 	return api.BandwidthByProtocol{"/x": {TotalIn: 7}}
 }
 
-func (f *fakeCluster) Peers(ctx context.Context, out chan<- api.ID) {
-	defer close(out)
-	out <- f.ID(ctx)
+func (f *fakeCluster) Peers(ctx context.Context, emit func(api.ID) error) error {
+	return emit(f.ID(ctx))
 }
 
 func (f *fakeCluster) PeerAdd(ctx context.Context, pid peer.ID) (*api.ID, error) {
@@ -138,18 +140,14 @@ func (f *fakeCluster) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptio
 	return func(context.Context) error { return nil }, err
 }
 
-// Pins leaves the channel open when it fails, like that of IPFS Cluster.
-func (f *fakeCluster) Pins(_ context.Context, out chan<- api.Pin) error {
-	for i, p := range f.sorted() {
-		if f.fail != nil && i >= f.failAt {
-			return f.fail
-		}
-		out <- p
+// ScanPins ignores the query.
+func (f *fakeCluster) ScanPins(_ context.Context, _ consensus.Query,
+	emit func(api.Pin) error) (string, error) {
+	pins := f.sorted()
+	if f.fail != nil {
+		pins = pins[:min(f.failAt, len(pins))]
 	}
-	if f.fail == nil {
-		close(out)
-	}
-	return f.fail
+	return "", cmp.Or(emitAll(pins, emit), f.fail)
 }
 
 func (f *fakeCluster) PinGet(_ context.Context, c api.Cid) (api.Pin, error) {
@@ -221,35 +219,29 @@ func (f *fakeCluster) Status(ctx context.Context, c api.Cid) (pinstatus.Status, 
 }
 
 func (f *fakeCluster) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
-	out chan<- api.PinInfo) error {
-	defer close(out)
+	emit func(api.PinInfo) error) error {
 	for _, p := range f.sorted() {
 		if info := f.StatusLocal(ctx, p.Cid); info.Status.Match(filter) {
-			out <- info
+			if err := emit(info); err != nil {
+				return err
+			}
 		}
 	}
 	return f.fail
 }
 
 func (f *fakeCluster) StatusAll(ctx context.Context, filter api.TrackerStatus,
-	out chan<- pinstatus.Status) error {
-	defer close(out)
+	emit func(pinstatus.Status) error) error {
+	global := func(p api.PinInfo) error { return emit(pinstatus.Status{GlobalPinInfo: p.ToGlobal()}) }
 	if f.endless {
 		defer close(f.stopped)
 		for {
-			select {
-			case out <- pinstatus.Status{GlobalPinInfo: f.StatusLocal(ctx, mustCid(cid1)).ToGlobal()}:
-			case <-ctx.Done():
-				return ctx.Err()
+			if err := global(f.StatusLocal(ctx, mustCid(cid1))); err != nil {
+				return err
 			}
 		}
 	}
-	for _, p := range f.sorted() {
-		if info := f.StatusLocal(ctx, p.Cid); info.Status.Match(filter) {
-			out <- pinstatus.Status{GlobalPinInfo: info.ToGlobal()}
-		}
-	}
-	return f.fail
+	return f.StatusAllLocal(ctx, filter, global)
 }
 
 func (f *fakeCluster) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) {
@@ -263,18 +255,14 @@ func (f *fakeCluster) RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo,
 	return f.StatusLocal(ctx, c), f.fail
 }
 
-func (f *fakeCluster) RecoverAll(ctx context.Context, out chan<- api.GlobalPinInfo) error {
+func (f *fakeCluster) RecoverAll(ctx context.Context, emit func(api.GlobalPinInfo) error) error {
 	f.change("recover all")
-	defer close(out)
-	for _, p := range f.sorted() {
-		out <- f.StatusLocal(ctx, p.Cid).ToGlobal()
-	}
-	return f.fail
+	return f.StatusAllLocal(ctx, api.TrackerStatusUndefined, asGlobal(emit))
 }
 
-func (f *fakeCluster) RecoverAllLocal(ctx context.Context, out chan<- api.PinInfo) error {
+func (f *fakeCluster) RecoverAllLocal(ctx context.Context, emit func(api.PinInfo) error) error {
 	f.change("recover all local")
-	return f.StatusAllLocal(ctx, api.TrackerStatusUndefined, out)
+	return f.StatusAllLocal(ctx, api.TrackerStatusUndefined, emit)
 }
 
 func (f *fakeCluster) Rebalance(_ context.Context, dry bool, each func(wire.Move) error) error {
@@ -302,7 +290,8 @@ func (*fakeCluster) Members(context.Context) ([]peer.ID, error) { return nil, ni
 // serve runs the API over the fake.
 func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	t.Helper()
-	o := Options{Cluster: f}
+	o := Options{Cluster: f, Ending: t.Context(), Logger: slog.New(slog.DiscardHandler),
+		Ready: func() error { return nil }, Caution: func(context.Context) string { return "" }}
 	if edit != nil {
 		edit(&o)
 	}

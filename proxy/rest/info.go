@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/proxy/overview"
@@ -84,20 +83,7 @@ func (a *handlers) metricNames(r *http.Request) (any, error) {
 }
 
 func (a *handlers) peers(w http.ResponseWriter, r *http.Request) error {
-	return writeStream(a, w, r, func(ctx context.Context, out chan<- api.ID) error {
-		if err := a.isMember(ctx); err != nil {
-			return err
-		}
-		a.Cluster.Peers(ctx, out)
-		return nil
-	}, keep)
-}
-
-// isMember returns an error if this peer is in no cluster. Handlers that cannot report this error
-// for the whole request call it first.
-func (a *handlers) isMember(ctx context.Context) error {
-	_, err := a.Cluster.Members(ctx)
-	return err
+	return writeStream(a, w, r, a.Cluster.Peers)
 }
 
 func (a *handlers) peerAdd(r *http.Request) (any, error) {
@@ -120,11 +106,7 @@ func (a *handlers) peerRemove(r *http.Request) error {
 	return a.Cluster.PeerRemove(r.Context(), pid)
 }
 
-func (a *handlers) repoGC(r *http.Request) (any, error) {
-	local, err := local(r)
-	if err != nil {
-		return nil, err
-	}
+func (a *handlers) repoGC(r *http.Request, local bool) (any, error) {
 	if !local {
 		return a.Cluster.RepoGC(r.Context())
 	}
@@ -170,7 +152,7 @@ func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return writeStream(a, w, r, func(ctx context.Context, out chan<- wire.BlockCheck) error {
-		return a.Verify(ctx, repair, func(c wire.BlockCheck) { _ = deliver.To(ctx, out, c) })
-	}, keep)
+	return writeStream(a, w, r, func(ctx context.Context, emit func(wire.BlockCheck) error) error {
+		return a.Verify(ctx, repair, func(c wire.BlockCheck) { _ = emit(c) }) // fails with ctx
+	})
 }

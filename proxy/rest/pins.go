@@ -4,54 +4,38 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"time"
+	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/pinopts"
 	"github.com/underlay/underlay/proxy/pinquery"
 )
 
 // pin returns when the pin is committed. Its holders fetch the content afterwards.
-func (a *handlers) pin(r *http.Request) (any, error) {
-	c, o, err := toPin(r, a.Cluster.Now(), cidParam)
+func (a *handlers) pin(r *http.Request, c api.Cid) (any, error) {
+	o, err := pinopts.Parse(r.URL.Query(), a.Cluster.Now())
 	if err != nil {
 		return nil, err
 	}
 	return a.Cluster.Pin(r.Context(), c, o)
 }
 
-// toPin parses the target and the options of a pin.
-func toPin[T any](r *http.Request, now time.Time,
-	what func(*http.Request) (T, error)) (t T, o api.PinOptions, err error) {
-	if t, err = what(r); err == nil {
-		o, err = pinopts.Parse(r.URL.Query(), now)
-	}
-	return t, o, err
-}
-
-func (a *handlers) pinPath(r *http.Request) (any, error) {
-	p, o, err := toPin(r, a.Cluster.Now(), pathParam)
+func (a *handlers) pinPath(r *http.Request, p string) (any, error) {
+	o, err := pinopts.Parse(r.URL.Query(), a.Cluster.Now())
 	if err != nil {
 		return nil, err
 	}
 	return a.Cluster.PinPath(r.Context(), p, o)
 }
 
-func (a *handlers) unpin(r *http.Request) (any, error) {
-	c, err := cidParam(r)
-	if err != nil {
-		return nil, err
-	}
+func (a *handlers) unpin(r *http.Request, c api.Cid) (any, error) {
 	return a.Cluster.Unpin(r.Context(), c)
 }
 
-func (a *handlers) unpinPath(r *http.Request) (any, error) {
-	p, err := pathParam(r)
-	if err != nil {
-		return nil, err
-	}
+func (a *handlers) unpinPath(r *http.Request, p string) (any, error) {
 	return a.Cluster.UnpinPath(r.Context(), p)
 }
 
@@ -65,26 +49,22 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	q.Keep = func(pin api.Pin) bool { return pin.Type&filter != 0 }
-	if all {
-		return writeStream(a, w, r, a.Cluster.Pins, func(p api.Pin) (any, bool) { return p, q.Keep(p) })
+	if !all {
+		return writeSelected(a, w, r, q, pinquery.Pins)
 	}
-	return writeSelected(a, w, r, q, pinquery.Pins, keep)
+	// A single scan shows the pinset of one moment.
+	return writeStream(a, w, r, func(ctx context.Context, emit func(api.Pin) error) error {
+		_, err := a.Cluster.ScanPins(ctx, consensus.Query{}, only(q.Keep, emit))
+		return err
+	})
 }
 
-func (a *handlers) allocation(r *http.Request) (any, error) {
-	c, err := cidParam(r)
-	if err != nil {
-		return nil, err
-	}
+func (a *handlers) allocation(r *http.Request, c api.Cid) (any, error) {
 	return a.Cluster.PinGet(r.Context(), c)
 }
 
 // claims lists the claims on a CID. Administrators see all, and others their own.
-func (a *handlers) claims(r *http.Request) (any, error) {
-	c, err := cidParam(r)
-	if err != nil {
-		return nil, err
-	}
+func (a *handlers) claims(r *http.Request, c api.Cid) (any, error) {
 	found, err := a.Cluster.Claims(r.Context(), c)
 	shown := make([]wire.Claim, len(found))
 	for i, c := range found {
@@ -102,11 +82,7 @@ type Found interface {
 	Check(ctx context.Context, target string) (wire.Check, error)
 }
 
-func (a *handlers) announcements(r *http.Request) (any, error) {
-	c, err := cidParam(r)
-	if err != nil {
-		return nil, err
-	}
+func (a *handlers) announcements(r *http.Request, c api.Cid) (any, error) {
 	pin, err := a.Cluster.PinGet(r.Context(), c)
 	if err != nil {
 		return nil, err
@@ -116,4 +92,54 @@ func (a *handlers) announcements(r *http.Request) (any, error) {
 
 func (a *handlers) checkFound(r *http.Request) (any, error) {
 	return a.Found.Check(r.Context(), r.URL.Query().Get("name"))
+}
+
+const (
+	// maxLimit is the largest page of a listing.
+	maxLimit = 10000
+	// nextHeader is the cursor of the next page, for the parameter after. The last page has none.
+	nextHeader = "X-Underlay-Next"
+)
+
+// parseSelection parses the parameters name-prefix, meta-KEY, limit and after. all reports that the
+// request has none of them.
+func parseSelection(r *http.Request) (q pinquery.Query, all bool, err error) {
+	params := r.URL.Query()
+	q = pinquery.Query{NamePrefix: params.Get("name-prefix"), After: params.Get("after"),
+		Meta: make(map[string]string)}
+	for name, values := range params {
+		if key, ok := strings.CutPrefix(name, "meta-"); ok && key == "" {
+			return q, false, badRequest("parameter %s invalid: the metadata key is missing", name)
+		} else if ok {
+			q.Meta[key] = values[0]
+		}
+	}
+	q.Limit, err = limitParam(r, 0, maxLimit)
+	return q, q.NamePrefix+q.After == "" && len(q.Meta)+q.Limit == 0, err
+}
+
+// writeSelected streams the results for the selected pins. A page is collected first, because the
+// cursor of the next one is a header.
+func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q pinquery.Query,
+	convert func(context.Context, []api.Pin) ([]*T, error)) error {
+	if q.Limit == 0 {
+		return writeStream(a, w, r, func(ctx context.Context, emit func(T) error) error {
+			_, err := pinquery.Each(ctx, a.Cluster, q, convert, emit)
+			return err
+		})
+	}
+	var page []T
+	span, err := pinquery.Each(r.Context(), a.Cluster, q, convert, func(item T) error {
+		page = append(page, item)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if span.Next != "" {
+		w.Header().Set(nextHeader, span.Next)
+	}
+	return writeStream(a, w, r, func(_ context.Context, emit func(T) error) error {
+		return emitAll(page, emit)
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -16,6 +17,18 @@ const buffer = 1024
 
 // returns makes the handler of a route that returns one JSON value.
 func returns(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
+
+// withParam is returns for a route with one parameter, which read parses.
+func withParam[T any](read func(*http.Request) (T, error),
+	call func(*http.Request, T) (any, error)) fault.Handler {
+	return returns(func(r *http.Request) (any, error) {
+		param, err := read(r)
+		if err != nil {
+			return nil, err
+		}
+		return call(r, param)
+	})
+}
 
 // noContent makes the handler of a route that returns nothing.
 func noContent(do func(*http.Request) error) fault.Handler {
@@ -33,119 +46,120 @@ func writeEmpty(w http.ResponseWriter) error {
 	return nil
 }
 
-// writeStream sends one JSON line per item of produce. show converts an item, or drops it.
-// It returns an error before the first line; a later one is in the trailer X-Stream-Error. An
-// empty stream is a 204. produce may close the channel. writeStream waits for its end.
+// producer calls emit for each item of a stream. It stops when emit fails or ctx ends.
+type producer[T any] = func(ctx context.Context, emit func(T) error) error
+
+// only returns an emit function that drops the items for which keep is false.
+func only[T any](keep func(T) bool, emit func(T) error) func(T) error {
+	return func(item T) error {
+		if !keep(item) {
+			return nil
+		}
+		return emit(item)
+	}
+}
+
+// emitAll emits the items of a slice.
+func emitAll[T any](items []T, emit func(T) error) (err error) {
+	for i := 0; i < len(items) && err == nil; i++ {
+		err = emit(items[i])
+	}
+	return err
+}
+
+// stream has the items of a running producer.
+type stream[T any] struct {
+	items chan T // closed when the producer has returned
+	err   error  // of the producer; valid after that
+}
+
+// start runs a producer in a goroutine, at most size items ahead of the caller. The caller must
+// read all items, and may cancel ctx to end them early. Any goroutine may call emit.
+func start[T any](ctx context.Context, size int, produce producer[T]) *stream[T] {
+	s := &stream[T]{items: make(chan T, size)}
+	go func() {
+		defer close(s.items)
+		s.err = request.Run(ctx, func() error {
+			return produce(ctx, func(item T) error { return deliver.To(ctx, s.items, item) })
+		})
+	}()
+	return s
+}
+
+// writeStream sends one JSON line per item of produce. It returns an error before the first line;
+// a later one is in the trailer X-Stream-Error. An empty stream is a 204.
 func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
-	produce func(context.Context, chan<- T) error, show func(T) (any, bool),
-) error {
+	produce producer[T]) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	w.Header().Set("Trailer", fault.StreamError)
-	lines := lineWriter{w: w, enc: json.NewEncoder(w)}
-	err := pump(ctx, produce, func(item T, last bool) {
-		if v, keep := show(item); keep && lines.err == nil {
-			if lines.write(v, last); lines.err != nil {
-				cancel() // the client has disconnected
-			}
+	lines, s := newLineWriter(w), start(ctx, buffer, produce)
+	for item := range s.items {
+		if !lines.write(item, len(s.items) == 0) {
+			cancel()
 		}
-	})
+	}
 	switch {
-	case lines.sent == 0 && err != nil:
-		return err
+	case lines.sent == 0 && s.err != nil:
+		return s.err
 	case lines.sent == 0:
 		return writeEmpty(w)
-	case err == nil:
+	case s.err == nil:
 		w.Header().Set(fault.StreamError, "") // browsers need the trailer in any case
 		return nil
 	}
-	errs := split(err)
+	errs := []error{s.err}
+	if joined, ok := s.err.(interface{ Unwrap() []error }); ok {
+		errs = joined.Unwrap()
+	}
 	for _, e := range errs {
 		w.Header().Add(fault.StreamError, e.Error())
 	}
 	if len(errs) == 1 {
-		w.Header().Set(http.TrailerPrefix+fault.StreamStatus, strconv.Itoa(fault.Status(err)))
+		w.Header().Set(http.TrailerPrefix+fault.StreamStatus, strconv.Itoa(fault.Status(s.err)))
 	}
 	a.Logger.Warn("REST stream failed", "method", r.Method, "path", r.URL.Path, "sent", lines.sent,
-		"error", err)
+		"error", s.err)
 	return nil
-}
-
-// pump runs produce, calls take with each of its items, and returns its error. last reports that no
-// other item is waiting. produce may close the channel.
-func pump[T any, C chan T | chan<- T](ctx context.Context, produce func(context.Context, C) error,
-	take func(item T, last bool)) error {
-	out, done := make(chan T, buffer), make(chan error, 1)
-	go func() { done <- request.Run(ctx, func() error { return produce(ctx, out) }) }()
-	for {
-		select {
-		case item, open := <-out:
-			if !open {
-				return <-done
-			}
-			take(item, len(out) == 0)
-		case err := <-done:
-			for left := len(out); left > 0; left-- {
-				take(<-out, left == 1)
-			}
-			return err
-		}
-	}
-}
-
-// deliverAll sends items to out, until ctx ends.
-func deliverAll[T any](ctx context.Context, out chan<- T, items []T) (err error) {
-	for i := 0; i < len(items) && err == nil; i++ {
-		err = deliver.To(ctx, out, items[i])
-	}
-	return err
-}
-
-// split returns the parts of a joined error.
-func split(err error) []error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		return joined.Unwrap()
-	}
-	return []error{err}
-}
-
-// lineAppender is an item that encodes its own JSON line.
-type lineAppender interface {
-	appendLine(b []byte) ([]byte, error)
 }
 
 // lineWriter writes a stream of JSON lines.
 type lineWriter struct {
-	w    http.ResponseWriter
-	enc  *json.Encoder
-	line []byte // of a lineAppender
-	sent int
-	err  error
+	w        http.ResponseWriter
+	enc      *json.Encoder
+	statuses statusEncoder
+	sent     int
+	err      error
 }
 
-// write sends one line. Callers flush only when no other item waits, which saves system calls.
-func (l *lineWriter) write(v any, flush bool) {
-	if l.sent == 0 {
+func newLineWriter(w http.ResponseWriter) *lineWriter {
+	return &lineWriter{w: w, enc: json.NewEncoder(w)}
+}
+
+// write sends one line, and returns false once the client has disconnected. Callers flush only
+// when no other item waits, which saves system calls.
+func (l *lineWriter) write(v any, flush bool) bool {
+	if l.err != nil {
+		return false
+	}
+	if l.sent++; l.sent == 1 {
 		l.w.Header().Set("Content-Type", "application/json")
 		l.w.WriteHeader(http.StatusOK)
 	}
-	l.sent++
 	if l.err = l.encode(v); l.err == nil && flush {
 		http.NewResponseController(l.w).Flush() // unsupported by some writers; the end flushes too
 	}
+	return l.err == nil
 }
 
-func (l *lineWriter) encode(v any) (err error) {
-	own, ok := v.(lineAppender)
+func (l *lineWriter) encode(v any) error {
+	status, ok := v.(pinstatus.Status)
 	if !ok {
 		return l.enc.Encode(v)
 	}
-	if l.line, err = own.appendLine(l.line[:0]); err != nil {
-		return err
+	line, err := l.statuses.line(status)
+	if err == nil {
+		_, err = l.w.Write(line)
 	}
-	_, err = l.w.Write(l.line)
 	return err
 }
-
-// keep shows every item unchanged.
-func keep[T any](item T) (any, bool) { return item, true }

@@ -1,3 +1,11 @@
+// Package rest is the cluster's REST API: IPFS Cluster's, and the additions that
+// docs/reference/openapi.yaml describes.
+//
+// Promise: the command line tool and the client libraries of IPFS Cluster work unchanged. Not
+// promised: authorization, which package access adds, and limits of sizes and times, which the
+// server adds.
+//
+// Start reading at the table of routes below.
 package rest
 
 import (
@@ -27,7 +35,7 @@ import (
 type Options struct {
 	Cluster  Cluster
 	Events   Events
-	Ending   context.Context // ends the streams of events; may be nil
+	Ending   context.Context // ends the streams of events
 	Overview *overview.Collector
 	Found    Found
 	Moves    Moves
@@ -42,16 +50,16 @@ type Options struct {
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers.
 	Verify func(ctx context.Context, repair bool, report func(wire.BlockCheck)) error
-	// Ready returns the reason why this peer is not ready. Nil: it always is.
+	// Ready returns the reason why this peer is not ready.
 	Ready func() error
 	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks
-	// call it often. Nil: there never is one.
+	// call it often.
 	Caution func(context.Context) string
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site is selected.
 	HTTPHeaders map[string][]string
 	UploadStall time.Duration // the longest pause within an upload; 0: upload.Stall
-	Logger      *slog.Logger  // nil discards
+	Logger      *slog.Logger
 }
 
 // New returns the REST API. It differs from IPFS Cluster's in a few ways: client errors get
@@ -59,15 +67,6 @@ type Options struct {
 // pages of other sites may neither read nor write. Except for the pauses of uploads, sizes and
 // times are limited by the server.
 func New(o Options) http.Handler {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Ready == nil {
-		o.Ready = func() error { return nil }
-	}
-	if o.Caution == nil {
-		o.Caution = func(context.Context) string { return "" }
-	}
 	if o.UploadStall == 0 {
 		o.UploadStall = upload.Stall
 	}
@@ -121,20 +120,20 @@ func (a *handlers) routes() []route {
 		{"DELETE", "/peers/{peer}", noContent(a.peerRemove)},
 		{"POST", "/add", a.add},
 		{"GET", "/allocations", a.allocations},
-		{"GET", "/allocations/{hash}", returns(a.allocation)},
+		{"GET", "/allocations/{hash}", withParam(cidParam, a.allocation)},
 		{"GET", "/pins", a.statusAll},
 		{"POST", "/pins", a.bulk},
-		{"POST", "/pins/{hash}/recover", returns(a.recoverOne)},
+		{"POST", "/pins/{hash}/recover", withParam(cidParam, a.recoverOne)},
 		{"POST", "/pins/recover", a.recoverAll},
 		{"POST", "/pins/rebalance", a.rebalance},
-		{"GET", "/pins/{hash}", returns(a.status)},
-		{"GET", "/pins/{hash}/claims", returns(a.claims)},
-		{"GET", "/pins/{hash}/announcements", returns(a.announcements)},
+		{"GET", "/pins/{hash}", withParam(cidParam, a.status)},
+		{"GET", "/pins/{hash}/claims", withParam(cidParam, a.claims)},
+		{"GET", "/pins/{hash}/announcements", withParam(cidParam, a.announcements)},
 		{"GET", "/check", returns(a.checkFound)},
-		{"POST", "/pins/{hash}", returns(a.pin)},
-		{"POST", byPath, returns(a.pinPath)},
-		{"DELETE", "/pins/{hash}", returns(a.unpin)},
-		{"DELETE", byPath, returns(a.unpinPath)},
+		{"POST", "/pins/{hash}", withParam(cidParam, a.pin)},
+		{"POST", byPath, withParam(pathParam, a.pinPath)},
+		{"DELETE", "/pins/{hash}", withParam(cidParam, a.unpin)},
+		{"DELETE", byPath, withParam(pathParam, a.unpinPath)},
 		{"GET", "/moves", returns(a.moves)},
 		{"POST", "/moves", returns(a.startMove)},
 		{"GET", "/moves/{id}", returns(a.move)},
@@ -142,7 +141,7 @@ func (a *handlers) routes() []route {
 		{"GET", "/moves/{id}/problems", a.moveProblems},
 		{"GET", "/backup", a.backup},
 		{"POST", "/restore", returns(a.restore)},
-		{"POST", "/ipfs/gc", returns(a.repoGC)},
+		{"POST", "/ipfs/gc", withParam(local, a.repoGC)},
 		{"POST", member.VerifyPath, a.addressed(a.verify)},
 		{"GET", "/events", a.events},
 		{"GET", "/overview", returns(a.overview)},
@@ -154,9 +153,9 @@ func (a *handlers) routes() []route {
 		{"GET", "/monitor/metrics", returns(a.metricNames)},
 		{"GET", "/monitor/metrics/{name}", returns(a.metrics)},
 		{"GET", "/buckets", returns(a.buckets)},
-		{"GET", "/buckets/{name}", a.onBucket(countBucket)},
-		{"POST", "/buckets/{name}/snapshot", a.onBucket(snapshotBucket)},
-		{"POST", "/buckets/{name}/give", a.onBucket(giveBucket)},
+		{"GET", "/buckets/{name}", withParam(a.bucketParam, countBucket)},
+		{"POST", "/buckets/{name}/snapshot", withParam(a.bucketParam, snapshotBucket)},
+		{"POST", "/buckets/{name}/give", withParam(a.bucketParam, giveBucket)},
 		{"GET", "/deny", returns(a.denied)},
 		{"POST", "/deny", fault.JSON(http.StatusCreated, a.deny)},
 		{"DELETE", "/deny", noContent(a.allow)},

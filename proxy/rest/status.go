@@ -1,7 +1,9 @@
 package rest
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,13 +11,14 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
 )
 
-// global converts this peer's status to the form for all peers.
-func global(p api.PinInfo) (any, bool) { return p.ToGlobal(), true }
+// asGlobal returns an emit function that converts this peer's status to the form for all peers.
+func asGlobal(emit func(api.GlobalPinInfo) error) func(api.PinInfo) error {
+	return func(p api.PinInfo) error { return emit(p.ToGlobal()) }
+}
 
 func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
@@ -28,19 +31,16 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		lines := newStatusLines()
-		return writeStream(a, w, r, a.statusOf(cids, local), func(info pinstatus.Status) (any, bool) {
-			return statusLine{lines, info}, true
-		})
+		return writeStream(a, w, r, a.statusOf(cids, local))
 	}
 	filter, err := statuses(q.Get("filter"))
 	if err != nil {
 		return err
 	}
 	if local {
-		return writeStream(a, w, r, func(ctx context.Context, out chan<- api.PinInfo) error {
-			return a.Cluster.StatusAllLocal(ctx, filter, out)
-		}, global)
+		return writeStream(a, w, r, func(ctx context.Context, emit func(api.GlobalPinInfo) error) error {
+			return a.Cluster.StatusAllLocal(ctx, filter, asGlobal(emit))
+		})
 	}
 	selection, all, err := parseSelection(r)
 	if err != nil {
@@ -50,17 +50,15 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	lines, peers := newStatusLines(), filter
+	peers := filter
 	if allPeers { // the filter only selects pins
 		peers = api.TrackerStatusUndefined
 	}
-	show := func(info pinstatus.Status) (any, bool) {
-		return statusLine{lines, info}, !allPeers || info.Matches(filter)
-	}
 	if all {
-		return writeStream(a, w, r, func(ctx context.Context, out chan<- pinstatus.Status) error {
-			return a.Cluster.StatusAll(ctx, peers, out)
-		}, show)
+		matches := func(info pinstatus.Status) bool { return !allPeers || info.Matches(filter) }
+		return writeStream(a, w, r, func(ctx context.Context, emit func(pinstatus.Status) error) error {
+			return a.Cluster.StatusAll(ctx, peers, only(matches, emit))
+		})
 	}
 	return writeSelected(a, w, r, selection,
 		func(ctx context.Context, pins []api.Pin) ([]*pinstatus.Status, error) {
@@ -71,19 +69,18 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 				}
 			}
 			return found, err
-		}, show)
+		})
 }
 
 // statusOf looks up several CIDs. An error of one does not affect the others.
-func (a *handlers) statusOf(cids []api.Cid,
-	local bool) func(context.Context, chan<- pinstatus.Status) error {
-	return func(ctx context.Context, out chan<- pinstatus.Status) error {
+func (a *handlers) statusOf(cids []api.Cid, local bool) producer[pinstatus.Status] {
+	return func(ctx context.Context, emit func(pinstatus.Status) error) error {
 		return errors.Join(request.Each(ctx, cids, func(c api.Cid) error {
 			info, err := a.statusOne(ctx, c, local)
 			if err != nil {
 				return fmt.Errorf("status of %s: %w", c, err)
 			}
-			return deliver.To(ctx, out, info)
+			return emit(info)
 		})...)
 	}
 }
@@ -95,17 +92,18 @@ func (a *handlers) statusOne(ctx context.Context, c api.Cid, local bool) (pinsta
 	return a.Cluster.Status(ctx, c)
 }
 
-func (a *handlers) status(r *http.Request) (any, error) {
-	c, local, err := cidAndLocal(r)
+func (a *handlers) status(r *http.Request, c api.Cid) (any, error) {
+	local, err := local(r)
 	if err != nil {
 		return nil, err
 	}
 	info, err := a.statusOne(r.Context(), c, local)
-	return statusLine{newStatusLines(), info}, err
+	line, encodeErr := new(statusEncoder).line(info)
+	return json.RawMessage(line), cmp.Or(err, encodeErr)
 }
 
-func (a *handlers) recoverOne(r *http.Request) (any, error) {
-	c, local, err := cidAndLocal(r)
+func (a *handlers) recoverOne(r *http.Request, c api.Cid) (any, error) {
+	local, err := local(r)
 	if err != nil {
 		return nil, err
 	}
@@ -116,24 +114,17 @@ func (a *handlers) recoverOne(r *http.Request) (any, error) {
 	return a.Cluster.Recover(r.Context(), c)
 }
 
-func cidAndLocal(r *http.Request) (api.Cid, bool, error) {
-	c, err := cidParam(r)
-	if err != nil {
-		return c, false, err
-	}
-	local, err := local(r)
-	return c, local, err
-}
-
 func (a *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
 	local, err := local(r)
 	switch {
 	case err != nil:
 		return err
 	case local:
-		return writeStream(a, w, r, a.Cluster.RecoverAllLocal, global)
+		return writeStream(a, w, r, func(ctx context.Context, emit func(api.GlobalPinInfo) error) error {
+			return a.Cluster.RecoverAllLocal(ctx, asGlobal(emit))
+		})
 	}
-	return writeStream(a, w, r, a.Cluster.RecoverAll, keep)
+	return writeStream(a, w, r, a.Cluster.RecoverAll)
 }
 
 // rebalance moves pins until all peers hold about the same number, and streams the moves. With
@@ -143,7 +134,7 @@ func (a *handlers) rebalance(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return writeStream(a, w, r, func(ctx context.Context, out chan<- wire.Move) error {
-		return a.Cluster.Rebalance(ctx, dry, func(m wire.Move) error { return deliver.To(ctx, out, m) })
-	}, keep)
+	return writeStream(a, w, r, func(ctx context.Context, emit func(wire.Move) error) error {
+		return a.Cluster.Rebalance(ctx, dry, emit)
+	})
 }

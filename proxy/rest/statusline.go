@@ -1,24 +1,25 @@
 package rest
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/pinstatus"
 )
 
-// statusLines encodes the status of pins faster than encoding/json. Most of each line describes the
-// peers, and is the same in all lines.
-type statusLines struct {
+// statusEncoder encodes the status of pins faster than encoding/json. Most of each line describes
+// the peers, and is the same in all lines. The zero value is ready.
+type statusEncoder struct {
+	b      []byte
+	err    error                 // the first one of this line
 	selves map[string]statusSelf // by peer ID
 }
-
-func newStatusLines() *statusLines { return &statusLines{selves: make(map[string]statusSelf)} }
 
 // statusSelf is the encoded description of a peer.
 type statusSelf struct {
@@ -26,108 +27,62 @@ type statusSelf struct {
 	text []byte
 }
 
-// statusLine is the status of one pin.
-type statusLine struct {
-	*statusLines
-	pinstatus.Status
-}
-
-// MarshalJSON implements json.Marshaler.
-func (l statusLine) MarshalJSON() ([]byte, error) { return l.appendLine(nil) }
-
-// appendLine implements lineAppender.
-func (l statusLine) appendLine(b []byte) ([]byte, error) {
-	b = append(b, `{"cid":`...)
-	b, err := appendJSON(b, l.Cid)
-	if err != nil {
-		return nil, err
+// line returns the JSON line of a status. It is valid until the next call.
+func (e *statusEncoder) line(s pinstatus.Status) ([]byte, error) {
+	e.b, e.err = e.b[:0], nil
+	if s.Cid.Defined() {
+		e.text(`{"cid":`, s.Cid.String())
+	} else {
+		e.value(`{"cid":`, s.Cid)
 	}
-	for _, part := range []struct {
-		name  string
-		value any
-	}{
-		{`,"name":`, l.Name}, {`,"allocations":`, l.Allocations}, {`,"origins":`, l.Origins},
-		{`,"created":`, l.Created}, {`,"metadata":`, l.Metadata},
-	} {
-		b = append(b, part.name...)
-		if b, err = appendJSON(b, part.value); err != nil {
-			return nil, err
-		}
+	e.text(`,"name":`, s.Name)
+	e.value(`,"allocations":`, s.Allocations)
+	e.value(`,"origins":`, s.Origins)
+	e.time(`,"created":`, s.Created)
+	e.value(`,"metadata":`, s.Metadata)
+	if s.PeerMap == nil {
+		return append(e.b, `,"peer_map":null}`+"\n"...), e.err
 	}
-	b = append(b, `,"peer_map":`...)
-	if b, err = l.appendPeers(b); err != nil {
-		return nil, err
-	}
-	return append(b, '}', '\n'), nil
-}
-
-func (l statusLine) appendPeers(b []byte) ([]byte, error) {
-	if l.PeerMap == nil {
-		return append(b, "null"...), nil
-	}
-	b = append(b, '{')
-	for i, id := range slices.Sorted(maps.Keys(l.PeerMap)) {
+	e.b = append(e.b, `,"peer_map":{`...)
+	for i, id := range slices.Sorted(maps.Keys(s.PeerMap)) {
 		if i > 0 {
-			b = append(b, ',')
+			e.b = append(e.b, ',')
 		}
-		var err error
-		if b, err = l.appendPeer(b, id, l.PeerMap[id]); err != nil {
-			return nil, err
+		info := s.PeerMap[id]
+		e.self(id, info)
+		e.text(`,"status":`, info.Status.String())
+		e.time(`,"timestamp":`, info.TS)
+		e.text(`,"error":`, info.Error)
+		e.b = strconv.AppendInt(append(e.b, `,"attempt_count":`...), int64(info.AttemptCount), 10)
+		e.b = strconv.AppendBool(append(e.b, `,"priority_pin":`...), info.PriorityPin)
+		if fetched, ok := s.Progress[id]; ok {
+			e.value(`,"progress":`, fetched)
 		}
+		e.b = append(e.b, '}')
 	}
-	return append(b, '}'), nil
+	e.b = append(e.b, "}}\n"...)
+	return e.b, e.err
 }
 
-func (l statusLine) appendPeer(b []byte, id string, info api.PinInfoShort) ([]byte, error) {
-	self, err := l.self(id, info)
-	if err != nil {
-		return nil, err
+// self appends the ID and the description of a peer, up to its status.
+func (e *statusEncoder) self(id string, info api.PinInfoShort) {
+	if known, ok := e.selves[id]; ok && known.fits(info) {
+		e.b = append(e.b, known.text...)
+		return
 	}
-	b = append(b, self...)
-	for _, part := range []struct {
-		name  string
-		value any
-	}{{`,"status":`, info.Status}, {`,"timestamp":`, info.TS}, {`,"error":`, info.Error}} {
-		b = append(b, part.name...)
-		if b, err = appendJSON(b, part.value); err != nil {
-			return nil, err
-		}
-	}
-	b = strconv.AppendInt(append(b, `,"attempt_count":`...), int64(info.AttemptCount), 10)
-	b = strconv.AppendBool(append(b, `,"priority_pin":`...), info.PriorityPin)
-	if fetched, ok := l.Progress[id]; ok {
-		if b, err = appendJSON(append(b, `,"progress":`...), fetched); err != nil {
-			return nil, err
-		}
-	}
-	return append(b, '}'), nil
-}
-
-// self returns the encoded ID and description of a peer, up to its status.
-func (l *statusLines) self(id string, info api.PinInfoShort) ([]byte, error) {
-	known, ok := l.selves[id]
-	if ok && known.fits(info) {
-		return known.text, nil
-	}
-	b, err := appendJSON(nil, id)
-	if err != nil {
-		return nil, err
-	}
-	if b, err = appendJSON(append(b, `:{"peername":`...), info.PeerName); err != nil {
-		return nil, err
-	}
+	begin := len(e.b)
+	e.text("", id)
+	e.text(`:{"peername":`, info.PeerName)
 	if info.IPFS != "" {
-		if b, err = appendJSON(append(b, `,"ipfs_peer_id":`...), info.IPFS); err != nil {
-			return nil, err
-		}
+		e.value(`,"ipfs_peer_id":`, info.IPFS)
 	}
 	if len(info.IPFSAddresses) > 0 {
-		if b, err = appendJSON(append(b, `,"ipfs_peer_addresses":`...), info.IPFSAddresses); err != nil {
-			return nil, err
-		}
+		e.value(`,"ipfs_peer_addresses":`, info.IPFSAddresses)
 	}
-	l.selves[id] = statusSelf{info, b}
-	return b, nil
+	if e.selves == nil {
+		e.selves = make(map[string]statusSelf)
+	}
+	e.selves[id] = statusSelf{info, slices.Clone(e.b[begin:])}
 }
 
 // fits reports whether the description is still correct. It compares addresses by their place in
@@ -138,33 +93,28 @@ func (s statusSelf) fits(info api.PinInfoShort) bool {
 	return same && s.of.PeerName == info.PeerName && s.of.IPFS == info.IPFS
 }
 
-// appendJSON appends the JSON of v. It has short cuts for the most frequent types.
-func appendJSON(b []byte, v any) ([]byte, error) {
-	switch v := v.(type) {
-	case string:
-		if plainText(v) {
-			return append(append(append(b, '"'), v...), '"'), nil
-		}
-	case api.Cid:
-		if v.Defined() {
-			return append(append(append(b, '"'), v.String()...), '"'), nil
-		}
-	case api.TrackerStatus:
-		return append(append(append(b, '"'), v.String()...), '"'), nil
-	}
-	text, err := json.Marshal(v)
-	if err != nil {
-		return nil, fmt.Errorf("encode %T: %w", v, err)
-	}
-	return append(b, text...), nil
+// value appends a prefix and the JSON of v.
+func (e *statusEncoder) value(prefix string, v any) {
+	encoded, err := json.Marshal(v)
+	e.b, e.err = append(append(e.b, prefix...), encoded...), cmp.Or(e.err, err)
 }
 
-// plainText reports whether a string needs no escapes in JSON.
-func plainText(s string) bool {
+// text is a faster value for strings.
+func (e *statusEncoder) text(prefix, s string) {
 	for _, c := range []byte(s) {
 		if c < 0x20 || c >= 0x7f || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
-			return false
+			e.value(prefix, s) // it may need escapes
+			return
 		}
 	}
-	return true
+	e.b = append(append(e.b, prefix...), '"')
+	e.b = append(append(e.b, s...), '"')
+}
+
+// time is a faster value for times.
+func (e *statusEncoder) time(prefix string, t time.Time) {
+	b, err := t.AppendText(append(append(e.b, prefix...), '"'))
+	if e.err = cmp.Or(e.err, err); err == nil {
+		e.b = append(b, '"')
+	}
 }

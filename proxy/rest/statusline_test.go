@@ -26,9 +26,10 @@ func TestStatusLinesAreJSON(t *testing.T) {
 	}
 	at := time.Date(2026, 11, 26, 1, 2, 3, 4, time.UTC)
 	c := api.NewCid(cid.MustParse("bafkqablqnfxcama"))
-	lines := newStatusLines()
+	var lines statusEncoder
 	for name, info := range map[string]api.GlobalPinInfo{
-		"empty": {},
+		"empty":                  {},
+		"a year that JSON lacks": {Cid: c, Created: at.AddDate(9000, 0, 0)},
 		"full": {
 			Cid: c, Name: "name", Allocations: []peer.ID{node}, Origins: addresses, Created: at,
 			Metadata: map[string]string{"k": "v"},
@@ -46,7 +47,7 @@ func TestStatusLinesAreJSON(t *testing.T) {
 		}},
 	} {
 		want, err := json.Marshal(info)
-		got, gotErr := statusLine{lines, pinstatus.Status{GlobalPinInfo: info}}.appendLine(nil)
+		got, gotErr := lines.line(pinstatus.Status{GlobalPinInfo: info})
 		if err != nil {
 			if gotErr == nil {
 				t.Errorf("%s: no error, want %v", name, err)
@@ -66,7 +67,7 @@ func TestStatusLinesShowProgress(t *testing.T) {
 			"a": {Status: api.TrackerStatusPinning}, "b": {Status: api.TrackerStatusPinned}}},
 		Progress: map[string]pinstatus.Progress{"a": {Nodes: 2, Bytes: 512}},
 	}
-	line, err := json.Marshal(statusLine{newStatusLines(), info})
+	line, err := new(statusEncoder).line(info)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/adding"
-	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/request"
 )
 
 var errNoFile = badRequest("the upload has no file")
@@ -51,9 +51,10 @@ func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploa
 		names: make(map[api.Cid]string)}, err
 }
 
-// store stores the upload, pins its roots, and waits until enough peers hold them. It sends a
+// store stores the upload, pins its roots, and waits until enough peers hold them. It emits a
 // description of each file and folder.
-func (u *uploaded) store(ctx context.Context, form *multipart.Reader, out chan<- wire.Added) error {
+func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
+	emit func(wire.Added) error) error {
 	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
 	if err != nil {
 		return badRequest("read the upload: %w", err)
@@ -67,24 +68,20 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader, out chan<-
 	defer release()
 	u.blocks, u.release = ipld.NewBatch(storing, to), release
 	if u.params.Format == "car" {
-		return u.storeCARs(ctx, dir, out)
+		return u.storeCARs(ctx, dir, emit)
 	}
-	return u.storeFiles(ctx, dir, out)
+	return u.storeFiles(ctx, dir, emit)
 }
 
 // storeFiles stores files and folders as UnixFS, and pins them.
 func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
-	out chan<- wire.Added) error {
-	var last api.Cid // the adder returns only the last of several roots
+	emit func(wire.Added) error) error {
 	var top []api.AddedOutput
-	err := pump(ctx, func(ctx context.Context, made chan api.AddedOutput) (err error) {
-		last, err = adder.New(u, u.params, made).FromFiles(ctx, dir)
-		return err
-	}, func(o api.AddedOutput, _ bool) {
+	last, err := u.runAdder(ctx, dir, func(o api.AddedOutput) {
 		if o.Cid.Defined() && !strings.Contains(o.Name, "/") {
 			top = append(top, o)
 		}
-		_ = deliver.To(ctx, out, wire.Added{AddedOutput: o}) // the adder reports a cancelled context
+		_ = emit(wire.Added{AddedOutput: o}) // the adder reports a cancelled context
 	})
 	if err == nil {
 		err = u.flush()
@@ -94,6 +91,35 @@ func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
 	}
 	u.setRoots(top, last)
 	return u.pin(ctx)
+}
+
+// runAdder calls take with each output of the adder, and returns the last of its roots. The adder
+// closes its channel, unless ctx has ended before its start.
+func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
+	take func(api.AddedOutput)) (last api.Cid, err error) {
+	made, done := make(chan api.AddedOutput, buffer), make(chan struct{})
+	go func() {
+		defer close(done)
+		err = request.Run(ctx, func() (err error) {
+			last, err = adder.New(u, u.params, made).FromFiles(ctx, dir)
+			return err
+		})
+	}()
+	for {
+		select {
+		case o, open := <-made:
+			if open {
+				take(o)
+				continue
+			}
+			<-done
+		case <-done:
+			for range len(made) {
+				take(<-made)
+			}
+		}
+		return last, err
+	}
 }
 
 // setRoots sets the distinct roots and their names, from the top-level entries of the upload. A
