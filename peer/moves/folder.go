@@ -35,7 +35,7 @@ type folder interface {
 
 func (r *run) openFolder(ctx context.Context, place string) (folder, error) {
 	if !isBucket(place) {
-		return ownDisk{directory(place), filepath.Dir(r.o.Dir)}, nil
+		return directory{place, filepath.Dir(r.o.Dir)}, nil
 	}
 	access := r.request.S3
 	o := s3.Options{HTTPClient: r.web, Region: cmp.Or(access.Region, "us-east-1")}
@@ -57,11 +57,12 @@ func (r *run) openFolder(ctx context.Context, place string) (folder, error) {
 	return &bucket{s3.New(o), &name, prefix}, nil
 }
 
-type directory string
+// directory is a local folder. It does not fill the disk that has the peer's data.
+type directory struct{ path, data string }
 
 func (d directory) list(ctx context.Context) (map[string]int64, error) {
 	sizes := make(map[string]int64)
-	err := fs.WalkDir(os.DirFS(string(d)), ".", func(name string, e fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(d.path), ".", func(name string, e fs.DirEntry, err error) error {
 		if name == "lost+found" {
 			return fs.SkipDir
 		}
@@ -77,7 +78,7 @@ func (d directory) list(ctx context.Context) (map[string]int64, error) {
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
-	return openRegular(filepath.Join(string(d), name))
+	return openRegular(filepath.Join(d.path, name))
 }
 
 // openRegular refuses pipes and devices, which may block for ever.
@@ -89,48 +90,37 @@ func openRegular(name string) (io.ReadCloser, error) {
 }
 
 func (d directory) create(_ context.Context, name string, write func(io.Writer) error) error {
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
+	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return err
 	}
-	name = filepath.Join(string(d), name)
+	name = filepath.Join(d.path, name)
 	// After a crash, the next attempt uses the same file.
 	file, err := os.OpenFile(name+".part", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 	buffered := bufio.NewWriterSize(file, 64<<10)
-	if err := cmp.Or(write(buffered), buffered.Flush(), file.Sync(), file.Close()); err != nil {
+	var w io.Writer = buffered
+	if disk.Same(d.path, d.data) {
+		w = reserveWriter{w, d.data}
+	}
+	if err := cmp.Or(write(w), buffered.Flush(), file.Sync(), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
-	return cmp.Or(os.Rename(file.Name(), name), privatefile.SyncDir(string(d)))
+	return cmp.Or(os.Rename(file.Name(), name), privatefile.SyncDir(d.path))
 }
 
 // keepFree is the space that an export leaves on the peer's disk. A peer without space cannot even
 // record the end of the move.
 const keepFree = 96 << 20
 
-// ownDisk is a directory that does not fill the disk of the peer's data.
-type ownDisk struct {
-	directory
-	data string
-}
-
-func (d ownDisk) create(ctx context.Context, name string, write func(io.Writer) error) error {
-	return d.directory.create(ctx, name, func(w io.Writer) error {
-		if disk.Same(string(d.directory), d.data) {
-			w = sparing{w, d.data}
-		}
-		return write(w)
-	})
-}
-
-// sparing fails before the disk of dir has less than keepFree.
-type sparing struct {
+// reserveWriter refuses writes that would leave less than keepFree on the disk of dir.
+type reserveWriter struct {
 	io.Writer
 	dir string
 }
 
-func (s sparing) Write(p []byte) (int, error) {
+func (s reserveWriter) Write(p []byte) (int, error) {
 	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < keepFree {
 		return 0, errors.New("it would fill the disk of the peer's data; export to another disk")
 	}
