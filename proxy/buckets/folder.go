@@ -95,7 +95,7 @@ func (f *folders) put(ctx context.Context, o Object) error {
 func (b *Bucket) asFolder(root *api.Cid) storing {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{DAGService: to}
-		for o, err := range b.selected(ctx, Query{}, "") {
+		for o, err := range b.Current(ctx) {
 			if err == nil {
 				err = f.put(ctx, o)
 			}

@@ -97,9 +97,14 @@ func (b *Bucket) selected(ctx context.Context, q Query, from string) iter.Seq2[O
 	}
 }
 
+// Current yields the current objects in order.
+func (b *Bucket) Current(ctx context.Context) iter.Seq2[Object, error] {
+	return b.selected(ctx, Query{}, "")
+}
+
 // Count returns the number and size of the current objects. It reads all their records.
 func (b *Bucket) Count(ctx context.Context) (objects, bytes uint64, err error) {
-	for o, err := range b.selected(ctx, Query{}, "") {
+	for o, err := range b.Current(ctx) {
 		if err != nil {
 			return 0, 0, err
 		}

@@ -46,8 +46,8 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64, files ...Con
 	return r, nil
 }
 
-// Open returns a range of content. It fetches the first bytes, so that most failures come before an
-// answer begins.
+// Open returns a range of content. It fetches the first bytes, so that most failures come before
+// the response begins.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
 	r, err := b.newReader(b.s.o.ForReads(ctx), from, length, c)
 	if err != nil {

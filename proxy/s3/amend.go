@@ -22,7 +22,7 @@ func (outcomes) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
 	c.action, c.failed = meta.Action, err
 }
 
-// around runs the library's route of a request, and then amends its answer.
+// around runs the library's route of a request, and then amends its response.
 func around(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
 	c.routed = ctx
@@ -47,12 +47,12 @@ const maxDropped = 16 << 20
 func (c *call) dropBody() {
 	if c.key.ID != "" && c.body.err == nil && c.r.ContentLength != 0 &&
 		c.r.ContentLength <= maxDropped {
-		_, _ = io.CopyN(io.Discard, c.body.from, maxDropped) // the answer is decided
+		_, _ = io.CopyN(io.Discard, c.body.from, maxDropped) // an error changes nothing now
 	}
 	c.body.from = http.NoBody
 }
 
-// amendment returns the controller that answers instead of the library, or nil. In all these cases
+// amendment returns the controller that replaces the library's response, or nil. In all these cases
 // the library has checked the signature.
 func (c *call) amendment() controllers.Controller {
 	failedWith := func(code s3err.ErrorCode) bool {

@@ -26,16 +26,16 @@ type call struct {
 	*Handler
 	ctx    context.Context
 	r      *http.Request
-	header http.Header // of the answer; the library's headers replace these
+	header http.Header // of the response; the library's headers replace these
 	body   body
 	fast   fasthttp.RequestCtx
 	routed fiber.Ctx // valid while the library serves the request
 
 	key         access.S3Key    // zero: the request is anonymous
 	firstBucket *buckets.Bucket // later lookups of it cost nothing
-	reply       any             // replaces the library's document in a successful answer
-	action      string          // the operation, once the library has answered
-	failed      error           // the error of that answer
+	reply       any             // replaces the library's document in a successful response
+	action      string          // the operation, once the library has responded
+	failed      error           // the error of that response
 }
 
 type callKey struct{}

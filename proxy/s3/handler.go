@@ -111,34 +111,34 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.route(&c.fast)
 		err = c.body.err
 	}
-	answer := &c.fast.Response
-	defer answer.Reset() // closes the content
+	resp := &c.fast.Response
+	defer resp.Reset() // closes the content
 	if err != nil {
-		answer.SetStatusCode(err.StatusCode())
-		answer.Header.SetContentType(fiber.MIMEApplicationXML)
-		answer.SetBody(err.XMLBody(c.header.Get(request.Header), ""))
+		resp.SetStatusCode(err.StatusCode())
+		resp.Header.SetContentType(fiber.MIMEApplicationXML)
+		resp.SetBody(err.XMLBody(c.header.Get(request.Header), ""))
 	}
-	for name, value := range answer.Header.All() {
+	for name, value := range resp.Header.All() {
 		c.set(string(name), string(value))
 	}
-	if answer.StatusCode() == http.StatusServiceUnavailable {
+	if resp.StatusCode() == http.StatusServiceUnavailable {
 		c.set("Retry-After", fault.RetryAfter)
 	}
-	content := answer.BodyStream()
+	content := resp.BodyStream()
 	if content == nil && r.Method != http.MethodHead {
-		content = bytes.NewReader(answer.Body())
-		c.set("Content-Length", strconv.Itoa(len(answer.Body())))
+		content = bytes.NewReader(resp.Body())
+		c.set("Content-Length", strconv.Itoa(len(resp.Body())))
 	}
-	w.WriteHeader(answer.StatusCode())
+	w.WriteHeader(resp.StatusCode())
 	if content == nil {
 		return
 	}
-	if _, err := io.Copy(w, content); err != nil && answer.IsBodyStream() {
+	if _, err := io.Copy(w, content); err != nil && resp.IsBodyStream() {
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// set sets a header of the answer, unless the value is empty. Clients compare some names with case.
+// set sets a response header, unless the value is empty. Some clients match names case-sensitively.
 func (c *call) set(name, value string) {
 	switch name = http.CanonicalHeaderKey(name); {
 	case name == "Etag":

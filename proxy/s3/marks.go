@@ -52,7 +52,7 @@ func mark(ctx context.Context, name, key, version string, lock bool,
 	})
 }
 
-// replyTags answers with tags in order. The library's order is random.
+// replyTags sorts the tags of the response. The library's order is random.
 func (c *call) replyTags(tags map[string]string) map[string]string {
 	var sorted s3response.Tagging
 	for _, key := range slices.Sorted(maps.Keys(tags)) {

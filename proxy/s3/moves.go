@@ -31,14 +31,11 @@ func (m Mover) EachObject(ctx context.Context,
 		return err
 	}
 	for _, b := range all {
-		for page := (buckets.Page{More: true}); page.More; {
-			if page, err = b.List(ctx, buckets.Query{After: page.Last, Limit: maxPage}); err != nil {
+		for o, err := range b.Current(ctx) {
+			if err != nil {
 				return fmt.Errorf("list the bucket %s: %w", b.Name, err)
 			}
-			for _, o := range page.Objects {
-				f(b.Account, o.Cid,
-					api.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)})
-			}
+			f(b.Account, o.Cid, api.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)})
 		}
 	}
 	return nil
