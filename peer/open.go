@@ -190,7 +190,7 @@ func (p *Peer) openNames(context.Context) (err error) {
 	p.keys = keys.New(p.consensus, p.secrets)
 	p.names, err = names.New(names.Options{
 		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
-		Sites: p.opts.Sites.Domains.Sites, Nodes: p.nodeIDs,
+		Sites: p.opts.Sites.Domains.Sites, Nodes: p.nodeIDs, Logger: p.logger,
 		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error {
 			return p.published.Follow(ctx, name, to, ops)
 		},
@@ -198,6 +198,7 @@ func (p *Peer) openNames(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	p.onClose("published names", p.names.Close)
 	p.connector = ipfs.NewConnector(p.Node(), p.pins, p.dir.IPFS())
 	return nil
 }
@@ -249,10 +250,9 @@ func (p *Peer) openPublished(context.Context) error {
 		hosts.Certs = p.certs
 	}
 	p.domains = domains.New(hosts)
-	p.published = published.Open(published.Options{Outside: sites.Outside, State: p.consensus,
+	p.published = published.New(published.Options{Outside: sites.Outside, State: p.consensus,
 		Names: p.names, Keys: p.keys, Domains: p.domains, Pins: p.pinset, DAG: p.node.DAG,
 		Locker: p.node.Blockstore, Now: p.Now, Logger: p.logger})
-	p.onClose("published names", p.published.Close)
 	return nil
 }
 

@@ -265,7 +265,9 @@ func TestNameOfKubosCommands(t *testing.T) {
 	key := testKey(t)
 	p.check(keys.Put("site", key))
 	// An earlier release stores only the record.
-	op, _, err := p.names.Next(p.admin, key, p.path("/ipfs/"+first))
+	stored, err := p.keys.Called(p.admin, "site")
+	p.check(err)
+	op, err := p.names.Next(p.admin, stored, p.path("/ipfs/"+first))
 	p.check(errors.Join(err, records.Commit(p.admin, p.consensus, op)))
 	n, err := p.Published().Get(p.alice, "site")
 	if err != nil || !n.Plain || n.Current().Cid != first || n.Account != "alice" {

@@ -72,7 +72,7 @@ type entryOp struct {
 }
 
 // EncodeCall encodes a call for a log entry. If atomic is set, all operations take effect or none.
-// Errors match ErrInvalid.
+// Errors match ErrInvalid, except that of a FailedOp.
 func EncodeCall(atomic bool, ops ...Op) ([]byte, error) {
 	b := []byte{0}
 	if atomic {

@@ -66,6 +66,7 @@ type Op struct {
 	charge       *Charge
 	claims       []Claim
 	recount      bool
+	failure      error // see FailedOp
 }
 
 // PinOp returns the operation that pins p.
@@ -94,6 +95,10 @@ func SetValueOp(key string, data []byte) Op {
 
 // DelValueOp returns the operation that deletes the value of a key.
 func DelValueOp(key string) Op { return Op{Kind: OpDelValue, Value: Value{Key: key}} }
+
+// FailedOp stands in for an operation that could not be made. A call that contains it fails with
+// err, and is never proposed.
+func FailedOp(err error) Op { return Op{Kind: OpSetValue, failure: err} }
 
 // IfRevision returns o with a condition: o takes effect only if its CID or key has revision n when
 // it is applied. 0 means absent. Otherwise its result is ErrConflict. Member records have no
@@ -131,6 +136,9 @@ func (k OpKind) hasRevision() bool { return k != OpSetMember && k != OpDelMember
 
 // payload encodes the operation's content for a log entry.
 func (o Op) payload() ([]byte, error) {
+	if o.failure != nil {
+		return nil, o.failure
+	}
 	if o.hasCondition && !o.Kind.hasRevision() {
 		return nil, fmt.Errorf("%w: condition on kind %d", ErrInvalid, o.Kind)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pause"
 )
 
@@ -43,6 +44,11 @@ type Table[T any] struct {
 	Prefix string // of the keys, followed by the ID of a record
 	Codec  Codec[T]
 	Sealer Sealer // nil: the values are not sealed
+}
+
+// NewTable returns an unsealed table with the usual codec, JSON of version 1.
+func NewTable[T any](s State, prefix string) Table[T] {
+	return Table[T]{State: s, Prefix: prefix, Codec: JSON[T](1)}
 }
 
 // Record is a value with its place in the table.
@@ -108,22 +114,22 @@ func (t Table[T]) decode(v consensus.Value) (r Record[T], err error) {
 
 // Set returns the operation that stores a record. It fails with consensus.ErrConflict if the stored
 // one has another revision.
-func (t Table[T]) Set(r Record[T]) (consensus.Op, error) {
-	op, err := t.Put(r.ID, r.Value)
-	return op.IfRevision(r.Revision), err
+func (t Table[T]) Set(r Record[T]) consensus.Op {
+	return t.Put(r.ID, r.Value).IfRevision(r.Revision)
 }
 
-// Put returns the operation that stores a value unconditionally.
-func (t Table[T]) Put(id string, value T) (consensus.Op, error) {
+// Put returns the operation that stores a value unconditionally. If the value cannot be encoded,
+// the whole commit fails with that error.
+func (t Table[T]) Put(id string, value T) consensus.Op {
 	key := t.Prefix + id
 	data, err := t.Codec.Encode(value)
 	if err != nil {
-		return consensus.Op{}, fmt.Errorf("encode %s: %w", key, err)
+		return pinset.FailedOp(fmt.Errorf("encode %s: %w", key, err))
 	}
 	if t.Sealer != nil {
 		data = t.Sealer.Seal(key, data)
 	}
-	return consensus.SetValueOp(key, data), nil
+	return consensus.SetValueOp(key, data)
 }
 
 // Delete returns the operation that deletes a record, if it has not changed.

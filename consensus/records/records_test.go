@@ -3,6 +3,7 @@ package records_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"slices"
@@ -35,11 +36,7 @@ func TestTable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx := t.Context()
 			set := func(r records.Record[fruit]) error {
-				op, err := table.Set(r)
-				if err != nil {
-					t.Fatal(err)
-				}
-				return records.Commit(ctx, state, op)
+				return records.Commit(ctx, state, table.Set(r))
 			}
 			none, err := table.Get(ctx, "apple")
 			if err != nil || none.Revision != 0 || none.ID != "apple" {
@@ -119,11 +116,7 @@ func TestFollow(t *testing.T) {
 			})
 	}()
 	for i, id := range []string{"a", "b"} {
-		op, err := table.Put(id, fruit{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := records.Commit(ctx, state, op); err != nil {
+		if err := records.Commit(ctx, state, table.Put(id, fruit{})); err != nil {
 			t.Fatal(err)
 		}
 		want := []string{"a", "b"}[:i+1]
@@ -139,5 +132,20 @@ func TestFollow(t *testing.T) {
 	cancel()
 	if err := <-done; err != nil {
 		t.Errorf("follow: %v", err)
+	}
+}
+
+// A value that cannot be encoded fails its commit, and the other operations with it.
+func TestUnencodable(t *testing.T) {
+	state := lone.Open(t, t.TempDir())
+	table := records.Table[time.Time]{State: state, Prefix: "at/", Codec: records.JSON[time.Time](0)}
+	now := time.Now()
+	err := records.Commit(t.Context(), state, table.Put("near", now),
+		table.Set(records.Record[time.Time]{ID: "far", Value: now.AddDate(10_000, 0, 0)}))
+	if _, ok := errors.AsType[*json.MarshalerError](err); !ok {
+		t.Errorf("got %v, want the error of the codec", err)
+	}
+	if all, _, err := table.All(t.Context()); len(all) > 0 || err != nil {
+		t.Errorf("stored %v, %v, want nothing", all, err)
 	}
 }

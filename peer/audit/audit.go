@@ -34,8 +34,7 @@ type Log struct {
 
 // New returns the log in a replicated state.
 func New(s *consensus.Consensus) *Log {
-	return &Log{s, records.Table[wire.AuditEntry]{State: s, Prefix: consensus.AuditPrefix,
-		Codec: records.JSON[wire.AuditEntry](1)}}
+	return &Log{s, records.NewTable[wire.AuditEntry](s, consensus.AuditPrefix)}
 }
 
 // idForm is the start of an ID: a position in the log.

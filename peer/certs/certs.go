@@ -201,7 +201,8 @@ func (c *Certs) Order(ctx context.Context, host string) error {
 	r, err := c.hosts.Get(consensus.WithStale(ctx), host)
 	switch {
 	case r.Revision == 0 || err != nil:
-		if err := c.set(ctx, r); err != nil && !errors.Is(err, consensus.ErrConflict) {
+		err := records.Commit(ctx, c.o.State, c.hosts.Set(r))
+		if err != nil && !errors.Is(err, consensus.ErrConflict) {
 			return fmt.Errorf("the certificate cannot be ordered now: %w", err)
 		}
 	case r.Value.Error != "" && c.o.Now().Before(r.Value.Due):
@@ -209,13 +210,4 @@ func (c *Certs) Order(ctx context.Context, host string) error {
 			r.Value.Due.UTC().Format("15:04:05 MST"), r.Value.Error)
 	}
 	return errOrdered
-}
-
-// set stores a record, unless it has changed.
-func (c *Certs) set(ctx context.Context, r records.Record[record]) error {
-	op, err := c.hosts.Set(r)
-	if err != nil {
-		return err
-	}
-	return records.Commit(ctx, c.o.State, op)
 }

@@ -90,14 +90,10 @@ func (c *Certs) order(ctx context.Context, host string) error {
 	if err != nil {
 		r.Value.Due = c.o.Now().Add(firstRetry << (2 * min(r.Value.Failures, maxFailures-1)))
 		r.Value.Failures, r.Value.Error = r.Value.Failures+1, fmt.Sprintf("%.1000s", err)
-		return errors.Join(err, c.set(ctx, r))
-	}
-	op, err := c.hosts.Put(host, issued)
-	if err != nil {
-		return err
+		return errors.Join(err, records.Commit(ctx, c.o.State, c.hosts.Set(r)))
 	}
 	c.o.Logger.Info("got a certificate", "host", host, "until", issued.End)
-	return records.Commit(ctx, c.o.State, op)
+	return records.Commit(ctx, c.o.State, c.hosts.Put(host, issued))
 }
 
 // issue gets a certificate for a new key. It is due for renewal after two thirds of its life.

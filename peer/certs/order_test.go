@@ -35,7 +35,7 @@ func TestUnrenewed(t *testing.T) {
 		"failing": {PEM: "a", Due: later, Failures: 1}, "overdue": {PEM: "a", Due: earlier},
 		"fresh": {PEM: "a", Due: later}, "never issued": {Due: earlier, Failures: 1},
 	} {
-		if err := c.set(t.Context(), records.Record[record]{ID: host, Value: r}); err != nil {
+		if err := records.Commit(t.Context(), c.o.State, c.hosts.Put(host, r)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -37,11 +37,7 @@ func newStorage(o Options) *storage {
 
 // Store implements certmagic.Storage.
 func (s *storage) Store(ctx context.Context, key string, value []byte) error {
-	op, err := s.files.Put(key, value)
-	if err != nil {
-		return err
-	}
-	return records.Commit(ctx, s.files.State, op)
+	return records.Commit(ctx, s.files.State, s.files.Put(key, value))
 }
 
 // Load implements certmagic.Storage.
@@ -103,10 +99,7 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 			continue
 		}
 		held.Value = s.now().Add(lease)
-		op, err := s.locks.Set(held)
-		if err == nil {
-			err = records.Commit(ctx, s.locks.State, op)
-		}
+		err = records.Commit(ctx, s.locks.State, s.locks.Set(held))
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
 		}

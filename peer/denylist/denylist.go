@@ -44,7 +44,7 @@ type Denylist struct {
 }
 
 func tableAt(s records.State, place string) records.Table[wire.DenyRule] {
-	return records.Table[wire.DenyRule]{State: s, Prefix: place, Codec: records.JSON[wire.DenyRule](1)}
+	return records.NewTable[wire.DenyRule](s, place)
 }
 
 // Open puts the rules that this peer knows into force.
@@ -132,11 +132,7 @@ func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []consen
 			return nil, ErrFull
 		}
 		old.Value = r
-		op, err := table.Set(old)
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, op)
+		ops = append(ops, table.Set(old))
 	}
 	return ops, nil
 }

@@ -24,10 +24,7 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, er
 	if err := s.reached(ctx, Held); err != nil {
 		return tree{}, err
 	}
-	op, err := s.trees.Put(s.id, treeRecord{next})
-	if err != nil {
-		return tree{}, err
-	}
+	op := s.trees.Put(s.id, treeRecord{next})
 	done, err := s.opts.Consensus.Commit(ctx, op.IfRevision(base.Revision))
 	if err == nil {
 		err = done.Errs[0]

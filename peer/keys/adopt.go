@@ -34,9 +34,9 @@ func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
 		}
 		r.Value = key
 		if !k.unused(ctx, key.Name) { // it is here under another name, and keeps its owner
-			return called, false, k.set(ctx, r)
+			return called, false, k.commit(ctx, k.places.Set(r))
 		}
-		return called, false, k.set(ctx, r, own(ctx, key.Name))
+		return called, false, k.commit(ctx, k.places.Set(r), k.own(ctx, key.Name))
 	}
 	return "", false, keystore.ErrKeyExists
 }

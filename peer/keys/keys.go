@@ -22,8 +22,8 @@ const (
 // Keys are the keys of the cluster. Any goroutine may use them.
 type Keys struct {
 	values records.State
-	// places has the keys by their places among the values.
-	places records.Table[Key]
+	places records.Table[Key]    // by the full key of their value
+	owners records.Table[string] // by the ID of a key
 }
 
 // New returns the keys among values. sealer seals and opens them.
@@ -37,7 +37,8 @@ func New(values records.State, sealer records.Sealer) *Keys {
 			}
 			return keyOf("", private)
 		}}
-	return &Keys{values, records.Table[Key]{State: values, Codec: codec, Sealer: sealer}}
+	return &Keys{values, records.Table[Key]{State: values, Codec: codec, Sealer: sealer},
+		ownersIn(values)}
 }
 
 // Keyring is one request's view of the keystore, and the key called self.
@@ -71,12 +72,12 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 		if r.Value, err = Generate(selfName); err != nil {
 			return nil, err
 		}
-		var owner []consensus.Op
+		ops := []consensus.Op{k.places.Set(r)}
 		if place != selfPlace { // the cluster's belongs to its first publisher
-			owner = append(owner, own(ctx, r.Value.Name))
+			ops = append(ops, k.own(ctx, r.Value.Name))
 		}
-		err = k.set(consensus.WithAction(ctx, nil), r, owner...) // not the change that was asked for
-		if !errors.Is(err, consensus.ErrConflict) {              // on a conflict another peer has made it
+		err = k.commit(consensus.WithAction(ctx, nil), ops...) // not the change that was asked for
+		if !errors.Is(err, consensus.ErrConflict) {            // on a conflict another peer has made it
 			return r.Value.Private, err
 		}
 	}
@@ -87,13 +88,9 @@ func (k *Keys) get(ctx context.Context, place string) (records.Record[Key], erro
 	return k.places.Get(consensus.WithStale(ctx), place)
 }
 
-// set stores a record unless it has changed, and commits further operations with it.
-func (k *Keys) set(ctx context.Context, r records.Record[Key], more ...consensus.Op) error {
-	op, err := k.places.Set(r)
-	if err != nil {
-		return err
-	}
-	return k.commit(ctx, append([]consensus.Op{op}, more...)...)
+// create returns the operation that stores a key in a free place.
+func (k *Keys) create(place string, key Key) consensus.Op {
+	return k.places.Put(place, key).IfRevision(0)
 }
 
 // commit makes all changes or none. It returns the error of the first operation that failed.

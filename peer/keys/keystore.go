@@ -62,7 +62,7 @@ func (v view) Put(name string, private crypto.PrivKey) error {
 	if err != nil {
 		return err
 	}
-	err = v.keys.set(v.ctx, records.Record[Key]{ID: v.place(name), Value: key}, own(v.ctx, key.Name))
+	err = v.keys.commit(v.ctx, v.keys.create(v.place(name), key), v.keys.own(v.ctx, key.Name))
 	if errors.Is(err, consensus.ErrConflict) {
 		return keystore.ErrKeyExists
 	}

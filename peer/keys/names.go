@@ -94,20 +94,11 @@ func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 }
 
 // Add returns the operation that stores a new key.
-func (k *Keys) Add(key Key) (consensus.Op, error) {
-	op, err := k.places.Put(placeOf(key.Called), key)
-	return op.IfRevision(0), err
-}
-
-// Give returns the operation that makes an account the owner of a name and its key.
-func Give(ctx context.Context, name ipns.Name, to consensus.Owner) consensus.Op {
-	return own(consensus.WithOwner(ctx, to), name)
-}
+func (k *Keys) Add(key Key) consensus.Op { return k.create(placeOf(key.Called), key) }
 
 // Published returns the table of the names that people have published, by IPNS name.
 func Published(s records.State) records.Table[wire.Name] {
-	return records.Table[wire.Name]{State: s, Prefix: space.Name + "/",
-		Codec: records.JSON[wire.Name](1)}
+	return records.NewTable[wire.Name](s, space.Name+"/")
 }
 
 // checkUnused returns an error if a name with pinned versions needs a key.

@@ -81,5 +81,5 @@ func (r *renaming) rename(from string) error {
 		}
 	}
 	next.Value = old.Value
-	return r.keys.set(r.ctx, next, r.keys.places.Delete(old))
+	return r.keys.commit(r.ctx, r.keys.places.Set(next), r.keys.places.Delete(old))
 }

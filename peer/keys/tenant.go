@@ -46,8 +46,8 @@ func (v view) sees(r records.Record[Key]) bool {
 	if r.Revision == 0 {
 		return false
 	}
-	owner, err := v.keys.Owner(v.ctx, r.Value.Name.Peer())
-	return err == nil && consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner)
+	owner, err := v.keys.Owner(v.ctx, r.Value.Name)
+	return err == nil && consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner.Value)
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
@@ -92,7 +92,7 @@ func (v view) take(place, from string) ([]consensus.Op, error) {
 	if err != nil || r.Revision == 0 {
 		return nil, err
 	}
-	ops := []consensus.Op{own(v.ctx, r.Value.Name)}
+	ops := []consensus.Op{v.keys.own(v.ctx, r.Value.Name)}
 	if place == selfPlace {
 		return ops, nil
 	}
@@ -104,8 +104,7 @@ func (v view) take(place, from string) ([]consensus.Op, error) {
 			return nil, err
 		}
 		if there.Revision == 0 && next != names+selfName {
-			op, err := v.keys.places.Put(next, r.Value)
-			return append(ops, op.IfRevision(0), v.keys.places.Delete(r)), err
+			return append(ops, v.keys.create(next, r.Value), v.keys.places.Delete(r)), nil
 		}
 		next = v.place(fmt.Sprintf("%s-%d", name, n))
 	}

@@ -151,16 +151,14 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 	if record == nil {
 		return err
 	}
-	return r.retry(ctx, func() error {
-		announce, err := r.o.Names.Adopt(ctx, ipns.NameFromPeer(id), k.Key, record, r.dry)
-		if err != nil {
-			return fmt.Errorf("publish its name: %w", err)
-		}
-		if r.count(&r.now.Names, announce == nil); announce != nil && !r.dry {
-			r.o.Published.Announce(announce)
-		}
-		return nil
-	})
+	if err := r.retry(ctx, func() (err error) {
+		known, err = r.o.Names.Adopt(ctx, ipns.NameFromPeer(id), k.Key, record, r.dry)
+		return err
+	}); err != nil {
+		return fmt.Errorf("publish its name: %w", err)
+	}
+	r.count(&r.now.Names, known)
+	return nil
 }
 
 // portable lists the settings of a configuration that do not describe one machine or its network

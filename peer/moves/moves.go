@@ -7,8 +7,8 @@
 //
 // Not promised: that another member continues a move, because its paths are local.
 //
-// Start reading at run.go. The sources are in kubo.go, lists.go and services.go. release.go lets go
-// of a repository, and export.go is the way out.
+// Start reading at run.go. The sources are in kubo.go, lists.go and services.go. release.go copies
+// the blocks out of an adopted repository, and export.go writes CAR files.
 package moves
 
 import (
@@ -167,8 +167,7 @@ func (m *Moves) change(ctx context.Context, id string,
 		if err := edit(&r.Value); err != nil {
 			return nil, err
 		}
-		op, err := m.table.Set(r)
-		return []consensus.Op{op}, err
+		return []consensus.Op{m.table.Set(r)}, nil
 	})
 	return r.Value.MoveStatus, err
 }

@@ -27,8 +27,7 @@ type Address struct {
 
 // Addresses returns the table of all addresses, by label or host name.
 func Addresses(s records.State) records.Table[Address] {
-	return records.Table[Address]{State: s, Prefix: space.Address + "/",
-		Codec: records.JSON[Address](1)}
+	return records.NewTable[Address](s, space.Address+"/")
 }
 
 // At returns the published name at a label, a host name or an IPNS name, by this peer's applied

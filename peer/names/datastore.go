@@ -13,6 +13,7 @@ import (
 	pb "github.com/libp2p/go-libp2p-record/pb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -37,7 +38,7 @@ type store struct {
 // Get implements datastore.Read.
 func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if name, ok := publisherName(key); ok {
-		return (&slot{names: s.names, name: name}).Get(ctx, key)
+		return dataOf(s.names.applied(ctx, published+name.String()))
 	}
 	name, ok := routedName(key)
 	if !ok {
@@ -58,7 +59,7 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	if name, ok := publisherName(key); ok {
 		// Offline publishers record no owner, so a plain name without one stays open to them.
 		_, pins := s.names.At(ctx, name.String())
-		if _, err := s.names.o.Keys.MayPublish(ctx, name.Peer(), pins); err != nil {
+		if _, err := s.names.o.Keys.MayPublish(ctx, name, pins); err != nil {
 			return s.names.o.Note(ctx, err)
 		}
 		return s.names.replace(ctx, published, name, value)
@@ -72,6 +73,14 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 		return err
 	}
 	return s.names.put(ctx, name, rec.GetValue())
+}
+
+// dataOf turns the result of Names.applied into that of a datastore.
+func dataOf(value consensus.Value, err error) ([]byte, error) {
+	if err == nil && value.Data == nil {
+		err = datastore.ErrNotFound
+	}
+	return value.Data, err
 }
 
 // publisherName returns the name whose last record kubo's publisher keeps under a key.

@@ -8,6 +8,7 @@
 // Not promised: names of other publishers get no such guarantees. Each peer resolves and caches
 // them as kubo does.
 //
-// Start reading at records.go (the stored values), then system.go (resolving), publish.go and
-// republish.go. All commands and the gateway use [Names.Node].
+// Start reading at records.go (the stored values), then system.go (resolving), publish.go (kubo's
+// publisher), sign.go (the cluster's own records) and republish.go. All commands and the gateway
+// use [Names.Node].
 package names

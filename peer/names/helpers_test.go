@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -46,12 +47,14 @@ func newNames(t testing.TB, s shared) *Names {
 	node := ipfstest.New(t)
 	n, err := New(Options{
 		Node: node, Values: s.State, Keys: s.keys, Now: s.now,
-		Nodes: func(context.Context) []peer.ID { return nil },
-		Note:  func(_ context.Context, err error) error { return err },
+		Logger: slog.New(slog.DiscardHandler),
+		Nodes:  func(context.Context) []peer.ID { return nil },
+		Note:   func(_ context.Context, err error) error { return err },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = n.Close() }) // it never fails
 	return n
 }
 

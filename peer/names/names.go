@@ -1,19 +1,22 @@
 package names
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
+	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/namesys/republisher"
 	"github.com/ipfs/boxo/path"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/peer"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -28,6 +31,7 @@ type Options struct {
 	Values records.State    // contains the records
 	Keys   *keys.Keys       // the leader republishes with them
 	Now    func() time.Time // by the clocks of all members
+	Logger *slog.Logger
 	// Nodes lists the IDs of the members' nodes.
 	Nodes func(context.Context) []peer.ID
 
@@ -48,29 +52,56 @@ type Names struct {
 	period   time.Duration  // pause between two publications of a record
 	lifetime time.Duration  // of a republished record
 	decoded  *lru.Cache[string, records.Record[wire.Name]]
+
+	ctx        context.Context // ends with Close
+	end        context.CancelFunc
+	announcing sync.WaitGroup
 }
 
-// New opens the names. Records expire unless the duty Republishing runs.
+// New opens the names. Records expire unless the duty Republishing runs. The caller must call Close
+// before the node closes.
 func New(o Options) (*Names, error) {
 	conf, err := o.Node.Repo.Config()
 	if err != nil {
 		return nil, fmt.Errorf("read the settings of names: %w", err)
 	}
-	n := &Names{o: o, node: nodecopy.Of(o.Node)}
+	n := &Names{o: o, node: nodecopy.Of(o.Node), period: republisher.DefaultRebroadcastInterval,
+		lifetime: republisher.DefaultRecordLifetime}
 	if n.decoded, err = lru.New[string, records.Record[wire.Name]](decodedNames); err != nil {
 		return nil, err
 	}
-	if n.period, n.lifetime, err = schedule(conf); err != nil {
+	if err := cmp.Or(override(&n.period, "Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod),
+		override(&n.lifetime, "Ipns.RecordLifetime", conf.Ipns.RecordLifetime)); err != nil {
 		return nil, err
 	}
-	n.node.Routing = &router{o.Node.Routing, n}
+	n.node.Routing = &router{ProvideManyRouter: o.Node.Routing, names: n}
 	n.node.Repo = namedRepo{o.Node.Repo, n}
 	wider, err := widerNames(conf, n.node)
 	if err != nil {
 		return nil, err
 	}
 	n.node.Namesys = n.Over(wider)
+	n.ctx, n.end = context.WithCancel(context.Background())
 	return n, nil
+}
+
+// override replaces a duration by one of kubo's settings, unless that is empty or not positive.
+func override(d *time.Duration, setting, text string) error {
+	set, err := time.ParseDuration(cmp.Or(text, "0"))
+	if err != nil {
+		return fmt.Errorf("read %s: %w", setting, err)
+	}
+	if set > 0 {
+		*d = set
+	}
+	return nil
+}
+
+// Close ends the running announcements.
+func (n *Names) Close() error {
+	n.end()
+	n.announcing.Wait()
+	return nil
 }
 
 // Node returns a copy of the node for commands and the gateway, which resolves and publishes with
@@ -99,11 +130,7 @@ func (n *Names) Uncached() (namesys.NameSystem, error) {
 
 // widerNames is kubo's name system with its cache, for names of other publishers.
 func widerNames(conf *kuboconfig.Config, node *core.IpfsNode) (namesys.NameSystem, error) {
-	size := conf.Ipns.ResolveCacheSize
-	if size == 0 {
-		size = kubonode.DefaultIpnsCacheSize
-	}
-	cached := kubonode.Namesys(size,
+	cached := kubonode.Namesys(cmp.Or(conf.Ipns.ResolveCacheSize, kubonode.DefaultIpnsCacheSize),
 		conf.Ipns.MaxCacheTTL.WithDefault(kuboconfig.DefaultIpnsMaxCacheTTL))
 	system, err := cached(node.Routing, node.DNSResolver, node.Repo)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/ipns"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
@@ -50,24 +49,21 @@ func (n *Names) MeansSelf(ctx context.Context, key string) bool {
 // RecordingNodes returns the duty that stores the IDs of the members' nodes once self is published.
 // Links with these IDs then outlive their machines.
 func (n *Names) RecordingNodes() duty.Duty {
-	return duty.Duty{Name: "record the IDs of the nodes", Every: 5 * time.Second,
-		Do: func(ctx context.Context) (bool, error) {
-			if _, ok := n.publishedSelf(ctx); !ok {
-				return false, nil
-			}
-			for _, id := range n.o.Nodes(ctx) {
-				if err := n.recordNode(ctx, id); err != nil {
-					return false, err
-				}
-			}
-			return false, nil
-		}}
+	return duty.Duty{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}
 }
 
-func (n *Names) recordNode(ctx context.Context, id peer.ID) error {
-	known, err := n.applied(ctx, knownNodes+ipns.NameFromPeer(id).String())
-	if err != nil || known.Revision != 0 {
-		return err
+func (n *Names) recordNodes(ctx context.Context) (more bool, err error) {
+	if _, ok := n.publishedSelf(ctx); !ok {
+		return false, nil
 	}
-	return n.commit(ctx, consensus.SetValueOp(known.Key, nil))
+	for _, id := range n.o.Nodes(ctx) {
+		known, err := n.applied(ctx, knownNodes+ipns.NameFromPeer(id).String())
+		if err == nil && known.Revision == 0 {
+			err = n.commit(ctx, consensus.SetValueOp(known.Key, nil))
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return false, nil
 }

@@ -30,17 +30,17 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 	end := s.o.Now().Add(time.Until(namesys.ProcessPublishOptions(options).EOL))
 	options = append(slices.Clip(options), namesys.PublishWithEOL(end))
 	for {
-		known, err := s.applied(ctx, published+name.String())
+		old, err := s.applied(ctx, published+name.String())
 		if err != nil {
 			return err
 		}
-		claim, err := s.o.Keys.MayPublish(ctx, id, known.Data != nil)
+		claim, err := s.o.Keys.MayPublish(ctx, name, old.Data != nil)
 		if err != nil {
 			return s.o.Note(ctx, err)
 		}
 		// The routing also finds records that others have published with the same key.
 		publisher := namesys.NewIPNSPublisher(s.readingRouter(),
-			&slot{names: s.Names, name: name, claim: claim})
+			&slot{names: s.Names, name: name, old: old, claim: claim})
 		err = publisher.Publish(ctx, key, value, options...)
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
@@ -54,30 +54,16 @@ type slot struct {
 	datastore.Datastore // nil: the publisher calls no other method
 	names               *Names
 	name                ipns.Name
-	revision            uint64         // of the record that was read
-	claim               []consensus.Op // records the owner of the name, with its first record
+	old                 consensus.Value // by this peer's applied state
+	claim               []consensus.Op  // records the owner of the name, with its first record
 }
 
-// Get implements datastore.Read. It reads this peer's applied state without the leader, because a
-// write over an old record fails.
-func (s *slot) Get(ctx context.Context, _ datastore.Key) ([]byte, error) {
-	value, err := s.names.applied(ctx, published+s.name.String())
-	if err != nil {
-		return nil, err
-	}
-	if value.Data == nil {
-		return nil, datastore.ErrNotFound
-	}
-	s.revision = value.Revision
-	return value.Data, nil
-}
+// Get implements datastore.Read.
+func (s *slot) Get(context.Context, datastore.Key) ([]byte, error) { return dataOf(s.old, nil) }
 
 // Put implements datastore.Write.
 func (s *slot) Put(ctx context.Context, _ datastore.Key, rec []byte) error {
-	if s.revision == 0 {
-		return s.names.publish(ctx, s.name, rec, 0, s.claim...)
-	}
-	return s.names.publish(ctx, s.name, rec, s.revision)
+	return s.names.publish(ctx, s.name, rec, s.old.Revision, s.claim...)
 }
 
 // Sync implements datastore.Datastore. A committed record is already on a majority of disks.

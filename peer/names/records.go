@@ -116,6 +116,20 @@ func (n *Names) publish(ctx context.Context, name ipns.Name, rec []byte, revisio
 	return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
 }
 
+// Target returns where the cluster's record of a name leads, by this peer's applied state. The
+// revision is 0 if there is no record.
+func (n *Names) Target(ctx context.Context, name ipns.Name) (to path.Path, revision uint64,
+	err error) {
+	value, err := n.applied(ctx, published+name.String())
+	if err != nil || value.Data == nil {
+		return nil, 0, err
+	}
+	if to, err = valueOf(value.Data); err != nil {
+		return nil, 0, nil // it leads nowhere
+	}
+	return to, value.Revision, nil
+}
+
 // valueOf returns where a record leads.
 func valueOf(raw []byte) (path.Path, error) {
 	rec, err := ipns.UnmarshalRecord(raw)

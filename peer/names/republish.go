@@ -1,47 +1,18 @@
 package names
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/namesys/republisher"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 )
-
-// schedule reads the republish period and the lifetime of records. Kubo has validated them when the
-// node started.
-func schedule(conf *kuboconfig.Config) (period, lifetime time.Duration, err error) {
-	period, lifetime = republisher.DefaultRebroadcastInterval, republisher.DefaultRecordLifetime
-	for _, setting := range []struct {
-		name, value string
-		to          *time.Duration
-	}{
-		{"Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod, &period},
-		{"Ipns.RecordLifetime", conf.Ipns.RecordLifetime, &lifetime},
-	} {
-		if setting.value == "" {
-			continue
-		}
-		d, err := time.ParseDuration(setting.value)
-		if err != nil {
-			return 0, 0, fmt.Errorf("read %s: %w", setting.name, err)
-		}
-		if d > 0 {
-			*setting.to = d
-		}
-	}
-	return period, lifetime, nil
-}
 
 // Republishing returns the duty that republishes the cluster's records once in every period. Period
 // and lifetime are kubo's settings. Records expire without it.
@@ -91,33 +62,14 @@ func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value consensus.V
 	if err != nil {
 		return err
 	}
-	raw, announce, err := n.extend(old, key)
+	raw, err := n.extend(old, key)
 	if err != nil {
 		return err
 	}
 	if err := n.set(ctx, value.Key, raw, value.Revision); err != nil {
 		return err
 	}
-	return announce(ctx)
-}
-
-// extend is sign for a copy of a record that expires no earlier than one lifetime from now.
-func (n *Names) extend(old *ipns.Record, key crypto.PrivKey) (raw []byte,
-	announce func(context.Context) error, err error) {
-	target, badTarget := old.Value()
-	sequence, err := old.Sequence()
-	if err = cmp.Or(badTarget, err); err != nil {
-		return nil, nil, err
-	}
-	end := n.o.Now().Add(n.lifetime)
-	if was, err := old.Validity(); err == nil && was.After(end) {
-		end = was
-	}
-	ttl, err := old.TTL()
-	if err != nil {
-		ttl = ipns.DefaultRecordTTL
-	}
-	return n.sign(key, target, sequence, end, ttl)
+	return n.send(ctx, key, raw)
 }
 
 // release removes an expired record without a key in the cluster. Until it expires, the record

@@ -1,21 +1,26 @@
 package names
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"strings"
 
 	"github.com/ipfs/boxo/ipns"
+	irouting "github.com/ipfs/kubo/routing"
 	"github.com/libp2p/go-libp2p/core/routing"
 
-	irouting "github.com/ipfs/kubo/routing"
+	"github.com/underlay/underlay/internal/deliver"
 )
 
 // router is the node's routing together with the cluster's records.
 type router struct {
 	irouting.ProvideManyRouter
-	names *Names
+	names    *Names
+	readOnly bool // new records go only to the network
 }
+
+func (n *Names) readingRouter() *router { return &router{n.o.Node.Routing, n, true} }
 
 // nameOf returns the name in a key of a value store.
 func nameOf(key string) (ipns.Name, bool) {
@@ -37,13 +42,10 @@ func (r *router) GetValue(ctx context.Context, key string, o ...routing.Option) 
 		return rec, err
 	}
 	wider, err := r.ProvideManyRouter.GetValue(ctx, key, o...)
-	switch {
-	case rec == nil:
+	if rec == nil || err == nil && r.supersedes(key, wider, rec) {
 		return wider, err
-	case err != nil:
-		return rec, nil // no other record is newer
 	}
-	return r.better(key, rec, wider), nil
+	return rec, nil
 }
 
 // SearchValue implements routing.ValueStore.
@@ -62,70 +64,41 @@ func (r *router) SearchValue(ctx context.Context, key string,
 	}
 	var wider <-chan []byte
 	if !ours {
-		if wider, err = r.ProvideManyRouter.SearchValue(ctx, key, o...); err != nil {
-			wider = nil // no other record is newer
-		}
+		wider, err = r.ProvideManyRouter.SearchValue(ctx, key, o...)
 	}
 	out := make(chan []byte, 1)
 	out <- rec
+	if wider == nil || err != nil { // no other record is newer
+		close(out)
+		return out, nil
+	}
 	go func() {
 		defer close(out)
-		r.improve(ctx, key, rec, wider, out)
+		for next := range wider {
+			if !r.supersedes(key, next, rec) {
+				continue
+			}
+			if rec = next; deliver.To(ctx, out, rec) != nil {
+				return
+			}
+		}
 	}()
 	return out, nil
 }
 
-// improve sends each record that is better than best and all earlier ones.
-func (r *router) improve(ctx context.Context, key string, best []byte, from <-chan []byte,
-	to chan<- []byte) {
-	if from == nil {
-		return
-	}
-	for rec := range from {
-		better := r.better(key, best, rec)
-		if string(better) == string(best) {
-			continue
-		}
-		best = better
-		select {
-		case to <- best:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// better returns the better of two records, or the first if they are equal.
-func (r *router) better(key string, a, b []byte) []byte {
-	if i, err := r.names.node.RecordValidator.Select(key, [][]byte{a, b}); err == nil && i == 1 {
-		return b
-	}
-	return a
+// supersedes reports whether a record is better than an old one.
+func (r *router) supersedes(key string, rec, old []byte) bool {
+	best, err := r.names.node.RecordValidator.Select(key, [][]byte{old, rec})
+	return err == nil && best == 1 && !bytes.Equal(rec, old)
 }
 
 // PutValue implements routing.ValueStore. The cluster stores a valid record if it is the newest.
 // The network gets it in any case, and its error is returned.
 func (r *router) PutValue(ctx context.Context, key string, rec []byte, o ...routing.Option) error {
-	if name, ok := nameOf(key); ok && r.names.validate(name, rec) == nil {
+	if name, ok := nameOf(key); ok && !r.readOnly && r.names.validate(name, rec) == nil {
 		if err := r.names.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
 			return err
 		}
 	}
 	return r.ProvideManyRouter.PutValue(ctx, key, rec, o...)
-}
-
-// readingRouter finds the cluster's records, but sends new ones only to the network.
-type readingRouter struct {
-	irouting.ProvideManyRouter
-	network routing.ValueStore
-}
-
-func (n *Names) readingRouter() readingRouter {
-	return readingRouter{n.node.Routing, n.o.Node.Routing}
-}
-
-// PutValue implements routing.ValueStore.
-func (r readingRouter) PutValue(ctx context.Context, key string, rec []byte,
-	o ...routing.Option) error {
-	return r.network.PutValue(ctx, key, rec, o...)
 }

@@ -73,10 +73,7 @@ func (o Options) table() records.Table[[]string] {
 
 // remember shares the public nodes that this member knows.
 func (o Options) remember(ctx context.Context, some []peer.AddrInfo) error {
-	op, err := o.table().Put(o.ID.String(), kuboconfig.BootstrapPeerStrings(some))
-	if err != nil {
-		return err
-	}
+	op := o.table().Put(o.ID.String(), kuboconfig.BootstrapPeerStrings(some))
 	return records.Commit(ctx, o.Values, op)
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/domains"
-	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/peer/names"
 )
 
@@ -33,10 +32,13 @@ type change struct {
 // step is one attempt to commit a change.
 type step struct {
 	change
-	before   name
-	after    wire.Name
-	announce []func(context.Context) error
+	before name
+	after  wire.Name
+	ops    []consensus.Op
+	signed []byte // the IPNS record that the step has made
 }
+
+func (s *step) add(ops ...consensus.Op) { s.ops = append(s.ops, ops...) }
 
 // commit makes a change in one log entry, and returns the name afterwards.
 func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
@@ -46,30 +48,31 @@ func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
 	}
 	var s step
 	var tried bool
-	decide := func(ctx context.Context) (_ []records.Use, ops []consensus.Op, err error) {
+	decide := func(ctx context.Context) (_ []records.Use, _ []consensus.Op, err error) {
 		if tried && c.record != nil { // only the caller can make a newer record
 			return nil, nil, consensus.ErrConflict
 		}
 		if s, err = p.attempt(ctx, c, owner.Name); err != nil {
 			return nil, nil, err
 		}
-		for _, part := range []func(context.Context, *step) ([]consensus.Op, error){
+		for _, part := range []func(context.Context, *step) error{
 			p.moveAddresses, p.storeKey, p.store, p.updateRecord, p.deny, p.logChange,
 		} {
-			more, err := part(ctx, &s)
-			if err != nil {
+			if err := part(ctx, &s); err != nil {
 				return nil, nil, err
 			}
-			ops = append(ops, more...)
 		}
 		tried = true
-		return s.uses(), ops, nil
+		return s.uses(), s.ops, nil
 	}
 	await, err := p.exchange(consensus.WithPayer(ctx, owner), c, decide)
 	if err != nil {
 		return wire.Name{}, err
 	}
-	if p.Announce(s.announce...); c.gained == nil {
+	if s.signed != nil {
+		p.o.Names.Announce(c.of.key.Private, s.signed)
+	}
+	if c.gained == nil {
 		return s.after, nil
 	}
 	return s.after, await(ctx)
@@ -138,62 +141,64 @@ func (p *Published) exchange(ctx context.Context, c change,
 }
 
 // storeKey stores a new key, and a new owner.
-func (p *Published) storeKey(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+func (p *Published) storeKey(ctx context.Context, s *step) error {
 	key := s.of.key
 	if s.newKey || s.request.Account != "" {
-		ops = append(ops, keys.Give(ctx, key.Name, consensus.Owner{Name: s.after.Account}))
+		s.add(p.o.Keys.Give(key.Name, s.after.Account))
 	}
 	if !s.newKey {
-		return ops, nil
+		return nil
 	}
 	if other, err := p.o.Keys.Called(ctx, key.Called); err != nil || other.Private != nil {
-		return nil, cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
+		return cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
 			"publish again", key.Called))
 	}
-	op, err := p.o.Keys.Add(key)
-	return append(ops, op), err
+	s.add(p.o.Keys.Add(key))
+	return nil
 }
 
 // store stores or deletes the name itself. Its revision orders concurrent changes.
-func (p *Published) store(_ context.Context, s *step) ([]consensus.Op, error) {
+func (p *Published) store(_ context.Context, s *step) error {
 	next := s.before.stored
 	if len(s.after.Versions) == 0 {
-		if next.Revision == 0 {
-			return nil, nil
+		if next.Revision != 0 {
+			s.add(p.names.Delete(next))
 		}
-		return []consensus.Op{p.names.Delete(next)}, nil
+		return nil
 	}
 	for {
 		next.Value = s.after
 		next.Value.IPNS, next.Value.Account = "", "" // they are those of the key
-		op, err := p.names.Set(next)
-		last := len(s.after.Versions) - 1
-		if err != nil || len(op.Value.Data) <= consensus.MaxValueBytes || last == 0 ||
+		op, last := p.names.Set(next), len(s.after.Versions)-1
+		if len(op.Value.Data) <= consensus.MaxValueBytes || last == 0 ||
 			s.after.Versions[last] == s.after.Current() {
-			return []consensus.Op{op}, err
+			s.add(op)
+			return nil
 		}
 		s.after.Versions = s.after.Versions[:last] // very long paths or file names
 	}
 }
 
 // updateRecord makes the IPNS record follow the current version.
-func (p *Published) updateRecord(ctx context.Context, s *step) ([]consensus.Op, error) {
+func (p *Published) updateRecord(ctx context.Context, s *step) error {
 	is := target(s.after)
 	switch {
 	case s.record != nil, is == target(s.before.Name):
-		return s.record, nil
+		s.add(s.record...)
+		return nil
 	case s.of.key.Private == nil && is == emptyFolder:
-		return nil, nil
+		return nil
 	case s.of.key.Private == nil:
-		return nil, conflict("the key of %s is missing; import it, or remove the name", s.of.Label)
+		return conflict("the key of %s is missing; import it, or remove the name", s.of.Label)
 	}
 	to, err := path.NewPath(is)
 	if err != nil {
-		return nil, fmt.Errorf("read a version of %s: %w", s.of.Label, err)
+		return fmt.Errorf("read a version of %s: %w", s.of.Label, err)
 	}
-	op, announce, err := p.o.Names.Next(ctx, s.of.key.Private, to)
-	s.announce = append(s.announce, announce)
-	return []consensus.Op{op}, err
+	op, err := p.o.Names.Next(ctx, s.of.key, to)
+	s.signed = op.Value.Data
+	s.add(op)
+	return err
 }
 
 // unchanged reports whether the step leaves the name as it is.
@@ -230,32 +235,28 @@ func contentOf(n wire.Name) map[api.Cid]bool {
 }
 
 // moveAddresses makes exactly the addresses of a name lead to it.
-func (p *Published) moveAddresses(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+func (p *Published) moveAddresses(ctx context.Context, s *step) error {
 	had, has := addressesOf(s.before.stored.Value), addressesOf(s.after)
 	for _, address := range slices.Concat(had, has) {
 		at, err := p.addresses.Get(ctx, address)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		switch {
 		case !slices.Contains(has, address) && at.Value.Name == s.after.IPNS:
-			ops = append(ops, p.addresses.Delete(at))
+			s.add(p.addresses.Delete(at))
 		case slices.Contains(had, address), at.Value.Name == s.after.IPNS:
 		case at.Revision != 0:
-			return nil, taken(address)
+			return taken(address)
 		default:
 			if err := p.checkFree(ctx, s, address); err != nil {
-				return nil, err
+				return err
 			}
 			at.Value = names.Address{Name: s.after.IPNS}
-			op, err := p.addresses.Set(at)
-			if err != nil {
-				return nil, err
-			}
-			ops = append(ops, op)
+			s.add(p.addresses.Set(at))
 		}
 	}
-	return ops, nil
+	return nil
 }
 
 // checkFree refuses a new address that another account uses without a record: as the name of a key,

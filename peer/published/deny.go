@@ -14,7 +14,7 @@ import (
 // no longer kept stays.
 //
 // It needs an administrator, because any account can make any CID a version.
-func (p *Published) deny(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+func (p *Published) deny(ctx context.Context, s *step) (err error) {
 	who := consensus.OwnerOf(ctx)
 	for i, v := range s.after.Versions {
 		denied := denies(s.after, v)
@@ -24,7 +24,7 @@ func (p *Published) deny(ctx context.Context, s *step) (ops []consensus.Op, err 
 		var more []consensus.Op
 		switch {
 		case who.Confined:
-			return nil, forbidden("only an administrator can deny the content of %s under its CID, or "+
+			return forbidden("only an administrator can deny the content of %s under its CID, or "+
 				"allow it again", s.of.Label)
 		case denied:
 			more, err = denylist.TakeDown(ctx, p.o.State, wire.DenyRule{Rule: v.Target(), At: p.now(),
@@ -33,11 +33,11 @@ func (p *Published) deny(ctx context.Context, s *step) (ops []consensus.Op, err 
 			more, err = p.allow(ctx, s.after.IPNS, v)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
-		ops = append(ops, more...)
+		s.add(more...)
 	}
-	return ops, nil
+	return nil
 }
 
 // allow removes the rule for a version of a name, unless another name denies the same content.

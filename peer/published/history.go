@@ -44,26 +44,21 @@ func (p *Published) History(ctx context.Context, address string, limit int) ([]w
 }
 
 // logChange stores the history entry and the pending CDN purge.
-func (p *Published) logChange(ctx context.Context, s *step) (ops []consensus.Op, err error) {
+func (p *Published) logChange(ctx context.Context, s *step) error {
 	if s.unchanged() {
-		return nil, nil
+		return nil
 	}
 	// IDs sort latest first, and end with the name.
 	id := fmt.Sprintf("%016x-%s", math.MaxInt64-p.o.Now().UnixNano(), s.after.IPNS)
 	if c := s.describe(); c.Did != "" {
 		c.At, c.By = p.now(), consensus.OwnerOf(ctx).Name
 		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
-		op, err := p.history.Put(id, c)
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, op)
+		s.add(p.history.Put(id, c))
 	}
-	if p.o.Purge == nil {
-		return ops, nil
+	if p.o.Purge != nil {
+		s.add(p.purges.Put(id, p.purgeOf(s)))
 	}
-	op, err := p.purges.Put(id, p.purgeOf(s))
-	return append(ops, op), err
+	return nil
 }
 
 // describe names the main effect of a step. The expiry of old versions does not count.

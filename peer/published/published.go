@@ -3,7 +3,6 @@ package published
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -50,44 +49,13 @@ type Published struct {
 	addresses records.Table[names.Address]
 	history   records.Table[wire.NameChange]
 	purges    records.Table[purge]
-
-	ctx        context.Context // ends with Close
-	end        context.CancelFunc
-	announcing sync.WaitGroup
 }
 
-// Open returns the names. The caller must call Close before the node closes.
-func Open(o Options) *Published {
-	p := &Published{o: o, names: keys.Published(o.State), addresses: names.Addresses(o.State),
-		history: records.Table[wire.NameChange]{State: o.State, Prefix: space.NameLog + "/",
-			Codec: records.JSON[wire.NameChange](1)},
-		purges: records.Table[purge]{State: o.State, Prefix: space.Purge + "/",
-			Codec: records.JSON[purge](1)}}
-	p.ctx, p.end = context.WithCancel(context.Background())
-	return p
-}
-
-// Close ends the announcements that still run.
-func (p *Published) Close() error {
-	p.end()
-	p.announcing.Wait()
-	return nil
-}
-
-// announceLimit bounds the time to send a record to the network. The leader repeats it later.
-const announceLimit = time.Minute
-
-// Announce sends records to the IPFS network in the background.
-func (p *Published) Announce(records ...func(context.Context) error) {
-	for _, send := range records {
-		p.announcing.Go(func() {
-			ctx, cancel := context.WithTimeout(p.ctx, announceLimit)
-			defer cancel()
-			if err := send(ctx); err != nil && p.ctx.Err() == nil {
-				p.o.Logger.Debug("could not announce a name; the leader will repeat it", "error", err)
-			}
-		})
-	}
+// New returns the names.
+func New(o Options) *Published {
+	return &Published{o: o, names: keys.Published(o.State), addresses: names.Addresses(o.State),
+		history: records.NewTable[wire.NameChange](o.State, space.NameLog+"/"),
+		purges:  records.NewTable[purge](o.State, space.Purge+"/")}
 }
 
 func (p *Published) now() time.Time { return p.o.Now().UTC().Truncate(time.Millisecond) }

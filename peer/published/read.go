@@ -156,9 +156,11 @@ func (p *Published) load(ctx context.Context, key keys.Key) (n name, err error) 
 	}
 	n.Name = clone(n.stored.Value)
 	n.IPNS, n.Plain = n.stored.ID, n.Plain || n.stored.Revision == 0
-	if n.Account, err = p.o.Keys.Owner(ctx, key.Name.Peer()); err != nil {
+	owner, err := p.o.Keys.Owner(ctx, key.Name)
+	if err != nil {
 		return n, err
 	}
+	n.Account = owner.Value
 	if revision > n.stored.Revision && n.Gone == nil && leads.String() != target(n.Name) {
 		addVersion(&n.Name, versionAt(leads))
 	}

@@ -61,7 +61,7 @@ var errSame = refused(errors.New("this is the cluster's secret already"))
 func (s *Secrets) Join(state records.State, members Members) { s.state, s.members = state, members }
 
 func (s *Secrets) table() records.Table[wrapped] {
-	return records.Table[wrapped]{State: s.state, Prefix: ringPrefix, Codec: records.JSON[wrapped](1)}
+	return records.NewTable[wrapped](s.state, ringPrefix)
 }
 
 // Serve follows the cluster's secrets until ctx ends.
@@ -196,8 +196,7 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		if stored.Value, err = next.wrap(); err != nil {
 			return nil, err
 		}
-		op, err := s.table().Set(stored)
-		return []consensus.Op{op}, err
+		return []consensus.Op{s.table().Set(stored)}, nil
 	})
 	if err == nil {
 		err = s.state.Barrier(ctx) // so that this peer has applied it

@@ -93,11 +93,7 @@ func (o overlay) ops(changes []Change, sealer records.Sealer) ([]consensus.Op, e
 			}
 			r.Value = value
 		}
-		op, err := table(sealer).Put(strings.TrimPrefix(c.Path.key(), prefix), r)
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, op)
+		ops = append(ops, table(sealer).Put(strings.TrimPrefix(c.Path.key(), prefix), r))
 	}
 	return ops, nil
 }

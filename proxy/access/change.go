@@ -1,7 +1,6 @@
 package access
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,13 +18,11 @@ import (
 type edit struct {
 	*snapshot
 	ops []consensus.Op
-	err error // of the first record that cannot be encoded
 }
 
 // put stores a credential or an account.
 func (e *edit) put(key string, record any) {
-	op, err := records.Table[any]{Codec: records.JSON[any](version)}.Put(key, record)
-	e.ops, e.err = append(e.ops, op), cmp.Or(e.err, err)
+	e.ops = append(e.ops, records.Table[any]{Codec: records.JSON[any](version)}.Put(key, record))
 }
 
 func (e *edit) delete(key string) { e.ops = append(e.ops, consensus.DelValueOp(key)) }
@@ -41,8 +38,8 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 			return err
 		}
 		e := &edit{snapshot: b}
-		if err := decide(e); err != nil || e.err != nil {
-			return cmp.Or(err, e.err)
+		if err := decide(e); err != nil {
+			return err
 		}
 		unchanged := consensus.SetValueOp(changeKey, nil).IfRevision(b.revision)
 		done, err := r.values.CommitAtomic(ctx, append(e.ops, unchanged)...)

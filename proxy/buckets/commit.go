@@ -3,15 +3,12 @@ package buckets
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/proxy/access"
 )
 
 // batch is the number of records that a bulk change commits together.
@@ -22,12 +19,10 @@ type change struct {
 	*Bucket
 	uses []records.Use
 	ops  []consensus.Op
-	err  error // of a record that cannot be encoded, or has a damaged CID
+	err  error // of a record with a damaged CID
 }
 
-func (c *change) add(op consensus.Op, err error) {
-	c.ops, c.err = append(c.ops, op), errors.Join(c.err, err)
-}
+func (c *change) add(op consensus.Op) { c.ops = append(c.ops, op) }
 
 // use applies u to each CID of a record.
 func (c *change) use(content Content, u records.Use) {
@@ -74,7 +69,7 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 		}
 		err = decide(ctx, c)
 		if noted = c.Site.On; noted && len(c.ops) > 0 {
-			c.add(b.note(siteNotes), nil)
+			c.add(b.note(siteNotes))
 		}
 		return err
 	})
@@ -96,7 +91,7 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 
 // sweep deletes the records of a removed bucket in batches, and releases their content.
 func (b *Bucket) sweep(ctx context.Context) error {
-	all := table[Content](b.s.o.State, "")
+	all := records.NewTable[Content](b.s.o.State, "")
 	for from := b.below(""); ; {
 		var page []consensus.Value
 		err := b.exchange(ctx, nil, func(ctx context.Context, c *change) (err error) {
@@ -104,7 +99,7 @@ func (b *Bucket) sweep(ctx context.Context) error {
 			found, faults := all.Read(page)
 			for _, r := range found {
 				c.release(r.Value)
-				c.add(consensus.DelValueOp(r.ID).IfRevision(r.Revision), nil)
+				c.add(consensus.DelValueOp(r.ID).IfRevision(r.Revision))
 			}
 			return errors.Join(err, faults)
 		})
@@ -113,25 +108,4 @@ func (b *Bucket) sweep(ctx context.Context) error {
 		}
 		from = page[len(page)-1].Key + first
 	}
-}
-
-// Give hands the bucket and its website over to the account with a name or ID. The objects count
-// for its quota, even beyond the limit. The website must fit, or nothing changes.
-func (b *Bucket) Give(ctx context.Context, account string) error {
-	to, err := access.OwnerNamed(ctx, b.s.o.State, account)
-	if err == nil && b.Site.On {
-		_, err = b.s.o.Names.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
-	}
-	if err == nil {
-		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })
-	}
-	if err != nil {
-		return err
-	}
-	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
-	if _, err := b.s.o.Pins.HandOver(unlimited, consensus.ForBucket+b.ID, to); err != nil {
-		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
-			b.Name, err)
-	}
-	return nil
 }

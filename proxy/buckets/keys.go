@@ -66,15 +66,15 @@ func (b *Bucket) place(key string) (at string, links []string) {
 func (c *change) setHead(o Object, revision uint64) {
 	at, links := c.place(o.Key)
 	for _, link := range links {
-		c.add(table[struct{}](c.s.o.State, "").Put(link, struct{}{}))
+		c.add(records.NewTable[struct{}](c.s.o.State, "").Put(link, struct{}{}))
 	}
-	c.add(c.objects().Set(records.Record[Object]{ID: at, Value: o, Revision: revision}))
+	c.add(c.objects().Put(at, o).IfRevision(revision))
 }
 
 // deleteHead deletes the last version of a key, and the links that lead only there.
 func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.place(o.Key)
-	c.add(consensus.DelValueOp(at).IfRevision(o.revision), nil)
+	c.add(consensus.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
 		link, err := c.objects().Get(ctx, links[i]) // first: each new key behind it changes it
 		if err != nil {
@@ -84,7 +84,7 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 		if err != nil || len(rest) != 1 {
 			return err
 		}
-		c.add(c.objects().Delete(link), nil)
+		c.add(c.objects().Delete(link))
 	}
 	return nil
 }

@@ -99,7 +99,9 @@ func (o Object) stampOf(id string) (stamp int64) {
 	return stamp
 }
 
-func (b *Bucket) objects() records.Table[Object] { return table[Object](b.s.o.State, "") }
+func (b *Bucket) objects() records.Table[Object] {
+	return records.NewTable[Object](b.s.o.State, "")
+}
 
 // earlierAt returns the key of the record of an earlier version. Later ones sort first.
 func (b *Bucket) earlierAt(key string, stamp int64) string {

@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/proxy/access"
 )
 
 // storing stores blocks on this peer, and returns the roots that records will use.
@@ -57,11 +58,7 @@ type Store struct {
 
 // New returns the store.
 func New(o Options) *Store {
-	return &Store{o, table[Settings](o.State, space.Bucket+"/named/")}
-}
-
-func table[T any](state records.State, prefix string) records.Table[T] {
-	return records.Table[T]{State: state, Prefix: prefix, Codec: records.JSON[T](1)}
+	return &Store{o, records.NewTable[Settings](o.State, space.Bucket+"/named/")}
 }
 
 // The states of versioning. It is empty until it is first enabled.
@@ -156,10 +153,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 	if with.Documents == nil {
 		with.Documents = make(map[string]string)
 	}
-	op, err := s.buckets.Set(records.Record[Settings]{ID: name, Value: with})
-	if err == nil {
-		err = records.Commit(ctx, s.o.State, op)
-	}
+	err := records.Commit(ctx, s.o.State, s.buckets.Put(name, with).IfRevision(0))
 	if errors.Is(err, consensus.ErrConflict) {
 		return fmt.Errorf("%s: %w", name, ErrExists)
 	}
@@ -193,8 +187,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		if err := edit(&now.Settings); err != nil {
 			return nil, err
 		}
-		op, err := b.s.buckets.Put(b.Name, now.Settings)
-		return []consensus.Op{op.IfRevision(now.revision)}, err
+		return []consensus.Op{b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)}, nil
 	})
 	if err != nil {
 		return err
@@ -230,6 +223,27 @@ func (b *Bucket) Remove(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// Give hands the bucket and its website over to the account with a name or ID. The objects count
+// for its quota, even beyond the limit. The website must fit, or nothing changes.
+func (b *Bucket) Give(ctx context.Context, account string) error {
+	to, err := access.OwnerNamed(ctx, b.s.o.State, account)
+	if err == nil && b.Site.On {
+		_, err = b.s.o.Names.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
+	}
+	if err == nil {
+		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })
+	}
+	if err != nil {
+		return err
+	}
+	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
+	if _, err := b.s.o.Pins.HandOver(unlimited, consensus.ForBucket+b.ID, to); err != nil {
+		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
+			b.Name, err)
+	}
+	return nil
 }
 
 // HandOver gives the buckets of an account to another. Their claims move with all others of that

@@ -44,15 +44,15 @@ type layout struct {
 }
 
 func (b *Bucket) uploads() records.Table[Upload] {
-	return table[Upload](b.s.o.State, b.below("u/"))
+	return records.NewTable[Upload](b.s.o.State, b.below("u/"))
 }
 
 func (b *Bucket) parts(upload string) records.Table[Part] {
-	return table[Part](b.s.o.State, b.below("p/"+upload+"/"))
+	return records.NewTable[Part](b.s.o.State, b.below("p/"+upload+"/"))
 }
 
 func (b *Bucket) layouts(upload string) records.Table[layout] {
-	return table[layout](b.s.o.State, b.below("e/"+upload+"/"))
+	return records.NewTable[layout](b.s.o.State, b.below("e/"+upload+"/"))
 }
 
 func numbered(n int32) string { return fmt.Sprintf("%05d", n) }
@@ -141,11 +141,11 @@ func (c *change) end(ctx context.Context, u Upload) error {
 	if err != nil {
 		return err
 	}
-	c.add(c.uploads().Delete(guard), nil)
+	c.add(c.uploads().Delete(guard))
 	parts, faults, err := c.parts(u.ID).All(ctx)
 	for _, p := range parts {
 		c.release(p.Value.Content)
-		c.add(c.parts(u.ID).Delete(p), nil)
+		c.add(c.parts(u.ID).Delete(p))
 	}
 	return errors.Join(err, faults)
 }
