@@ -135,8 +135,8 @@ func (a *application) applyCall(call entryCall) ([]byte, error) {
 	return codes, nil
 }
 
-func (a *application) applyOp(op *entryOp) (byte, error) {
-	if op.kind == OpSetMember || op.kind == OpDelMember {
+func (a *application) applyOp(op *Op) (byte, error) {
+	if op.Kind == OpSetMember || op.Kind == OpDelMember {
 		return resultOK, a.applyMember(op)
 	}
 	s, err := a.slot(op.storeKey())
@@ -147,9 +147,9 @@ func (a *application) applyOp(op *entryOp) (byte, error) {
 		return resultConflict, nil
 	}
 	switch {
-	case op.kind == OpSettle:
+	case op.Kind == OpSettle:
 		return a.settle(op, s)
-	case op.kind.removes():
+	case op.Removes():
 		return a.remove(op, s)
 	case op.recount:
 		if code, err := a.recount(op); err != nil || code != resultOK {
@@ -160,60 +160,61 @@ func (a *application) applyOp(op *entryOp) (byte, error) {
 			return code, err
 		}
 	}
-	v := version{value: appendStored(nil, a.index, op.value), revision: a.index, touched: true}
-	if op.kind == OpPin {
-		v.index = allKeys(op.pin, op.claims)
+	v, data := version{revision: a.index, touched: true}, op.Value.Data
+	if op.Kind == OpPin {
+		v.index, data = allKeys(op.Pin, op.claims), op.encoded
 	}
+	v.value = appendStored(nil, a.index, data)
 	err = a.addEvent(op, s.value)
 	a.change(s, v)
 	return resultOK, err
 }
 
 // remove removes the pin or value of the operation, if there is one.
-func (a *application) remove(op *entryOp, s *slot) (byte, error) {
+func (a *application) remove(op *Op, s *slot) (byte, error) {
 	if s.value == nil {
 		return resultNotFound, nil
 	}
 	err := a.addEvent(op, s.value)
 	a.change(s, version{touched: true})
-	if err != nil || op.kind != OpUnpin {
+	if err != nil || op.Kind != OpUnpin {
 		return resultOK, err
 	}
-	return resultOK, a.countFor(op.pin.Cid)
+	return resultOK, a.countFor(op.Pin.Cid)
 }
 
 // addEvent records a change of the pinset. stored is the pin before it.
-func (a *application) addEvent(op *entryOp, stored []byte) error {
-	if op.kind != OpPin && op.kind != OpUnpin {
+func (a *application) addEvent(op *Op, stored []byte) error {
+	if op.Kind != OpPin && op.Kind != OpUnpin {
 		return nil
 	}
 	shares, err := sharesOf(stored, op, a.by)
 	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // a length
-	a.events = append(a.events, Event{At: at, Kind: op.kind, Cid: op.pin.Cid, Name: op.pin.Name,
+	a.events = append(a.events, Event{At: at, Kind: op.Kind, Cid: op.Pin.Cid, Name: op.Pin.Name,
 		Time: a.time, By: a.by, Source: a.source, Shares: shares})
 	return err
 }
 
 // by returns the value of the call's operation i, if that sets ByKey.
 func (call entryCall) by(i int) string {
-	if i < len(call.ops) && call.ops[i].kind == OpSetValue && call.ops[i].key == ByKey {
-		return string(call.ops[i].value)
+	if i < len(call.ops) && call.ops[i].Kind == OpSetValue && call.ops[i].Value.Key == ByKey {
+		return string(call.ops[i].Value.Data)
 	}
 	return ""
 }
 
 // storeKey returns the store's key of the operation's pin or value.
-func (op *entryOp) storeKey() []byte {
-	if op.kind == OpSetValue || op.kind == OpDelValue {
-		return valueKey(op.key)
+func (op *Op) storeKey() []byte {
+	if op.Kind == OpSetValue || op.Kind == OpDelValue {
+		return valueKey(op.Value.Key)
 	}
-	return pinKey(op.pin.Cid)
+	return pinKey(op.Pin.Cid)
 }
 
-func (a *application) applyMember(op *entryOp) error {
+func (a *application) applyMember(op *Op) error {
 	var record []byte
-	if op.kind == OpSetMember {
-		record = append([]byte{}, op.member.Record...) // never nil, because an empty record is a record
+	if op.Kind == OpSetMember {
+		record = append([]byte{}, op.Member.Record...) // never nil, because an empty record is a record
 	}
-	return a.set(append([]byte{keyMember}, op.member.ID...), record)
+	return a.set(append([]byte{keyMember}, op.Member.ID...), record)
 }

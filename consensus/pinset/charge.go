@@ -11,15 +11,15 @@ import (
 
 // charge makes a pin count for its account, or returns the code of the quota that it exceeds. s is
 // the slot of the pin before the operation.
-func (a *application) charge(op *entryOp, s *slot) (byte, error) {
+func (a *application) charge(op *Op, s *slot) (byte, error) {
 	want := op.charge
-	held, err := a.counted(op.pin.Cid)
+	held, err := a.counted(op.Pin.Cid)
 	if err != nil {
 		return 0, err
 	}
 	fresh := s.value == nil
 	if !fresh {
-		if fresh, err = becomesRecursive(s.value, op.pin); err != nil {
+		if fresh, err = becomesRecursive(s.value, op.Pin); err != nil {
 			return 0, err
 		}
 	}
@@ -35,17 +35,17 @@ func (a *application) charge(op *entryOp, s *slot) (byte, error) {
 	if err != nil || code != resultOK {
 		return code, err
 	}
-	return resultOK, a.countFor(op.pin.Cid, want.counted(want.Known))
+	return resultOK, a.countFor(op.Pin.Cid, want.counted(want.Known))
 }
 
 // recount makes a pin count for exactly the accounts of its claims. If the account of the operation
 // is a new one, it must have room. Sizes that are still unknown count as settled with 0 bytes, so
 // that a pin of several owners is not removed because of one of them.
-func (a *application) recount(op *entryOp) (byte, error) {
+func (a *application) recount(op *Op) (byte, error) {
 	claimed := func(account string) bool {
 		return slices.ContainsFunc(op.claims, func(c Claim) bool { return c.Account == account })
 	}
-	held, err := a.counted(op.pin.Cid)
+	held, err := a.counted(op.Pin.Cid)
 	if err != nil {
 		return 0, err
 	}
@@ -57,13 +57,13 @@ func (a *application) recount(op *entryOp) (byte, error) {
 	if want == nil || !claimed(want.Account) || slices.ContainsFunc(held, func(c Counted) bool {
 		return c.Account == want.Account
 	}) {
-		return resultOK, a.countFor(op.pin.Cid, held...)
+		return resultOK, a.countFor(op.Pin.Cid, held...)
 	}
 	code, err := a.admit(want, Counted{}, true)
 	if err != nil || code != resultOK {
 		return code, err
 	}
-	return resultOK, a.countFor(op.pin.Cid, append(held, want.counted(true))...)
+	return resultOK, a.countFor(op.Pin.Cid, append(held, want.counted(true))...)
 }
 
 // admit stores the limits of a charge if the account has room for it. before is the pin's present
@@ -92,8 +92,8 @@ func becomesRecursive(stored []byte, pin api.Pin) (bool, error) {
 
 // settle sets the size of a pin that counts for an account, or removes the pin if the size exceeds
 // the quota.
-func (a *application) settle(op *entryOp, s *slot) (byte, error) {
-	held, err := a.counted(op.pin.Cid)
+func (a *application) settle(op *Op, s *slot) (byte, error) {
+	held, err := a.counted(op.Pin.Cid)
 	if err != nil {
 		return 0, err
 	}
@@ -105,12 +105,12 @@ func (a *application) settle(op *entryOp, s *slot) (byte, error) {
 	if err != nil {
 		return 0, err
 	}
-	if account.room(0, op.bytes, true) != resultOK {
-		_, err := a.remove(&entryOp{kind: OpUnpin, pin: api.Pin{Cid: op.pin.Cid}}, s)
+	if account.room(0, op.Bytes, true) != resultOK {
+		_, err := a.remove(new(UnpinOp(op.Pin.Cid)), s)
 		return resultOverBytes, err
 	}
-	held[open].Bytes, held[open].Settled = op.bytes, true
-	return resultOK, a.countFor(op.pin.Cid, held...)
+	held[open].Bytes, held[open].Settled = op.Bytes, true
+	return resultOK, a.countFor(op.Pin.Cid, held...)
 }
 
 // countFor makes a pin count for exactly these accounts.

@@ -52,23 +52,7 @@ type entry struct {
 
 type entryCall struct {
 	atomic bool
-	ops    []entryOp
-}
-
-// entryOp is a decoded operation. Its slices alias the entry's bytes.
-type entryOp struct {
-	kind         OpKind
-	hasCondition bool
-	revision     uint64
-	charge       *Charge // of OpPin, or nil
-	recount      bool    // of OpPin
-
-	pin    api.Pin // OpPin; its Cid for OpUnpin and OpSettle too
-	bytes  uint64  // OpSettle
-	claims []Claim // claims stored with the pin
-	value  []byte  // the encoded pin, or the data of a key
-	key    string
-	member MemberRecord
+	ops    []Op
 }
 
 // EncodeCall encodes a call for a log entry. If atomic is set, all operations take effect or none.
@@ -141,12 +125,12 @@ func CheckEntry(data []byte) error {
 func Urgent(data []byte) bool {
 	e, err := decodeEntry(data)
 	return err == nil && !slices.ContainsFunc(e.calls, func(call entryCall) bool {
-		return !slices.ContainsFunc(call.ops, func(op entryOp) bool { return op.kind.urgent(op.key) })
+		return !slices.ContainsFunc(call.ops, Op.Urgent)
 	})
 }
 
 // decodeEntry decodes an entry strictly: every entry that it accepts can be applied and read back.
-// Errors match ErrCorrupt.
+// The operations alias data. Errors match ErrCorrupt.
 func decodeEntry(data []byte) (entry, error) {
 	var e entry
 	r := reader{buf: data}
@@ -180,7 +164,7 @@ func decodeCall(r *reader) (entryCall, error) {
 	if r.err != nil {
 		return entryCall{}, r.err
 	}
-	call := entryCall{atomic: flags[0] == flagAtomic, ops: make([]entryOp, 0, count)}
+	call := entryCall{atomic: flags[0] == flagAtomic, ops: make([]Op, 0, count)}
 	for i := range count {
 		op, err := decodeHead(r)
 		payload := r.bytes()
@@ -199,49 +183,49 @@ func decodeCall(r *reader) (entryCall, error) {
 }
 
 // decodeHead decodes everything before the payload.
-func decodeHead(r *reader) (op entryOp, err error) {
+func decodeHead(r *reader) (op Op, err error) {
 	kind := r.take(1)
 	if r.err != nil {
 		return op, r.err
 	}
-	op.kind = OpKind(kind[0] &^ (conditional | charged | recounted))
-	if op.recount = kind[0]&recounted != 0; op.recount && op.kind != OpPin {
-		return op, fmt.Errorf("%w: accounts of an operation of kind %d", ErrCorrupt, op.kind)
+	op.Kind = OpKind(kind[0] &^ (conditional | charged | recounted))
+	if op.recount = kind[0]&recounted != 0; op.recount && op.Kind != OpPin {
+		return op, fmt.Errorf("%w: accounts of an operation of kind %d", ErrCorrupt, op.Kind)
 	}
 	op.hasCondition = kind[0]&conditional != 0
 	if op.hasCondition {
 		op.revision = r.uvarint()
 	}
 	if kind[0]&charged != 0 {
-		op.charge, err = decodeCharge(r.bytes(), op.kind)
+		op.charge, err = decodeCharge(r.bytes(), op.Kind)
 	}
 	return op, err
 }
 
-func (op *entryOp) decode(payload []byte) (err error) {
-	if op.hasCondition && !op.kind.hasRevision() {
-		return fmt.Errorf("%w: condition on kind %d", ErrCorrupt, op.kind)
+func (op *Op) decode(payload []byte) (err error) {
+	if op.hasCondition && !op.Kind.hasRevision() {
+		return fmt.Errorf("%w: condition on kind %d", ErrCorrupt, op.Kind)
 	}
-	switch op.kind {
+	switch op.Kind {
 	case OpPin:
-		op.value = payload
-		if op.pin, err = decodePin(payload); err == nil {
+		op.encoded = payload
+		if op.Pin, err = decodePin(payload); err == nil {
 			op.claims, err = decodeClaims(payload)
 		}
 		return err
 	case OpUnpin:
-		if op.pin.Cid, err = api.CastCid(payload); err != nil {
+		if op.Pin.Cid, err = api.CastCid(payload); err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
 		return nil
 	case OpSettle:
 		r := reader{buf: payload}
-		op.bytes = r.uvarint()
+		op.Bytes = r.uvarint()
 		raw := r.bytes()
 		if err := r.end(); err != nil {
 			return fmt.Errorf("size: %w", err)
 		}
-		if op.pin.Cid, err = api.CastCid(raw); err != nil {
+		if op.Pin.Cid, err = api.CastCid(raw); err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
 		return nil
@@ -250,14 +234,14 @@ func (op *entryOp) decode(payload []byte) (err error) {
 	case OpSetValue, OpDelValue:
 		return op.decodeValue(payload)
 	default:
-		return fmt.Errorf("%w: kind %d", ErrCorrupt, op.kind)
+		return fmt.Errorf("%w: kind %d", ErrCorrupt, op.Kind)
 	}
 }
 
-func (op *entryOp) decodeMember(payload []byte) error {
+func (op *Op) decodeMember(payload []byte) error {
 	r := reader{buf: payload}
 	raw := r.bytes()
-	if op.kind == OpDelMember {
+	if op.Kind == OpDelMember {
 		r.err = r.end()
 	}
 	if r.err != nil {
@@ -270,34 +254,34 @@ func (op *entryOp) decodeMember(payload []byte) error {
 	if len(r.buf) > MaxRecordBytes {
 		return fmt.Errorf("%w: record of %d bytes", ErrCorrupt, len(r.buf))
 	}
-	op.member = MemberRecord{ID: id, Record: r.buf}
+	op.Member = MemberRecord{ID: id, Record: r.buf}
 	return nil
 }
 
-func (op *entryOp) decodeValue(payload []byte) error {
+func (op *Op) decodeValue(payload []byte) error {
 	r := reader{buf: payload}
-	op.key = string(r.bytes())
-	if op.kind == OpDelValue {
+	op.Value.Key = string(r.bytes())
+	if op.Kind == OpDelValue {
 		r.err = r.end()
 	}
 	if r.err != nil {
 		return fmt.Errorf("value: %w", r.err)
 	}
-	op.value = r.buf
-	if err := (Value{Key: op.key, Data: op.value}).check(); err != nil {
+	op.Value.Data = r.buf
+	if err := op.Value.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return nil
 }
 
 // describe returns the CID, key or peer ID of the operation, for error messages.
-func (op *entryOp) describe() string {
-	switch op.kind {
+func (op *Op) describe() string {
+	switch op.Kind {
 	case OpPin, OpUnpin, OpSettle:
-		return op.pin.Cid.String()
+		return op.Pin.Cid.String()
 	case OpSetValue, OpDelValue:
-		return op.key
+		return op.Value.Key
 	default:
-		return op.member.ID.String()
+		return op.Member.ID.String()
 	}
 }

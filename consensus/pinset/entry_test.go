@@ -124,12 +124,12 @@ func TestValueEntryGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	ops := e.calls[0].ops
-	if ops[0].key != "space/key" || string(ops[0].value) != "data" || !ops[0].hasCondition ||
+	if ops[0].Value.Key != "space/key" || string(ops[0].Value.Data) != "data" || !ops[0].hasCondition ||
 		ops[0].revision != 7 {
 		t.Errorf("got %+v", ops[0])
 	}
-	if ops[1].kind != OpDelValue || ops[1].key != "other" || ops[2].key != "empty" ||
-		len(ops[2].value) != 0 {
+	if ops[1].Kind != OpDelValue || ops[1].Value.Key != "other" || ops[2].Value.Key != "empty" ||
+		len(ops[2].Value.Data) != 0 {
 		t.Errorf("got %+v", ops[1:])
 	}
 }
@@ -163,20 +163,20 @@ func TestEntryGolden(t *testing.T) {
 		!e.calls[1].atomic {
 		t.Fatalf("got %+v", e)
 	}
-	if p := e.calls[0].ops[0].pin; !reflect.DeepEqual(p, fullPin(t)) {
+	if p := e.calls[0].ops[0].Pin; !reflect.DeepEqual(p, fullPin(t)) {
 		t.Errorf("got %+v", p)
 	}
-	if ops := e.calls[0].ops; ops[1].kind != OpUnpin || ops[1].pin.Cid != testCid(5) ||
-		ops[2].pin.Cid != testCid(6) {
+	if ops := e.calls[0].ops; ops[1].Kind != OpUnpin || ops[1].Pin.Cid != testCid(5) ||
+		ops[2].Pin.Cid != testCid(6) {
 		t.Errorf("got %+v", ops)
 	}
 	ops := e.calls[1].ops
 	if !ops[0].hasCondition || ops[0].revision != 0 || !ops[1].hasCondition ||
-		ops[1].revision != 300 || ops[1].kind != OpUnpin {
+		ops[1].revision != 300 || ops[1].Kind != OpUnpin {
 		t.Errorf("got %+v", ops)
 	}
-	if m := ops[2].member; m.ID != testPeer(1) || string(m.Record) != "record" ||
-		ops[3].member.ID != testPeer(2) || ops[3].kind != OpDelMember {
+	if m := ops[2].Member; m.ID != testPeer(1) || string(m.Record) != "record" ||
+		ops[3].Member.ID != testPeer(2) || ops[3].Kind != OpDelMember {
 		t.Errorf("got %+v", ops)
 	}
 }

@@ -66,7 +66,8 @@ type Op struct {
 	charge       *Charge
 	claims       []Claim
 	recount      bool
-	failure      error // see FailedOp
+	failure      error  // see FailedOp
+	encoded      []byte // of Pin with its claims, in a decoded operation
 }
 
 // PinOp returns the operation that pins p.
@@ -119,17 +120,15 @@ func (o Op) For(c Charge) Op {
 func (o Op) Recounts() bool { return o.recount }
 
 // Removes reports whether the operation can only make the state smaller.
-func (o Op) Removes() bool { return o.Kind.removes() }
+func (o Op) Removes() bool {
+	return o.Kind == OpUnpin || o.Kind == OpDelMember || o.Kind == OpDelValue
+}
 
 // Urgent reports whether the operation removes something or takes content down. A call with such an
 // operation is accepted on a full disk, because it is the remedy or cannot wait.
-func (o Op) Urgent() bool { return o.Kind.urgent(o.Value.Key) }
-
-func (k OpKind) urgent(key string) bool {
-	return k.removes() || k == OpSetValue && space.Of(key).Urgent
+func (o Op) Urgent() bool {
+	return o.Removes() || o.Kind == OpSetValue && space.Of(o.Value.Key).Urgent
 }
-
-func (k OpKind) removes() bool { return k == OpUnpin || k == OpDelMember || k == OpDelValue }
 
 // hasRevision reports whether operations of this kind can have a condition.
 func (k OpKind) hasRevision() bool { return k != OpSetMember && k != OpDelMember }

@@ -15,7 +15,7 @@ type Share struct {
 
 // sharesOf compares a stored pin, nil if there is none, with the result of an operation. The claims
 // of the account by count as changed even if they are the same.
-func sharesOf(stored []byte, op *entryOp, by string) (shares []Share, err error) {
+func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	var before []Claim
 	if stored != nil {
 		_, data, err := splitStored(stored)
@@ -39,7 +39,7 @@ func sharesOf(stored []byte, op *entryOp, by string) (shares []Share, err error)
 		}
 	}
 	for account := range was {
-		if now[account] == nil && (account != "" || op.kind == OpUnpin || len(now) > 0) {
+		if now[account] == nil && (account != "" || op.Kind == OpUnpin || len(now) > 0) {
 			shares = append(shares, Share{Account: account, Gone: true})
 		}
 	}

@@ -72,7 +72,7 @@ func rawCall(call entryCall) []byte {
 	b = binary.AppendUvarint(b, uint64(len(call.ops)))
 	for _, op := range call.ops {
 		kind := len(b)
-		if b = append(b, byte(op.kind)); op.hasCondition {
+		if b = append(b, byte(op.Kind)); op.hasCondition {
 			b[kind] |= conditional
 			b = binary.AppendUvarint(b, op.revision)
 		}
@@ -80,16 +80,16 @@ func rawCall(call entryCall) []byte {
 			b[kind] |= charged
 			b = appendBytes(b, op.charge.encode())
 		}
-		payload := op.value
-		switch op.kind {
+		payload := op.encoded
+		switch op.Kind {
 		case OpUnpin:
-			payload = op.pin.Cid.Bytes()
+			payload = op.Pin.Cid.Bytes()
 		case OpSettle:
-			payload = appendBytes(binary.AppendUvarint(nil, op.bytes), op.pin.Cid.Bytes())
+			payload = appendBytes(binary.AppendUvarint(nil, op.Bytes), op.Pin.Cid.Bytes())
 		case OpSetMember, OpDelMember:
-			payload = append(appendBytes(nil, []byte(op.member.ID)), op.member.Record...)
+			payload = append(appendBytes(nil, []byte(op.Member.ID)), op.Member.Record...)
 		case OpSetValue, OpDelValue:
-			payload = append(appendBytes(nil, []byte(op.key)), op.value...)
+			payload = append(appendBytes(nil, []byte(op.Value.Key)), op.Value.Data...)
 		}
 		b = appendBytes(b, payload)
 	}
