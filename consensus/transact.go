@@ -23,7 +23,7 @@ func (c *Consensus) Transact(ctx context.Context, decide func(context.Context) (
 	for current := false; ; current = true {
 		if current {
 			if err := c.Barrier(ctx); err != nil {
-				return Commit{}, fmt.Errorf("read state to decide on: %w", err)
+				return Commit{}, fmt.Errorf("read the current state: %w", err)
 			}
 		}
 		ops, err := decide(WithStale(ctx))

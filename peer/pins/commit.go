@@ -3,7 +3,6 @@ package pins
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -45,36 +44,24 @@ func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (p
 type decision = func(old api.Pin) (api.Pin, error)
 
 // swap replaces the entry of a CID with the result of change. action names the change in errors.
-//
-// The commit is compare-and-swap on the pin's revision. After a conflict swap calls change again,
-// so no concurrent change is lost. If change fails on a stale state, swap retries it too.
+// As in consensus.Transact, change runs again after a conflict, so no concurrent change is lost.
 func (p *Pinset) swap(ctx context.Context, action string, c api.Cid,
 	change func(consensus.Entry) (consensus.Entry, error)) (pinned, error) {
-	// Start with this peer's applied state, which is current most of the time and costs no round
-	// trip.
-	pins, current := p.o.Consensus.Local(), false
-	for {
-		entry, err := pins.Entry(ctx, c)
-		if err == nil {
-			entry, err = change(entry)
+	var entry consensus.Entry
+	var refused error
+	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+		if entry, refused = p.o.Consensus.Local().Entry(ctx, c); refused == nil {
+			entry, refused = change(entry)
 		}
-		switch {
-		case err == nil:
-			done, err := p.commitOne(ctx, entry.Op())
-			if err == nil {
-				return pinned{entry, done.Index}, nil
-			}
-			if !errors.Is(err, consensus.ErrConflict) {
-				return pinned{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
-			}
-		case current:
-			return pinned{}, err
-		}
-		if pins, err = p.o.Consensus.Pins(ctx); err != nil {
-			return pinned{}, err
-		}
-		current = true
+		return []consensus.Op{entry.Op()}, refused
+	})
+	switch {
+	case err == nil:
+		return pinned{entry, done.Index}, nil
+	case refused != nil:
+		return pinned{}, err
 	}
+	return pinned{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
 }
 
 // decide returns the entry with the decided claim of the owner of ctx. An add never weakens the
