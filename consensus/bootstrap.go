@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/wake"
 )
 
 // Bootstrap founds a cluster with exactly these voters, of which this peer is one. This peer must
@@ -26,7 +28,7 @@ func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	if err != nil {
 		return fmt.Errorf("bootstrap cluster: %w", err)
 	}
-	c.elector.signal()
+	wake.One(c.electNow)
 	return nil
 }
 

@@ -48,7 +48,7 @@ type Consensus struct {
 	leaders  *leaderWatch
 	forward  *forwarder
 	batcher  *batcher
-	elector  *elector
+	electNow chan struct{} // wakes hastenElections when a connection or the membership has changed
 	disk     *diskWatch
 	rounds   rounds
 	counters counters
@@ -86,7 +86,7 @@ func Open(o Options) (*Consensus, error) {
 func open(o Options, on medium) (_ *Consensus, err error) {
 	c := &Consensus{
 		opts: o, id: o.Host.ID(), host: o.Host, log: o.Logger,
-		elector: newElector(), disk: newDiskWatch(o), ready: make(chan struct{}),
+		electNow: make(chan struct{}, 1), disk: newDiskWatch(o), ready: make(chan struct{}),
 		closing: make(chan struct{}),
 	}
 	c.succession = newSuccession(c)

@@ -14,12 +14,12 @@ import (
 
 // raft detects a missing leader by a timeout of one to two Heartbeats. The peers mostly know
 // earlier: they have just started, or the connection to the leader broke because its process died.
-// The elector uses that.
+// This file uses that knowledge.
 //
 // Once a majority is connected, the voters campaign one by one, in the order of their
 // IDs, electionStep apart. The first one with all committed entries wins, so votes are not split.
 //
-// To make a follower campaign, the elector briefly shortens its heartbeat timeout to the leader's
+// To make a follower campaign, this peer briefly shortens its heartbeat timeout to the leader's
 // lease, half a Heartbeat. raft then checks the clock at once. A shorter timeout could elect a
 // second leader beside the old one. A timeout that stayed short would cost slow machines their
 // leaders.
@@ -34,23 +34,16 @@ const (
 	electionTick = 10 * time.Millisecond
 )
 
-// elector wakes hastenElections when a connection or the leader has changed.
-type elector struct{ wake chan struct{} }
-
-func newElector() *elector { return &elector{wake: make(chan struct{}, 1)} }
-
-func (e *elector) signal() { wake.One(e.wake) }
-
 // hastenElections runs until the consensus closes.
 func (c *Consensus) hastenElections() {
 	bundle := &network.NotifyBundle{
-		ConnectedF:    func(network.Network, network.Conn) { c.elector.signal() },
-		DisconnectedF: func(network.Network, network.Conn) { c.elector.signal() },
+		ConnectedF:    func(network.Network, network.Conn) { wake.One(c.electNow) },
+		DisconnectedF: func(network.Network, network.Conn) { wake.One(c.electNow) },
 	}
 	c.host.Network().Notify(bundle)
 	defer c.host.Network().StopNotify(bundle)
 	eager := false
-	var campaign campaign
+	var turn campaign
 	for {
 		leader, changed := c.leaders.refresh()
 		settled := leader != "" && c.reaches(leader)
@@ -60,9 +53,9 @@ func (c *Consensus) hastenElections() {
 		}
 		var tick <-chan time.Time
 		if settled || !c.isVoter() {
-			campaign = newCampaign()
+			turn = campaign{}
 		} else {
-			if campaign.due(c, leader) {
+			if turn.due(c, leader) {
 				// A follower acts at once only when its timeout is shortened.
 				eager = true
 				c.setEager(true)
@@ -71,7 +64,7 @@ func (c *Consensus) hastenElections() {
 		}
 		select {
 		case <-changed:
-		case <-c.elector.wake:
+		case <-c.electNow:
 		case <-tick:
 		case <-c.closing:
 			return
@@ -85,8 +78,6 @@ type campaign struct {
 	stood time.Time // last candidacy
 	term  uint64    // at that time
 }
-
-func newCampaign() campaign { return campaign{} }
 
 // due reports whether it is this peer's turn to campaign, for the first time or again after a
 // failed election. A known leader must have been unreachable and silent for its lease.
