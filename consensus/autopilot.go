@@ -52,11 +52,11 @@ func (c *Consensus) superviseMembers() {
 	for {
 		leader, changed := c.leaders.refresh()
 		if leader == c.id {
-			d.forget()
+			d.resetLastSeen()
 			pilot.Start(c.ctx)
 		} else {
 			<-pilot.Stop()
-			c.succession.wait(nil)
+			c.succession.setWaiting(nil)
 		}
 		select {
 		case <-changed:
@@ -72,9 +72,9 @@ func newSuccession(c *Consensus) *succession {
 		removing: make(map[raft.ServerID]bool)}}
 }
 
-// forget restarts the grace period of every member. A new leader does so, because it has had no
-// contact with them yet.
-func (d *autopilotDelegate) forget() {
+// resetLastSeen restarts the grace period of every member. A new leader does so, because it has had
+// no contact with them yet.
+func (d *autopilotDelegate) resetLastSeen() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lastSeen = make(map[raft.ServerID]time.Time)
@@ -175,7 +175,7 @@ func (d *autopilotDelegate) RemoveFailedServer(s *autopilot.Server) {
 
 // remove removes a dead member. If it is gone for good, its record is deleted too.
 func (d *autopilotDelegate) remove(s *autopilot.Server) error {
-	if r := d.c.changeMemberHere(memberRemove, string(s.ID)); r.Code != codeOK {
+	if r := d.c.changeMemberAsLeader(memberRemove, string(s.ID)); r.Code != codeOK {
 		return fmt.Errorf("remove member %s: code %d %s", s.ID, r.Code, r.Message)
 	}
 	if s.NodeStatus != autopilot.NodeLeft {
@@ -210,7 +210,7 @@ func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.Se
 	var r statsReply
 	member, err := c.peerOf(id)
 	if member == c.id {
-		r = c.statsHere()
+		r = c.ownStats()
 	} else if err == nil {
 		err = c.forward.client.CallContext(ctx, member, forwardService, "Stats", struct{}{}, &r)
 	}
@@ -223,8 +223,8 @@ func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.Se
 	}
 }
 
-// statsHere returns this peer's log position.
-func (c *Consensus) statsHere() statsReply {
+// ownStats returns this peer's log position.
+func (c *Consensus) ownStats() statsReply {
 	if !c.gate.Enter() {
 		return statsReply{Code: codeClosed}
 	}

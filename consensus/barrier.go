@@ -45,7 +45,7 @@ func (c *Consensus) Barrier(ctx context.Context) error {
 		return err
 	}
 	// Before this peer agrees with that leader, its state may hold foreign entries.
-	for c.guard.agreed.Load() < r.reply.Term && c.raft.State() != raft.Leader {
+	for c.guard.agreedTerm.Load() < r.reply.Term && c.raft.State() != raft.Leader {
 		if err := c.pause(ctx, nil); err != nil {
 			return err
 		}
@@ -112,17 +112,17 @@ func (c *Consensus) runRounds() {
 // readIndex asks the current leader for the read index and retries until ctx ends.
 func (c *Consensus) readIndex(ctx context.Context) (indexReply, error) {
 	return askLeader(ctx, c, "ReadIndex", struct{}{}, func() indexReply {
-		r := c.readIndexHere()
+		r := c.readIndexAsLeader()
 		r.Term = 0 // a leader agrees with itself
 		return r
 	}, func(r indexReply) bool { return r.Code == codeOK })
 }
 
-// readIndexHere returns the applied index if it covers every acknowledged operation. A leader
+// readIndexAsLeader returns the applied index if it covers every acknowledged operation. A leader
 // acknowledges an operation after applying it, so the index covers its own. raft's barrier, once
 // per term, covers those of earlier leaders. A majority that still follows proves that no later
 // leader has acknowledged others.
-func (c *Consensus) readIndexHere() indexReply {
+func (c *Consensus) readIndexAsLeader() indexReply {
 	if !c.gate.Enter() {
 		return indexReply{Code: codeClosed}
 	}
@@ -135,7 +135,7 @@ func (c *Consensus) readIndexHere() indexReply {
 		c.barrierTerm.Store(term)
 		c.guard.announce()
 	}
-	index, since := c.machine.Applied(), c.guard.answers.begin()
+	index, since := c.machine.Applied(), c.guard.acks.nextSeq()
 	for {
 		if err := c.raft.VerifyLeader().Error(); err != nil {
 			return indexReply{Code: codeNotLeader}
@@ -145,7 +145,7 @@ func (c *Consensus) readIndexHere() indexReply {
 		if c.raft.CurrentTerm() != term {
 			return indexReply{Code: codeNotLeader}
 		}
-		if c.guard.answers.majority(c.servers(), raft.ServerID(c.id.String()), term, since) {
+		if c.guard.acks.majority(c.servers(), raft.ServerID(c.id.String()), term, since) {
 			return indexReply{Code: codeOK, Index: index, Term: term}
 		}
 	}

@@ -271,7 +271,7 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit,
 		ops, done.Errs = ops[len(signed):], done.Errs[len(signed):]
 	}
 	if account.Limited() && err == nil {
-		c.addFigures(ctx, account, ops, done)
+		c.explainQuotaErrors(ctx, account, ops, done)
 	}
 	return done, err
 }

@@ -24,7 +24,7 @@ func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	}
 	defer c.gate.Leave()
 	err := ErrClosed
-	c.guard.withoutCalls(func() { err = c.storeFirst(firstMembers(peers)) })
+	c.guard.exclusively(func() { err = c.storeFirst(firstMembers(peers)) })
 	if err != nil {
 		return fmt.Errorf("bootstrap cluster: %w", err)
 	}

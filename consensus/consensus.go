@@ -48,7 +48,7 @@ type Consensus struct {
 	leaders  *leaderWatch
 	forward  *forwarder
 	batcher  *batcher
-	electNow chan struct{} // wakes hastenElections when a connection or the membership has changed
+	electNow chan struct{} // wakes speedUpElections after a change of connections or members
 	disk     *diskWatch
 	rounds   rounds
 	counters counters
@@ -82,8 +82,8 @@ func Open(o Options) (*Consensus, error) {
 	return open(o, onDisk())
 }
 
-// open is Open with complete options, on any medium.
-func open(o Options, on medium) (_ *Consensus, err error) {
+// open is Open with complete options, on any storage.
+func open(o Options, on storage) (_ *Consensus, err error) {
 	c := &Consensus{
 		opts: o, id: o.Host.ID(), host: o.Host, log: o.Logger,
 		electNow: make(chan struct{}, 1), disk: newDiskWatch(o), ready: make(chan struct{}),
@@ -115,7 +115,7 @@ func open(o Options, on medium) (_ *Consensus, err error) {
 	c.batcher.start(o.InFlight)
 	c.background.Go(c.awaitReady)
 	c.background.Go(c.superviseMembers)
-	c.background.Go(c.hastenElections)
+	c.background.Go(c.speedUpElections)
 	c.background.Go(c.watchDisk)
 	return c, nil
 }
@@ -218,8 +218,8 @@ func (c *Consensus) close() error {
 	defer cancel()
 	// raft still runs here, so every call that waits for it gets an answer.
 	return errors.Join(
-		named("wait for calls of raft", within(step, c.gate.Close)),
-		named("wait for background work", within(step, c.background.Close)),
+		withAction("wait for calls of raft", within(step, c.gate.Close)),
+		withAction("wait for background work", within(step, c.background.Close)),
 		c.stopRaft(),
 		c.stores.close())
 }
@@ -243,10 +243,10 @@ func (c *Consensus) stopRaft() error {
 	c.machine.Stop()
 	cut := c.streams.cut(ctx)
 	c.leaders.close()
-	return errors.Join(cut, named("stop raft", c.raft.Shutdown().Error()))
+	return errors.Join(cut, withAction("stop raft", c.raft.Shutdown().Error()))
 }
 
-func named(what string, err error) error {
+func withAction(what string, err error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}

@@ -119,7 +119,8 @@ func (c *Consensus) watchDisk() {
 func (c *Consensus) handOverForSpace() {
 	for _, s := range c.servers() {
 		id, err := peer.Decode(string(s.ID))
-		if err != nil || id == c.id || s.Suffrage != raft.Voter || !c.reaches(id) || !c.hasRoomAt(id) {
+		if err != nil || id == c.id || s.Suffrage != raft.Voter ||
+			!c.isReachable(id) || !c.hasRoomAt(id) {
 			continue
 		}
 		if !c.gate.Enter() {

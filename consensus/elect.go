@@ -34,8 +34,8 @@ const (
 	electionTick = 10 * time.Millisecond
 )
 
-// hastenElections runs until the consensus closes.
-func (c *Consensus) hastenElections() {
+// speedUpElections runs until the consensus closes.
+func (c *Consensus) speedUpElections() {
 	bundle := &network.NotifyBundle{
 		ConnectedF:    func(network.Network, network.Conn) { wake.One(c.electNow) },
 		DisconnectedF: func(network.Network, network.Conn) { wake.One(c.electNow) },
@@ -46,7 +46,7 @@ func (c *Consensus) hastenElections() {
 	var turn campaign
 	for {
 		leader, changed := c.leaders.refresh()
-		settled := leader != "" && c.reaches(leader)
+		settled := leader != "" && c.isReachable(leader)
 		if eager {
 			eager = false // the follower has looked at its clock by now
 			c.setEager(false)
@@ -74,9 +74,9 @@ func (c *Consensus) hastenElections() {
 
 // campaign tracks this peer's turn to start an election.
 type campaign struct {
-	since time.Time // since when a majority is connected; zero: it is not
-	stood time.Time // last candidacy
-	term  uint64    // at that time
+	since   time.Time // since when a majority is connected; zero: it is not
+	lastRun time.Time // last candidacy
+	term    uint64    // at that time
 }
 
 // due reports whether it is this peer's turn to campaign, for the first time or again after a
@@ -100,12 +100,12 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 		start = silence
 	}
 	// A candidate that was below the floor of a voter has a new term, and need not wait.
-	failed := now.Sub(g.stood) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
+	failed := now.Sub(g.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {
 		return false
 	}
-	g.stood, g.term = now, c.raft.CurrentTerm()
+	g.lastRun, g.term = now, c.raft.CurrentTerm()
 	return true
 }
 
@@ -139,7 +139,7 @@ func (c *Consensus) electionRank(leader peer.ID) (rank int, quorum bool) {
 		}
 		voters++
 		id, err := peer.Decode(string(s.ID))
-		if err != nil || id == leader || !c.reaches(id) {
+		if err != nil || id == leader || !c.isReachable(id) {
 			continue
 		}
 		reached++
@@ -150,8 +150,8 @@ func (c *Consensus) electionRank(leader peer.ID) (rank int, quorum bool) {
 	return rank, reached > voters/2
 }
 
-// reaches reports whether a peer is connected and takes part in raft.
-func (c *Consensus) reaches(id peer.ID) bool {
+// isReachable reports whether a peer is connected and takes part in raft.
+func (c *Consensus) isReachable(id peer.ID) bool {
 	if id == c.id {
 		return true
 	}

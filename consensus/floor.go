@@ -49,9 +49,9 @@ func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.floor && !req.LeadershipTransfer
 }
 
-// raise lifts this peer above its floor, unless it knows a leader. The request names no candidate
-// and an empty log, so raft takes over its term and refuses the vote.
-func (g *guard) raise() {
+// raiseTerm lifts this peer above its floor, unless it knows a leader. The request names no
+// candidate and an empty log, so raft takes over its term and refuses the vote.
+func (g *guard) raiseTerm() {
 	if g.raft.CurrentTerm() >= g.floor {
 		return
 	}

@@ -28,12 +28,12 @@ func positions(req *raft.AppendEntriesRequest) []position {
 	return all
 }
 
-// final returns the last entry beyond the snapshot that this peer knows to be committed.
-func (g *guard) final() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
+// lastCommitted returns the last entry beyond the snapshot that this peer knows to be committed.
+func (g *guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
-// differs compares an entry of a leader with this peer's, and returns the term here. Entries before
+// compare compares an entry of a leader with this peer's, and returns the term here. Entries before
 // the snapshot are gone, but terms never fall along a log, so theirs were not later.
-func (g *guard) differs(e, snapshot position) (own uint64, differs bool) {
+func (g *guard) compare(e, snapshot position) (own uint64, compare bool) {
 	var entry raft.Log
 	switch {
 	case e.index == snapshot.index:
@@ -46,9 +46,9 @@ func (g *guard) differs(e, snapshot position) (own uint64, differs bool) {
 	return own, own != e.term
 }
 
-// examineAppend compares the leader's entries with those of this peer. Mostly they follow this
+// checkAppend compares the leader's entries with those of this peer. Mostly they follow this
 // peer's last one, and there is nothing to compare. raft ignores a leader of an earlier term.
-func (g *guard) examineAppend(req *raft.AppendEntriesRequest) error {
+func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 	last, err := g.log.LastIndex()
 	if err == nil && last > 0 && req.PrevLogEntry == last || req.Term < g.raft.CurrentTerm() {
 		return nil
@@ -58,11 +58,11 @@ func (g *guard) examineAppend(req *raft.AppendEntriesRequest) error {
 		if e.index > max(last, snapshot.index) {
 			break
 		}
-		own, differs := g.differs(e, snapshot)
+		own, differs := g.compare(e, snapshot)
 		if !differs {
 			continue
 		}
-		if e.index <= max(snapshot.index, g.final()) {
+		if e.index <= max(snapshot.index, g.lastCommitted()) {
 			return foreign(e, own)
 		}
 		g.logger.Warn("dropping log entries that the cluster does not have", "from", e.index, "to", last)
@@ -71,11 +71,11 @@ func (g *guard) examineAppend(req *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// examineSnapshot compares the end of a leader's snapshot with this peer's entry there. They differ
+// checkSnapshot compares the end of a leader's snapshot with this peer's entry there. They differ
 // if this peer has many foreign entries, committed or not. raft could not resume after it.
-func (g *guard) examineSnapshot(req *raft.InstallSnapshotRequest) error {
+func (g *guard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
-	if own, differs := g.differs(end, g.snapshot()); differs {
+	if own, differs := g.compare(end, g.snapshot()); differs {
 		return foreign(end, own)
 	}
 	return nil

@@ -98,13 +98,13 @@ func (s *service) ProposeFor(ctx context.Context, in forwarded, out *proposeRepl
 
 // ReadIndex returns the index that a linearizable read waits for.
 func (s *service) ReadIndex(_ context.Context, _ struct{}, out *indexReply) error {
-	*out = s.c.readIndexHere()
+	*out = s.c.readIndexAsLeader()
 	return nil
 }
 
 // Stats returns this peer's log position.
 func (s *service) Stats(_ context.Context, _ struct{}, out *statsReply) error {
-	*out = s.c.statsHere()
+	*out = s.c.ownStats()
 	return nil
 }
 
@@ -116,13 +116,13 @@ func (s *service) HasRoom(_ context.Context, _ struct{}, out *bool) error {
 
 // AddPeer makes a peer a member.
 func (s *service) AddPeer(_ context.Context, id string, out *memberReply) error {
-	*out = s.c.changeMemberHere(memberAdd, id)
+	*out = s.c.changeMemberAsLeader(memberAdd, id)
 	return nil
 }
 
 // RmPeer removes a member.
 func (s *service) RmPeer(_ context.Context, id string, out *memberReply) error {
-	*out = s.c.changeMemberHere(memberRemove, id)
+	*out = s.c.changeMemberAsLeader(memberRemove, id)
 	return nil
 }
 

@@ -28,25 +28,25 @@ var (
 // guard relies on the fact that every snapshot holds only committed entries.
 type guard struct {
 	*raft.NetworkTransport
-	terms     *terms
-	answers   *answers
-	notices   notices
-	log       raft.LogStore
-	snapshots raft.SnapshotStore
-	applied   func() uint64 // index of the state
-	logger    *slog.Logger
-	fatal     func(error)
-	raft      progress      // from serve on
-	floor     uint64        // see floor.go
-	low       chan struct{} // gets a value when this peer campaigns below its floor
-	agreed    atomic.Uint64
-	ended     atomic.Pointer[error] // why this peer has left its cluster
-	rpcs      chan raft.RPC
-	handing   chan struct{} // a lock, held while a call is passed to raft
-	hangs     func() bool   // whether this peer's disk hangs
-	stop      chan struct{}
-	once      sync.Once
-	serving   sync.WaitGroup
+	terms      *terms
+	acks       *leaderAcks
+	notices    notices
+	log        raft.LogStore
+	snapshots  raft.SnapshotStore
+	applied    func() uint64 // index of the state
+	logger     *slog.Logger
+	fatal      func(error)
+	raft       progress      // from serve on
+	floor      uint64        // see floor.go
+	low        chan struct{} // gets a value when this peer campaigns below its floor
+	agreedTerm atomic.Uint64
+	ended      atomic.Pointer[error] // why this peer has left its cluster
+	rpcs       chan raft.RPC
+	passing    chan struct{} // a lock, held while a call is passed to raft
+	hangs      func() bool   // whether this peer's disk hangs
+	stop       chan struct{}
+	once       sync.Once
+	serving    sync.WaitGroup
 }
 
 var (
@@ -63,10 +63,10 @@ type progress interface {
 
 func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
 	return &guard{
-		NetworkTransport: t, terms: s.terms, answers: newAnswers(), log: s.log, snapshots: s.snapshots,
+		NetworkTransport: t, terms: s.terms, acks: newLeaderAcks(), log: s.log, snapshots: s.snapshots,
 		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal,
 		floor: termOf(time.Now(), s.terms.current.Load()),
-		low:   make(chan struct{}, 1), rpcs: make(chan raft.RPC), handing: make(chan struct{}, 1),
+		low:   make(chan struct{}, 1), rpcs: make(chan raft.RPC), passing: make(chan struct{}, 1),
 		notices: notices{followers: make(map[raft.ServerID]*follower)},
 		stop:    make(chan struct{}), hangs: func() bool { return false },
 	}
@@ -92,13 +92,13 @@ func (g *guard) serve(r progress) {
 			select {
 			case rpc = <-g.NetworkTransport.Consumer():
 			case <-g.low:
-				g.withoutCalls(g.raise)
+				g.exclusively(g.raiseTerm)
 				continue
 			case <-g.stop:
 				return
 			}
-			g.withoutCalls(func() {
-				if !g.refuse(rpc) && !g.answer(rpc) {
+			g.exclusively(func() {
+				if !g.refuse(rpc) && !g.intercept(rpc) {
 					g.pass(rpc)
 				}
 			})
@@ -106,15 +106,15 @@ func (g *guard) serve(r progress) {
 	})
 }
 
-// withoutCalls calls f while no call of another peer except heartbeats is passed to raft. Once the
+// exclusively calls f while no call of another peer except heartbeats is passed to raft. Once the
 // guard is closed it may skip f.
-func (g *guard) withoutCalls(f func()) {
+func (g *guard) exclusively(f func()) {
 	select {
-	case g.handing <- struct{}{}:
+	case g.passing <- struct{}{}:
 	case <-g.stop:
 		return
 	}
-	defer func() { <-g.handing }()
+	defer func() { <-g.passing }()
 	f()
 }
 
@@ -151,13 +151,13 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	if g.hangs() {
 		return errHangs
 	}
-	asked := g.answers.begin()
+	asked := g.acks.nextSeq()
 	err := g.NetworkTransport.AppendEntries(id, target, req, resp)
 	g.notices.reached(id, err == nil)
 	if err != nil || !resp.Success {
 		return err
 	}
-	g.answers.ack(id, req.Term, asked)
+	g.acks.ack(id, req.Term, asked)
 	if !isHeartbeat(req) {
 		g.notices.acknowledged(id, target, *req)
 	}
@@ -176,15 +176,15 @@ func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// answer handles a call, alone or through raft, or leaves it to raft and returns false.
-func (g *guard) answer(rpc raft.RPC) bool {
+// intercept handles a call, alone or through raft, or leaves it to raft and returns false.
+func (g *guard) intercept(rpc raft.RPC) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		if g.belowFloor(req) {
-			g.raise()
+			g.raiseTerm()
 		}
 	case *raft.AppendEntriesRequest:
-		if err := g.examineAppend(req); err != nil {
+		if err := g.checkAppend(req); err != nil {
 			g.end(err)
 			return g.refuse(rpc)
 		}
@@ -195,7 +195,7 @@ func (g *guard) answer(rpc raft.RPC) bool {
 		if req.Term < now {
 			return false
 		}
-		if err := g.examineSnapshot(req); err != nil {
+		if err := g.checkSnapshot(req); err != nil {
 			g.end(err)
 			return g.refuse(rpc)
 		}
@@ -232,8 +232,8 @@ func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	reach := req.PrevLogEntry + uint64(len(req.Entries))
 	g.trim(req)
 	resp, err := g.append(req)
-	if err == nil && resp.Success && reach >= g.final() {
-		g.agreed.Store(req.Term)
+	if err == nil && resp.Success && reach >= g.lastCommitted() {
+		g.agreedTerm.Store(req.Term)
 	}
 	rpc.Respond(resp, err)
 }

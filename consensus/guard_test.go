@@ -104,7 +104,7 @@ func TestGuardSkipsSnapshotsThatAreBehind(t *testing.T) {
 			g := testGuard(t)
 			body := bytes.NewReader([]byte("snapshot"))
 			answers := make(chan raft.RPCResponse, 1)
-			mine := g.answer(raft.RPC{
+			mine := g.intercept(raft.RPC{
 				Command: &raft.InstallSnapshotRequest{Term: c.term, LastLogIndex: c.index,
 					LastLogTerm: c.entryTerm},
 				Reader: body, RespChan: answers,
@@ -188,7 +188,7 @@ func TestForeignEntries(t *testing.T) {
 			for _, e := range c.entries[1:] {
 				req.Entries = append(req.Entries, &raft.Log{Index: e.index, Term: e.term})
 			}
-			if err := g.examineAppend(req); errors.Is(err, ErrForeign) != c.foreign {
+			if err := g.checkAppend(req); errors.Is(err, ErrForeign) != c.foreign {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -203,7 +203,7 @@ func TestGuardEnds(t *testing.T) {
 	answers := make(chan raft.RPCResponse, 2)
 	snapshot := raft.RPC{RespChan: answers, Reader: bytes.NewReader([]byte("snapshot")),
 		Command: &raft.InstallSnapshotRequest{Term: 6, LastLogIndex: 13, LastLogTerm: 6}}
-	if !g.answer(snapshot) || !g.refuse(raft.RPC{RespChan: answers,
+	if !g.intercept(snapshot) || !g.refuse(raft.RPC{RespChan: answers,
 		Command: &raft.RequestVoteRequest{Term: 7}}) {
 		t.Error("the guard has not refused a call")
 	}
@@ -228,7 +228,7 @@ func TestGuardExcludesCalls(t *testing.T) {
 		snapshots: raft.NewInmemSnapshotStore()}, Options{})
 	g.serve(standing{})
 	answered := make(chan error, 1)
-	g.withoutCalls(func() {
+	g.exclusively(func() {
 		go func() {
 			answered <- there.RequestVote("here", here.LocalAddr(), &raft.RequestVoteRequest{Term: g.floor},
 				&raft.RequestVoteResponse{})

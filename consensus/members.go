@@ -149,7 +149,7 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange, id pe
 	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
 	defer cancel()
 	r, err := askLeader(ctx, c, string(change), id.String(),
-		func() memberReply { return c.changeMemberHere(change, id.String()) },
+		func() memberReply { return c.changeMemberAsLeader(change, id.String()) },
 		func(r memberReply) bool { return r.Code == codeOK || r.Code == codeInvalid })
 	if r.Code == codeInvalid {
 		return fmt.Errorf("%w: %s", ErrInvalid, r.Message)
@@ -157,9 +157,9 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange, id pe
 	return err
 }
 
-// changeMemberHere changes the configuration if this peer leads. A new member votes only when it
-// has caught up: see superviseMembers.
-func (c *Consensus) changeMemberHere(change memberChange, id string) memberReply {
+// changeMemberAsLeader changes the configuration if this peer leads. A new member votes only when
+// it has caught up: see superviseMembers.
+func (c *Consensus) changeMemberAsLeader(change memberChange, id string) memberReply {
 	if !c.gate.Enter() {
 		return memberReply{Code: codeClosed}
 	}
@@ -174,7 +174,7 @@ func (c *Consensus) changeMemberHere(change memberChange, id string) memberReply
 	case c.raft.State() != raft.Leader:
 		return memberReply{Code: codeNotLeader}
 	case change == memberAdd && i >= 0, change == memberRemove && i < 0:
-		return c.confirmHere()
+		return c.confirmAsLeader()
 	case change == memberAdd:
 		err = c.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, enqueueTimeout).Error()
 	case len(servers) == 1:
@@ -198,9 +198,9 @@ func (c *Consensus) changeMemberHere(change memberChange, id string) memberReply
 	}
 }
 
-// confirmHere confirms a change that the latest configuration already holds, after making sure that
-// the configuration is committed.
-func (c *Consensus) confirmHere() memberReply {
+// confirmAsLeader confirms a change that the latest configuration already holds, after making sure
+// that the configuration is committed.
+func (c *Consensus) confirmAsLeader() memberReply {
 	if err := c.raft.Barrier(enqueueTimeout).Error(); err != nil {
 		return memberReply{Code: codeUnknown}
 	}
@@ -241,7 +241,7 @@ func (c *Consensus) Status() Status {
 		Applied:   c.Applied(),
 		LastIndex: c.raft.LastIndex(),
 		Hangs:     c.disk.hangs(),
-		Waiting:   c.succession.waits(),
+		Waiting:   c.succession.waitingMembers(),
 	}
 	switch last := c.raft.LastContact(); {
 	case c.raft.State() == raft.Leader:

@@ -88,7 +88,7 @@ func (c *Consensus) pause(ctx context.Context, changed <-chan struct{}) error {
 }
 
 // appendTraced is appendAsLeader with spans and a log line for the requests behind the entry.
-func (c *Consensus) appendTraced(from peer.ID, entry []byte, w work) proposeReply {
+func (c *Consensus) appendTraced(from peer.ID, entry []byte, w tracedStep) proposeReply {
 	began := time.Now()
 	r := c.appendAsLeader(entry)
 	took, err := time.Since(began), codeError(r.Code)

@@ -173,8 +173,8 @@ func (c *Consensus) chargeUnchanged(ctx context.Context, account Owner, op Op) b
 	})
 }
 
-// addFigures replaces the quota errors among the results by a QuotaError with the figures.
-func (c *Consensus) addFigures(ctx context.Context, account Owner, ops []Op, done Commit) {
+// explainQuotaErrors replaces the quota errors among the results by a QuotaError with the figures.
+func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, ops []Op, done Commit) {
 	for i, err := range done.Errs {
 		if errors.Is(err, ErrOverPins) || errors.Is(err, ErrOverBytes) {
 			_ = c.machine.WaitApplied(ctx, done.Index) // otherwise the figures may be old

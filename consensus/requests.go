@@ -43,23 +43,23 @@ func (rs requests) logAttrs() []slog.Attr {
 	return []slog.Attr{slog.String("request", strings.Join(ids, " "))}
 }
 
-// work is a step of the work on an entry, with a span for each traced request.
-type work struct {
+// tracedStep is a step of the work on an entry, with a span for each traced request.
+type tracedStep struct {
 	of    requests
 	spans []request.Span
 }
 
 // begin starts a step for the requests. It allocates nothing if none is traced. The caller must
 // call end.
-func (rs requests) begin(name string) work {
-	w := work{of: rs}
+func (rs requests) begin(name string) tracedStep {
+	w := tracedStep{of: rs}
 	for i, above := range rs {
 		ctx, span := request.Start(above, name)
 		if !span.SpanContext().IsValid() {
 			continue
 		}
 		if w.spans == nil {
-			w = work{slices.Clone(rs), make([]request.Span, 0, len(rs))}
+			w = tracedStep{slices.Clone(rs), make([]request.Span, 0, len(rs))}
 		}
 		w.of[i], w.spans = ctx, append(w.spans, span)
 	}
@@ -67,8 +67,8 @@ func (rs requests) begin(name string) work {
 }
 
 // receive is begin for requests that another peer has packed.
-func receive(packed []string, tracer trace.Tracer, name string) work {
-	w := work{of: make(requests, len(packed))}
+func receive(packed []string, tracer trace.Tracer, name string) tracedStep {
+	w := tracedStep{of: make(requests, len(packed))}
 	for i, p := range packed {
 		ctx, span := request.Receive(context.Background(), p, tracer, name)
 		if w.of[i] = ctx; span.SpanContext().IsValid() {
@@ -78,7 +78,7 @@ func receive(packed []string, tracer trace.Tracer, name string) work {
 	return w
 }
 
-func (w work) end(err error, attributes ...attribute.KeyValue) {
+func (w tracedStep) end(err error, attributes ...attribute.KeyValue) {
 	for _, span := range w.spans {
 		span.SetAttributes(attributes...)
 		span.Done(err)

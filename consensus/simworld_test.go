@@ -224,7 +224,7 @@ func (p *simPeer) start() error {
 	p.mu.Lock()
 	disk := p.disk
 	p.mu.Unlock()
-	l.Consensus, err = open(o, medium{
+	l.Consensus, err = open(o, storage{
 		fs:            disk.Files(),
 		renew:         func(string, *slog.Logger) error { return nil },
 		openLog:       func(Options, func() bool) (logStore, error) { return disk.Log(), nil },

@@ -32,8 +32,8 @@ type logStore interface {
 	Arm() // makes later faults fatal
 }
 
-// medium is the storage below the stores. The simulation replaces it.
-type medium struct {
+// storage is the storage below the stores. The simulation replaces it.
+type storage struct {
 	fs            vfs.FS                                   // of the state
 	renew         func(dir string, log *slog.Logger) error // replaces a damaged state by an empty one
 	openLog       func(o Options, room func() bool) (logStore, error)
@@ -41,8 +41,8 @@ type medium struct {
 }
 
 // onDisk returns the real file system.
-func onDisk() medium {
-	return medium{fs: vfs.Default, renew: database.Renew, openLog: openLog,
+func onDisk() storage {
+	return storage{fs: vfs.Default, renew: database.Renew, openLog: openLog,
 		openSnapshots: openSnapshots}
 }
 
@@ -50,7 +50,7 @@ func onDisk() medium {
 // consistent. It reads all of them, because damage found later ends the process. A damaged state is
 // rebuilt from the other two. Damage of log or snapshots is ErrCorrupt: this peer may have lost
 // entries that it acknowledged, so it must not return under its old ID.
-func openStores(o Options, on medium, closing <-chan struct{},
+func openStores(o Options, on storage, closing <-chan struct{},
 	room func() bool) (s *stores, err error) {
 	if err := on.fs.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create directory: %w", err)
@@ -213,7 +213,7 @@ func (s *stores) checkConsistent(dir string) error {
 func (s *stores) close() error {
 	var faults []error
 	if s.log != nil {
-		faults = append(faults, named("close raft log", s.log.Close()))
+		faults = append(faults, withAction("close raft log", s.log.Close()))
 	}
 	if s.machine != nil {
 		faults = append(faults, s.machine.Close())

@@ -164,7 +164,7 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 		}
 	}
 	s.answers = answers
-	s.wait(waiting)
+	s.setWaiting(waiting)
 	return failed
 }
 
@@ -175,13 +175,13 @@ func (s *succession) gone(ctx context.Context, all []candidate, old candidate, h
 	if slices.ContainsFunc(heirs, func(m candidate) bool { return s.replaced(all, old, m) }) {
 		return nil
 	}
-	answers[old.id] = s.ask(ctx, old)
+	answers[old.id] = s.askGone(ctx, old)
 	return answers[old.id].err
 }
 
-// ask returns whether a silent member's machine is gone. A yes is cached for the same record, any
-// other answer for Stabilization.
-func (s *succession) ask(ctx context.Context, m candidate) goneAnswer {
+// askGone returns whether a silent member's machine is gone. A yes is cached for the same record,
+// any other answer for Stabilization.
+func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
 	last, asked := s.answers[m.id]
 	if asked && last.record == string(m.record.Record) &&
 		(last.err == nil || time.Since(last.at) < s.d.c.opts.Stabilization) {
@@ -204,8 +204,8 @@ func withGone(failed *autopilot.FailedServers, m candidate) *autopilot.FailedSer
 	return failed
 }
 
-// wait stores the waiting members and logs each new reason once.
-func (s *succession) wait(waiting map[peer.ID]string) {
+// setWaiting stores the waiting members and logs each new reason once.
+func (s *succession) setWaiting(waiting map[peer.ID]string) {
 	s.mu.Lock()
 	before := s.waiting
 	s.waiting = waiting
@@ -217,8 +217,8 @@ func (s *succession) wait(waiting map[peer.ID]string) {
 	}
 }
 
-// waits returns the members that wait for a vote, with the reasons.
-func (s *succession) waits() map[peer.ID]string {
+// waitingMembers returns the members that wait for a vote, with the reasons.
+func (s *succession) waitingMembers() map[peer.ID]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.waiting

@@ -27,9 +27,9 @@ const (
 // candidate's log. terms stores the candidate first, so a crash leaves an old term instead.
 type terms struct {
 	raft.StableStore
-	rising  chan struct{} // a lock, held while the term rises or a heartbeat is handled
-	current atomic.Uint64
-	vote    uint64 // term of the vote whose candidate raft stores next
+	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled
+	current  atomic.Uint64
+	vote     uint64 // term of the vote whose candidate raft stores next
 }
 
 func newTerms(s raft.StableStore) (*terms, error) {
@@ -37,7 +37,7 @@ func newTerms(s raft.StableStore) (*terms, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read raft's term: %w", err)
 	}
-	t := &terms{StableStore: s, rising: make(chan struct{}, 1)}
+	t := &terms{StableStore: s, changing: make(chan struct{}, 1)}
 	t.current.Store(current)
 	return t, nil
 }
@@ -65,12 +65,12 @@ func (t *terms) Set(key, value []byte) error {
 func (t *terms) set(value uint64) error {
 	switch current := t.current.Load(); {
 	case value == current:
-		return nil // a heartbeat sets only this one, while it holds rising
+		return nil // a heartbeat sets only this one, while it holds the lock
 	case value < current:
 		return fmt.Errorf("raft would go back from term %d to %d", current, value)
 	}
-	t.rising <- struct{}{}
-	defer func() { <-t.rising }()
+	t.changing <- struct{}{}
+	defer func() { <-t.changing }()
 	if err := t.StableStore.SetUint64([]byte(keyCurrentTerm), value); err != nil {
 		return err
 	}
@@ -81,8 +81,8 @@ func (t *terms) set(value uint64) error {
 // whileCurrent calls handle if term is the current one, and keeps the term until handle returns.
 // Otherwise it returns false.
 func (t *terms) whileCurrent(term uint64, handle func()) bool {
-	t.rising <- struct{}{}
-	defer func() { <-t.rising }()
+	t.changing <- struct{}{}
+	defer func() { <-t.changing }()
 	if term != t.current.Load() {
 		return false
 	}

@@ -79,16 +79,16 @@ func (p *Peer) openAhead(context.Context) error {
 		Blocks: p.node.Blockstore, Members: p.others.Blocks(), Transport: p.Transport(),
 		Holders: func(ctx context.Context) ([]peer.ID, error) {
 			holders, err := p.pinset.Place(ctx, api.PinOptions{})
-			return p.awaited(holders), err
+			return p.earlyHolders(holders), err
 		},
 		Crowded: p.keeper.Crowded,
 	})
 	return nil
 }
 
-// awaited selects the holders that fetch an upload while it runs. It takes only as many as an
+// earlyHolders selects the holders that fetch an upload while it runs. It takes only as many as an
 // acknowledgement needs, because more of them would slow it down.
-func (p *Peer) awaited(holders []peer.ID) []peer.ID {
+func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
 	needed := p.tuning.Load().AckReplicas - 1
 	others := slices.DeleteFunc(slices.Clone(holders),
 		func(id peer.ID) bool { return id == p.ID() || !p.others.Connected(id) })
@@ -102,7 +102,9 @@ func (p *Peer) awaited(holders []peer.ID) []peer.ID {
 func (a API) Uploads(ctx context.Context,
 	holders []peer.ID) (_ context.Context, to ipld.DAGService, release func()) {
 	node, spread := a.peer.node, *a.peer.ahead
-	spread.Holders = func(context.Context) ([]peer.ID, error) { return a.peer.awaited(holders), nil }
+	spread.Holders = func(context.Context) ([]peer.ID, error) {
+		return a.peer.earlyHolders(holders), nil
+	}
 	lock := node.Blockstore.PinLock(ctx)
 	ctx, end := spread.Begin(ctx)
 	return ctx, node.DAG, sync.OnceFunc(func() {

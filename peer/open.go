@@ -43,7 +43,7 @@ func Open(ctx context.Context, o Options) (*Peer, error) {
 	if !errors.Is(err, datadir.ErrDamaged) {
 		return p, err
 	}
-	if err := succeed(ctx, o, err); err != nil {
+	if err := replaceIdentity(ctx, o, err); err != nil {
 		return nil, err
 	}
 	return open(ctx, o)
@@ -164,7 +164,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 			bytes, known, err := p.pins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},
-		Outside: p.outside,
+		Outside: p.whyOutside,
 		Now:     p.Now,
 		Observe: p.opts.Observe,
 		Tracer:  p.opts.Tracer,

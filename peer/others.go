@@ -79,18 +79,18 @@ func (p *Peer) Now() time.Time { return p.others.Now() }
 
 // Office returns the state for the leader's duties. Several of them remove expired things, so a new
 // leader waits until it can compare its clock with others.
-func (p *Peer) Office() duty.State { return office{p.consensus, p.others} }
+func (p *Peer) Office() duty.State { return leadership{p.consensus, p.others} }
 
-type office struct {
+type leadership struct {
 	duty.State
 	others *members.Others
 }
 
-func (o office) Leads() bool { return o.State.Leads() && o.others.KnowsTime() }
+func (o leadership) Leads() bool { return o.State.Leads() && o.others.KnowsTime() }
 
-// outside returns the reason why this peer has not joined a cluster since its start, or nil if it
-// has.
-func (p *Peer) outside() error {
+// whyOutside returns the reason why this peer has not joined a cluster since its start, or nil if
+// it has.
+func (p *Peer) whyOutside() error {
 	why := p.waiting.Load()
 	if why == nil || p.consensus.CaughtUp() { // nil while the consensus is being opened
 		return nil

@@ -164,7 +164,7 @@ func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp():
-		return cmp.Or(p.outside(), errors.New("catching up with the cluster"))
+		return cmp.Or(p.whyOutside(), errors.New("catching up with the cluster"))
 	case status.Hangs:
 		return errors.New("the disk does not answer; check the volume")
 	case status.Leader == "":

@@ -48,7 +48,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 			return r.API().CommitPins(t.Context(), pintest.Unowned(api.PinCid(c)), nil)
 		}, true},
 		"only the cluster, for other holders,": {func(c api.Cid) error {
-			_, _, err := r.placement.Rehold(t.Context(), []api.Cid{c},
+			_, _, err := r.placement.Reassign(t.Context(), []api.Cid{c},
 				func(api.Pin) []peer.ID { return []peer.ID{r.ID()} })
 			return err
 		}, false},

@@ -35,7 +35,7 @@ func TestRehold(t *testing.T) {
 		}
 	}
 	other, changed := testID(t), false
-	got, index, err := r.placement.Rehold(t.Context(), []api.Cid{pins[0].Cid, gone, pins[1].Cid},
+	got, index, err := r.placement.Reassign(t.Context(), []api.Cid{pins[0].Cid, gone, pins[1].Cid},
 		func(pin api.Pin) []peer.ID {
 			if !changed && pin.Cid == pins[1].Cid {
 				changed = true

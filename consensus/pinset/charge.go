@@ -78,7 +78,7 @@ func (a *application) admit(want *Charge, before Counted, known bool) (byte, err
 	if before.Account != "" {
 		after.Bytes, pins = after.Bytes-before.Bytes, 0
 	}
-	if code := after.room(pins, want.counted(known).Bytes, known); code != resultOK {
+	if code := after.checkLimits(pins, want.counted(known).Bytes, known); code != resultOK {
 		return code, nil
 	}
 	return resultOK, a.set(accountKey(want.Account), account.encode())
@@ -105,7 +105,7 @@ func (a *application) settle(op *Op, s *slot) (byte, error) {
 	if err != nil {
 		return 0, err
 	}
-	if account.room(0, op.Bytes, true) != resultOK {
+	if account.checkLimits(0, op.Bytes, true) != resultOK {
 		_, err := a.remove(new(UnpinOp(op.Pin.Cid)), s)
 		return resultOverBytes, err
 	}
@@ -212,5 +212,5 @@ func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.
 	if after.Defined() {
 		from = append(unsettledKey(after), 0)
 	}
-	return s.firstIn(ctx, between(from, []byte{keyUnsettled + 1}), 1, limit)
+	return s.firstCids(ctx, between(from, []byte{keyUnsettled + 1}), 1, limit)
 }

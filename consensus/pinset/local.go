@@ -81,7 +81,7 @@ func claimsOf(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) 
 // Ended returns the CIDs of the first limit pins on which a claim has expired by now.
 func (s *Store) Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error) {
 	until := timeKey(keyEnd, now)
-	return s.firstIn(ctx, between([]byte{keyEnd}, until), len(until), limit)
+	return s.firstCids(ctx, between([]byte{keyEnd}, until), len(until), limit)
 }
 
 // isLocal reports whether a key is this peer's own. Such keys are not in snapshots.

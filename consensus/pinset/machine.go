@@ -44,10 +44,10 @@ type Machine struct {
 	fatal   func(error)
 	done    <-chan struct{}
 
-	applied atomic.Uint64 // see Applied
-	grown   wake.All      // when applied changes
-	dirty   *dirtySet
-	spaces  *spaces
+	applied  atomic.Uint64 // see Applied
+	advanced wake.All      // when applied changes
+	dirty    *dirtySet
+	spaces   *spaces
 
 	// Only raft's goroutine uses these.
 	clients *clientTable
@@ -123,13 +123,13 @@ func (m *Machine) Applied() uint64 { return m.applied.Load() }
 
 func (m *Machine) setApplied(index uint64) {
 	if m.applied.Swap(index) != index {
-		m.grown.Wake()
+		m.advanced.Wake()
 	}
 }
 
 // WaitApplied waits until Applied reaches index. It fails with ErrClosed or ctx's error.
 func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
-	for grown := m.grown.Next(); m.Applied() < index; grown = m.grown.Next() {
+	for grown := m.advanced.Next(); m.Applied() < index; grown = m.advanced.Next() {
 		if err := m.await(ctx, grown); err != nil {
 			return err
 		}

@@ -105,8 +105,8 @@ func decodeAccount(b []byte) (a Account, err error) {
 	return a, nil
 }
 
-// room returns the code of the limit that more pins and bytes would exceed, or resultOK.
-func (a Account) room(pins, bytes uint64, known bool) byte {
+// checkLimits returns the code of the limit that more pins and bytes would exceed, or resultOK.
+func (a Account) checkLimits(pins, bytes uint64, known bool) byte {
 	switch {
 	case pins > 0 && a.MaxPins > 0 && a.Pins >= a.MaxPins:
 		return resultOverPins

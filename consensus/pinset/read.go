@@ -114,9 +114,9 @@ func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, l
 	return all, nil
 }
 
-// firstIn returns the CIDs of the first limit keys in a range of an index. The CID follows the
+// firstCids returns the CIDs of the first limit keys in a range of an index. The CID follows the
 // first skip bytes of a key.
-func (s *Store) firstIn(ctx context.Context, bounds *pebble.IterOptions, skip,
+func (s *Store) firstCids(ctx context.Context, bounds *pebble.IterOptions, skip,
 	limit int) ([]api.Cid, error) {
 	return collect(ctx, s, bounds, limit, func(key, _ []byte) (api.Cid, error) {
 		c, err := api.CastCid(bytes.Clone(key[skip:]))

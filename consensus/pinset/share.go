@@ -30,9 +30,9 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	case len(before) == 0 && len(op.claims) == 0:
 		return nil, nil
 	case len(before) == 0 && len(op.claims) == 1: // most pins
-		return []Share{{Account: op.claims[0].holder(), Name: op.claims[0].Pin.Name}}, nil
+		return []Share{{Account: op.claims[0].payer(), Name: op.claims[0].Pin.Name}}, nil
 	}
-	was, now := byHolder(before), byHolder(op.claims)
+	was, now := byPayer(before), byPayer(op.claims)
 	for account, claims := range now {
 		if account == by || !reflect.DeepEqual(claims, was[account]) {
 			shares = append(shares, Share{Account: account, Name: claims[len(claims)-1].Pin.Name})
@@ -47,13 +47,13 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	return shares, nil
 }
 
-// holder returns the account behind a claim.
-func (c Claim) holder() string { return cmp.Or(c.Account, c.Owner) }
+// payer returns the account behind a claim.
+func (c Claim) payer() string { return cmp.Or(c.Account, c.Owner) }
 
-func byHolder(claims []Claim) map[string][]Claim {
+func byPayer(claims []Claim) map[string][]Claim {
 	of := make(map[string][]Claim)
 	for _, c := range claims {
-		of[c.holder()] = append(of[c.holder()], c)
+		of[c.payer()] = append(of[c.payer()], c)
 	}
 	return of
 }

@@ -11,10 +11,10 @@ import (
 // spaces records the last change of values by the space of their keys. Callers can wait for the
 // next one.
 type spaces struct {
-	mu   sync.Mutex
-	all  uint64            // index at which any value may have changed
-	last map[string]uint64 // by space
-	grew wake.All
+	mu      sync.Mutex
+	all     uint64            // index at which any value may have changed
+	last    map[string]uint64 // by space
+	updated wake.All
 }
 
 func newSpaces() *spaces { return &spaces{last: make(map[string]uint64)} }
@@ -30,7 +30,7 @@ func (s *spaces) changed(index uint64, keys []string) {
 		space, _, _ := strings.Cut(key, "/")
 		s.last[space] = index
 	}
-	s.grew.Wake()
+	s.updated.Wake()
 }
 
 // changedAll records that a snapshot of entry index replaced the whole state.
@@ -38,7 +38,7 @@ func (s *spaces) changedAll(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all, s.last = index, make(map[string]uint64)
-	s.grew.Wake()
+	s.updated.Wake()
 }
 
 // NextValues waits until a value of a space may have changed after entry seen, and returns the
@@ -48,7 +48,7 @@ func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (ui
 	s := m.spaces
 	for {
 		s.mu.Lock()
-		now, grew := max(s.last[space], s.all), s.grew.Next()
+		now, grew := max(s.last[space], s.all), s.updated.Next()
 		s.mu.Unlock()
 		if now > seen {
 			return now, nil

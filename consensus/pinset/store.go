@@ -20,7 +20,7 @@ const (
 	keyCharge    = 'c' // then the bytes of the CID of a pin
 	keyDate      = 'd' // local.go
 	keyEnd       = 'e' // local.go
-	keyEvent     = 'h' // trail.go
+	keyEvent     = 'h' // eventstore.go
 	keyName      = 'i' // index.go
 	keyMetadata  = 'k' // index.go
 	keyMeta      = 'm' // then a name

@@ -66,7 +66,7 @@ type Files struct {
 	systems map[string]*system // by ID
 
 	wake chan struct{} // has a token when a caller waits for the follower
-	late chan struct{} // one token per spread that continues after a majority has the blocks
+	late chan struct{} // one token per replication that continues after a majority has the blocks
 }
 
 var (

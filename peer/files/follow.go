@@ -80,7 +80,7 @@ func (s *system) follow(ctx context.Context, now tree) error {
 	}
 	// A collection waits for this call, so it must not wait for one.
 	ctx = blocks.WithoutWaiting(swap.Bulk(ctx))
-	added, unsure, err := s.added(ctx, before.Root, now.Root)
+	added, unsure, err := s.newBlocks(ctx, before.Root, now.Root)
 	if errors.Is(err, syscall.ENOSPC) && s.awaited.Load() {
 		return cmp.Or(s.findPartial(ctx, before, now), err)
 	}
@@ -90,7 +90,7 @@ func (s *system) follow(ctx context.Context, now tree) error {
 	if unsure {
 		return errUnsure
 	}
-	return s.settle(ctx, now, added)
+	return s.markComplete(ctx, now, added)
 }
 
 // findPartial protects the local blocks of a tree that does not fit, so that a collection can make
@@ -121,8 +121,8 @@ func (s *system) findPartial(ctx context.Context, before, now tree) error {
 // errCollected reports that a collection has removed blocks of a tree before it was complete.
 var errCollected = errors.New("a collection removed newly fetched blocks")
 
-// settle records that the tree is complete, if all its blocks are still here.
-func (s *system) settle(ctx context.Context, now tree, added []cid.Cid) error {
+// markComplete records that the tree is complete, if all its blocks are still here.
+func (s *system) markComplete(ctx context.Context, now tree, added []cid.Cid) error {
 	lock := s.blocks.PinLock(ctx)
 	defer lock.Unlock(ctx)
 	for _, c := range added {
@@ -151,7 +151,7 @@ func (f *Files) CatchUp(ctx context.Context) error {
 
 func (s *system) catchUp(ctx context.Context, now tree) error {
 	for {
-		grew := s.held.grew.Next()
+		grew := s.held.changed.Next()
 		if s.held.covers(now.Revision) {
 			return nil
 		}

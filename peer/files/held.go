@@ -36,7 +36,7 @@ type held struct {
 	tree     tree
 	expected []expectation
 	partial  partial
-	grew     wake.All // when tree or partial changes
+	changed  wake.All // when tree or partial changes
 }
 
 // partial lists the further blocks of a later tree, for which a full peer has no room.
@@ -110,7 +110,7 @@ func (h *held) set(ctx context.Context, t tree) error {
 	// Blocks for an earlier revision are part of this tree, or of none.
 	h.expected = slices.DeleteFunc(h.expected,
 		func(e expectation) bool { return e.base < t.Revision || !e.since.After(old) })
-	h.grew.Wake()
+	h.changed.Wake()
 	return nil
 }
 
@@ -119,7 +119,7 @@ func (h *held) setPartial(p partial) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.partial = p
-	h.grew.Wake()
+	h.changed.Wake()
 }
 
 // covers reports whether every local block of the tree of a revision is protected.

@@ -19,7 +19,7 @@ var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
 func (f *Files) Join(ctx context.Context) (root *mfs.Root, commit func(context.Context) error,
 	err error) {
 	s := f.of(ctx)
-	if err := limited(ctx); err != nil {
+	if err := checkMayGrow(ctx); err != nil {
 		return nil, nil, err
 	}
 	if err := s.takeTurn(ctx); err != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// prepareBlocks is the number of blocks from which content is spread before its change. A commit
-// contains changes of many requests, and should not wait for a large one.
+// prepareBlocks is the number of blocks from which content is replicated before its change. A
+// commit contains changes of many requests, and should not wait for a large one.
 const prepareBlocks = 64
 
 // Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the
@@ -36,9 +36,9 @@ func (s *system) prepare(ctx context.Context, root cid.Cid) error {
 	if err != nil {
 		return err
 	}
-	added, _, err := s.added(ctx, now.Root, root)
+	added, _, err := s.newBlocks(ctx, now.Root, root)
 	if err != nil || len(added) < prepareBlocks {
 		return err
 	}
-	return s.spread(ctx, now, root) // the blocks stay until a later tree is complete
+	return s.replicate(ctx, now, root) // the blocks stay until a later tree is complete
 }

@@ -18,7 +18,7 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 		roots = append(roots, f.kuboRoot)
 	}
 	err := f.each(func(s *system, now tree) error {
-		trees, blocks, err := s.alive(now)
+		trees, blocks, err := s.inUse(now)
 		roots, single = append(roots, trees...), append(single, blocks...)
 		partial = partial || s.held.isPartial()
 		return err
@@ -45,8 +45,8 @@ func (f *Files) Each(ctx context.Context, visit func(cid.Cid) error) error {
 	})
 }
 
-// alive returns the roots of all trees in use, and single blocks received from other peers.
-func (s *system) alive(now tree) (roots, single []cid.Cid, err error) {
+// inUse returns the roots of all trees in use, and single blocks received from other peers.
+func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 	root, single := s.held.all()
 	roots = append(roots, root, now.Root)
 	s.mu.Lock()

@@ -18,7 +18,7 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, er
 	if next == base.Root {
 		return base, s.confirm(ctx, base)
 	}
-	if err := s.spread(ctx, base, next); err != nil {
+	if err := s.replicate(ctx, base, next); err != nil {
 		return tree{}, err
 	}
 	if err := s.reached(ctx, Held); err != nil {

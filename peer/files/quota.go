@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// limited returns an error if the owner of ctx may not enlarge its files at all. The shared files
-// count against no quota, so an owner with a quota can only rearrange or shrink them.
-func limited(ctx context.Context) error {
+// checkMayGrow returns an error if the owner of ctx may not enlarge its files at all. The shared
+// files count against no quota, so an owner with a quota can only rearrange or shrink them.
+func checkMayGrow(ctx context.Context) error {
 	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && a.Files() == "" {
 		return httperr.With(http.StatusInsufficientStorage, fmt.Errorf("over quota: your account is "+
 			"limited to %d bytes (max_bytes), so it may not enlarge the shared files, which count against "+
@@ -42,7 +42,7 @@ func (s *system) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) 
 	if err != nil || is <= was {
 		return err
 	}
-	if err := limited(ctx); err != nil {
+	if err := checkMayGrow(ctx); err != nil {
 		return err
 	}
 	pinned, err := s.opts.Consensus.Usage(ctx, who.Name)

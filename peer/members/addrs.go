@@ -20,7 +20,7 @@ func (r *roster) knownAddrs(h host.Host) []api.Multiaddr {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, s := range r.greetings {
-		if time.Now().After(s.end()) {
+		if time.Now().After(s.expiry()) {
 			continue
 		}
 		for _, a := range s.Addrs {
@@ -36,8 +36,8 @@ func (r *roster) knownAddrs(h host.Host) []api.Multiaddr {
 	return addrs
 }
 
-// learn makes the addresses in a greeting known to later dials, until the next ones.
-func learn(h host.Host, hello Hello) {
+// storeAddrs makes the addresses in a greeting known to later dials, until the next ones.
+func storeAddrs(h host.Host, hello Hello) {
 	for _, a := range hello.Addrs {
 		if addr, id := peer.SplitAddr(a.Value()); addr != nil && id != "" && id != h.ID() {
 			h.Peerstore().AddAddrs(id, []ma.Multiaddr{addr}, greetingTTL)

@@ -11,7 +11,7 @@ func TestGreetingsCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met roster
 	met.note(one.ID(), Hello{Addrs: none.knownAddrs(one)})
-	learn(two, Hello{Addrs: met.knownAddrs(third)})
+	storeAddrs(two, Hello{Addrs: met.knownAddrs(third)})
 	for _, h := range []peer.ID{one.ID(), third.ID()} {
 		if err := two.Connect(t.Context(), peer.AddrInfo{ID: h}); err != nil {
 			t.Error(err)

@@ -33,16 +33,16 @@ type apart struct {
 // longer than a start or stop.
 const refusalGrace = 5 * time.Second
 
-// size decides which of two clusters yields.
-type size struct {
+// clusterSize decides which of two clusters yields.
+type clusterSize struct {
 	members int
 	vacant  bool
 	pins    uint64
 	first   peer.ID // of the members
 }
 
-func sizeOf(h Hello) size {
-	s := size{members: len(h.Members), vacant: h.Vacant, pins: h.Pins}
+func sizeOf(h Hello) clusterSize {
+	s := clusterSize{members: len(h.Members), vacant: h.Vacant, pins: h.Pins}
 	if len(h.Members) > 0 {
 		s.first = slices.Min(h.Members)
 	}
@@ -51,7 +51,7 @@ func sizeOf(h Hello) size {
 
 // yields reports whether this cluster should be given up for the other. Both clusters decide the
 // same if they know each other's current size.
-func (s size) yields(other size) bool {
+func (s clusterSize) yields(other clusterSize) bool {
 	if s.vacant != other.vacant && s.members == other.members {
 		return s.vacant
 	}
@@ -98,7 +98,7 @@ func (p *Others) checkApart(ctx context.Context, members []peer.ID) error {
 	others, refusing := p.neighbours(members)
 	now := apart{refusedSince: p.apart.Load().refusedSince}
 	pins, vacant := p.contents(ctx)
-	own := size{len(members), vacant, pins, slices.Min(members)}
+	own := clusterSize{len(members), vacant, pins, slices.Min(members)}
 	for _, other := range others {
 		yields := own.yields(sizeOf(other.hello))
 		if yields && vacant && other.hello.HasLeader && !p.o.Stays {

@@ -207,10 +207,10 @@ func (p *Others) setMember(ctx context.Context, m member) error {
 	return nil
 }
 
-// keepMembers stays connected to all members of the address book until ctx ends.
-func (p *Others) keepMembers(ctx context.Context) error {
+// redialMembers stays connected to all members of the address book until ctx ends.
+func (p *Others) redialMembers(ctx context.Context) error {
 	for {
-		if err := p.meetMembers(ctx); err != nil && ctx.Err() == nil {
+		if err := p.greetMembers(ctx); err != nil && ctx.Err() == nil {
 			return err
 		}
 		if !pause.For(ctx, memberInterval) {
@@ -219,8 +219,8 @@ func (p *Others) keepMembers(ctx context.Context) error {
 	}
 }
 
-// meetMembers connects to all members without a connection, concurrently.
-func (p *Others) meetMembers(ctx context.Context) error {
+// greetMembers connects to all members without a connection, concurrently.
+func (p *Others) greetMembers(ctx context.Context) error {
 	members, err := p.addressBook(ctx)
 	if err != nil {
 		return err
@@ -229,18 +229,18 @@ func (p *Others) meetMembers(ctx context.Context) error {
 	for _, other := range members {
 		logging.NameMember(p.o.Logger, other.ID.String(), other.Name)
 		p.syncBan(other)
-		known := p.at(other.ID.String())
+		known := p.contactAt(other.ID.String())
 		if other.ID == p.o.Host.ID() || other.Removed ||
 			(p.connected(known) && recent(known.greeted, greetInterval) && !p.isNew(other.ID)) {
 			continue
 		}
 		g.Go(func() error {
-			a := p.meetMember(ctx, other)
+			a := p.greetMember(ctx, other)
 			if errors.Is(a.err, ErrTwin) {
 				return a.err
 			}
 			if ctx.Err() == nil {
-				p.note(other.ID.String(), a)
+				p.setContact(other.ID.String(), a)
 			}
 			return nil
 		})
@@ -265,11 +265,11 @@ func (p *Others) syncBan(other member) {
 	}
 	p.mu.Unlock()
 	for _, node := range nodes {
-		p.links.bar(other.ID, node, other.Removed)
+		p.links.setBanned(other.ID, node, other.Removed)
 	}
 }
 
-func (p *Others) meetMember(ctx context.Context, other member) contact {
+func (p *Others) greetMember(ctx context.Context, other member) contact {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
 	a := contact{id: other.ID}
@@ -280,7 +280,7 @@ func (p *Others) meetMember(ctx context.Context, other member) contact {
 	}
 	if a.hello, a.err = p.greet(ctx, other.ID); a.err == nil {
 		a.greeted = time.Now()
-		p.join(ctx, a)
+		p.connectNodes(ctx, a)
 	}
 	return a
 }

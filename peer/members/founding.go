@@ -26,10 +26,10 @@ const (
 	agreeIntervalRecord = time.Second
 )
 
-// begin founds the cluster if there is none. A peer with state only waits for the others. Peers
-// without state wait until enough of them have met, and agree on the first members. Then each of
-// these may found the cluster of exactly them, and no other peer may.
-func (p *Others) begin(ctx context.Context) error {
+// foundOrWait founds the cluster if there is none. A peer with state only waits for the others.
+// Peers without state wait until enough of them have met, and agree on the first members. Then each
+// of these may found the cluster of exactly them, and no other peer may.
+func (p *Others) foundOrWait(ctx context.Context) error {
 	interval := agreeInterval
 	if p.o.Record != nil {
 		interval = agreeIntervalRecord
@@ -45,7 +45,7 @@ func (p *Others) begin(ctx context.Context) error {
 		p.o.Waiting(err)
 		switch {
 		case err == nil:
-			return p.found(set)
+			return p.bootstrap(set)
 		case errors.Is(err, errStorage):
 			return err
 		case !errors.Is(err, link.ErrSecretDiffers):
@@ -76,7 +76,7 @@ func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 		return p.agreeByRecord(ctx)
 	}
 	if len(p.o.Ballot.Vote()) == 0 {
-		founders, err := p.nameFounders()
+		founders, err := p.proposeFounders()
 		if err != nil {
 			return nil, err
 		}
@@ -99,7 +99,7 @@ func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 func (p *Others) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	set, err := p.o.Record.Read(ctx)
 	if err == nil && len(set) == 0 {
-		founders, proposeErr := p.nameFounders()
+		founders, proposeErr := p.proposeFounders()
 		if proposeErr != nil {
 			return nil, proposeErr
 		}
@@ -115,8 +115,8 @@ func (p *Others) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	return set, p.beforeFounding(ctx)
 }
 
-// nameFounders returns the first members if this peer should propose them.
-func (p *Others) nameFounders() (genesis.Set, error) {
+// proposeFounders returns the first members if this peer should propose them.
+func (p *Others) proposeFounders() (genesis.Set, error) {
 	founders, err := p.founders()
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (p *Others) beforeFounding(ctx context.Context) error {
 func (p *Others) noteGreeting(from peer.ID, hello Hello) {
 	logging.NameMember(p.o.Logger, from.String(), hello.Name)
 	p.roster.note(from, hello)
-	learn(p.o.Host, hello)
+	storeAddrs(p.o.Host, hello)
 	if from == "" || p.o.Consensus.HasState() {
 		return
 	}
@@ -161,7 +161,7 @@ func (p *Others) greetAll(ctx context.Context, ids []peer.ID) {
 	}
 }
 
-func (p *Others) found(founders []peer.ID) error {
+func (p *Others) bootstrap(founders []peer.ID) error {
 	p.o.Logger.Info("founding a new cluster", "peers", founders)
 	// Another peer may have founded it meanwhile.
 	if err := p.o.Consensus.Bootstrap(founders); err != nil && !errors.Is(err, consensus.ErrHasState) {

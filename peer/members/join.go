@@ -35,7 +35,7 @@ func (p *Others) stayMember(ctx context.Context) error {
 		if err := p.checkApart(ctx, known); err != nil {
 			return err
 		}
-		if via, ok := p.stranger(known); ok {
+		if via, ok := p.clusterToJoin(known); ok {
 			switch err := p.askToJoin(ctx, via); {
 			case errors.Is(err, ErrRemoved):
 				return err
@@ -82,9 +82,9 @@ func (p *Others) noteMembers(via peer.ID, members []peer.ID) {
 	}
 }
 
-// admit makes the caller a member, unless an operator removed it. Its addresses go into the address
-// book first, because the leader may be another peer and needs them.
-func (p *Others) admit(ctx context.Context, caller peer.ID, in JoinRequest) (JoinReply, error) {
+// onJoin makes the caller a member, unless an operator removed it. Its addresses go into the
+// address book first, because the leader may be another peer and needs them.
+func (p *Others) onJoin(ctx context.Context, caller peer.ID, in JoinRequest) (JoinReply, error) {
 	book, err := p.currentBook(ctx)
 	if err != nil {
 		return JoinReply{}, err

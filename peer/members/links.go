@@ -29,10 +29,10 @@ type links struct {
 	node   *core.IpfsNode
 	blocks *swap.Exchange
 
-	mu        sync.Mutex
-	processes map[peer.ID]string    // the last known process of each node
-	barred    map[peer.ID]bool      // nodes of removed peers
-	unmet     map[peer.ID]time.Time // start of the failures to connect to a node
+	mu           sync.Mutex
+	processes    map[peer.ID]string    // the last known process of each node
+	banned       map[peer.ID]bool      // nodes of removed peers
+	failingSince map[peer.ID]time.Time // start of the failures to connect to a node
 }
 
 // unreachableAfter is how long a node must be out of reach before this peer reports it, and tries
@@ -47,12 +47,12 @@ func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 	}
 	blocks.UseFallback(h)
 	return &links{node: node, blocks: blocks, processes: make(map[peer.ID]string),
-		barred: make(map[peer.ID]bool), unmet: make(map[peer.ID]time.Time)}, nil
+		banned: make(map[peer.ID]bool), failingSince: make(map[peer.ID]time.Time)}, nil
 }
 
-// meet records the process of the peer with this ID. For a new process it closes the connections to
-// its node. Concurrent calls wait meanwhile, so that no new connection is closed.
-func (l *links) meet(id peer.ID, other Hello) {
+// noteProcess records the process of the peer with this ID. For a new process it closes the
+// connections to its node. Concurrent calls wait meanwhile, so that no new connection is closed.
+func (l *links) noteProcess(id peer.ID, other Hello) {
 	if other.Node == "" {
 		return
 	}
@@ -62,31 +62,31 @@ func (l *links) meet(id peer.ID, other Hello) {
 		return
 	}
 	l.processes[other.Node] = other.Process
-	delete(l.unmet, other.Node)
-	if !l.barred[other.Node] {
+	delete(l.failingSince, other.Node)
+	if !l.banned[other.Node] {
 		defer l.blocks.Admit(other.Node, id)
 	}
 	_ = l.node.PeerHost.Network().ClosePeer(other.Node) // a failure leaves the old connection
 }
 
-// bar excludes the node of a removed peer from the block exchange, or admits it again.
-func (l *links) bar(id, node peer.ID, removed bool) {
+// setBanned excludes the node of a removed peer from the block exchange, or admits it again.
+func (l *links) setBanned(id, node peer.ID, removed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case removed == l.barred[node]:
+	case removed == l.banned[node]:
 	case removed:
-		l.barred[node] = true
+		l.banned[node] = true
 		l.blocks.Expel(node)
 	default:
-		delete(l.barred, node)
+		delete(l.banned, node)
 		l.blocks.Admit(node, id)
 	}
 }
 
-// join adds the other node to the peering, and connects.
-func (l *links) join(ctx context.Context, id peer.ID, other Hello) error {
-	l.meet(id, other)
+// connect adds the other node to the peering, and connects.
+func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
+	l.noteProcess(id, other)
 	info := peer.AddrInfo{ID: other.Node}
 	for _, a := range other.NodeAddrs {
 		if addr, _ := peer.SplitAddr(a.Value()); addr != nil {
@@ -98,10 +98,10 @@ func (l *links) join(ctx context.Context, id peer.ID, other Hello) error {
 	err := ipfs.Join(ctx, l.node, info)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, failed := l.unmet[other.Node]; err == nil {
-		delete(l.unmet, other.Node)
+	if _, failed := l.failingSince[other.Node]; err == nil {
+		delete(l.failingSince, other.Node)
 	} else if !failed {
-		l.unmet[other.Node] = time.Now()
+		l.failingSince[other.Node] = time.Now()
 	}
 	return err
 }
@@ -110,11 +110,11 @@ func (l *links) join(ctx context.Context, id peer.ID, other Hello) error {
 func (l *links) unreachable(other Hello) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	since, failed := l.unmet[other.Node]
-	return failed && time.Since(since) > unreachableAfter && !l.joined(other)
+	since, failed := l.failingSince[other.Node]
+	return failed && time.Since(since) > unreachableAfter && !l.connected(other)
 }
 
-// joined reports whether the nodes are connected.
-func (l *links) joined(other Hello) bool {
+// connected reports whether the nodes are connected.
+func (l *links) connected(other Hello) bool {
 	return l.node.PeerHost.Network().Connectedness(other.Node) == network.Connected
 }

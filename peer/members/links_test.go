@@ -35,14 +35,14 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	hello := Hello{Node: there.Identity, NodeAddrs: ipfs.Addrs(there), Process: "first"}
 	conn := func() network.Conn {
 		t.Helper()
-		if !l.joined(hello) {
+		if !l.connected(hello) {
 			t.Fatal("the nodes are not connected")
 		}
 		return here.PeerHost.Network().ConnsToPeer(there.Identity)[0]
 	}
 	join := func() {
 		t.Helper()
-		if err := l.join(t.Context(), "", hello); err != nil {
+		if err := l.connect(t.Context(), "", hello); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -50,7 +50,7 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 		Addrs: here.PeerHost.Addrs()}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the other has connected by itself", func() bool { return l.joined(hello) })
+	eventually(t, "the other has connected by itself", func() bool { return l.connected(hello) })
 
 	early := conn()
 	join()
@@ -60,11 +60,11 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 			first.IsClosed())
 	}
 	join()
-	if l.meet("", hello); first.IsClosed() {
+	if l.noteProcess("", hello); first.IsClosed() {
 		t.Error("another greeting of the same process has closed the connection")
 	}
 	hello.Process = "second"
-	if l.meet("", hello); !first.IsClosed() {
+	if l.noteProcess("", hello); !first.IsClosed() {
 		t.Error("the connection to the first process is still open")
 	}
 	join()
@@ -88,13 +88,13 @@ func TestBlocksAreForMembers(t *testing.T) {
 		}
 	}
 	expect("before a greeting", false)
-	l.meet("", Hello{Node: node, Process: "first"})
+	l.noteProcess("", Hello{Node: node, Process: "first"})
 	expect("after a greeting", true)
-	l.bar("", node, true)
+	l.setBanned("", node, true)
 	expect("when it is removed", false)
-	l.meet("", Hello{Node: node, Process: "second"})
+	l.noteProcess("", Hello{Node: node, Process: "second"})
 	expect("after another greeting", false)
-	l.bar("", node, false)
+	l.setBanned("", node, false)
 	expect("when it is let in again", true)
 }
 
@@ -109,15 +109,15 @@ func TestNodesOutOfReach(t *testing.T) {
 		api.NewMultiaddrWithValue(ma.StringCast("/ip4/127.0.0.1/udp/9/quic-v1"))}}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if err := l.join(ctx, "", hello); err == nil || l.unreachable(hello) {
+	if err := l.connect(ctx, "", hello); err == nil || l.unreachable(hello) {
 		t.Errorf("after the first failure, %v, it is reported: %t", err, l.unreachable(hello))
 	}
-	l.unmet[there.Identity] = time.Now().Add(-2 * unreachableAfter)
+	l.failingSince[there.Identity] = time.Now().Add(-2 * unreachableAfter)
 	if !l.unreachable(hello) {
 		t.Error("after a long time it is not reported")
 	}
 	hello.NodeAddrs = ipfs.Addrs(there)
-	if err := l.join(t.Context(), "", hello); err != nil || l.unreachable(hello) {
+	if err := l.connect(t.Context(), "", hello); err != nil || l.unreachable(hello) {
 		t.Errorf("it is connected, %v, and reported: %t", err, l.unreachable(hello))
 	}
 }

@@ -81,7 +81,7 @@ func New(o Options) (*Others, error) {
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
 	p.apart.Store(&apart{})
-	p.service = &service{link.NewGate(), p.life, p.greeted, p.admit, p.retired}
+	p.service = &service{link.NewGate(), p.life, p.onHello, p.onJoin, p.onRetire}
 	return p, nil
 }
 
@@ -99,7 +99,7 @@ func (p *Others) Answer() (end func() error, err error) {
 func (p *Others) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.discover, p.keepMembers, p.begin, p.stayMember, p.announce,
+		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}
@@ -114,12 +114,12 @@ func (p *Others) Connected(id peer.ID) bool {
 // Blocks fetches blocks from the members' nodes only.
 func (p *Others) Blocks() exchange.SessionExchange { return p.links.blocks.Inside() }
 
-// greeted answers a greeting.
-func (p *Others) greeted(ctx context.Context, from peer.ID, other Hello) Hello {
-	twin := p.examine(ctx, from, other.Process)
+// onHello answers a greeting.
+func (p *Others) onHello(ctx context.Context, from peer.ID, other Hello) Hello {
+	twin := p.findTwin(ctx, from, other.Process)
 	if twin == nil {
 		p.noteTwin(other.Twin)
-		p.links.meet(from, other)
+		p.links.noteProcess(from, other)
 		p.noteGreeting(from, other)
 		twin = p.roster.refused(from)
 	}

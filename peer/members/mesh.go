@@ -33,26 +33,26 @@ type contact struct {
 	greeted time.Time
 }
 
-// keep maintains the connection to the peer at one address until ctx ends. An error means that this
-// peer must stop.
-func (p *Others) keep(ctx context.Context, addr string) error {
+// stayConnected maintains the connection to the peer at one address until ctx ends. An error means
+// that this peer must stop.
+func (p *Others) stayConnected(ctx context.Context, addr string) error {
 	tick := time.NewTicker(dialInterval)
 	defer tick.Stop()
 	for {
-		if a := p.at(addr); a.id != p.o.Host.ID() &&
+		if a := p.contactAt(addr); a.id != p.o.Host.ID() &&
 			(!p.connected(a) || !recent(a.greeted, greetInterval)) {
-			a, err := p.meet(ctx, addr, a)
+			a, err := p.greetAddr(ctx, addr, a)
 			if ctx.Err() != nil {
 				return nil
 			}
 			if errors.Is(err, ErrTwin) {
 				return err
 			}
-			p.report(addr, p.at(addr).err, err)
+			p.logContact(addr, p.contactAt(addr).err, err)
 			if a.err = err; err == nil {
 				a.greeted = time.Now()
 			}
-			p.note(addr, a)
+			p.setContact(addr, a)
 		}
 		select {
 		case <-ctx.Done():
@@ -66,11 +66,11 @@ func (p *Others) keep(ctx context.Context, addr string) error {
 // node that was out of reach for long does not count, and is tried again with the next greeting.
 func (p *Others) connected(a contact) bool {
 	return a.err == nil && a.id != "" && p.Connected(a.id) &&
-		(p.links.joined(a.hello) || p.links.unreachable(a.hello))
+		(p.links.connected(a.hello) || p.links.unreachable(a.hello))
 }
 
-// meet identifies, connects and greets the peer at addr, as far as necessary.
-func (p *Others) meet(ctx context.Context, addr string, a contact) (contact, error) {
+// greetAddr identifies, connects and greets the peer at addr, as far as necessary.
+func (p *Others) greetAddr(ctx context.Context, addr string, a contact) (contact, error) {
 	if a.id == "" || !p.Connected(a.id) {
 		id, err := link.Identify(ctx, addr, p.o.Key, p.o.Secrets)
 		if err != nil {
@@ -96,7 +96,7 @@ func (p *Others) meet(ctx context.Context, addr string, a contact) (contact, err
 		return a, err
 	}
 	a.hello = hello
-	p.join(ctx, a)
+	p.connectNodes(ctx, a)
 	return a, nil
 }
 
@@ -131,7 +131,7 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	if hello.Twin != nil && hello.Twin.First {
 		return Hello{}, fmt.Errorf("%w (at %s)", ErrTwin, hello.Twin.At)
 	}
-	if p.examine(ctx, id, hello.Process) != nil {
+	if p.findTwin(ctx, id, hello.Process) != nil {
 		return Hello{}, fmt.Errorf("greet peer %s: %w", id, errRefused)
 	}
 	p.noteTwin(hello.Twin)
@@ -139,16 +139,16 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	return hello, nil
 }
 
-// join connects the nodes. A failure is only logged, because the peer is a member without that, and
-// the next greeting retries it.
-func (p *Others) join(ctx context.Context, a contact) {
-	if err := p.links.join(ctx, a.id, a.hello); err != nil {
+// connectNodes connects the nodes. A failure is only logged, because the peer is a member without
+// that, and the next greeting retries it.
+func (p *Others) connectNodes(ctx context.Context, a contact) {
+	if err := p.links.connect(ctx, a.id, a.hello); err != nil {
 		p.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
 	}
 }
 
-// report logs the first of several equal failures, and the success that ends them.
-func (p *Others) report(addr string, before, now error) {
+// logContact logs the first of several equal failures, and the success that ends them.
+func (p *Others) logContact(addr string, before, now error) {
 	switch {
 	case now == nil && before != nil:
 		p.o.Logger.Info("reached peer", "addr", addr)
@@ -160,13 +160,13 @@ func (p *Others) report(addr string, before, now error) {
 	}
 }
 
-func (p *Others) at(addr string) contact {
+func (p *Others) contactAt(addr string) contact {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.peers[addr]
 }
 
-func (p *Others) note(addr string, a contact) {
+func (p *Others) setContact(addr string, a contact) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.peers[addr] = a
@@ -175,10 +175,10 @@ func (p *Others) note(addr string, a contact) {
 // errWaiting reports a peer that is not in a cluster yet.
 var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
 
-// stranger returns a peer whose cluster has a leader and lacks this peer. known are the members of
-// this peer's last cluster; a cluster without any of them is ignored. Among several clusters it
-// chooses the one that the others should join.
-func (p *Others) stranger(known []peer.ID) (peer.ID, bool) {
+// clusterToJoin returns a peer whose cluster has a leader and lacks this peer. known are the
+// members of this peer's last cluster; a cluster without any of them is ignored. Among several
+// clusters it chooses the one that the others should join.
+func (p *Others) clusterToJoin(known []peer.ID) (peer.ID, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(known) == 0 && !p.triedAll() {

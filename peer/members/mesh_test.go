@@ -115,7 +115,7 @@ func TestStranger(t *testing.T) {
 	} {
 		t.Run(r.name, func(t *testing.T) {
 			m := &Others{o: Options{Host: h}, peers: r.peers}
-			if id, ok := m.stranger(nil); ok != r.want || (ok && id != one) {
+			if id, ok := m.clusterToJoin(nil); ok != r.want || (ok && id != one) {
 				t.Errorf("got %s, %t, want %t", id, ok, r.want)
 			}
 		})

@@ -42,7 +42,7 @@ func (p *Others) discover(ctx context.Context) error {
 			complaint.Note(err)
 		}
 		if err == nil || len(addrs) > 0 {
-			p.keepOnly(addrs, keeping)
+			p.setAddrs(addrs, keeping)
 		}
 		for _, addr := range addrs {
 			if keeping[addr] != nil {
@@ -50,7 +50,7 @@ func (p *Others) discover(ctx context.Context) error {
 			}
 			at, cancel := context.WithCancel(ctx)
 			keeping[addr] = cancel
-			g.Go(func() error { return p.keep(at, addr) })
+			g.Go(func() error { return p.stayConnected(at, addr) })
 		}
 		interval := discoverInterval
 		if p.o.Consensus.HasState() {
@@ -62,8 +62,8 @@ func (p *Others) discover(ctx context.Context) error {
 	}
 }
 
-// keepOnly forgets the addresses that are no longer listed.
-func (p *Others) keepOnly(addrs []string, keeping map[string]context.CancelFunc) {
+// setAddrs forgets the addresses that are no longer listed.
+func (p *Others) setAddrs(addrs []string, keeping map[string]context.CancelFunc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.addrs, p.asked = addrs, true

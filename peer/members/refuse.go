@@ -59,13 +59,13 @@ func (r *roster) refused(id peer.ID) *Twin {
 	return nil
 }
 
-// presence is a live process at the end of a connection.
-type presence struct {
+// liveProcess is a live process at the end of a connection.
+type liveProcess struct {
 	Life
 	conn network.Conn
 }
 
-func (p presence) at() string {
+func (p liveProcess) at() string {
 	ip, err := manet.ToIP(p.conn.RemoteMultiaddr())
 	if err != nil {
 		return p.conn.RemoteMultiaddr().String()
@@ -73,19 +73,19 @@ func (p presence) at() string {
 	return ip.String()
 }
 
-// examine returns the twin that started before a process that greets with this identity, or nil. It
-// closes connections to dead and to later processes. The latter are refused when they return.
-func (p *Others) examine(ctx context.Context, id peer.ID, process string) *Twin {
+// findTwin returns the twin that started before a process that greets with this identity, or nil.
+// It closes connections to dead and to later processes. The latter are refused when they return.
+func (p *Others) findTwin(ctx context.Context, id peer.ID, process string) *Twin {
 	conns := p.o.Host.Network().ConnsToPeer(id)
 	if last, _ := p.roster.latest(id); last.Process == process || len(conns) < 2 {
 		return nil
 	}
-	alive, silent := p.presences(ctx, id, conns)
-	var first presence
+	alive, silent := p.liveProcesses(ctx, id, conns)
+	var first liveProcess
 	answers := false
 	for _, there := range alive {
 		answers = answers || there.Process == process
-		if first.conn == nil || there.begin().Before(first.begin()) {
+		if first.conn == nil || there.startTime().Before(first.startTime()) {
 			first = there
 		}
 	}
@@ -113,9 +113,9 @@ func (p *Others) examine(ctx context.Context, id peer.ID, process string) *Twin 
 	return &Twin{At: first.at(), First: true}
 }
 
-// presences asks on each connection which process is there.
-func (p *Others) presences(ctx context.Context, id peer.ID,
-	conns []network.Conn) (alive []presence, silent []network.Conn) {
+// liveProcesses asks on each connection which process is there.
+func (p *Others) liveProcesses(ctx context.Context, id peer.ID,
+	conns []network.Conn) (alive []liveProcess, silent []network.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, lifeTimeout)
 	defer cancel()
 	lives := ask.Each(conns, func(conn network.Conn) *Life {
@@ -129,7 +129,7 @@ func (p *Others) presences(ctx context.Context, id peer.ID,
 		if there == nil {
 			silent = append(silent, conns[i])
 		} else {
-			alive = append(alive, presence{*there, conns[i]})
+			alive = append(alive, liveProcess{*there, conns[i]})
 		}
 	}
 	return alive, silent

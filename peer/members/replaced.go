@@ -25,19 +25,19 @@ func Replaced(silent, fresh consensus.MemberRecord, others []consensus.MemberRec
 	taken := make(map[string]bool)
 	for _, r := range others {
 		if m, err := decodeMember(r); err == nil {
-			for _, mark := range m.marks() {
+			for _, mark := range m.identifiers() {
 				taken[mark] = true
 			}
 		}
 	}
-	marks := now.marks()
-	return slices.ContainsFunc(old.marks(), func(mark string) bool {
+	marks := now.identifiers()
+	return slices.ContainsFunc(old.identifiers(), func(mark string) bool {
 		return !taken[mark] && slices.Contains(marks, mark)
 	})
 }
 
-// marks returns the name and the addresses of a member.
-func (m member) marks() (all []string) {
+// identifiers returns the name and the addresses of a member.
+func (m member) identifiers() (all []string) {
 	if m.Name != "" {
 		all = append(all, m.Name)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// retired replaces the caller by its successor, which gets its pins. It may be repeated.
-func (p *Others) retired(ctx context.Context, caller peer.ID,
+// onRetire replaces the caller by its successor, which gets its pins. It may be repeated.
+func (p *Others) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (RetireReply, error) {
 	book, err := p.currentBook(ctx)
 	if err != nil {

@@ -34,8 +34,8 @@ type greeting struct {
 	at time.Time
 }
 
-// end returns when the greeting is no longer recent.
-func (s greeting) end() time.Time { return s.at.Add(greetingTTL) }
+// expiry returns when the greeting is no longer recent.
+func (s greeting) expiry() time.Time { return s.at.Add(greetingTTL) }
 
 // roster keeps the latest greetings of the other peers.
 type roster struct {
@@ -89,7 +89,7 @@ func (p *Others) Fetching(id peer.ID) bool {
 func (p *Others) Alive(ctx context.Context) (ids []peer.ID) {
 	members, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
-		if time.Now().Before(s.end()) {
+		if time.Now().Before(s.expiry()) {
 			ids = append(ids, members[i])
 		}
 	}
@@ -152,7 +152,7 @@ func (p *Others) LatestMetrics(ctx context.Context, name string) []api.Metric {
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
 		for _, metric := range s.metrics(ids[i]) {
-			if metric.Name == name && time.Now().Before(s.end()) {
+			if metric.Name == name && time.Now().Before(s.expiry()) {
 				found = append(found, metric)
 			}
 		}
@@ -177,7 +177,7 @@ func (s greeting) metrics(id peer.ID) []api.Metric {
 	}
 	for i := range all {
 		all[i].Peer, all[i].Valid = id, true
-		all[i].ReceivedAt, all[i].Expire = s.at.UnixNano(), s.end().UnixNano()
+		all[i].ReceivedAt, all[i].Expire = s.at.UnixNano(), s.expiry().UnixNano()
 	}
 	return all
 }
@@ -195,13 +195,13 @@ func (s greeting) pingValue() string {
 }
 
 // Alerts lists the members without a recent greeting, latest first.
-func (p *Others) Alerts() []api.Alert { return silent(p.memberGreetings(context.Background())) }
+func (p *Others) Alerts() []api.Alert { return alertsOf(p.memberGreetings(context.Background())) }
 
-func silent(ids []peer.ID, greetings []greeting) []api.Alert {
+func alertsOf(ids []peer.ID, greetings []greeting) []api.Alert {
 	alerts := []api.Alert{}
 	for i, s := range greetings {
-		if time.Now().After(s.end()) {
-			alerts = append(alerts, api.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.end()})
+		if time.Now().After(s.expiry()) {
+			alerts = append(alerts, api.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.expiry()})
 		}
 	}
 	slices.SortFunc(alerts, func(a, b api.Alert) int { return b.TriggeredAt.Compare(a.TriggeredAt) })

@@ -12,7 +12,7 @@ import (
 func TestSilentMembers(t *testing.T) {
 	ids, now := []peer.ID{"a", "b"}, time.Now()
 	greetings := []greeting{{Hello{Name: "a"}, now}, {Hello{Name: "b"}, now.Add(-greetingTTL)}}
-	alerts := silent(ids, greetings)
+	alerts := alertsOf(ids, greetings)
 	if len(alerts) != 1 || alerts[0].Peer != ids[1] || alerts[0].Name != pingMetric ||
 		time.Since(alerts[0].TriggeredAt) > greetingTTL {
 		t.Errorf("alerts: %+v", alerts)

@@ -46,8 +46,8 @@ type Life struct {
 	Age     time.Duration // members of the first release leave it out
 }
 
-// begin returns the start by the clock of this machine, if possible.
-func (l Life) begin() time.Time {
+// startTime returns the start by the clock of this machine, if possible.
+func (l Life) startTime() time.Time {
 	if l.Age == 0 {
 		return l.Started
 	}

@@ -41,7 +41,7 @@ func (p *Others) checkTwin(ctx context.Context, addr string) error {
 	switch {
 	case there.Process == p.life.Process:
 		return nil
-	case there.begin().Before(p.life.Started):
+	case there.startTime().Before(p.life.Started):
 		return fmt.Errorf("%w (at %s)", ErrTwin, addr)
 	}
 	p.o.Logger.Error("another peer with the identity of this one started later; it should stop by "+

@@ -69,11 +69,11 @@ func (p *Pinset) claim(ctx context.Context, e consensus.Entry, made consensus.Cl
 	return next, nil
 }
 
-// added returns the pin of an add. If the caller has pinned the content before, the pin keeps
+// mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
 // options that the add does not name. It never gets an earlier end or fewer holders than were
 // promised. held is the pin as all owners see it, if this owner may see it. An add in the console
 // keeps held's name.
-func (p *Pinset) added(ctx context.Context, pin, before, held api.Pin) api.Pin {
+func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pin {
 	if !adding.Of(ctx) {
 		return pin
 	}
@@ -171,7 +171,7 @@ func (p *Pinset) Relax(ctx context.Context, e consensus.Entry) consensus.Entry {
 // endClaim commits the end of the claim of the owner of ctx. It returns the pin as that owner saw
 // it.
 func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	done, err := p.swap(ctx, "unpin", c, func(e consensus.Entry) (consensus.Entry, error) {
+	done, err := p.update(ctx, "unpin", c, func(e consensus.Entry) (consensus.Entry, error) {
 		pin = p.shown(ctx, e)
 		return p.releaseUnsharded(ctx, e)
 	})

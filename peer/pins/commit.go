@@ -35,7 +35,7 @@ type pinned struct {
 // is undefined if there is none. The log entry contains the replication factors, the holders and
 // the time, so all peers agree on them.
 func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (pinned, error) {
-	return p.swap(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
+	return p.update(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
 		return p.decide(ctx, e, decide)
 	})
 }
@@ -43,9 +43,9 @@ func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (p
 // decision returns an owner's new pin for its old one.
 type decision = func(old api.Pin) (api.Pin, error)
 
-// swap replaces the entry of a CID with the result of change. action names the change in errors.
+// update replaces the entry of a CID with the result of change. action names the change in errors.
 // As in consensus.Transact, change runs again after a conflict, so no concurrent change is lost.
-func (p *Pinset) swap(ctx context.Context, action string, c api.Cid,
+func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
 	change func(consensus.Entry) (consensus.Entry, error)) (pinned, error) {
 	var entry consensus.Entry
 	var refused error
@@ -78,14 +78,14 @@ func (p *Pinset) decide(ctx context.Context, entry consensus.Entry,
 	if err != nil {
 		return entry, err
 	}
-	return p.Claim(ctx, entry, who.Name, p.added(ctx, pin, mine, held))
+	return p.Claim(ctx, entry, who.Name, p.mergeAdd(ctx, pin, mine, held))
 }
 
 // RepinAt changes the options of a pin that has the given revision. Otherwise the error is
 // consensus.ErrConflict. It never adds a claim; consensus.Owner.Edits selects the one to change.
 func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	revision uint64) (api.Pin, error) {
-	entry, err := p.unchanged(ctx, c, revision)
+	entry, err := p.entryAtRevision(ctx, c, revision)
 	if err != nil {
 		return api.Pin{}, err
 	}
@@ -108,10 +108,10 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	return entry.As(claim.Owner, p.o.Now()), nil
 }
 
-// unchanged returns a pin if it has the given revision.
-func (p *Pinset) unchanged(ctx context.Context, c api.Cid,
+// entryAtRevision returns a pin if it has the given revision.
+func (p *Pinset) entryAtRevision(ctx context.Context, c api.Cid,
 	revision uint64) (consensus.Entry, error) {
-	entry, err := p.entryNow(ctx, c)
+	entry, err := p.currentEntry(ctx, c)
 	if err == nil && entry.Revision != revision {
 		err = fmt.Errorf("pin of %s: %w", c, consensus.ErrConflict)
 	}

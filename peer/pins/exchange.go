@@ -128,7 +128,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if err != nil {
 			return nil, err
 		}
-		next, err := p.useMore(ctx, entry, owner, names[c], more[c])
+		next, err := p.addUses(ctx, entry, owner, names[c], more[c])
 		if err != nil {
 			return nil, err
 		}
@@ -149,8 +149,8 @@ func temporary(owner string, now time.Time) func(consensus.Claim) bool {
 	}
 }
 
-// useMore returns an entry with its owner's use count raised by the given number.
-func (p *Pinset) useMore(ctx context.Context, entry consensus.Entry, owner, name string,
+// addUses returns an entry with its owner's use count raised by the given number.
+func (p *Pinset) addUses(ctx context.Context, entry consensus.Entry, owner, name string,
 	more int) (consensus.Entry, error) {
 	pin := entry.Of(owner)
 	count := records.Uses(pin) + more

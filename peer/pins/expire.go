@@ -42,7 +42,7 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 		if err != nil || len(cids) == 0 {
 			return removed, err
 		}
-		ops, err := p.removals(ctx, cids, now)
+		ops, err := p.expiryOps(ctx, cids, now)
 		if err != nil {
 			return removed, fmt.Errorf("remove expired pins: %w", err)
 		}
@@ -64,10 +64,10 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 	}
 }
 
-// removals returns the operations that remove expired claims, and pins without other claims. Each
+// expiryOps returns the operations that remove expired claims, and pins without other claims. Each
 // one depends on the revision of its pin, so a pin that is renewed meanwhile stays. Sharded content
-// has several pins, and removals removes it at once.
-func (p *Pinset) removals(ctx context.Context, cids []api.Cid,
+// has several pins, so expiryOps removes it itself.
+func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
 	now time.Time) (ops []consensus.Op, err error) {
 	for _, c := range cids {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
@@ -80,7 +80,7 @@ func (p *Pinset) removals(ctx context.Context, cids []api.Cid,
 		case entry.Pin.Type == api.DataType:
 			ops = append(ops, p.Relax(ctx, rest).Op())
 		case entry.Pin.Type == api.MetaType: // its shards are removed with it
-			_, err := p.unchanged(ctx, c, entry.Revision)
+			_, err := p.entryAtRevision(ctx, c, entry.Revision)
 			if err == nil {
 				err = p.unpinSharded(ctx, entry.Pin)
 			}

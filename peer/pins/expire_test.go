@@ -23,7 +23,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 		t.Fatal(err)
 	}
 	cids := []api.Cid{over.Cid, renewed.Cid, later.Cid, endless.Cid}
-	ops, err := r.removals(t.Context(), cids, now)
+	ops, err := r.expiryOps(t.Context(), cids, now)
 	if err != nil || len(ops) != 2 {
 		t.Fatalf("the leader wants to remove %d pins, %v; want 2", len(ops), err)
 	}

@@ -24,7 +24,7 @@ func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) 
 	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every, func(page []api.Pin) error {
 		done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []consensus.Op, _ error) {
 			for _, pin := range page {
-				more, err := p.handedOver(ctx, pin.Cid, from, to)
+				more, err := p.handOverOps(ctx, pin.Cid, from, to)
 				if err != nil {
 					return nil, err
 				}
@@ -38,8 +38,8 @@ func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) 
 	return moved, err
 }
 
-// handedOver returns the operation that hands over the claims on a CID, or none.
-func (p *Pinset) handedOver(ctx context.Context, c api.Cid, from string,
+// handOverOps returns the operation that hands over the claims on a CID, or none.
+func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, from string,
 	to consensus.Owner) ([]consensus.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
 	ofAccount := func(c consensus.Claim) bool { return consensus.AccountOf(c) == from }

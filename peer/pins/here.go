@@ -40,7 +40,7 @@ func (p Here) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, nam
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
 	wanted := api.PinWithOpts(api.NewCid(c), api.PinOptions{Mode: mode})
 	if mode != api.PinModeRecursive {
-		old, err := p.entryNow(ctx, wanted.Cid)
+		old, err := p.currentEntry(ctx, wanted.Cid)
 		if err != nil && !errors.Is(err, state.ErrNotFound) {
 			return nil, err
 		}
@@ -55,7 +55,7 @@ func (p Here) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, nam
 			return nil, err
 		}
 	}
-	return p.pinHere(ctx, wanted, p.renamed(wanted.Cid, mode, name))
+	return p.pinHere(ctx, wanted, p.keepOptions(wanted.Cid, mode, name))
 }
 
 // pinHere pins on this peer's node, which has all blocks, and commits the pin that decide returns
@@ -94,7 +94,7 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 		var resume func()
 		progress := new(merkledag.ProgressTracker)
 		err = p.o.Node.Fetch(ctx, pin, progress, func(idle time.Duration) error {
-			if err := p.exceeds(ctx, progress.ProgressStat().Bytes); err != nil {
+			if err := p.checkQuota(ctx, progress.ProgressStat().Bytes); err != nil {
 				return err
 			}
 			if resume == nil && idle > maxLockedWait {
@@ -136,7 +136,7 @@ func (p Here) Unpin(ctx context.Context, c cid.Cid) error {
 // when one of the pins has changed meanwhile. The locks, pause and await are as in PinAndCommit.
 func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
-	old, err := p.entryNow(ctx, api.NewCid(from))
+	old, err := p.currentEntry(ctx, api.NewCid(from))
 	who := consensus.OwnerOf(ctx)
 	now := p.o.Now()
 	pin := who.Mask(old).As(who.Name, now)
@@ -146,7 +146,7 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	if err != nil {
 		return nil, fmt.Errorf("read pin of %s: %w", from, err)
 	}
-	entry, err := p.entryNow(ctx, api.NewCid(to))
+	entry, err := p.currentEntry(ctx, api.NewCid(to))
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
 		return nil, fmt.Errorf("read pin of %s: %w", to, err)
 	}
@@ -182,9 +182,9 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	return p.awaitHolders(entry.Pin, done.Index), nil
 }
 
-// renamed returns the decision for a pin by a command of kubo. It keeps the options of an existing
-// pin except name, mode and expiry. This peer becomes a holder, because it has the blocks.
-func (p Here) renamed(c api.Cid, mode api.PinMode, name string) decision {
+// keepOptions returns the decision for a pin by a command of kubo. It keeps the options of an
+// existing pin except name, mode and expiry. This peer becomes a holder, because it has the blocks.
+func (p Here) keepOptions(c api.Cid, mode api.PinMode, name string) decision {
 	return func(old api.Pin) (api.Pin, error) {
 		opts := old.PinOptions // empty without a pin
 		opts.Name, opts.Mode = name, mode

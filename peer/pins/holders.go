@@ -24,7 +24,7 @@ func (p *Pinset) awaitHolders(pin api.Pin, index uint64) func(context.Context) e
 	return func(ctx context.Context) error {
 		err := await(ctx, false)
 		if err != nil {
-			p.doubts.add(doubt{pin, time.Now(), release})
+			p.inDoubt.add(inDoubtPin{pin, time.Now(), release})
 			return err
 		}
 		release()

@@ -41,12 +41,12 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 		t.Errorf("await: %v", err)
 	}
 	stays(true)
-	r.checkDoubts(t.Context(), time.Now())
+	r.resolveOlder(t.Context(), time.Now())
 	stays(true)
 	if err := r.Here().Unpin(t.Context(), root.Cid()); err != nil {
 		t.Fatal(err)
 	}
-	r.checkDoubts(t.Context(), time.Now())
+	r.resolveOlder(t.Context(), time.Now())
 	stays(false)
 }
 

@@ -54,8 +54,8 @@ type Options struct {
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its
 // methods may be called from any goroutine.
 type Pinset struct {
-	o      Options
-	doubts doubts
+	o       Options
+	inDoubt inDoubtPins
 }
 
 // New returns the pinset. Serve must run while it is used.
@@ -65,7 +65,7 @@ func New(o Options) *Pinset { return &Pinset{o: o} }
 func (p *Pinset) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.settleSizes(ctx) })
-	g.Go(func() error { return p.settleDoubts(ctx) })
+	g.Go(func() error { return p.resolveInDoubt(ctx) })
 	return g.Wait()
 }
 
@@ -98,7 +98,7 @@ func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
 
 // PinRevision returns the pin of exactly this CID with its revision, for RepinAt and Remove.
 func (p *Pinset) PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error) {
-	entry, err := p.entryNow(ctx, c)
+	entry, err := p.currentEntry(ctx, c)
 	if err == nil && !consensus.OwnerOf(ctx).Sees(entry) {
 		return api.Pin{}, 0, state.ErrNotFound
 	}
@@ -111,9 +111,9 @@ func (p *Pinset) shown(ctx context.Context, e consensus.Entry) api.Pin {
 	return who.Mask(e).As(who.Name, p.o.Now())
 }
 
-// entryNow returns a pin with its claims. It includes every acknowledged change. The error is
+// currentEntry returns a pin with its claims. It includes every acknowledged change. The error is
 // state.ErrNotFound when there is none.
-func (p *Pinset) entryNow(ctx context.Context, c api.Cid) (consensus.Entry, error) {
+func (p *Pinset) currentEntry(ctx context.Context, c api.Cid) (consensus.Entry, error) {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {
 		return consensus.Entry{}, err
@@ -142,7 +142,7 @@ func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, erro
 
 func (p *Pinset) visibleClaims(ctx context.Context, c api.Cid,
 	as consensus.Thing) ([]consensus.Claim, error) {
-	entry, err := p.entryNow(ctx, c)
+	entry, err := p.currentEntry(ctx, c)
 	who := consensus.OwnerOf(ctx)
 	if err == nil && !who.Sees(entry) {
 		return nil, state.ErrNotFound

@@ -25,8 +25,8 @@ const (
 	sizeBatch = 256
 )
 
-// exceeds returns a QuotaError when so many bytes exceed the whole quota of the owner of ctx.
-func (p *Pinset) exceeds(ctx context.Context, bytes uint64) error {
+// checkQuota returns a QuotaError when so many bytes exceed the whole quota of the owner of ctx.
+func (p *Pinset) checkQuota(ctx context.Context, bytes uint64) error {
 	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && bytes > a.MaxBytes {
 		return p.o.Consensus.OverBytes(a, bytes)
 	}
@@ -54,7 +54,7 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 			return err
 		}
 		after = cids[len(cids)-1]
-		ops, err := p.sizes(ctx, cids)
+		ops, err := p.sizeOps(ctx, cids)
 		if err != nil {
 			return err
 		}
@@ -71,9 +71,9 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 	}
 }
 
-// sizes returns the operations that set the sizes of pins. It measures the pins for which this peer
-// is responsible. It also reports running fetches that are already too large.
-func (p *Pinset) sizes(ctx context.Context, cids []api.Cid) (ops []consensus.Op, err error) {
+// sizeOps returns the operations that set the sizes of pins. It measures the pins for which this
+// peer is responsible. It also reports running fetches that are already too large.
+func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []consensus.Op, err error) {
 	fetching := make(map[cid.Cid]uint64) // bytes so far, of pins that are not held yet
 	err = p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
 		func(pin api.PinInfo, fetched pinstatus.Progress) error {

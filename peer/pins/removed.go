@@ -68,7 +68,7 @@ func (p *Pinset) BeginRemoval(ctx context.Context, r removal.Removal) (id string
 // error is consensus.ErrConflict. The removal stores the pin, unless it is sharded content.
 func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint64) error {
 	for {
-		entry, err := p.entryNow(ctx, c)
+		entry, err := p.currentEntry(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 			return p.unpinSharded(ctx, entry.Pin)
 		}
 		ops := []consensus.Op{rest.Op()}
-		data, err := json.Marshal(removedPin{c, claimsGone(entry, rest)})
+		data, err := json.Marshal(removedPin{c, removedClaims(entry, rest)})
 		if err != nil {
 			return fmt.Errorf("remember pin of %s: %w", c, err)
 		}
@@ -100,8 +100,8 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 	}
 }
 
-// claimsGone lists the claims of an entry that rest lacks.
-func claimsGone(entry, rest consensus.Entry) (gone []consensus.Claim) {
+// removedClaims lists the claims of an entry that rest lacks.
+func removedClaims(entry, rest consensus.Entry) (gone []consensus.Claim) {
 	for _, claim := range entry.Claims {
 		if !rest.Of(claim.Owner).Defined() {
 			gone = append(gone, claim)
@@ -194,7 +194,7 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r removal.Removal,
 	g.SetLimit(removalsAtOnce)
 	for i, pin := range gone {
 		g.Go(func() error {
-			return request.Run(gctx, func() error { return p.pinAgain(gctx, pin, values[i].Key) })
+			return request.Run(gctx, func() error { return p.restorePin(gctx, pin, values[i].Key) })
 		})
 	}
 	if err := g.Wait(); err != nil {
@@ -204,18 +204,18 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r removal.Removal,
 	return r, p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(key)})
 }
 
-// pinAgain restores a pin of a removal, and deletes its key there.
-func (p *Pinset) pinAgain(ctx context.Context, gone removedPin, key string) error {
+// restorePin restores a pin of a removal, and deletes its key there.
+func (p *Pinset) restorePin(ctx context.Context, gone removedPin, key string) error {
 	for _, claim := range gone.Claims {
-		if err := p.claimAgain(ctx, gone.Cid, claim); err != nil {
+		if err := p.restoreClaim(ctx, gone.Cid, claim); err != nil {
 			return err
 		}
 	}
 	return p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(key)})
 }
 
-// claimAgain restores a claim, unless its owner has made a new one or it would have expired.
-func (p *Pinset) claimAgain(ctx context.Context, c api.Cid, claim consensus.Claim) error {
+// restoreClaim restores a claim, unless its owner has made a new one or it would have expired.
+func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim consensus.Claim) error {
 	if claim.Pin.ExpiredAt(p.o.Now()) {
 		return nil
 	}
@@ -224,7 +224,7 @@ func (p *Pinset) claimAgain(ctx context.Context, c api.Cid, claim consensus.Clai
 	} else { // it must not count for the caller
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	_, err := p.swap(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
+	_, err := p.update(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
 		if e.Of(claim.Owner).Defined() {
 			return e, ErrPinned
 		}

@@ -72,7 +72,7 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 	_, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
 		ops := make([]consensus.Op, 0, len(pins)+len(remove))
 		for _, pin := range pins {
-			more, err := p.restored(ctx, pin, members)
+			more, err := p.restoreOps(ctx, pin, members)
 			if err != nil {
 				return nil, err
 			}
@@ -93,8 +93,8 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 	return nil
 }
 
-// restored returns the operations that commit a pin of a backup.
-func (p *Pinset) restored(ctx context.Context, pin backup.Pin,
+// restoreOps returns the operations that commit a pin of a backup.
+func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin,
 	members []peer.ID) ([]consensus.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
 	if err != nil {

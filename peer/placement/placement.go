@@ -59,7 +59,7 @@ func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {
 		if len(page) == 0 {
 			return nil
 		}
-		_, _, err := p.Rehold(ctx, cidsOf(page), func(pin api.Pin) []peer.ID {
+		_, _, err := p.Reassign(ctx, cidsOf(page), func(pin api.Pin) []peer.ID {
 			holders := slices.Clone(pin.Allocations)
 			if i := slices.Index(holders, from); i >= 0 {
 				holders[i] = to
@@ -70,10 +70,10 @@ func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {
 	})
 }
 
-// Rehold gives pins other holders in one log entry, and changes nothing else. It calls holders
+// Reassign gives pins other holders in one log entry, and changes nothing else. It calls holders
 // again for pins that change meanwhile. It returns the pins with their new holders, without the
 // removed ones, and the log index.
-func (p *Placement) Rehold(ctx context.Context, cids []api.Cid,
+func (p *Placement) Reassign(ctx context.Context, cids []api.Cid,
 	holders func(api.Pin) []peer.ID) (pins []api.Pin, index uint64, err error) {
 	done, err := p.o.Pinset.Transact(consensus.WithUpkeep(ctx),
 		func(ctx context.Context) (ops []consensus.Op, err error) {

@@ -62,7 +62,7 @@ func (p *Placement) Rebalance(ctx context.Context, dry bool, each func(wire.Move
 	return eachMovable(ctx, pins, func(page []api.Pin) error {
 		moves := loads.improve(page)
 		if !dry {
-			p.carryOut(ctx, moves)
+			p.runMoves(ctx, moves)
 		}
 		for _, m := range moves {
 			if err := each(m.event()); err != nil {
@@ -73,8 +73,8 @@ func (p *Placement) Rebalance(ctx context.Context, dry bool, each func(wire.Move
 	})
 }
 
-// carryOut makes the moves, and sets the error of each failed one.
-func (p *Placement) carryOut(ctx context.Context, moves []relocation) {
+// runMoves makes the moves, and sets the error of each failed one.
+func (p *Placement) runMoves(ctx context.Context, moves []relocation) {
 	var all sync.WaitGroup
 	places := make(chan struct{}, moveParallel)
 	for i := range moves {
@@ -90,7 +90,7 @@ func (p *Placement) carryOut(ctx context.Context, moves []relocation) {
 // relocate adds the new holder, waits until it has the pin, and removes the old one. It does
 // nothing for a pin that was removed meanwhile.
 func (p *Placement) relocate(ctx context.Context, m relocation) error {
-	pins, index, err := p.Rehold(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
+	pins, index, err := p.Reassign(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
 		if slices.Contains(pin.Allocations, m.to) {
 			return pin.Allocations
 		}
@@ -102,7 +102,7 @@ func (p *Placement) relocate(ctx context.Context, m relocation) error {
 	if gone, err := p.o.Await(ctx, m.to, pins[0], index); err != nil || gone {
 		return err
 	}
-	_, _, err = p.Rehold(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
+	_, _, err = p.Reassign(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
 		return slices.DeleteFunc(slices.Clone(pin.Allocations),
 			func(id peer.ID) bool { return id == m.from })
 	})

@@ -87,7 +87,7 @@ func TestShortPins(t *testing.T) {
 		{"everybody holds it", pin(-1), false},
 		{"it describes other pins", meta, false},
 	} {
-		if got := short(test.pin, []peer.ID{a, b}); got != test.want {
+		if got := underReplicated(test.pin, []peer.ID{a, b}); got != test.want {
 			t.Errorf("%s: short is %v", test.what, got)
 		}
 	}
@@ -97,10 +97,10 @@ func TestRollCall(t *testing.T) {
 	a, b := testID(t), testID(t)
 	now := time.Unix(1000, 0)
 	away := map[peer.ID]bool{}
-	r := newRollCall(time.Minute)
+	r := newAbsences(time.Minute)
 	step := func(d time.Duration) bool {
 		now = now.Add(d)
-		return r.call(now, []peer.ID{a, b}, func(id peer.ID) bool { return !away[id] })
+		return r.update(now, []peer.ID{a, b}, func(id peer.ID) bool { return !away[id] })
 	}
 	if !step(0) {
 		t.Error("a new leader does not look")

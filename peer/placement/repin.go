@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// rollInterval is how often the leader checks which members are connected.
-	rollInterval = time.Second
+	// absenceInterval is how often the leader checks which members are connected.
+	absenceInterval = time.Second
 	// repinCheck is how often the leader checks all pins even if no member came or went. An earlier
 	// pass may have missed some.
 	repinCheck = time.Hour
@@ -25,19 +25,19 @@ const (
 // the cluster, or has been away for Options.RepinAfter. Only pins with fewer holders than their
 // minimum get new ones.
 func (p *Placement) Repinning() duty.Duty {
-	var roll *rollCall
-	return duty.Duty{Name: "replace lost holders of pins", Every: rollInterval,
-		Begin: func() { roll = newRollCall(0) },
+	var roll *absences
+	return duty.Duty{Name: "replace lost holders of pins", Every: absenceInterval,
+		Begin: func() { roll = newAbsences(0) },
 		Do:    func(ctx context.Context) (more bool, err error) { return false, p.repin(ctx, roll) }}
 }
 
-func (p *Placement) repin(ctx context.Context, roll *rollCall) error {
+func (p *Placement) repin(ctx context.Context, roll *absences) error {
 	if roll.grace = p.o.RepinAfter(); roll.grace <= 0 {
-		*roll = *newRollCall(0)
+		*roll = *newAbsences(0)
 		return nil
 	}
 	members, err := p.o.Pinset.Peers(ctx)
-	if err != nil || !roll.call(time.Now(), members, p.o.Connected) {
+	if err != nil || !roll.update(time.Now(), members, p.o.Connected) {
 		return err
 	}
 	moved, err := p.repinLost(ctx, roll.present)
@@ -50,20 +50,20 @@ func (p *Placement) repin(ctx context.Context, roll *rollCall) error {
 	return err
 }
 
-// rollCall tracks which members are lost, and when to check the pins.
-type rollCall struct {
+// absences tracks which members are lost, and when to check the pins.
+type absences struct {
 	grace   time.Duration
 	missing map[peer.ID]time.Time // when each member was first missing
 	present []peer.ID             // members that are not lost
 	due     time.Time
 }
 
-func newRollCall(grace time.Duration) *rollCall {
-	return &rollCall{grace: grace, missing: make(map[peer.ID]time.Time)}
+func newAbsences(grace time.Duration) *absences {
+	return &absences{grace: grace, missing: make(map[peer.ID]time.Time)}
 }
 
-// call updates the lists and reports whether the pins are due for a check.
-func (r *rollCall) call(now time.Time, members []peer.ID, connected func(peer.ID) bool) bool {
+// update updates the lists and reports whether the pins are due for a check.
+func (r *absences) update(now time.Time, members []peer.ID, connected func(peer.ID) bool) bool {
 	var present []peer.ID
 	for _, id := range members {
 		since, missing := r.missing[id]
@@ -90,7 +90,7 @@ func (p *Placement) repinLost(ctx context.Context, present []peer.ID) (moved int
 	if err != nil {
 		return 0, fmt.Errorf("find pins with lost holders: %w", err)
 	}
-	lost := func(pin api.Pin) bool { return short(pin, present) }
+	lost := func(pin api.Pin) bool { return underReplicated(pin, present) }
 	err = consensus.EachPage(ctx, pins, batch, lost, func(page []api.Pin) error {
 		n, err := p.replaceHolders(ctx, page, present)
 		moved += n
@@ -102,8 +102,9 @@ func (p *Placement) repinLost(ctx context.Context, present []peer.ID) (moved int
 	return moved, nil
 }
 
-// short reports whether a pin has too few holders among the present members, and could have more.
-func short(pin api.Pin, present []peer.ID) bool {
+// underReplicated reports whether a pin has too few holders among the present members, and could
+// have more.
+func underReplicated(pin api.Pin, present []peer.ID) bool {
 	if pin.Type != api.DataType || pin.IsPinEverywhere() || len(pin.Allocations) == 0 {
 		return false
 	}
@@ -123,8 +124,8 @@ func (p *Placement) replaceHolders(ctx context.Context, pins []api.Pin,
 		return 0, nil
 	}
 	all := p.o.Candidates(ctx)
-	moved, _, err := p.Rehold(ctx, cidsOf(pins), func(pin api.Pin) []peer.ID {
-		return heldBy(pin, Rank(pin.Cid.KeyString(), all), present)
+	moved, _, err := p.Reassign(ctx, cidsOf(pins), func(pin api.Pin) []peer.ID {
+		return newHolders(pin, Rank(pin.Cid.KeyString(), all), present)
 	})
 	for _, pin := range moved {
 		if len(pin.Allocations) < pin.ReplicationFactorMin {
@@ -135,10 +136,10 @@ func (p *Placement) replaceHolders(ctx context.Context, pins []api.Pin,
 	return len(moved), err
 }
 
-// heldBy returns the new holders of a pin: its present holders, then others in the given order, up
-// to its maximum. It returns the current holders if a concurrent change has given it enough.
-func heldBy(pin api.Pin, order, present []peer.ID) []peer.ID {
-	if !short(pin, present) {
+// newHolders returns the new holders of a pin: its present holders, then others in the given order,
+// up to its maximum. It returns the current holders if a concurrent change has given it enough.
+func newHolders(pin api.Pin, order, present []peer.ID) []peer.ID {
+	if !underReplicated(pin, present) {
 		return pin.Allocations
 	}
 	gone := func(id peer.ID) bool { return !slices.Contains(present, id) }

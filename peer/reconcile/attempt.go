@@ -21,10 +21,10 @@ const (
 	// parkAfter is how long an attempt may wait for a block before it gives up its slot, so that pins
 	// with unavailable blocks do not block the others.
 	parkAfter = time.Second
-	// seekMin is the timeout for fetching the root of a pin at the first attempt, while other pins
-	// wait. It doubles with each attempt, up to seekMax.
-	seekMin = 5 * time.Second
-	seekMax = time.Minute
+	// rootTimeoutMin is the timeout for fetching the root of a pin at the first attempt, while other
+	// pins wait. It doubles with each attempt, up to rootTimeoutMax.
+	rootTimeoutMin = 5 * time.Second
+	rootTimeoutMax = time.Minute
 	// maxParked bounds the attempts without a slot.
 	maxParked = 1024
 )
@@ -53,7 +53,7 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 			defer func() { a.release() }()
 			err := a.run(ctx)
 			if ctx.Err() == nil {
-				r.settle(c, err)
+				r.finishAttempt(c, err)
 			}
 			r.queue.done(c)
 			return nil
@@ -79,9 +79,9 @@ func (a *attempt) run(ctx context.Context) error {
 		if err != nil || !missing.Defined() {
 			return err
 		}
-		found, err := a.seek(ctx, missing)
+		found, err := a.fetchRoot(ctx, missing)
 		if err == nil && !found {
-			if err = a.obtain(ctx, missing); err == nil {
+			if err = a.fetchRest(ctx, missing); err == nil {
 				a.fetched = missing
 			}
 		}
@@ -117,9 +117,9 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 	return api.Pin{}, a.pins.PinLocally(ctx, pin)
 }
 
-// seek fetches the root of a pin if it is missing, and reports whether it did. The root may be on
-// no peer, so seek takes no slot, and its timeout is short while other pins wait.
-func (a *attempt) seek(ctx context.Context, pin api.Pin) (found bool, err error) {
+// fetchRoot fetches the root of a pin if it is missing, and reports whether it did. The root may be
+// on no peer, so the fetch takes no slot, and its timeout is short while other pins wait.
+func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err error) {
 	here, err := a.node.Blockstore.Has(ctx, pin.Cid.Cid)
 	if here || err != nil {
 		return false, err
@@ -134,7 +134,7 @@ func (a *attempt) seek(ctx context.Context, pin api.Pin) (found bool, err error)
 	a.lock.drop(ctx)
 	a.release()
 	op, _ := a.operation(a.cid)
-	timeout := pause.Doubled(seekMin, seekMax, op.attempts)
+	timeout := pause.Doubled(rootTimeoutMin, rootTimeoutMax, op.attempts)
 	root := pin
 	root.MaxDepth = 0
 	err = a.pins.Fetch(ctx, root, progress, func(idle time.Duration) error {
@@ -160,8 +160,8 @@ func (a *attempt) seek(ctx context.Context, pin api.Pin) (found bool, err error)
 	return true, nil
 }
 
-// obtain fetches the missing blocks of a pin.
-func (a *attempt) obtain(ctx context.Context, pin api.Pin) error {
+// fetchRest fetches the missing blocks of a pin.
+func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
 	progress, began := a.mark(a.cid, api.TrackerStatusPinning), time.Now()
 	err := a.pins.Fetch(ctx, pin, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })

@@ -52,7 +52,7 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	defer stop()
 	for {
 		if !r.busy(c) { // otherwise the end of the attempt wakes this loop
-			reply, err := r.look(ctx, c)
+			reply, err := r.lookUp(ctx, c)
 			if err != nil || reply.Held || reply.Gone {
 				return reply, err
 			}
@@ -69,8 +69,8 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	}
 }
 
-// look reports whether the pinset wants c here, and whether this node holds it.
-func (r *Reconciler) look(ctx context.Context, c cid.Cid) (AwaitReply, error) {
+// lookUp reports whether the pinset wants c here, and whether this node holds it.
+func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) {
 	pin, wanted, err := r.wanted(ctx, c)
 	if err != nil || !wanted {
 		return AwaitReply{Gone: !wanted}, err

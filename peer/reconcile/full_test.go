@@ -13,7 +13,7 @@ func TestRetryOnFullDisk(t *testing.T) {
 	defer r.queue.close()
 	full, other := makeTree(t, "full").pin(0).Cid.Cid, makeTree(t, "other").pin(0).Cid.Cid
 	for range 3 {
-		r.settle(full, fmt.Errorf("fetch: %w", syscall.ENOSPC))
+		r.finishAttempt(full, fmt.Errorf("fetch: %w", syscall.ENOSPC))
 	}
 	if op, _ := r.operation(full); time.Until(op.next) < 3*time.Minute {
 		t.Errorf("the fourth attempt comes in %s", time.Until(op.next))

@@ -71,10 +71,10 @@ type Reconciler struct {
 	check    *startCheck
 	changes  changes
 
-	mu         sync.Mutex
-	complaints complaints
-	unsettled  unsettled
-	watchers   map[cid.Cid]map[chan struct{}]context.Context
+	mu        sync.Mutex
+	failures  failureLog
+	unsettled unsettled
+	watchers  map[cid.Cid]map[chan struct{}]context.Context
 }
 
 // operation describes the work on a CID whose local pin differs from the pinset.
@@ -116,7 +116,7 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
-		complaints: complaints{log: o.Logger}, check: newStartCheck(),
+		failures: failureLog{log: o.Logger}, check: newStartCheck(),
 		queue:     newQueue(),
 		slots:     make(chan struct{}, o.Workers),
 		parked:    make(chan struct{}, maxParked),
@@ -209,9 +209,9 @@ func (r *Reconciler) mark(c cid.Cid, status api.TrackerStatus) *merkledag.Progre
 	return op.progress
 }
 
-// settle records the result of an attempt and wakes its waiters. After a failure it schedules the
-// next attempt.
-func (r *Reconciler) settle(c cid.Cid, err error) {
+// finishAttempt records the result of an attempt and wakes its waiters. After a failure it
+// schedules the next attempt.
+func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	r.check.ended(c)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -239,7 +239,7 @@ func (r *Reconciler) settle(c cid.Cid, err error) {
 	r.unsettled.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
 		failed: failed, err: err, next: now.Add(wait)})
 	r.changes.add(Change{api.NewCid(c), failed, err.Error(), now})
-	r.complaints.add(now, c, op.attempts+1, wait, err)
+	r.failures.add(now, c, op.attempts+1, wait, err)
 	r.queue.addAfter(c, wait)
 }
 

@@ -33,8 +33,8 @@ const (
 const (
 	// offerPause is the pause between attempts to give the cluster the secret of the settings.
 	offerPause = time.Second
-	// spread is how long a change waits for the connected members to adopt the new secret.
-	spread = 10 * time.Second
+	// adoptTimeout is how long a change waits for the connected members to adopt the new secret.
+	adoptTimeout = 10 * time.Second
 )
 
 // Member reports which secret a member has.
@@ -142,7 +142,7 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 		return nil, nil, err
 	}
 	mark := link.Mark(secret)
-	for end := time.Now().Add(spread); ; {
+	for end := time.Now().Add(adoptTimeout); ; {
 		members, err := s.members.SecretsOfMembers(ctx)
 		late = nil
 		waits := err != nil

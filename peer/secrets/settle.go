@@ -28,7 +28,7 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 	}
 	now := s.now.Load()
 	if s.settled != stored.Revision {
-		if more, err = s.sealAnew(ctx, now); err != nil || more {
+		if more, err = s.reseal(ctx, now); err != nil || more {
 			return more, err
 		}
 		s.settled = stored.Revision
@@ -53,9 +53,9 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 	})
 }
 
-// sealAnew reseals values that have an earlier data key with the newest one. It returns true if one
+// reseal reseals values that have an earlier data key with the newest one. It returns true if one
 // of them has changed meanwhile.
-func (s *Secrets) sealAnew(ctx context.Context, now *opened) (more bool, err error) {
+func (s *Secrets) reseal(ctx context.Context, now *opened) (more bool, err error) {
 	for _, kind := range space.All() {
 		if !kind.Sealed {
 			continue

@@ -18,7 +18,7 @@ func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 			return nil, NoteFailure(r.Context(), err)
 		}
 		node := a.on(r, root)
-		lock := &lingering{GCBlockstore: node.Blockstore, kept: node.Blockstore.PinLock(r.Context())}
+		lock := &lockKeeper{GCBlockstore: node.Blockstore, kept: node.Blockstore.PinLock(r.Context())}
 		node.Blockstore = lock
 		committed := false
 		once := func(ctx context.Context) error {
@@ -36,22 +36,23 @@ func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// lingering is a blockstore that keeps the pin lock between the command's own locks, until release.
-// Nothing else protects an unpinned file from garbage collection before it is in a directory.
-type lingering struct {
+// lockKeeper is a blockstore that keeps the pin lock between the command's own locks, until
+// release. Nothing else protects an unpinned file from garbage collection before it is in a
+// directory.
+type lockKeeper struct {
 	blockstore.GCBlockstore
 	mu   sync.Mutex
 	kept blockstore.Unlocker
 }
 
 // PinLock implements blockstore.GCLocker.
-func (l *lingering) PinLock(ctx context.Context) blockstore.Unlocker {
+func (l *lockKeeper) PinLock(ctx context.Context) blockstore.Unlocker {
 	l.release(ctx) // first: a waiting garbage collection would block the second lock
-	return lingeringLock{l, l.GCBlockstore.PinLock(ctx)}
+	return keptLock{l, l.GCBlockstore.PinLock(ctx)}
 }
 
 // release unlocks the lock that is kept.
-func (l *lingering) release(ctx context.Context) {
+func (l *lockKeeper) release(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.kept != nil {
@@ -60,13 +61,13 @@ func (l *lingering) release(ctx context.Context) {
 	}
 }
 
-type lingeringLock struct {
-	store *lingering
+type keptLock struct {
+	store *lockKeeper
 	lock  blockstore.Unlocker
 }
 
 // Unlock implements blockstore.Unlocker.
-func (l lingeringLock) Unlock(context.Context) {
+func (l keptLock) Unlock(context.Context) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	l.store.kept = l.lock

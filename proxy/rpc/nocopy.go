@@ -12,24 +12,24 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 )
 
-// copying is the blockstore for `add --nocopy`. The client uploads the content together with its
-// path. Kubo stores a reference for a path below root, and refuses other paths. Here their content
-// is stored as a copy, with the same CID.
+// nocopyStore is the blockstore for `add --nocopy`. The client uploads the content together with
+// its path. Kubo stores a reference for a path below root, and refuses other paths. Here their
+// content is stored as a copy, with the same CID.
 //
 // A reference lets a client test guesses about a file, byte by byte. For that reason references
 // never leave root, and never name private files such as the cluster secret.
-type copying struct {
+type nocopyStore struct {
 	blockstore.GCBlockstore
 	root string // the parent of the repository
 }
 
 // Put implements blockstore.Blockstore.
-func (s copying) Put(ctx context.Context, block blocks.Block) error {
+func (s nocopyStore) Put(ctx context.Context, block blocks.Block) error {
 	return s.GCBlockstore.Put(ctx, s.storable(block))
 }
 
 // PutMany implements blockstore.Blockstore.
-func (s copying) PutMany(ctx context.Context, all []blocks.Block) error {
+func (s nocopyStore) PutMany(ctx context.Context, all []blocks.Block) error {
 	storable := make([]blocks.Block, len(all))
 	for i, block := range all {
 		storable[i] = s.storable(block)
@@ -38,7 +38,7 @@ func (s copying) PutMany(ctx context.Context, all []blocks.Block) error {
 }
 
 // storable removes a forbidden reference from a block.
-func (s copying) storable(block blocks.Block) blocks.Block {
+func (s nocopyStore) storable(block blocks.Block) blocks.Block {
 	node, ok := block.(*posinfo.FilestoreNode)
 	if !ok || filestore.IsURL(node.PosInfo.FullPath) {
 		return block

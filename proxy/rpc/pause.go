@@ -7,26 +7,26 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// pausing is a blockstore that recognizes an add and its pauses for garbage collection. Only an add
-// calls GCRequested, before each file. If a collection waits, the add pins its unfinished root,
-// releases the pin lock and takes it again. That root must not get into the pinset, so the pinner
-// only protects it from the collection.
+// pausableStore is a blockstore that recognizes an add and its pauses for garbage collection. Only
+// an add calls GCRequested, before each file. If a collection waits, the add pins its unfinished
+// root, releases the pin lock and takes it again. That root must not get into the pinset, so the
+// pinner only protects it from the collection.
 //
 // It also records the pin lock of each command, which the pinner releases while it waits for blocks
 // from others.
-type pausing struct {
+type pausableStore struct {
 	blockstore.GCBlockstore
 	removed func() // called after the removal of a block
 }
 
 // DeleteBlock implements blockstore.Blockstore.
-func (b pausing) DeleteBlock(ctx context.Context, c cid.Cid) error {
+func (b pausableStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	defer b.removed()
 	return b.GCBlockstore.DeleteBlock(ctx, c)
 }
 
 // PinLock implements blockstore.GCLocker.
-func (b pausing) PinLock(ctx context.Context) blockstore.Unlocker {
+func (b pausableStore) PinLock(ctx context.Context) blockstore.Unlocker {
 	lock := &pinLock{of: b.GCBlockstore, held: b.GCBlockstore.PinLock(ctx)}
 	if a, ok := acksOf(ctx); ok {
 		a.mu.Lock()
@@ -73,7 +73,7 @@ func (l *pinLock) pause(ctx context.Context) (resume func()) {
 func (l *pinLock) Unlock(ctx context.Context) { l.held.Unlock(ctx) }
 
 // GCRequested implements blockstore.GCLocker.
-func (b pausing) GCRequested(ctx context.Context) bool {
+func (b pausableStore) GCRequested(ctx context.Context) bool {
 	requested := b.GCBlockstore.GCRequested(ctx)
 	if a, ok := acksOf(ctx); ok {
 		a.mu.Lock()

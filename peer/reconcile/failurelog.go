@@ -7,23 +7,23 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// complaintPause is the minimum time between two warnings about failing pins. One fault, such as a
+// warnInterval is the minimum time between two warnings about failing pins. One fault, such as a
 // full disk, makes all of them fail.
-const complaintPause = time.Minute
+const warnInterval = time.Minute
 
-// complaints logs failing pins: the first one at once, further ones together after a pause. Each
+// failureLog logs failing pins: the first one at once, further ones together after a pause. Each
 // one is also logged at level debug, and has its error in its status. The caller holds the
 // reconciler's lock.
-type complaints struct {
+type failureLog struct {
 	log    *slog.Logger
 	last   time.Time
 	others int // failures since the last warning
 }
 
-func (t *complaints) add(now time.Time, c cid.Cid, attempt int, wait time.Duration, err error) {
+func (t *failureLog) add(now time.Time, c cid.Cid, attempt int, wait time.Duration, err error) {
 	t.log.Debug("pin or unpin failed; retrying", "cid", c, "attempt", attempt,
 		"retry_in", wait, "error", err)
-	if now.Sub(t.last) < complaintPause {
+	if now.Sub(t.last) < warnInterval {
 		t.others++
 		return
 	}

@@ -26,8 +26,8 @@ const (
 	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
 	reachLimit = 15 * time.Second
 	reachRound = 100 * time.Millisecond
-	// spreadLimit bounds how long a peer may take to fetch the blocks.
-	spreadLimit = 10 * time.Minute
+	// replicateLimit bounds how long a peer may take to fetch the blocks.
+	replicateLimit = 10 * time.Minute
 	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is for
 	// how many changes at once. After that they fetch the blocks themselves.
 	lateLimit = 5 * time.Second
@@ -38,13 +38,13 @@ const (
 var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
 	errors.New("too few peers could store the blocks of the change"))
 
-// spread returns when the new blocks of next, compared with base, are on the disks of a majority.
-// It leaves out blocks that no member has.
-func (s *system) spread(ctx context.Context, base tree, next cid.Cid) error {
+// replicate returns when the new blocks of next, compared with base, are on the disks of a
+// majority. It leaves out blocks that no member has.
+func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	voters := s.opts.Consensus.Voters()
 	synced := make(chan error, 1)
 	s.running.Go(func() { synced <- s.opts.Sync(ctx) })
-	added, _, err := s.added(ctx, base.Root, next)
+	added, _, err := s.newBlocks(ctx, base.Root, next)
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
@@ -71,9 +71,9 @@ func (s *system) spread(ctx context.Context, base tree, next cid.Cid) error {
 	return s.awaitHeld(cancel, outcomes, need)
 }
 
-// added lists the blocks of one DAG that another one lacks, and fetches them from other members.
-// unsure reports whether a member that did not answer may have more.
-func (s *system) added(ctx context.Context, base, next cid.Cid) (found []cid.Cid, unsure bool,
+// newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
+// members. unsure reports whether a member that did not answer may have more.
+func (s *system) newBlocks(ctx context.Context, base, next cid.Cid) (found []cid.Cid, unsure bool,
 	err error) {
 	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
 	d := &difference{old: s.blocks.links,
@@ -147,7 +147,7 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
 	for giveUp := time.Now().Add(reachLimit); ; {
-		attempt, cancel := context.WithTimeout(ctx, spreadLimit)
+		attempt, cancel := context.WithTimeout(ctx, replicateLimit)
 		_, err := ask.Post(attempt, s.opts.Transport, id, target, list)
 		cancel()
 		if err == nil || time.Now().After(giveUp) || !pause.For(ctx, reachRound) {

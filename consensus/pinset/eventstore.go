@@ -20,12 +20,12 @@ import (
 // The value holds kind, time, CID, name and account. Source and shares follow, unless an earlier
 // build wrote it. Events are not in snapshots: a peer that received one has only later events.
 const (
-	// trailLen is how many events are kept at least. When there are trailSlack more, the oldest
+	// minEvents is how many events are kept at least. When there are eventSlack more, the oldest
 	// are removed together.
-	trailLen   = 1_000_000
-	trailSlack = trailLen / 16
-	// trailName is the maximum length of a stored name.
-	trailName = 255
+	minEvents  = 1_000_000
+	eventSlack = minEvents / 16
+	// maxEventName is the maximum length of a stored name.
+	maxEventName = 255
 )
 
 // ByKey is the key of a value that names the account behind a call. It is the call's first
@@ -40,7 +40,7 @@ func eventKey(p Position) []byte {
 func (e Event) encode() []byte {
 	b := binary.AppendUvarint([]byte{byte(e.Kind)}, uint64(max(0, e.Time.UnixMicro()))) // not negative
 	short := func(name string) []byte {
-		return []byte(strings.ToValidUTF8(name[:min(len(name), trailName)], ""))
+		return []byte(strings.ToValidUTF8(name[:min(len(name), maxEventName)], ""))
 	}
 	b = appendBytes(appendBytes(b, e.Cid.Bytes()), short(e.Name))
 	b = appendBytes(appendBytes(b, []byte(e.By)), []byte(e.Source))
@@ -86,13 +86,13 @@ func (a *application) storeEvents(events []Event) error {
 			return err
 		}
 	}
-	if a.kept += uint64(len(events)); a.kept <= trailLen+trailSlack {
+	if a.kept += uint64(len(events)); a.kept <= minEvents+eventSlack {
 		return nil
 	}
 	var last []byte
 	if err := a.walk(keysOf(keyEvent), func(it *pebble.Iterator) (bool, error) {
 		last, a.kept = append(last[:0], it.Key()...), a.kept-1
-		return a.kept > trailLen, nil
+		return a.kept > minEvents, nil
 	}); err != nil || last == nil {
 		return err
 	}

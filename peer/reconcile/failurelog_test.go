@@ -14,7 +14,7 @@ import (
 // Many pins that fail for one reason cause one warning at once and then one a minute.
 func TestFailingPinsAreToldTogether(t *testing.T) {
 	var out bytes.Buffer
-	told := complaints{log: slog.New(slog.NewTextHandler(&out, nil))}
+	told := failureLog{log: slog.New(slog.NewTextHandler(&out, nil))}
 	now := time.Unix(1000, 0)
 	for range 1000 {
 		told.add(now, cid.Undef, 1, time.Second, errors.New("no space left"))

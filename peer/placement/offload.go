@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	// relieveEvery is the interval of the check. It leaves time to measure the space after a move.
-	relieveEvery = time.Minute
-	// relieveBatch is the number of pins per move.
-	relieveBatch = 128
-	// roomier is how many times more room another member must have, so that pins do not move back.
-	roomier = 4
+	// offloadInterval is the interval of the check. It leaves time to measure the space after a move.
+	offloadInterval = time.Minute
+	// offloadBatch is the number of pins per move.
+	offloadBatch = 128
+	// roomFactor is how many times more room another member must have, so that pins do not move back.
+	roomFactor = 4
 )
 
 // Serve moves pins to members with much more room while this peer is nearly full. It returns nil
 // when ctx ends.
 func (p *Placement) Serve(ctx context.Context) error {
-	for pause.For(ctx, relieveEvery) {
+	for pause.For(ctx, offloadInterval) {
 		if crowded, err := p.o.Crowded(); err != nil || !crowded {
 			continue // the node logs the error
 		}
@@ -40,7 +40,7 @@ func (p *Placement) Serve(ctx context.Context) error {
 
 // offload moves some pins and returns their number.
 func (p *Placement) offload(ctx context.Context) (moved int, err error) {
-	others := p.roomier(ctx)
+	others := p.withMoreRoom(ctx)
 	if len(others) == 0 {
 		return 0, nil
 	}
@@ -52,7 +52,7 @@ func (p *Placement) offload(ctx context.Context) (moved int, err error) {
 	enough := errors.New("enough pins")
 	err = eachMovable(ctx, pins, func(page []api.Pin) error {
 		moves = append(moves, handOver(page, p.o.ID, others)...)
-		if len(moves) >= relieveBatch {
+		if len(moves) >= offloadBatch {
 			return enough
 		}
 		return nil
@@ -60,7 +60,7 @@ func (p *Placement) offload(ctx context.Context) (moved int, err error) {
 	if err != nil && !errors.Is(err, enough) {
 		return 0, fmt.Errorf("find pins to move: %w", err)
 	}
-	p.carryOut(ctx, moves)
+	p.runMoves(ctx, moves)
 	err = nil
 	for _, m := range moves {
 		if m.err == nil {
@@ -89,11 +89,11 @@ func handOver(pins []api.Pin, from peer.ID, others []peer.ID) (moves []relocatio
 	return moves
 }
 
-// roomier lists the connected members with much more room than this peer.
-func (p *Placement) roomier(ctx context.Context) (others []peer.ID) {
+// withMoreRoom lists the connected members with much more room than this peer.
+func (p *Placement) withMoreRoom(ctx context.Context) (others []peer.ID) {
 	free := p.o.Room(ctx)
 	for id, bytes := range free {
-		if id != p.o.ID && p.o.Connected(id) && bytes > roomier*max(free[p.o.ID], 1<<30) {
+		if id != p.o.ID && p.o.Connected(id) && bytes > roomFactor*max(free[p.o.ID], 1<<30) {
 			others = append(others, id)
 		}
 	}

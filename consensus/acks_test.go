@@ -9,9 +9,9 @@ import (
 func TestMajorityCountsOnlyLaterQuestions(t *testing.T) {
 	servers := []raft.Server{{ID: "self"}, {ID: "a"}, {ID: "b"},
 		{ID: "learner", Suffrage: raft.Nonvoter}}
-	r := newAnswers()
-	early := r.begin()
-	since := r.begin()
+	r := newLeaderAcks()
+	early := r.nextSeq()
+	since := r.nextSeq()
 	majority := func() bool { return r.majority(servers, "self", 3, since) }
 	for _, step := range []struct {
 		name string
@@ -21,11 +21,11 @@ func TestMajorityCountsOnlyLaterQuestions(t *testing.T) {
 		{"nobody", func() {}, false},
 		{"an answer to an earlier question", func() { r.ack("a", 3, early) }, false},
 		{"another early one", func() { r.ack("b", 3, early) }, false},
-		{"of an earlier term", func() { r.ack("a", 2, r.begin()) }, false},
-		{"from a nonvoter", func() { r.ack("learner", 3, r.begin()) }, false},
-		{"an answer", func() { r.ack("a", 3, r.begin()) }, true},
+		{"of an earlier term", func() { r.ack("a", 2, r.nextSeq()) }, false},
+		{"from a nonvoter", func() { r.ack("learner", 3, r.nextSeq()) }, false},
+		{"an answer", func() { r.ack("a", 3, r.nextSeq()) }, true},
 		{"a late answer to an earlier question", func() { r.ack("a", 3, early) }, true},
-		{"of the next term", func() { r.ack("a", 4, r.begin()) }, false},
+		{"of the next term", func() { r.ack("a", 4, r.nextSeq()) }, false},
 	} {
 		if step.do(); majority() != step.want {
 			t.Errorf("%s: %t, want %t", step.name, !step.want, step.want)

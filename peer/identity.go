@@ -19,9 +19,9 @@ import (
 // the other members to remove it, and joins them under a new identity. Until they have committed
 // that, nothing changes on its disk: its data may be the last copy.
 
-// succeed gives the data directory a new identity as soon as the other members have removed the old
-// one.
-func succeed(ctx context.Context, o Options, damage error) (err error) {
+// replaceIdentity gives the data directory a new identity as soon as the other members have removed
+// the old one.
+func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	if o.Places == nil {
 		return fmt.Errorf("%w; name another member in cluster.peers or, if there is none, restore a "+
 			"backup into a new data directory", damage)

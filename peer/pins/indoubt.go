@@ -15,22 +15,22 @@ import (
 )
 
 const (
-	// doubtLasts is how long an operation with an unknown outcome may still reach a leader. It is
+	// inDoubtFor is how long an operation with an unknown outcome may still reach a leader. It is
 	// longer than peers try to commit.
-	doubtLasts = time.Minute
-	// doubtRound is the interval of the checks.
-	doubtRound = time.Second
+	inDoubtFor = time.Minute
+	// resolveInterval is the interval of the checks.
+	resolveInterval = time.Second
 )
 
-// doubts are pins whose blocks may be only on this peer. Either their commit has an unknown
+// inDoubtPins are pins whose blocks may be only on this peer. Either their commit has an unknown
 // outcome, or their holders did not fetch them in time. The blocks stay until the outcome is known.
 // Otherwise a collection could remove the last copy of a committed pin.
-type doubts struct {
+type inDoubtPins struct {
 	mu   sync.Mutex
-	open []doubt // sorted by since
+	open []inDoubtPin // sorted by since
 }
 
-type doubt struct {
+type inDoubtPin struct {
 	pin     api.Pin
 	since   time.Time
 	release func()
@@ -40,37 +40,37 @@ type doubt struct {
 // lock.
 func (p *Pinset) rollBack(pin api.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
-		p.doubts.add(doubt{pin, time.Now(), p.o.Node.Hold(pin)})
+		p.inDoubt.add(inDoubtPin{pin, time.Now(), p.o.Node.Hold(pin)})
 	}
 	p.o.Reconciler.Hint(pin.Cid.Cid)
 }
 
-// settleDoubts resolves doubts until ctx ends. A doubt is due when it is old enough. Then a read of
-// the current pinset decides.
-func (p *Pinset) settleDoubts(ctx context.Context) error {
-	for pause.For(ctx, doubtRound) {
-		p.checkDoubts(ctx, time.Now().Add(-doubtLasts))
+// resolveInDoubt resolves in-doubt pins until ctx ends. When one is old enough, a read of the
+// current pinset decides.
+func (p *Pinset) resolveInDoubt(ctx context.Context) error {
+	for pause.For(ctx, resolveInterval) {
+		p.resolveOlder(ctx, time.Now().Add(-inDoubtFor))
 	}
 	return nil
 }
 
-// checkDoubts resolves the doubts older than a time, as far as possible.
-func (p *Pinset) checkDoubts(ctx context.Context, before time.Time) {
-	due := p.doubts.due(before)
+// resolveOlder resolves the pins older than a time, as far as possible.
+func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
+	due := p.inDoubt.due(before)
 	if len(due) == 0 {
 		return
 	}
 	pins, err := p.o.Consensus.Pins(ctx) // without a leader the outcome stays unknown
 	for _, d := range due {
-		if err != nil || !p.settled(ctx, pins, d) {
+		if err != nil || !p.resolve(ctx, pins, d) {
 			d.since = time.Now() // start again
-			p.doubts.add(d)
+			p.inDoubt.add(d)
 		}
 	}
 }
 
-// settled releases the blocks of a doubt if the pin does not exist, or its holders have them.
-func (p *Pinset) settled(ctx context.Context, pins consensus.Pins, d doubt) bool {
+// resolve releases the blocks of an in-doubt pin if it does not exist, or its holders have them.
+func (p *Pinset) resolve(ctx context.Context, pins consensus.Pins, d inDoubtPin) bool {
 	found, err := pins.Get(ctx, d.pin.Cid)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
@@ -93,7 +93,7 @@ func (p *Pinset) settled(ctx context.Context, pins consensus.Pins, d doubt) bool
 func (p *Pinset) heldByOthers(ctx context.Context, pin api.Pin) bool {
 	for _, id := range pin.Allocations {
 		reply, err := p.o.Holdings.Await(ctx, id, reconcile.AwaitRequest{Cid: pin.Cid,
-			Timeout: doubtRound})
+			Timeout: resolveInterval})
 		if err == nil && reply.Held {
 			return true
 		}
@@ -101,8 +101,8 @@ func (p *Pinset) heldByOthers(ctx context.Context, pin api.Pin) bool {
 	return false
 }
 
-// due removes and returns the doubts older than a time.
-func (d *doubts) due(before time.Time) []doubt {
+// due removes and returns the pins older than a time.
+func (d *inDoubtPins) due(before time.Time) []inDoubtPin {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := 0
@@ -114,7 +114,7 @@ func (d *doubts) due(before time.Time) []doubt {
 	return due
 }
 
-func (d *doubts) add(more doubt) {
+func (d *inDoubtPins) add(more inDoubtPin) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.open = append(d.open, more)

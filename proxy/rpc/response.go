@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/proxy/upload"
 )
 
-// withAcks delays the end of an answer until enough peers hold the pins of the command. See answer
-// for the output that it delays too.
+// withAcks delays the end of a response until enough peers hold the pins of the command. See
+// heldResponse for the output that it delays too.
 func withAcks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pending := &acks{stores: traitsOf(commandOf(r)).upload != ""}
@@ -22,7 +22,7 @@ func withAcks(next http.Handler) http.Handler {
 			body = upload.Guard(w, r.Body, upload.Stall)
 			r.Body = body
 		}
-		a := &answer{
+		a := &heldResponse{
 			ResponseWriter: w, acks: pending, hold: !upload.Streams(r), upload: r.ContentLength != 0,
 			connection: w.Header().Values("Connection"),
 		}
@@ -40,7 +40,7 @@ func withAcks(next http.Handler) http.Handler {
 	})
 }
 
-// answer is the response to one command. It sends output at once, with two exceptions:
+// heldResponse is the response to one command. It sends output at once, with two exceptions:
 //
 //   - during an upload through a proxy; see upload.Streams;
 //   - after the command has pinned something, because the client must not read of a pin that is not
@@ -49,7 +49,7 @@ func withAcks(next http.Handler) http.Handler {
 //
 // If the cluster fails before the first byte, the answer is an error in kubo's form with a fitting
 // status. A later error goes into the trailer that kubo's clients read.
-type answer struct {
+type heldResponse struct {
 	http.ResponseWriter
 	acks   *acks
 	hold   bool // delay all output
@@ -63,14 +63,14 @@ type answer struct {
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (a *answer) WriteHeader(status int) {
+func (a *heldResponse) WriteHeader(status int) {
 	if a.status == 0 {
 		a.status = status
 	}
 }
 
 // Write implements http.ResponseWriter.
-func (a *answer) Write(p []byte) (int, error) {
+func (a *heldResponse) Write(p []byte) (int, error) {
 	a.WriteHeader(http.StatusOK)
 	if a.keeps() {
 		return a.kept.Write(p)
@@ -83,7 +83,7 @@ func (a *answer) Write(p []byte) (int, error) {
 }
 
 // Flush implements http.Flusher, which kubo needs.
-func (a *answer) Flush() {
+func (a *heldResponse) Flush() {
 	if a.keeps() {
 		return
 	}
@@ -97,19 +97,19 @@ func (a *answer) Flush() {
 }
 
 // Unwrap lets http.ResponseController use the methods of the underlying writer.
-func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (a *heldResponse) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-func (a *answer) keeps() bool {
+func (a *heldResponse) keeps() bool {
 	return a.hold || a.kept.Size() > 0 || !a.upload && a.acks.pending()
 }
 
 // failed reports whether the command itself answered with an error.
-func (a *answer) failed() bool {
+func (a *heldResponse) failed() bool {
 	return a.status >= http.StatusBadRequest || a.Header().Get(fault.StreamError) != ""
 }
 
 // sendHeader replaces kubo's 500 by the status of the cluster's error, if there was one.
-func (a *answer) sendHeader() {
+func (a *heldResponse) sendHeader() {
 	if a.sent || a.status == 0 {
 		return
 	}
@@ -124,7 +124,7 @@ func (a *answer) sendHeader() {
 }
 
 // finish sends the delayed output, or an error instead. unacknowledged is the error of the pins.
-func (a *answer) finish(body io.Reader, unacknowledged error) {
+func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	if a.relay != nil {
 		a.relay.Close()
 	}

@@ -1,0 +1,57 @@
+package consensus
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// leaderAcks records when each voter last acknowledged this peer as the leader of a term. It orders
+// the appends of this peer by sequence numbers instead of times.
+//
+// raft's VerifyLeader also counts answers to heartbeats sent long before the call. A leader that
+// was frozen finds such answers waiting and believes that it still leads.
+type leaderAcks struct {
+	mu    sync.Mutex
+	seq   uint64 // of the latest append
+	acked map[raft.ServerID]ack
+}
+
+type ack struct{ term, seq uint64 }
+
+func newLeaderAcks() *leaderAcks { return &leaderAcks{acked: make(map[raft.ServerID]ack)} }
+
+// nextSeq returns the sequence number for a new append.
+func (a *leaderAcks) nextSeq() uint64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.seq++
+	return a.seq
+}
+
+// ack records that a server, as a follower of term, answered the append with a sequence number.
+func (a *leaderAcks) ack(id raft.ServerID, term, seq uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if last := a.acked[id]; term > last.term || term == last.term && seq > last.seq {
+		a.acked[id] = ack{term, seq}
+	}
+}
+
+// majority reports whether most voters have answered an append of term sent after since. This
+// peer, self, counts as one of them.
+func (a *leaderAcks) majority(servers []raft.Server, self raft.ServerID, term, since uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	voters, agreed := 0, 0
+	for _, s := range servers {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		voters++
+		if last := a.acked[s.ID]; s.ID == self || last.term == term && last.seq > since {
+			agreed++
+		}
+	}
+	return agreed > voters/2
+}
