@@ -101,7 +101,7 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 func (p *Pinset) claimUses(ctx context.Context, owner string,
 	uses []records.Use) (changed []consensus.Entry, err error) {
 	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
-	uploaded, anew := make(map[api.Cid]bool), make(map[api.Cid]bool)
+	uploaded, relabeled := make(map[api.Cid]bool), make(map[api.Cid]bool)
 	var order []api.Cid
 	for _, u := range uses {
 		if _, seen := more[u.Cid]; !seen {
@@ -113,7 +113,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		}
 		if more[u.Cid]++; u.Relabel {
 			more[u.Cid]--
-			anew[u.Cid] = true
+			relabeled[u.Cid] = true
 		}
 		names[u.Cid], uploaded[u.Cid] = u.Name, u.Uploaded
 	}
@@ -121,7 +121,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		return cmp.Compare(more[a], more[b])
 	})
 	for _, c := range order {
-		if more[c] == 0 && !anew[c] {
+		if more[c] == 0 && !relabeled[c] {
 			continue
 		}
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)

@@ -85,7 +85,7 @@ func withQuery(r *http.Request, query url.Values) *http.Request {
 // checkOptions refuses misspelled options, which kubo ignores: with cid_version=1 it would add a
 // file as version 0.
 func checkOptions(next http.Handler) http.Handler {
-	known := make(map[string][]string) // kubo builds a command's list anew for each call
+	known := make(map[string][]string) // kubo builds a command's list again for each call
 	for _, command := range Commands() {
 		options, _ := corecommands.Root.GetOptions(strings.Split(command, "/")) // the command exists
 		known[command] = slices.Collect(maps.Keys(options))
