@@ -73,20 +73,20 @@ func ActionOf(ctx context.Context) *Action {
 }
 
 // NoOp returns an operation without an effect. Its commit stores the action of its context.
-func NoOp() Op { return SetValueOp(pinset.ByKey, nil) }
+func NoOp() pinset.Op { return pinset.SetValueOp(pinset.ByKey, nil) }
 
 // attribution returns the operations that name the author of a call's pin changes, if there are
 // any.
-func attribution(ctx context.Context, ops []Op) []Op {
-	by := func(text string) Op { return SetValueOp(pinset.ByKey, []byte(text)) }
+func attribution(ctx context.Context, ops []pinset.Op) []pinset.Op {
+	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
 	switch account, a := OwnerOf(ctx).Name, ActionOf(ctx); {
-	case !slices.ContainsFunc(ops, func(o Op) bool { return o.Kind == OpPin || o.Kind == OpUnpin }):
+	case !slices.ContainsFunc(ops, pinset.Op.ChangesPin):
 	case ctx.Value(upkeepKey{}) != nil:
-		return []Op{by(ByCluster)}
+		return []pinset.Op{by(ByCluster)}
 	case a != nil:
-		return []Op{by(account), by(a.Encode())}
+		return []pinset.Op{by(account), by(a.Encode())}
 	case account != "":
-		return []Op{by(account)}
+		return []pinset.Op{by(account)}
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func auditKey(at time.Time) string {
 
 // audit returns the operation that stores the action of ctx. ok is false if there is none, or if an
 // earlier commit has stored it.
-func (c *Consensus) audit(ctx context.Context) (op Op, a *Action, ok bool) {
+func (c *Consensus) audit(ctx context.Context) (op pinset.Op, a *Action, ok bool) {
 	a = ActionOf(ctx)
 	if a == nil || a.stored.Load() || a.What == "" && a.detail.Load() == nil {
 		return op, nil, false

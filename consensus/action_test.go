@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"testing"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // The first change of a request stores its entry in the audit log, in the same step. A refused
@@ -14,7 +16,7 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 	ctx := WithAction(WithOwner(t.Context(), Owner{Name: "user ann"}),
 		&Action{Source: Source{Credential: "token 1", From: "10.0.0.7"}, What: "POST /deny"})
 	Describe(ctx, "deny %s", "x")
-	entries := func() []Value {
+	entries := func() []pinset.Value {
 		t.Helper()
 		all, err := c.Values(t.Context(), AuditPrefix)
 		if err != nil {
@@ -22,7 +24,7 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 		}
 		return all
 	}
-	refused, err := c.CommitAtomic(ctx, SetValueOp("deny/x", nil).IfRevision(7))
+	refused, err := c.CommitAtomic(ctx, pinset.SetValueOp("deny/x", nil).IfRevision(7))
 	if err != nil || len(refused.Errs) != 1 || !errors.Is(refused.Err(), ErrConflict) {
 		t.Fatalf("a refused change: %v, %v", refused.Errs, err)
 	}
@@ -30,7 +32,7 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 		t.Fatalf("a refused change is in the audit log: %+v", all)
 	}
 	for range 2 {
-		done, err := c.CommitAtomic(ctx, SetValueOp("deny/x", nil), PinOp(plainPin(1)))
+		done, err := c.CommitAtomic(ctx, pinset.SetValueOp("deny/x", nil), pinset.PinOp(plainPin(1)))
 		if err != nil || len(done.Errs) != 2 || done.Err() != nil {
 			t.Fatalf("a change: %v, %v", done.Errs, err)
 		}

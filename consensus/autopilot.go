@@ -13,6 +13,7 @@ import (
 	autopilot "github.com/hashicorp/raft-autopilot"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/ask"
 )
 
@@ -188,7 +189,7 @@ func (d *autopilotDelegate) remove(s *autopilot.Server) error {
 	if err != nil {
 		return err
 	}
-	if _, err := d.c.Commit(d.c.ctx, DelMemberOp(id)); err != nil {
+	if _, err := d.c.Commit(d.c.ctx, pinset.DelMemberOp(id)); err != nil {
 		// A leftover record is harmless.
 		d.c.log.Info("could not delete the record of a removed member", "peer", id, "error", err)
 	}

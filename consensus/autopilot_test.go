@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A peer that joins a running cluster first catches up without a vote, then gets one.
@@ -16,7 +18,7 @@ func TestNewMemberVotesOnceCaughtUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := range 200 {
-		mustCommit(t, tc.peers[n%3], PinOp(plainPin(n)))
+		mustCommit(t, tc.peers[n%3], pinset.PinOp(plainPin(n)))
 	}
 	joiner := tc.peers[3]
 	if err := tc.peers[1].AddPeer(limit(t), joiner.id); err != nil {
@@ -57,7 +59,7 @@ func TestDeadMemberIsRemoved(t *testing.T) {
 	}
 
 	second.stop() // now two of three are up: the third may come back
-	mustCommit(t, tc.up()[0], PinOp(plainPin(1)))
+	mustCommit(t, tc.up()[0], pinset.PinOp(plainPin(1)))
 	deadline := time.After(2 * grace)
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()

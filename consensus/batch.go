@@ -175,24 +175,25 @@ func (c Commit) Err() error {
 // Nothing was changed if the error is only ErrNoLeader, ErrNotMember, ErrOverloaded, ErrDiskFull,
 // ErrInvalid, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of them, means
 // that the operations may or may not take effect. Single operations can fail too: see Commit.Errs.
-func (c *Consensus) Commit(ctx context.Context, ops ...Op) (Commit, error) {
+func (c *Consensus) Commit(ctx context.Context, ops ...pinset.Op) (Commit, error) {
 	return c.commitAndApply(ctx, false, ops)
 }
 
 // CommitAtomic is Commit, but all operations take effect or none. If one fails, because of its
 // condition or because it unpins an absent CID, the others have the result ErrNotApplied.
-func (c *Consensus) CommitAtomic(ctx context.Context, ops ...Op) (Commit, error) {
+func (c *Consensus) CommitAtomic(ctx context.Context, ops ...pinset.Op) (Commit, error) {
 	return c.commitAndApply(ctx, true, ops)
 }
 
 // CommitOnLeader is Commit without the wait for this peer. It returns when the entry is committed
 // on a majority and applied on the leader. Every read after a Barrier then sees it, on any peer,
 // but Local may not yet.
-func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...Op) (Commit, error) {
+func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...pinset.Op) (Commit, error) {
 	return c.commitOnLeader(ctx, false, ops)
 }
 
-func (c *Consensus) commitAndApply(ctx context.Context, atomic bool, ops []Op) (Commit, error) {
+func (c *Consensus) commitAndApply(ctx context.Context, atomic bool, ops []pinset.Op) (Commit,
+	error) {
 	r, err := c.commitOnLeader(ctx, atomic, ops)
 	if err != nil {
 		return Commit{}, err
@@ -211,7 +212,7 @@ func (c *Consensus) commitAndApply(ctx context.Context, atomic bool, ops []Op) (
 
 // commitOnLeader commits the operations through the queue and counts the outcome.
 func (c *Consensus) commitOnLeader(ctx context.Context, atomic bool,
-	ops []Op) (_ Commit, err error) {
+	ops []pinset.Op) (_ Commit, err error) {
 	ctx, span := request.Start(ctx, "commit")
 	defer func() { span.Done(err) }()
 	if len(ops) == 0 {
@@ -226,11 +227,11 @@ func (c *Consensus) commitOnLeader(ctx context.Context, atomic bool,
 	return done, err
 }
 
-func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []Op) (Commit, error) {
+func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (Commit, error) {
 	if err := c.checkInCluster(); err != nil {
 		return Commit{}, err
 	}
-	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, Op.Urgent) {
+	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
 		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, freeDisk)
 	}
 	if err := c.protectPinned(ctx, ops); err != nil {

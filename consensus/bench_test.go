@@ -8,6 +8,7 @@ import (
 
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -22,9 +23,9 @@ func BenchmarkCommit(b *testing.B) {
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
 					first := int(n.Add(int64(ops)))
-					call := make([]Op, ops)
+					call := make([]pinset.Op, ops)
 					for i := range call {
-						call[i] = PinOp(plainPin(first + i))
+						call[i] = pinset.PinOp(plainPin(first + i))
 					}
 					if _, err := tc.peers[first%3].Commit(limit(b), call...); err != nil {
 						b.Error(err)
@@ -58,7 +59,7 @@ func BenchmarkForward(b *testing.B) {
 					if kind == "traced" {
 						ctx, _ = traced.Start(ctx, "request")
 					}
-					if _, err := followers[i%2].CommitOnLeader(ctx, PinOp(plainPin(i))); err != nil {
+					if _, err := followers[i%2].CommitOnLeader(ctx, pinset.PinOp(plainPin(i))); err != nil {
 						b.Error(err)
 					}
 				}
@@ -73,7 +74,7 @@ func BenchmarkRead(b *testing.B) {
 	_, followers := tc.leader()
 	follower := followers[0]
 	pin := plainPin(1)
-	if _, err := follower.Commit(limit(b), PinOp(pin)); err != nil {
+	if _, err := follower.Commit(limit(b), pinset.PinOp(pin)); err != nil {
 		b.Fatal(err)
 	}
 	read := map[string]func() error{

@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // founder is a peer that has founded the cluster and reaches the others, but none of them gets an
@@ -102,7 +104,7 @@ func TestFounderDiesBeforeItReplicates(t *testing.T) {
 				}
 			}
 			tc.awaitReady()
-			mustCommit(t, b, PinOp(plainPin(1)))
+			mustCommit(t, b, pinset.PinOp(plainPin(1)))
 			if s := a.Status(); s.Term <= f.first+2 {
 				t.Errorf("the term is %d, and the founder's was %d", s.Term, f.first+2)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/security/noise"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -220,7 +221,7 @@ func eventually(t testing.TB, ok func() bool) {
 }
 
 // mustCommit fails the test unless the operations are committed without error.
-func mustCommit(t testing.TB, m *member, ops ...Op) Commit {
+func mustCommit(t testing.TB, m *member, ops ...pinset.Op) Commit {
 	t.Helper()
 	done, err := m.Commit(limit(t), ops...)
 	if err == nil {

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // compacted waits until the logs of all given peers begin after the entry.
@@ -78,7 +80,7 @@ func writeUntil(t *testing.T, m *member) (stop func() int64) {
 	for range 4 {
 		clients.Go(func() {
 			for ctx.Err() == nil {
-				done, err := m.Commit(context.WithoutCancel(ctx), PinOp(plainPin(int(next.Add(1)))))
+				done, err := m.Commit(context.WithoutCancel(ctx), pinset.PinOp(plainPin(int(next.Add(1)))))
 				if err = errors.Join(err, errors.Join(done.Errs...)); err != nil {
 					t.Errorf("a write under compaction: %v", err)
 					return

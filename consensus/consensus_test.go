@@ -12,6 +12,8 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // The cluster's main promise: after a barrier every peer shows everything that another one
@@ -22,7 +24,7 @@ func TestFollowerWriteIsSeenEverywhere(t *testing.T) {
 	begin := time.Now()
 	for i := range 100 {
 		p := plainPin(i)
-		done := mustCommit(t, followers[i%2], PinOp(p))
+		done := mustCommit(t, followers[i%2], pinset.PinOp(p))
 		if has, err := followers[i%2].Local().Has(t.Context(), p.Cid); !has || err != nil {
 			t.Fatalf("pin %d is not visible where it was committed: %v", i, err)
 		}
@@ -44,7 +46,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	for i := range 30 {
 		p := plainPin(i)
-		mustCommit(t, tc.peers[i%3], PinOp(p))
+		mustCommit(t, tc.peers[i%3], pinset.PinOp(p))
 		st, err := tc.peers[(i+1)%3].Pins(limit(t))
 		if err != nil {
 			t.Fatal(err)
@@ -52,7 +54,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 		if _, err := st.Get(t.Context(), p.Cid); err != nil {
 			t.Fatalf("pin %d: %v", i, err)
 		}
-		mustCommit(t, tc.peers[(i+2)%3], UnpinOp(p.Cid))
+		mustCommit(t, tc.peers[(i+2)%3], pinset.UnpinOp(p.Cid))
 		if err := tc.peers[i%3].Barrier(limit(t)); err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +62,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	done, err := tc.peers[0].Commit(limit(t), UnpinOp(testCid(1)))
+	done, err := tc.peers[0].Commit(limit(t), pinset.UnpinOp(testCid(1)))
 	if err != nil || !errors.Is(done.Errs[0], state.ErrNotFound) {
 		t.Errorf("unpin of an absent pin: %v, %v", done, err)
 	}
@@ -77,8 +79,9 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 			m := tc.peers[i%3]
 			for j := range calls {
 				n := i*calls + j
-				done, err := m.Commit(limit(t), UnpinOp(testCid(n)), PinOp(plainPin(n)), UnpinOp(testCid(n)),
-					PinOp(plainPin(n)))
+				done, err := m.Commit(limit(t), pinset.UnpinOp(testCid(n)), pinset.PinOp(plainPin(n)),
+					pinset.UnpinOp(testCid(n)),
+					pinset.PinOp(plainPin(n)))
 				if err != nil {
 					t.Errorf("call %d: %v", n, err)
 					return
@@ -106,12 +109,12 @@ func TestConcurrentUnpinsSucceedOnce(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	for round := range 20 {
 		p := plainPin(round)
-		mustCommit(t, tc.peers[0], PinOp(p))
+		mustCommit(t, tc.peers[0], pinset.PinOp(p))
 		errs := make([]error, 6)
 		var wg sync.WaitGroup
 		for i := range errs {
 			wg.Go(func() {
-				done, err := tc.peers[i%3].Commit(limit(t), UnpinOp(p.Cid))
+				done, err := tc.peers[i%3].Commit(limit(t), pinset.UnpinOp(p.Cid))
 				errs[i] = errors.Join(append(done.Errs, err)...)
 			})
 		}
@@ -138,9 +141,9 @@ func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 	want := make(map[api.Cid]api.Pin)
 	commit := func(m *member, pins ...api.Pin) {
 		t.Helper()
-		var ops []Op
+		var ops []pinset.Op
 		for _, p := range pins {
-			ops = append(ops, PinOp(p))
+			ops = append(ops, pinset.PinOp(p))
 			if p.Origins == nil {
 				p.Origins = []api.Multiaddr{}
 			}
@@ -209,7 +212,7 @@ func statePins(t *testing.T, m *member) map[api.Cid]api.Pin {
 func TestRestartOfAllKeepsEverything(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	for i := range 50 {
-		mustCommit(t, tc.peers[i%3], PinOp(plainPin(i)))
+		mustCommit(t, tc.peers[i%3], pinset.PinOp(plainPin(i)))
 	}
 	for _, m := range tc.peers {
 		m.stop()
@@ -226,7 +229,7 @@ func TestRestartOfAllKeepsEverything(t *testing.T) {
 			t.Errorf("peer %d: %d pins, want 50", i, n)
 		}
 	}
-	mustCommit(t, tc.peers[1], PinOp(plainPin(50)))
+	mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(50)))
 }
 
 func TestDistantFollowerGetsASnapshot(t *testing.T) {
@@ -237,10 +240,10 @@ func TestDistantFollowerGetsASnapshot(t *testing.T) {
 	})
 	_, followers := tc.leader()
 	late := followers[0]
-	mustCommit(t, late, PinOp(plainPin(0)))
+	mustCommit(t, late, pinset.PinOp(plainPin(0)))
 	late.stop()
 	for i := 1; i < 200; i++ {
-		mustCommit(t, followers[1], PinOp(plainPin(i)))
+		mustCommit(t, followers[1], pinset.PinOp(plainPin(i)))
 	}
 	eventually(t, func() bool {
 		leader, _ := tc.leader()
@@ -262,7 +265,7 @@ func TestDistantFollowerGetsASnapshot(t *testing.T) {
 	if n := len(listPins(t, late.Local())); n != 200 {
 		t.Errorf("%d pins, want 200", n)
 	}
-	mustCommit(t, late, UnpinOp(testCid(3)))
+	mustCommit(t, late, pinset.UnpinOp(testCid(3)))
 }
 
 // A peer that has lost its state directory rebuilds the state from its snapshot and log.
@@ -270,12 +273,12 @@ func TestLostStateIsRebuilt(t *testing.T) {
 	tc := startCluster(t, 1, func(o *Options) { o.TrailingEntries = 1 })
 	m := tc.peers[0]
 	for i := range 10 {
-		mustCommit(t, m, PinOp(plainPin(i)))
+		mustCommit(t, m, pinset.PinOp(plainPin(i)))
 	}
 	if err := m.raft.Snapshot().Error(); err != nil {
 		t.Fatal(err)
 	}
-	mustCommit(t, m, PinOp(plainPin(10)))
+	mustCommit(t, m, pinset.PinOp(plainPin(10)))
 	m.stop()
 	if err := os.RemoveAll(m.opts.Dir + "/" + stateDir); err != nil {
 		t.Fatal(err)
@@ -289,7 +292,7 @@ func TestLostStateIsRebuilt(t *testing.T) {
 
 func TestNext(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	mustCommit(t, tc.peers[0], PinOp(plainPin(1)), PinOp(plainPin(2)))
+	mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)))
 	for i, m := range tc.peers {
 		seen := make(map[api.Cid]bool)
 		for len(seen) < 2 {

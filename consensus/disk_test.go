@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -24,7 +25,8 @@ func TestFullDisk(t *testing.T) {
 		o.freeBytes = func(string) (int64, error) { return n.Load(), nil }
 	})
 	leader, followers := tc.leader()
-	mustCommit(t, leader, PinOp(plainPin(1)), PinOp(plainPin(2)), PinOp(plainPin(3)))
+	mustCommit(t, leader, pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)),
+		pinset.PinOp(plainPin(3)))
 	set := func(m *member, n int64) {
 		t.Helper()
 		free[m.opts.Dir].Store(n)
@@ -33,26 +35,28 @@ func TestFullDisk(t *testing.T) {
 
 	// A full follower refuses. The others still accept.
 	set(followers[0], 600)
-	if _, err := followers[0].Commit(limit(t), PinOp(plainPin(9))); !errors.Is(err, ErrDiskFull) {
+	if _, err := followers[0].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
+		ErrDiskFull) {
 		t.Errorf("pin on a full follower: %v", err)
 	}
-	mustCommit(t, followers[0], UnpinOp(testCid(1)))
+	mustCommit(t, followers[0], pinset.UnpinOp(testCid(1)))
 	set(followers[0], 0)
-	mustCommit(t, followers[0], SetValueOp(space.Deny+"/a", []byte("taken down")))
-	mustCommit(t, leader, PinOp(plainPin(4)))
+	mustCommit(t, followers[0], pinset.SetValueOp(space.Deny+"/a", []byte("taken down")))
+	mustCommit(t, leader, pinset.PinOp(plainPin(4)))
 
 	// A full leader hands over to the follower with space.
 	set(leader, 400)
 	eventually(t, func() bool { return followers[1].Status().State == "Leader" })
-	mustCommit(t, followers[1], PinOp(plainPin(5)))
+	mustCommit(t, followers[1], pinset.PinOp(plainPin(5)))
 
 	// When all are full, only removals and reads work.
 	set(followers[1], 600)
-	if _, err := followers[1].Commit(limit(t), PinOp(plainPin(9))); !errors.Is(err, ErrDiskFull) {
+	if _, err := followers[1].Commit(limit(t), pinset.PinOp(plainPin(9))); !errors.Is(err,
+		ErrDiskFull) {
 		t.Errorf("pin on a full leader: %v", err)
 	}
-	mustCommit(t, followers[0], PinOp(plainPin(7)), UnpinOp(testCid(2)),
-		SetValueOp(space.Removed+"/a", []byte("for undo")))
+	mustCommit(t, followers[0], pinset.PinOp(plainPin(7)), pinset.UnpinOp(testCid(2)),
+		pinset.SetValueOp(space.Removed+"/a", []byte("for undo")))
 	set(leader, 1<<40)
 	eventually(t, func() bool { return leader.Status().State == "Leader" })
 	set(leader, 600)
@@ -69,7 +73,7 @@ func TestFullDisk(t *testing.T) {
 	for _, m := range tc.peers {
 		set(m, 1<<40)
 	}
-	mustCommit(t, leader, PinOp(plainPin(6)))
+	mustCommit(t, leader, pinset.PinOp(plainPin(6)))
 }
 
 // A full leader without a successor reports ErrDiskFull to its followers.
@@ -101,7 +105,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 	for _, m := range tc.peers {
 		eventually(t, m.disk.hasRoom)
 	}
-	mustCommit(t, followers[0], PinOp(plainPin(1)))
+	mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
 }
 
 // This test needs FULL_DISK_DIR, a directory on a small file system. It fills that to the last
@@ -137,11 +141,11 @@ func TestReallyFullDisk(t *testing.T) {
 		fillDisk(t, ballast)
 		acked := map[api.Cid]bool{}
 		for i := range 600 {
-			var ops []Op
+			var ops []pinset.Op
 			for j := range 40 {
 				p := plainPin(round*100_000 + i*100 + j)
 				p.Name = "some name that takes space"
-				ops = append(ops, PinOp(p))
+				ops = append(ops, pinset.PinOp(p))
 			}
 			done, err := tc.peers[1+i%2].Commit(limit(t), ops...)
 			if err != nil {
@@ -160,7 +164,7 @@ func TestReallyFullDisk(t *testing.T) {
 		if err := os.Remove(ballast); err != nil {
 			t.Fatal(err)
 		}
-		mustCommit(t, first, PinOp(plainPin(900_000+round)))
+		mustCommit(t, first, pinset.PinOp(plainPin(900_000+round)))
 		for c := range acked {
 			if has, err := first.Local().Has(t.Context(), c); !has || err != nil {
 				t.Fatalf("an acknowledged pin is missing: %v", err)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // TestElectionTimes measures how long a cluster with the default timeouts has no leader: after its
@@ -23,7 +25,7 @@ func TestElectionTimes(t *testing.T) {
 		}
 		tc.leader()
 		founded = append(founded, time.Since(begin))
-		mustCommit(t, tc.peers[1], PinOp(plainPin(1)))
+		mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(1)))
 		for _, m := range tc.peers {
 			m.stop()
 		}
@@ -37,7 +39,7 @@ func TestElectionTimes(t *testing.T) {
 		leader, followers := tc.leader()
 		leader.kill()
 		begin = time.Now()
-		mustCommit(t, followers[0], PinOp(plainPin(2)))
+		mustCommit(t, followers[0], pinset.PinOp(plainPin(2)))
 		killed = append(killed, time.Since(begin))
 		for _, m := range tc.peers {
 			m.stop()
@@ -62,7 +64,7 @@ func TestReturningPeersDoNotDisturbTheLeader(t *testing.T) {
 		if err := followers[1].host.Network().ClosePeer(leader.id); err != nil {
 			t.Fatal(err)
 		}
-		mustCommit(t, followers[0], PinOp(plainPin(1)))
+		mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
 	}
 	if s := leader.Status(); s.State != "Leader" || s.Term != term {
 		t.Errorf("the leader of term %d is now %+v", term, s)

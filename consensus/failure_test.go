@@ -13,6 +13,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"go.uber.org/goleak"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // The leader vanishes while all survivors write. No acknowledged pin may be lost, none refused, and
@@ -55,7 +57,8 @@ func TestLeaderDies(t *testing.T) {
 // mustPinAndUnpin pins two CIDs and unpins one. The result of the unpin shows whether an entry was
 // applied twice.
 func mustPinAndUnpin(t testing.TB, m *member, n int) {
-	for _, op := range []Op{PinOp(plainPin(n)), UnpinOp(testCid(n)), PinOp(plainPin(n))} {
+	for _, op := range []pinset.Op{pinset.PinOp(plainPin(n)), pinset.UnpinOp(testCid(n)),
+		pinset.PinOp(plainPin(n))} {
 		done, err := m.Commit(limit(t), op)
 		if err == nil {
 			err = done.Errs[0]
@@ -116,14 +119,15 @@ func TestLostMajority(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	_, err := leader.Commit(ctx, PinOp(plainPin(1)))
+	_, err := leader.Commit(ctx, pinset.PinOp(plainPin(1)))
 	if !errors.Is(err, ErrUnknownOutcome) && !errors.Is(err, ErrNoLeader) {
 		t.Errorf("got error %v", err)
 	}
 	eventually(t, func() bool { return leader.Status().Leader == "" })
 	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := leader.Commit(ctx, PinOp(plainPin(2))); !errors.Is(err, context.DeadlineExceeded) ||
+	if _, err := leader.Commit(ctx, pinset.PinOp(plainPin(2))); !errors.Is(err,
+		context.DeadlineExceeded) ||
 		errors.Is(err, ErrUnknownOutcome) {
 		t.Errorf("a call that never left: got error %v", err)
 	}
@@ -133,7 +137,7 @@ func TestLostMajority(t *testing.T) {
 	for _, m := range followers {
 		m.start()
 	}
-	mustCommit(t, followers[0], PinOp(plainPin(3)))
+	mustCommit(t, followers[0], pinset.PinOp(plainPin(3)))
 	if has, err := followers[0].Local().Has(t.Context(), testCid(2)); has || err != nil {
 		t.Errorf("a withdrawn operation was applied: %v", err)
 	}
@@ -147,7 +151,7 @@ func TestOutside(t *testing.T) {
 		o.CommitTimeout, o.Outside = time.Hour, func() error { return reason }
 	})
 	m := tc.peers[0]
-	_, commitErr := m.Commit(t.Context(), PinOp(plainPin(1)))
+	_, commitErr := m.Commit(t.Context(), pinset.PinOp(plainPin(1)))
 	_, peersErr := m.Peers(t.Context())
 	for what, err := range map[string]error{
 		"commit": commitErr, "barrier": m.Barrier(t.Context()), "add peer": m.AddPeer(t.Context(),
@@ -161,7 +165,7 @@ func TestOutside(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-m.Ready(t.Context())
-	mustCommit(t, m, PinOp(plainPin(1)))
+	mustCommit(t, m, pinset.PinOp(plainPin(1)))
 }
 
 func TestWithoutLeader(t *testing.T) {
@@ -170,7 +174,7 @@ func TestWithoutLeader(t *testing.T) {
 	if m.HasState() {
 		t.Error("a fresh peer claims to have state")
 	}
-	if _, err := m.Commit(t.Context(), PinOp(plainPin(1))); !errors.Is(err, ErrNoLeader) {
+	if _, err := m.Commit(t.Context(), pinset.PinOp(plainPin(1))); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("commit: %v", err)
 	}
 	if err := m.Barrier(t.Context()); !errors.Is(err, ErrNoLeader) {
@@ -197,7 +201,7 @@ func TestOverload(t *testing.T) {
 	m := tc.peers[0]
 	waiting := make(chan error, 10)
 	commit := func(ctx context.Context, n int) {
-		_, err := m.Commit(ctx, PinOp(plainPin(n)), PinOp(plainPin(n+1)))
+		_, err := m.Commit(ctx, pinset.PinOp(plainPin(n)), pinset.PinOp(plainPin(n+1)))
 		waiting <- err
 	}
 	queued := func(ops int) func() bool {
@@ -212,7 +216,7 @@ func TestOverload(t *testing.T) {
 	eventually(t, queued(2))
 	go commit(limit(t), 10)
 	eventually(t, queued(4))
-	if _, err := m.Commit(t.Context(), PinOp(plainPin(20))); !errors.Is(err, ErrOverloaded) {
+	if _, err := m.Commit(t.Context(), pinset.PinOp(plainPin(20))); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("full queue: %v", err)
 	}
 	// A cancelled call leaves the queue and is never proposed.
@@ -242,7 +246,7 @@ func TestHandover(t *testing.T) {
 	if err := leader.Handover(limit(t)); err != nil {
 		t.Fatal(err)
 	}
-	mustCommit(t, leader, PinOp(plainPin(1)))
+	mustCommit(t, leader, pinset.PinOp(plainPin(1)))
 	t.Logf("handover and a commit through the next leader took %v", time.Since(begin))
 	if next, _ := tc.leader(); next == leader {
 		t.Error("the leader is still the same")
@@ -263,7 +267,7 @@ func TestMembers(t *testing.T) {
 	if _, err := joiner.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
 		t.Errorf("peers of a stranger: %v", err)
 	}
-	mustCommit(t, tc.peers[1], PinOp(plainPin(1)))
+	mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(1)))
 	if tc.peers[0].IsMember(joiner.id) {
 		t.Error("a stranger is trusted")
 	}
@@ -298,7 +302,7 @@ func TestMembers(t *testing.T) {
 		}
 	}
 	followers[1].stop()
-	mustCommit(t, followers[2], PinOp(plainPin(2)))
+	mustCommit(t, followers[2], pinset.PinOp(plainPin(2)))
 	tc.check()
 	if err := followers[0].RmPeer(limit(t), "no peer ID"); !errors.Is(err, ErrInvalid) && err != nil {
 		t.Errorf("removing nonsense: %v", err)
@@ -318,7 +322,7 @@ func TestOnlyMemberCannotBeRemoved(t *testing.T) {
 	if err := m.RmPeer(limit(t), m.id); !errors.Is(err, ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
-	mustCommit(t, m, PinOp(plainPin(1)))
+	mustCommit(t, m, pinset.PinOp(plainPin(1)))
 	if err := m.Handover(limit(t)); err != nil {
 		t.Errorf("handover: %v", err)
 	}
@@ -340,7 +344,7 @@ func TestClose(t *testing.T) {
 	if err := c.Bootstrap([]peer.ID{hosts[0].ID()}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Commit(limit(t), PinOp(plainPin(1))); err != nil {
+	if _, err := c.Commit(limit(t), pinset.PinOp(plainPin(1))); err != nil {
 		t.Fatal(err)
 	}
 	next := make(chan error, 1)
@@ -370,7 +374,7 @@ func TestClose(t *testing.T) {
 // checkClosed calls methods that must fail after Close.
 func checkClosed(t *testing.T, c *Consensus) {
 	t.Helper()
-	_, commitErr := c.Commit(t.Context(), PinOp(plainPin(2)))
+	_, commitErr := c.Commit(t.Context(), pinset.PinOp(plainPin(2)))
 	_, getErr := c.Local().Get(t.Context(), testCid(1))
 	for what, err := range map[string]error{
 		"commit": commitErr, "get": getErr, "barrier": c.Barrier(t.Context()),
@@ -390,7 +394,7 @@ func checkClosed(t *testing.T, c *Consensus) {
 func TestForeignStateIsRefused(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	m := tc.peers[0]
-	mustCommit(t, m, PinOp(plainPin(1)))
+	mustCommit(t, m, pinset.PinOp(plainPin(1)))
 	m.stop()
 	if err := os.RemoveAll(filepath.Join(m.opts.Dir, logDir)); err != nil {
 		t.Fatal(err)

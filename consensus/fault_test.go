@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A peer with one damaged byte in its files opens with exactly its old state, or not at all. The
@@ -59,7 +61,7 @@ func damagedPeer(t *testing.T) (dir string, o Options, want string) {
 	for i := range 60 {
 		p := plainPin(i)
 		p.Name = "name"
-		mustCommit(t, m, PinOp(p), SetMemberOp(testPeer(i%3), []byte{byte(i)}))
+		mustCommit(t, m, pinset.PinOp(p), pinset.SetMemberOp(testPeer(i%3), []byte{byte(i)}))
 		if i == 40 {
 			if err := m.raft.Snapshot().Error(); err != nil {
 				t.Fatal(err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // While the disk of one peer hangs, the others elect a leader if that was one, and go on. The peer
@@ -29,7 +31,7 @@ func TestHangingDisk(t *testing.T) {
 				for _, p := range w.others(stuck) {
 					began := time.Now()
 					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-					_, err := p.up().Commit(ctx, PinOp(plainPin(0)))
+					_, err := p.up().Commit(ctx, pinset.PinOp(plainPin(0)))
 					if err = errors.Join(err, p.up().Barrier(ctx)); err != nil {
 						t.Errorf("a healthy peer after %s: %v", time.Since(began), err)
 					}

@@ -50,23 +50,25 @@ func (o Owner) May(do Act, what Thing, owner string) bool {
 }
 
 // Sees reports whether the owner may see a pin. It belongs to the accounts of all its claims.
-func (o Owner) Sees(e Entry) bool {
+func (o Owner) Sees(e pinset.Entry) bool {
 	if len(e.Claims) == 0 { // stored without claims: the operator's
 		return o.May(See, APin, "")
 	}
-	return slices.ContainsFunc(e.Claims, func(c Claim) bool { return o.May(See, APin, AccountOf(c)) })
+	return slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
+		return o.May(See, APin, AccountOf(c))
+	})
 }
 
 // Edits returns the claim that changes when the owner edits a pin: its own, or else the only claim,
 // if that is an account's and the owner may change it.
-func (o Owner) Edits(claims []Claim) (_ Claim, ok bool) {
+func (o Owner) Edits(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
 	for _, c := range claims {
 		sole := len(claims) == 1 && !belongsToThing(c)
 		if c.Owner == o.Name || sole && o.May(Change, AClaim, c.Owner) {
 			return c, true
 		}
 	}
-	return Claim{}, false
+	return pinset.Claim{}, false
 }
 
 // Files returns the account whose tree of files the owner uses. It is empty for the shared tree.
@@ -78,9 +80,9 @@ func (o Owner) Files() string {
 }
 
 // Mask returns a pin without the names, metadata and origins of accounts hidden from the owner.
-func (o Owner) Mask(e Entry) Entry {
+func (o Owner) Mask(e pinset.Entry) pinset.Entry {
 	if o.Apart && len(e.Claims) > 1 {
-		own := e.Without(func(c Claim) bool { return !o.May(See, APin, AccountOf(c)) }).Pin
+		own := e.Without(func(c pinset.Claim) bool { return !o.May(See, APin, AccountOf(c)) }).Pin
 		e.Pin.Name, e.Pin.Metadata = own.Name, own.Metadata
 		e.Pin.Origins, e.Pin.PinUpdate = own.Origins, own.PinUpdate
 	}
@@ -89,7 +91,7 @@ func (o Owner) Mask(e Entry) Entry {
 
 // Event returns a change of the pinset as the owner sees it. For an owner that sees only its own
 // pins, a pin ends with its last claim.
-func (o Owner) Event(e Event) (_ Event, sees bool) {
+func (o Owner) Event(e pinset.Event) (_ pinset.Event, sees bool) {
 	if o.May(See, AnEvent, Anybody) {
 		return e, true
 	}
@@ -100,7 +102,7 @@ func (o Owner) Event(e Event) (_ Event, sees bool) {
 		return e, len(e.Shares) == 0 && o.May(See, AnEvent, "")
 	}
 	if e.Name = e.Shares[i].Name; e.Shares[i].Gone {
-		e.Kind = OpUnpin
+		e.Kind = pinset.OpUnpin
 	}
 	if !o.May(See, AnEvent, e.By) {
 		e.By = ByCluster
@@ -116,13 +118,13 @@ const (
 	ForBucket  = "bucket "  // of the S3 API
 )
 
-func belongsToThing(c Claim) bool {
+func belongsToThing(c pinset.Claim) bool {
 	return strings.HasPrefix(c.Owner, ForRequest) || strings.HasPrefix(c.Owner, ForName) ||
 		strings.HasPrefix(c.Owner, ForBucket)
 }
 
 // AccountOf returns the account that a claim belongs to, for May.
-func AccountOf(c Claim) string {
+func AccountOf(c pinset.Claim) string {
 	switch {
 	case !belongsToThing(c):
 		return c.Owner
@@ -137,8 +139,8 @@ func AccountOf(c Claim) string {
 
 // ClaimOf returns a new claim for an owner. by is the owner of the claim: the name of the account,
 // or of one of its requests.
-func (o Owner) ClaimOf(by string) Claim {
-	c := Claim{Owner: by}
+func (o Owner) ClaimOf(by string) pinset.Claim {
+	c := pinset.Claim{Owner: by}
 	switch {
 	case o.Limited():
 		c.Account = o.Name

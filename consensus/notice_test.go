@@ -3,6 +3,8 @@ package consensus
 import (
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Followers apply a lone commit long before raft's timer would tell them, and the log gets no entry
@@ -11,10 +13,10 @@ func TestCommitsAreAnnouncedWithoutEntries(t *testing.T) {
 	const heartbeat, commits = 20 * time.Second, 10
 	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = heartbeat })
 	leader, followers := tc.leader()
-	mustCommit(t, leader, PinOp(plainPin(commits)))
+	mustCommit(t, leader, pinset.PinOp(plainPin(commits)))
 	first, began := leader.raft.LastIndex(), time.Now()
 	for i := range commits {
-		done := mustCommit(t, tc.up()[i%3], PinOp(plainPin(i)))
+		done := mustCommit(t, tc.up()[i%3], pinset.PinOp(plainPin(i)))
 		for _, f := range followers {
 			if err := f.WaitApplied(limit(t), done.Index); err != nil {
 				t.Fatal(err)

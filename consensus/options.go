@@ -38,14 +38,14 @@ type Options struct {
 	DeadAfter time.Duration
 	// Slot returns the slot in a peer's record, or "" if it has none. nil: no peer has one. One member
 	// of each slot has a vote, see succession.
-	Slot func(MemberRecord) string
+	Slot func(pinset.MemberRecord) string
 	// Gone returns nil if a peer's machine, by its record, is gone for good, and otherwise the reason
 	// for doubt. nil: it is never certain. The leader asks about silent members whose slot has another
 	// member.
-	Gone func(context.Context, MemberRecord) error
+	Gone func(context.Context, pinset.MemberRecord) error
 	// Replaced reports whether a new member runs in the place of a silent one, whose data is thus
 	// lost. others are the other members that answer. nil: unknown.
-	Replaced func(silent, fresh MemberRecord, others []MemberRecord) bool
+	Replaced func(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool
 	// Weigh returns the size of a pin if it is known at once. It may stop counting above most. It is
 	// called for pins that count for an account with a limit on bytes. nil: no size is known.
 	Weigh func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool)
@@ -137,13 +137,15 @@ func (o Options) defaults() Options {
 		o.Fatal = func(err error) { panic(err) }
 	}
 	if o.Slot == nil {
-		o.Slot = func(MemberRecord) string { return "" }
+		o.Slot = func(pinset.MemberRecord) string { return "" }
 	}
 	if o.Gone == nil {
-		o.Gone = func(context.Context, MemberRecord) error { return errCannotTell }
+		o.Gone = func(context.Context, pinset.MemberRecord) error { return errCannotTell }
 	}
 	if o.Replaced == nil {
-		o.Replaced = func(MemberRecord, MemberRecord, []MemberRecord) bool { return false }
+		o.Replaced = func(pinset.MemberRecord, pinset.MemberRecord, []pinset.MemberRecord) bool {
+			return false
+		}
 	}
 	if o.Outside == nil {
 		o.Outside = func() error { return nil }

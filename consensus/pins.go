@@ -7,68 +7,17 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
-
-// Aliases of package pinset, which documents them.
-type (
-	// Op is one operation, for Commit.
-	Op = pinset.Op
-	// Changes lists the CIDs that changed in the state.
-	Changes = pinset.Changes
-	// MemberRecord is the cluster's record of a peer.
-	MemberRecord = pinset.MemberRecord
-	// Value is the data that the cluster stores under a key.
-	Value = pinset.Value
-	// Query selects pins, for Pins.Scan.
-	Query = pinset.Query
-	// Event is one change of the pinset.
-	Event = pinset.Event
-	// Position is a position in the history of the pinset.
-	Position = pinset.Position
-	// Entry is a pin with the claims of its owners.
-	Entry = pinset.Entry
-	// Claim is one owner's request to keep a CID pinned.
-	Claim = pinset.Claim
-)
-
-// The kinds of operations.
-const (
-	OpPin   = pinset.OpPin
-	OpUnpin = pinset.OpUnpin
-)
-
-// ErrForgotten reports that the requested changes are no longer kept, see Events.
-var ErrForgotten = pinset.ErrForgotten
-
-// Strictest returns a pin that satisfies both a and b; see package pinset.
-func Strictest(a, b api.Pin) api.Pin { return pinset.Strictest(a, b) }
-
-// Behind returns the position after all changes of a log entry.
-func Behind(index uint64) Position { return pinset.Behind(index) }
-
-// PinOp returns the operation that pins p.
-func PinOp(p api.Pin) Op { return pinset.PinOp(p) }
-
-// UnpinOp returns the operation that unpins c. Its result is state.ErrNotFound
-// when c is not pinned.
-func UnpinOp(c api.Cid) Op { return pinset.UnpinOp(c) }
-
-// SetMemberOp returns the operation that sets the record of a peer.
-func SetMemberOp(id peer.ID, record []byte) Op { return pinset.SetMemberOp(id, record) }
-
-// DelMemberOp returns the operation that deletes the record of a peer, if there is one.
-func DelMemberOp(id peer.ID) Op { return pinset.DelMemberOp(id) }
 
 // Pins reads the pinset.
 type Pins interface {
 	state.ReadOnly
 	// Entry returns a pin with its claims; without a pin there are none.
-	Entry(context.Context, api.Cid) (Entry, error)
+	Entry(context.Context, api.Cid) (pinset.Entry, error)
 	// Scan calls a function with each pin that matches a query.
-	Scan(context.Context, Query, func(api.Pin) error) (next string, err error)
+	Scan(context.Context, pinset.Query, func(api.Pin) error) (next string, err error)
 	// Len returns the number of pins, from a counter.
 	Len(context.Context) (uint64, error)
 }
@@ -80,7 +29,7 @@ var _ Pins = (*pinset.Store)(nil)
 // removed meanwhile. It stops with f's error when f fails.
 func EachPage(ctx context.Context, pins Pins, size int, keep func(api.Pin) bool,
 	f func([]api.Pin) error) error {
-	query := Query{Limit: size}
+	query := pinset.Query{Limit: size}
 	for {
 		var page []api.Pin
 		next, err := pins.Scan(ctx, query, func(pin api.Pin) error {
@@ -109,16 +58,16 @@ type appliedState interface {
 	WaitApplied(ctx context.Context, index uint64) error
 	Len(context.Context) (uint64, error)
 	Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
-	Counted(api.Cid) ([]Counted, error)
+	Counted(api.Cid) ([]pinset.Counted, error)
 	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)
-	Members(context.Context) ([]MemberRecord, error)
-	Next(context.Context) (Changes, error)
+	Members(context.Context) ([]pinset.MemberRecord, error)
+	Next(context.Context) (pinset.Changes, error)
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
 	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
-	Remembers(Position) bool
-	Recent(limit int) []Event
-	Events(ctx context.Context, after Position, limit int) ([]Event, error)
-	EventsBefore(ctx context.Context, until time.Time, f func(Event) bool) error
+	Remembers(pinset.Position) bool
+	Recent(limit int) []pinset.Event
+	Events(ctx context.Context, after pinset.Position, limit int) ([]pinset.Event, error)
+	EventsBefore(ctx context.Context, until time.Time, f func(pinset.Event) bool) error
 }
 
 // Local returns this peer's applied state, which may lag behind the cluster. Reads after Close fail
@@ -145,7 +94,8 @@ func (c *Consensus) Shown(ctx context.Context) (Pins, error) {
 }
 
 // EventsAfter is Events without the wait. It skips changes that this peer no longer keeps.
-func (c *Consensus) EventsAfter(ctx context.Context, after Position, limit int) ([]Event, error) {
+func (c *Consensus) EventsAfter(ctx context.Context, after pinset.Position,
+	limit int) ([]pinset.Event, error) {
 	oldest, err := c.machine.OldestEvent()
 	if err != nil {
 		return nil, err

@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // An update of a pin is one step. Readers see the old pin or the new one. Of two updates that start
 // from the same pin, one succeeds.
 func TestUpdatesAreAtomic(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	mustCommit(t, tc.peers[0], PinOp(plainPin(0)))
+	mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(0)))
 	for round := range 15 {
 		from := plainPin(round * 10)
 		pins, err := tc.peers[round%3].Pins(limit(t))
@@ -32,7 +34,8 @@ func TestUpdatesAreAtomic(t *testing.T) {
 				// All updates lead to the same pin, so that the next round finds it.
 				to := plainPin((round + 1) * 10)
 				to.Name = string(rune('a' + i))
-				done, err := m.CommitAtomic(limit(t), PinOp(to), UnpinOp(from.Cid).IfRevision(revision))
+				done, err := m.CommitAtomic(limit(t), pinset.PinOp(to),
+					pinset.UnpinOp(from.Cid).IfRevision(revision))
 				if err != nil {
 					t.Errorf("round %d: %v", round, err)
 				}
@@ -60,9 +63,10 @@ func TestUpdatesAreAtomic(t *testing.T) {
 
 func TestMemberRecordsReachEveryPeer(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	mustCommit(t, tc.peers[1], SetMemberOp(testPeer(1), []byte("one")),
-		SetMemberOp(testPeer(2), []byte("two")))
-	done := mustCommit(t, tc.peers[2], DelMemberOp(testPeer(2)), DelMemberOp(testPeer(3)))
+	mustCommit(t, tc.peers[1], pinset.SetMemberOp(testPeer(1), []byte("one")),
+		pinset.SetMemberOp(testPeer(2), []byte("two")))
+	done := mustCommit(t, tc.peers[2], pinset.DelMemberOp(testPeer(2)),
+		pinset.DelMemberOp(testPeer(3)))
 	for i, m := range tc.peers {
 		if err := m.WaitApplied(limit(t), done.Index); err != nil {
 			t.Fatal(err)
@@ -77,7 +81,7 @@ func TestMemberRecordsReachEveryPeer(t *testing.T) {
 
 func TestStaleReadsNeedNoLeader(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	done := mustCommit(t, tc.peers[0], PinOp(plainPin(1)))
+	done := mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)))
 	leader, followers := tc.leader()
 	if err := followers[0].WaitApplied(limit(t), done.Index); err != nil {
 		t.Fatal(err)

@@ -13,22 +13,11 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Usage is the number and size of an account's pins.
-type Usage = pinset.Account
-
-// Counted names an account for which a pin counts.
-type Counted = pinset.Counted
-
-// SettleOp returns the operation that sets the size of a pin that counts for an account without
-// one. If the size exceeds the quota, the result is ErrOverBytes and the pin is removed. If the
-// size is already known, the result is state.ErrNotFound.
-func SettleOp(c api.Cid, bytes uint64) Op { return pinset.SettleOp(c, bytes) }
-
 // QuotaError reports a pin that exceeds its account's quota. It matches ErrOverPins or
 // ErrOverBytes.
 type QuotaError struct {
 	Account Owner
-	Usage   Usage
+	Usage   pinset.Account
 	Bytes   uint64 // size of the pin, or a lower bound; 0: unknown
 	name    string // of the account, for people
 	err     error
@@ -79,9 +68,9 @@ func (c *Consensus) accountLabel(id string) string {
 }
 
 // Usage returns the usage of an account, linearizably unless ctx is stale.
-func (c *Consensus) Usage(ctx context.Context, account string) (Usage, error) {
+func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, error) {
 	if err := c.Barrier(ctx); err != nil {
-		return Usage{}, fmt.Errorf("read usage of %s: %w", account, err)
+		return pinset.Account{}, fmt.Errorf("read usage of %s: %w", account, err)
 	}
 	return c.machine.Account(account)
 }
@@ -103,16 +92,16 @@ func WithUpkeep(ctx context.Context) context.Context {
 // protect is safe.
 func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	account := OwnerOf(ctx)
-	var ops []Op
+	var ops []pinset.Op
 	for _, cid := range cids {
 		counted, err := c.Counted(cid)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(counted, func(c Counted) bool {
+		if slices.ContainsFunc(counted, func(c pinset.Counted) bool {
 			return c.Account != account.Name && !c.Settled
 		}) {
-			ops = append(ops, SettleOp(cid, 0))
+			ops = append(ops, pinset.SettleOp(cid, 0))
 		}
 	}
 	if len(ops) == 0 {
@@ -126,13 +115,13 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 }
 
 // protectPinned is protect for the pins among the operations.
-func (c *Consensus) protectPinned(ctx context.Context, ops []Op) error {
+func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 	if ctx.Value(upkeepKey{}) != nil {
 		return nil
 	}
 	var cids []api.Cid
 	for _, op := range ops {
-		if op.Kind == OpPin && op.Pin.Cid.Defined() {
+		if op.Kind == pinset.OpPin && op.Pin.Cid.Defined() {
 			cids = append(cids, op.Pin.Cid)
 		}
 	}
@@ -140,10 +129,10 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []Op) error {
 }
 
 // charge makes the pins among the operations count for an account.
-func (c *Consensus) charge(ctx context.Context, account Owner, ops []Op) []Op {
+func (c *Consensus) charge(ctx context.Context, account Owner, ops []pinset.Op) []pinset.Op {
 	ops = slices.Clone(ops)
 	for i, op := range ops {
-		if op.Kind != OpPin {
+		if op.Kind != pinset.OpPin {
 			continue
 		}
 		charge := pinset.Charge{Account: account.Name, MaxPins: account.MaxPins,
@@ -159,22 +148,23 @@ func (c *Consensus) charge(ctx context.Context, account Owner, ops []Op) []Op {
 
 // chargeUnchanged reports whether the pin's charge stays the same, so that its size need not be
 // computed.
-func (c *Consensus) chargeUnchanged(ctx context.Context, account Owner, op Op) bool {
+func (c *Consensus) chargeUnchanged(ctx context.Context, account Owner, op pinset.Op) bool {
 	old, err := c.machine.Get(ctx, op.Pin.Cid)
 	if err != nil || old.Mode != op.Pin.Mode {
 		return false
 	}
 	counted, err := c.machine.Counted(op.Pin.Cid)
-	if err != nil || slices.ContainsFunc(counted, func(c Counted) bool { return !c.Settled }) {
+	if err != nil || slices.ContainsFunc(counted, func(c pinset.Counted) bool { return !c.Settled }) {
 		return false
 	}
-	return !op.Recounts() || slices.ContainsFunc(counted, func(c Counted) bool {
+	return !op.Recounts() || slices.ContainsFunc(counted, func(c pinset.Counted) bool {
 		return c.Account == account.Name
 	})
 }
 
 // explainQuotaErrors replaces the quota errors among the results by a QuotaError with the figures.
-func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, ops []Op, done Commit) {
+func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, ops []pinset.Op,
+	done Commit) {
 	for i, err := range done.Errs {
 		if errors.Is(err, ErrOverPins) || errors.Is(err, ErrOverBytes) {
 			_ = c.machine.WaitApplied(ctx, done.Index) // otherwise the figures may be old

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A majority is lost for good. The recovered survivor continues alone with everything acknowledged,
@@ -26,7 +28,7 @@ func TestRecover(t *testing.T) {
 				t.Fatal(err)
 			}
 			for n := range 300 {
-				mustCommit(t, tc.peers[n%3], PinOp(plainPin(n)))
+				mustCommit(t, tc.peers[n%3], pinset.PinOp(plainPin(n)))
 			}
 			survivor, newcomer := tc.peers[1], tc.peers[3]
 			if err := survivor.Barrier(limit(t)); err != nil {
@@ -43,7 +45,7 @@ func TestRecover(t *testing.T) {
 			if n := len(listPins(t, survivor.Local())); n != 300 {
 				t.Errorf("%d pins after the recovery, want 300", n)
 			}
-			mustCommit(t, survivor, PinOp(plainPin(1000)))
+			mustCommit(t, survivor, pinset.PinOp(plainPin(1000)))
 			ids, err := survivor.Peers(t.Context())
 			if err != nil || !sameIDs(ids, []peer.ID{survivor.id}) {
 				t.Errorf("members %v, %v", ids, err)

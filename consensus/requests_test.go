@@ -87,7 +87,7 @@ func (w *witness) named(t testing.TB, name string, of trace.Span) sdk.ReadOnlySp
 	return found[0]
 }
 
-func encodeCall(t testing.TB, ops ...Op) []byte {
+func encodeCall(t testing.TB, ops ...pinset.Op) []byte {
 	t.Helper()
 	body, err := pinset.EncodeCall(false, ops...)
 	if err != nil {
@@ -106,9 +106,9 @@ func TestLeaderReceivesRequests(t *testing.T) {
 	one, first := w.request(t, "one")
 	two, second := w.request(t, "two")
 	calls := []*call{
-		newCall(one, 1, encodeCall(t, PinOp(plainPin(1)))),
-		newCall(t.Context(), 1, encodeCall(t, PinOp(plainPin(2)))), // for no request
-		newCall(two, 1, encodeCall(t, PinOp(plainPin(3)))),
+		newCall(one, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
+		newCall(t.Context(), 1, encodeCall(t, pinset.PinOp(plainPin(2)))), // for no request
+		newCall(two, 1, encodeCall(t, pinset.PinOp(plainPin(3)))),
 	}
 	follower.batcher.send(calls, len(calls))
 	var index uint64
@@ -151,7 +151,7 @@ func TestRequestOnTheLeader(t *testing.T) {
 	w := newWitness()
 	tc := startCluster(t, 1, w.watch)
 	ctx, root := w.request(t, "here")
-	if _, err := tc.peers[0].Commit(ctx, PinOp(plainPin(1))); err != nil {
+	if _, err := tc.peers[0].Commit(ctx, pinset.PinOp(plainPin(1))); err != nil {
 		t.Fatal(err)
 	}
 	above := root.SpanContext()
@@ -190,7 +190,7 @@ func TestLateAndLostEntries(t *testing.T) {
 	leader, followers := tc.leader()
 	slow.Store(true)
 	ctx, _ := w.request(t, "late")
-	if _, err := followers[0].CommitOnLeader(ctx, PinOp(plainPin(1))); err != nil {
+	if _, err := followers[0].CommitOnLeader(ctx, pinset.PinOp(plainPin(1))); err != nil {
 		t.Fatal(err)
 	}
 	slow.Store(false)
@@ -204,7 +204,7 @@ func TestLateAndLostEntries(t *testing.T) {
 	ctx, cancel := context.WithCancel(request.WithID(limit(t), "lost"))
 	failed := make(chan error, 1)
 	go func() {
-		_, err := leader.Commit(ctx, PinOp(plainPin(2)))
+		_, err := leader.Commit(ctx, pinset.PinOp(plainPin(2)))
 		failed <- err
 	}()
 	eventually(t, func() bool {
@@ -231,7 +231,7 @@ func TestAFollowerOfAnEarlierBuild(t *testing.T) {
 		}
 		return out
 	}
-	out := propose(pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, PinOp(plainPin(1)))))
+	out := propose(pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1)))))
 	if out.Code != codeOK {
 		t.Fatalf("code %d", out.Code)
 	}
@@ -260,7 +260,7 @@ func TestInvalidRequestsAreIgnored(t *testing.T) {
 	leader, followers := tc.leader()
 	client := rpc.NewClient(followers[0].opts.Host, forwardProtocol)
 	in := forwarded{
-		Entry: pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, PinOp(plainPin(1)))),
+		Entry: pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
 		For: []string{"", " ", "a\nb", "ok 00-0-0-0", strings.Repeat("x", 1<<16), "more",
 			"than", "calls"},
 	}

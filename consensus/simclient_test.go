@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -81,13 +82,13 @@ func (c *simClient) conditional(group int, s simSub) simSub {
 	return s
 }
 
-func (c *simClient) op(group int, s simSub) Op {
+func (c *simClient) op(group int, s simSub) pinset.Op {
 	n := group*simSlots + s.slot
-	op := UnpinOp(testCid(n))
+	op := pinset.UnpinOp(testCid(n))
 	if !s.unpin {
 		p := plainPin(n)
 		p.Name, p.Metadata = s.name, map[string]string{"name": s.name}
-		op = PinOp(p)
+		op = pinset.PinOp(p)
 	}
 	if s.cond {
 		op = op.IfRevision(c.seen[n].revision)
@@ -97,7 +98,7 @@ func (c *simClient) op(group int, s simSub) Op {
 
 // change commits a call and records it.
 func (c *simClient) change(l *life, limit time.Duration, in simInput) {
-	var ops []Op
+	var ops []pinset.Op
 	for _, s := range in.subs {
 		ops = append(ops, c.op(in.group, s))
 	}
@@ -120,7 +121,8 @@ func (c *simClient) change(l *life, limit time.Duration, in simInput) {
 	}
 }
 
-func (c *simClient) commit(l *life, limit time.Duration, atomic bool, ops []Op) (Commit, error) {
+func (c *simClient) commit(l *life, limit time.Duration, atomic bool, ops []pinset.Op) (Commit,
+	error) {
 	ctx, cancel := context.WithTimeout(request.WithID(context.Background(),
 		fmt.Sprint("client-", c.n)), limit)
 	defer cancel()

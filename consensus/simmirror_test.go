@@ -11,6 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // mirror is the pinset as a consumer of Next sees it.
@@ -25,7 +27,7 @@ func newMirror() *mirror { return &mirror{names: make(map[api.Cid]string)} }
 func (l *life) follow(w *world) {
 	err := l.reload()
 	for skipped := 0; err == nil; {
-		var ch Changes
+		var ch pinset.Changes
 		if ch, err = l.Next(context.Background()); err != nil {
 			break
 		}
@@ -87,7 +89,7 @@ func (l *life) checkMirror() error {
 
 func pinNames(pins Pins) (map[api.Cid]string, error) {
 	names := make(map[api.Cid]string)
-	_, err := pins.Scan(context.Background(), Query{}, func(p api.Pin) error {
+	_, err := pins.Scan(context.Background(), pinset.Query{}, func(p api.Pin) error {
 		names[p.Cid] = p.Name
 		return nil
 	})

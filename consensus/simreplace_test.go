@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -32,18 +33,18 @@ type simCloud struct {
 
 func (c *simCloud) tune(o *Options) {
 	o.Stabilization = 2 * time.Second
-	o.Slot = func(r MemberRecord) string {
+	o.Slot = func(r pinset.MemberRecord) string {
 		slot, _, _ := strings.Cut(string(r.Record), " ")
 		return slot
 	}
-	o.Replaced = func(silent, fresh MemberRecord, _ []MemberRecord) bool {
+	o.Replaced = func(silent, fresh pinset.MemberRecord, _ []pinset.MemberRecord) bool {
 		_, machine, _ := strings.Cut(string(silent.Record), " ")
 		return strings.HasSuffix(string(fresh.Record), " "+machine)
 	}
-	o.Gone = func(_ context.Context, r MemberRecord) error { return c.answer(r) }
+	o.Gone = func(_ context.Context, r pinset.MemberRecord) error { return c.answer(r) }
 }
 
-func (c *simCloud) answer(r MemberRecord) error {
+func (c *simCloud) answer(r pinset.MemberRecord) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asked++
@@ -106,16 +107,16 @@ func newReplacement(seed uint64, n int) (*replacement, error) {
 	r.new = &simPeer{w: r.world, id: testPeer(n), disk: disk, turn: make(chan struct{}, 1)}
 	r.peers = append(r.peers, r.new)
 	r.calmNetwork()
-	var records []Op
+	var records []pinset.Op
 	for i, p := range r.peers[:n] {
-		records = append(records, SetMemberOp(p.id, fmt.Appendf(nil, "s%d m%d", i, i)))
+		records = append(records, pinset.SetMemberOp(p.id, fmt.Appendf(nil, "s%d m%d", i, i)))
 	}
-	records[n-1] = SetMemberOp(r.old.id, fmt.Appendf(nil, "s%d %s", n-1, oldMachine))
+	records[n-1] = pinset.SetMemberOp(r.old.id, fmt.Appendf(nil, "s%d %s", n-1, oldMachine))
 	return r, errors.Join(r.new.start(), r.commit(records...))
 }
 
 // commit commits operations through any running peer of the cluster.
-func (r *replacement) commit(ops ...Op) error {
+func (r *replacement) commit(ops ...pinset.Op) error {
 	ctx, cancel := context.WithTimeout(context.Background(), simRecovery)
 	defer cancel()
 	return r.try(ctx, func(l *life) error {
@@ -148,7 +149,7 @@ func (r *replacement) join(ctx context.Context) error {
 func (r *replacement) joinAs(ctx context.Context, name string) error {
 	record := []byte(name)
 	return r.try(ctx, func(l *life) error {
-		if _, err := l.Commit(ctx, SetMemberOp(r.new.id, record)); err != nil {
+		if _, err := l.Commit(ctx, pinset.SetMemberOp(r.new.id, record)); err != nil {
 			return err
 		}
 		return l.AddPeer(ctx, r.new.id)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -250,7 +251,7 @@ func (r *restoring) pin(ctx context.Context, l *life, n int) bool {
 	r.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	done, err := l.Commit(ctx, PinOp(plainPin(n)))
+	done, err := l.Commit(ctx, pinset.PinOp(plainPin(n)))
 	if err != nil || l.crashed.Load() {
 		return false
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A follower whose answer to a snapshot is lost gets the snapshot again. It must not restore it
@@ -70,7 +72,7 @@ func (w *world) commitSome(t *testing.T, p *simPeer, n int) {
 	t.Helper()
 	for range n {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		_, err := p.up().Commit(ctx, PinOp(plainPin(0)))
+		_, err := p.up().Commit(ctx, pinset.PinOp(plainPin(0)))
 		cancel()
 		if err != nil {
 			t.Fatal(err)

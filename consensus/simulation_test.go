@@ -275,7 +275,7 @@ func (w *world) checkEqual() {
 // applyExtra makes one peer's state differ from its log.
 func (w *world) applyExtra() {
 	l := w.peers[0].up()
-	body, err := pinset.EncodeCall(false, PinOp(plainPin(0)))
+	body, err := pinset.EncodeCall(false, pinset.PinOp(plainPin(0)))
 	if err != nil {
 		w.fault("encode: %w", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // observed counts the observations of a cluster's peers.
@@ -33,9 +35,9 @@ func TestStats(t *testing.T) {
 	leader, followers := tc.leader()
 	writes := o.writes.Load()
 	for i := range 20 {
-		mustCommit(t, followers[0], PinOp(plainPin(i)), PinOp(plainPin(100+i)))
+		mustCommit(t, followers[0], pinset.PinOp(plainPin(i)), pinset.PinOp(plainPin(100+i)))
 	}
-	if done, err := followers[0].Commit(limit(t), UnpinOp(testCid(99))); err != nil ||
+	if done, err := followers[0].Commit(limit(t), pinset.UnpinOp(testCid(99))); err != nil ||
 		!isNotFound(done.Errs)[0] {
 		t.Fatalf("unpin of an absent pin: %v, %v", done, err)
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // goneTimeout bounds the calls of Options.Gone in one pass.
@@ -55,7 +57,7 @@ type goneAnswer struct {
 type candidate struct {
 	id      peer.ID
 	server  *autopilot.ServerState
-	record  MemberRecord
+	record  pinset.MemberRecord
 	slot    string // may be empty
 	voter   bool
 	silence time.Duration
@@ -92,7 +94,7 @@ func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	if old.silence == 0 || fresh.silence > 0 || fresh.voter {
 		return false
 	}
-	var others []MemberRecord
+	var others []pinset.MemberRecord
 	for _, m := range all {
 		if m.silence < s.d.c.opts.Stabilization/3 && m.id != old.id && m.id != fresh.id {
 			others = append(others, m.record)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // replace runs a story about a cluster of three with one silent peer, and a fourth peer that joins
@@ -65,7 +67,8 @@ func TestSuccession(t *testing.T) {
 			return err
 		}
 		time.Sleep(10 * time.Second)
-		if err := errors.Join(r.awaitVoters(r.peers[:3]...), r.commit(PinOp(plainPin(1)))); err != nil {
+		if err := errors.Join(r.awaitVoters(r.peers[:3]...),
+			r.commit(pinset.PinOp(plainPin(1)))); err != nil {
 			return err
 		}
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine] = true })
@@ -173,7 +176,7 @@ func TestSuccessionOfAnOldRecord(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		record := func(text string) error { return r.commit(SetMemberOp(r.old.id, []byte(text))) }
+		record := func(text string) error { return r.commit(pinset.SetMemberOp(r.old.id, []byte(text))) }
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine] = true })
 		err = errors.Join(record(" "+oldMachine), r.ends(t.Context()), r.awaitVoters(r.peers...),
 			record("s2 "+oldMachine), r.awaitVoters(r.peers[0], r.peers[1], r.new))
@@ -196,12 +199,12 @@ func TestSuccessionOfAWipedDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 				record := slot + " " + oldMachine
-				err = r.commit(SetMemberOp(r.old.id, []byte(record)))
+				err = r.commit(pinset.SetMemberOp(r.old.id, []byte(record)))
 				r.kill(r.old, rand.New(rand.NewPCG(1, 1)))
 				err = errors.Join(err, r.joinAs(t.Context(), record),
 					r.awaitVoters(r.peers[0], r.peers[1], r.new), r.awaitNoRecord())
 				r.kill(r.peers[1], rand.New(rand.NewPCG(1, 1)))
-				if err = errors.Join(err, r.commit(PinOp(plainPin(1)))); err != nil {
+				if err = errors.Join(err, r.commit(pinset.PinOp(plainPin(1)))); err != nil {
 					t.Error(err)
 				}
 				r.bury()

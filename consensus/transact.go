@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Transact commits the operations that decide derives from the state, all or none, in one entry.
@@ -18,7 +20,7 @@ import (
 //
 // When Transact returns, every read after a Barrier sees the operations, on any peer, but Local may
 // not yet. It fails with the errors of decide and of Commit.
-func (c *Consensus) Transact(ctx context.Context, decide func(context.Context) ([]Op,
+func (c *Consensus) Transact(ctx context.Context, decide func(context.Context) ([]pinset.Op,
 	error)) (Commit, error) {
 	for current := false; ; current = true {
 		if current {

@@ -9,12 +9,14 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // increment returns a decision that increases a counter, or fails when the counter has reached
 // limit.
-func increment(m *Consensus, limit int) func(context.Context) ([]Op, error) {
-	return func(ctx context.Context) ([]Op, error) {
+func increment(m *Consensus, limit int) func(context.Context) ([]pinset.Op, error) {
+	return func(ctx context.Context) ([]pinset.Op, error) {
 		v, err := m.Value(ctx, "space/counter")
 		if err != nil && !errors.Is(err, state.ErrNotFound) {
 			return nil, err
@@ -23,9 +25,9 @@ func increment(m *Consensus, limit int) func(context.Context) ([]Op, error) {
 		if n >= limit {
 			return nil, errFull
 		}
-		return []Op{
-			SetValueOp("space/counter", []byte(strconv.Itoa(n+1))).IfRevision(v.Revision),
-			SetValueOp(fmt.Sprintf("space/step/%d", n+1), nil).IfRevision(0),
+		return []pinset.Op{
+			pinset.SetValueOp("space/counter", []byte(strconv.Itoa(n+1))).IfRevision(v.Revision),
+			pinset.SetValueOp(fmt.Sprintf("space/step/%d", n+1), nil).IfRevision(0),
 		}, nil
 	}
 }
@@ -75,9 +77,9 @@ func TestTransactFails(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	m, ctx := tc.peers[0], limit(t)
 	decided := 0
-	_, err := m.Transact(ctx, func(context.Context) ([]Op, error) {
+	_, err := m.Transact(ctx, func(context.Context) ([]pinset.Op, error) {
 		if decided++; decided == 1 {
-			return []Op{SetValueOp("space/other", nil), DelValueOp("space/absent")}, nil
+			return []pinset.Op{pinset.SetValueOp("space/other", nil), pinset.DelValueOp("space/absent")}, nil
 		}
 		return nil, errFull
 	})
@@ -87,8 +89,8 @@ func TestTransactFails(t *testing.T) {
 	if _, err := m.Value(ctx, "space/other"); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("a part of it took effect: %v", err)
 	}
-	if _, err := m.Transact(ctx, func(context.Context) ([]Op, error) {
-		return []Op{SetValueOp("", nil)}, nil
+	if _, err := m.Transact(ctx, func(context.Context) ([]pinset.Op, error) {
+		return []pinset.Op{pinset.SetValueOp("", nil)}, nil
 	}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("got error %v, want ErrInvalid", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A cluster is vacant only without other members, pins and unknown values. Vacated gives the same
@@ -15,20 +17,20 @@ func TestVacant(t *testing.T) {
 	}{
 		"new": {func(*testing.T, *testCluster) {}, true},
 		"an initial value": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], SetValueOp("by", []byte("x")))
+			mustCommit(t, tc.peers[0], pinset.SetValueOp("by", []byte("x")))
 		}, true},
 		"a pin": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], PinOp(plainPin(1)))
+			mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)))
 		}, false},
 		"a pin that is gone": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], PinOp(plainPin(1)))
-			mustCommit(t, tc.peers[0], UnpinOp(plainPin(1).Cid))
+			mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)))
+			mustCommit(t, tc.peers[0], pinset.UnpinOp(plainPin(1).Cid))
 		}, true},
 		"a value": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], SetValueOp("key/ann", []byte("x")))
+			mustCommit(t, tc.peers[0], pinset.SetValueOp("key/ann", []byte("x")))
 		}, false},
 		"a record of another peer": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], SetMemberOp(testPeer(7), []byte("{}")))
+			mustCommit(t, tc.peers[0], pinset.SetMemberOp(testPeer(7), []byte("{}")))
 		}, false},
 		"another member": {func(t *testing.T, tc *testCluster) {
 			if err := tc.peers[0].AddPeer(limit(t), tc.peers[1].id); err != nil {
@@ -63,7 +65,7 @@ func TestVacant(t *testing.T) {
 func TestVacantAfterACrash(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	peer := tc.peers[0]
-	mustCommit(t, peer, PinOp(plainPin(1)))
+	mustCommit(t, peer, pinset.PinOp(plainPin(1)))
 	left := t.TempDir() // the files of a dead process
 	if err := os.CopyFS(left, os.DirFS(peer.opts.Dir)); err != nil {
 		t.Fatal(err)

@@ -7,28 +7,18 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// MaxValueBytes bounds the data of a value.
-const MaxValueBytes = pinset.MaxValueBytes
-
-// SetValueOp returns the operation that sets the value of a key. Value documents the bounds.
-func SetValueOp(key string, data []byte) Op { return pinset.SetValueOp(key, data) }
-
-// DelValueOp returns the operation that deletes the value of a key. Its result is state.ErrNotFound
-// if there is none.
-func DelValueOp(key string) Op { return pinset.DelValueOp(key) }
-
 // Value returns the value of a key, linearizably unless ctx is stale. If there is none, the error
 // is state.ErrNotFound itself, and the revision for Op.IfRevision is 0.
-func (c *Consensus) Value(ctx context.Context, key string) (Value, error) {
+func (c *Consensus) Value(ctx context.Context, key string) (pinset.Value, error) {
 	if err := c.Barrier(ctx); err != nil {
-		return Value{}, fmt.Errorf("read value of %s: %w", key, err)
+		return pinset.Value{}, fmt.Errorf("read value of %s: %w", key, err)
 	}
 	return c.machine.Value(ctx, key)
 }
 
 // Values returns the values whose key begins with prefix, ordered by key, linearizably unless ctx
 // is stale.
-func (c *Consensus) Values(ctx context.Context, prefix string) ([]Value, error) {
+func (c *Consensus) Values(ctx context.Context, prefix string) ([]pinset.Value, error) {
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read values of %s: %w", prefix, err)
 	}
@@ -38,7 +28,7 @@ func (c *Consensus) Values(ctx context.Context, prefix string) ([]Value, error) 
 // ValuesBetween returns the first limit values with from <= key < to, ordered by key, linearizably
 // unless ctx is stale.
 func (c *Consensus) ValuesBetween(ctx context.Context, from, to string,
-	limit int) ([]Value, error) {
+	limit int) ([]pinset.Value, error) {
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read values from %s to %s: %w", from, to, err)
 	}

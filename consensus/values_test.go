@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A value set through one peer is readable through all others. Of concurrent writes with the same
@@ -17,13 +19,13 @@ func TestValuesAreShared(t *testing.T) {
 	for _, m := range tc.peers {
 		go func() { woken <- awaitValue(ctx, m.Consensus, "space/key", "three") }()
 	}
-	mustCommit(t, tc.peers[0], SetValueOp("space/key", []byte("one")))
+	mustCommit(t, tc.peers[0], pinset.SetValueOp("space/key", []byte("one")))
 	for i, m := range tc.peers {
 		v, err := m.Value(ctx, "space/key")
 		if err != nil || string(v.Data) != "one" {
 			t.Fatalf("peer %d: got %q, %v", i, v.Data, err)
 		}
-		done, err := m.Commit(ctx, SetValueOp("space/key", []byte("two")).IfRevision(v.Revision+1))
+		done, err := m.Commit(ctx, pinset.SetValueOp("space/key", []byte("two")).IfRevision(v.Revision+1))
 		if err != nil || !errors.Is(done.Errs[0], ErrConflict) {
 			t.Errorf("peer %d: a wrong revision gives %v, %v, want ErrConflict", i, done.Errs, err)
 		}
@@ -32,13 +34,13 @@ func TestValuesAreShared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mustCommit(t, tc.peers[1], SetValueOp("space/key", []byte("three")).IfRevision(v.Revision))
+	mustCommit(t, tc.peers[1], pinset.SetValueOp("space/key", []byte("three")).IfRevision(v.Revision))
 	for range tc.peers {
 		if err := <-woken; err != nil {
 			t.Error(err)
 		}
 	}
-	mustCommit(t, tc.peers[2], DelValueOp("space/key"))
+	mustCommit(t, tc.peers[2], pinset.DelValueOp("space/key"))
 	if values, err := tc.peers[0].Values(ctx, "space/"); err != nil || len(values) != 0 {
 		t.Errorf("after deletion: %v, %v", values, err)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ahead"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -32,7 +32,7 @@ type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
 // Keep is pins.Exchange for the content that store returns; nil: none. It returns when enough peers
 // hold that.
 func (a API) Keep(ctx context.Context, owner string, store storing,
-	decide func(context.Context) ([]records.Use, []consensus.Op, error)) error {
+	decide func(context.Context) ([]records.Use, []pinset.Op, error)) error {
 	await, err := a.exchange(ctx, owner, store, decide)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (a API) Keep(ctx context.Context, owner string, store storing,
 }
 
 func (a API) exchange(ctx context.Context, owner string, store storing,
-	decide func(context.Context) ([]records.Use, []consensus.Op, error)) (
+	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
 	await func(context.Context) error, err error) {
 	if store == nil {
 		return a.Exchange(ctx, owner, nil, nil, decide)

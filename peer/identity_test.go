@@ -16,6 +16,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
@@ -73,7 +74,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	pin.Allocations = []peer.ID{old}
-	if _, err := peers[0].consensus.Commit(t.Context(), consensus.PinOp(pin)); err != nil {
+	if _, err := peers[0].consensus.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	peers[2].awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/peer/certs"
@@ -191,7 +192,7 @@ func (p *Peer) openNames(context.Context) (err error) {
 	p.names, err = names.New(names.Options{
 		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
 		Sites: p.opts.Sites.Domains.Sites, Nodes: p.nodeIDs, Logger: p.logger,
-		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error {
+		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error {
 			return p.published.Follow(ctx, name, to, ops)
 		},
 	})

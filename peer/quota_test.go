@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -42,7 +43,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		}, true},
 		"one who adds by REST": {add, true},
 		"many at once": {func(c api.Cid) error {
-			return r.API().ChangePins(t.Context(), []consensus.Op{consensus.PinOp(api.PinCid(c))})[0]
+			return r.API().ChangePins(t.Context(), []pinset.Op{pinset.PinOp(api.PinCid(c))})[0]
 		}, true},
 		"an import": {func(c api.Cid) error {
 			return r.API().CommitPins(t.Context(), pintest.Unowned(api.PinCid(c)), nil)
@@ -61,7 +62,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		if err := test.again(c); err != nil {
 			t.Fatalf("%s pins it again: %v", name, err)
 		}
-		if _, err := r.consensus.Commit(t.Context(), consensus.SettleOp(c, 1<<20)); err != nil {
+		if _, err := r.consensus.Commit(t.Context(), pinset.SettleOp(c, 1<<20)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := r.committed(root.Cid()); errors.Is(err, state.ErrNotFound) == test.stays {

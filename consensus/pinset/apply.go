@@ -185,7 +185,7 @@ func (a *application) remove(op *Op, s *slot) (byte, error) {
 
 // addEvent records a change of the pinset. stored is the pin before it.
 func (a *application) addEvent(op *Op, stored []byte) error {
-	if op.Kind != OpPin && op.Kind != OpUnpin {
+	if !op.ChangesPin() {
 		return nil
 	}
 	shares, err := sharesOf(stored, op, a.by)

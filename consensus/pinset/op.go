@@ -119,6 +119,9 @@ func (o Op) For(c Charge) Op {
 // Recounts reports whether the operation may make an existing pin count for another account.
 func (o Op) Recounts() bool { return o.recount }
 
+// ChangesPin reports whether the operation pins or unpins.
+func (o Op) ChangesPin() bool { return o.Kind == OpPin || o.Kind == OpUnpin }
+
 // Removes reports whether the operation can only make the state smaller.
 func (o Op) Removes() bool {
 	return o.Kind == OpUnpin || o.Kind == OpDelMember || o.Kind == OpDelValue

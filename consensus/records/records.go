@@ -23,12 +23,12 @@ import (
 // State is the replicated state, see [consensus.Consensus].
 type State interface {
 	Barrier(ctx context.Context) error
-	Value(ctx context.Context, key string) (consensus.Value, error)
-	Values(ctx context.Context, prefix string) ([]consensus.Value, error)
+	Value(ctx context.Context, key string) (pinset.Value, error)
+	Values(ctx context.Context, prefix string) ([]pinset.Value, error)
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
-	Commit(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error)
-	CommitAtomic(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error)
-	Transact(ctx context.Context, decide func(context.Context) ([]consensus.Op, error)) (
+	Commit(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error)
+	CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error)
+	Transact(ctx context.Context, decide func(context.Context) ([]pinset.Op, error)) (
 		consensus.Commit, error)
 }
 
@@ -84,7 +84,7 @@ func (t Table[T]) All(ctx context.Context) (all []Record[T], faults, err error) 
 }
 
 // Read is All for values that the caller has already read.
-func (t Table[T]) Read(values []consensus.Value) (all []Record[T], faults error) {
+func (t Table[T]) Read(values []pinset.Value) (all []Record[T], faults error) {
 	all = make([]Record[T], 0, len(values))
 	for _, v := range values {
 		r, err := t.decode(v)
@@ -97,7 +97,7 @@ func (t Table[T]) Read(values []consensus.Value) (all []Record[T], faults error)
 	return all, faults
 }
 
-func (t Table[T]) decode(v consensus.Value) (r Record[T], err error) {
+func (t Table[T]) decode(v pinset.Value) (r Record[T], err error) {
 	r.ID, r.Revision = strings.TrimPrefix(v.Key, t.Prefix), v.Revision
 	data := v.Data
 	if t.Sealer != nil {
@@ -114,13 +114,13 @@ func (t Table[T]) decode(v consensus.Value) (r Record[T], err error) {
 
 // Set returns the operation that stores a record. It fails with consensus.ErrConflict if the stored
 // one has another revision.
-func (t Table[T]) Set(r Record[T]) consensus.Op {
+func (t Table[T]) Set(r Record[T]) pinset.Op {
 	return t.Put(r.ID, r.Value).IfRevision(r.Revision)
 }
 
 // Put returns the operation that stores a value unconditionally. If the value cannot be encoded,
 // the whole commit fails with that error.
-func (t Table[T]) Put(id string, value T) consensus.Op {
+func (t Table[T]) Put(id string, value T) pinset.Op {
 	key := t.Prefix + id
 	data, err := t.Codec.Encode(value)
 	if err != nil {
@@ -129,16 +129,16 @@ func (t Table[T]) Put(id string, value T) consensus.Op {
 	if t.Sealer != nil {
 		data = t.Sealer.Seal(key, data)
 	}
-	return consensus.SetValueOp(key, data)
+	return pinset.SetValueOp(key, data)
 }
 
 // Delete returns the operation that deletes a record, if it has not changed.
-func (t Table[T]) Delete(r Record[T]) consensus.Op {
-	return consensus.DelValueOp(t.Prefix + r.ID).IfRevision(r.Revision)
+func (t Table[T]) Delete(r Record[T]) pinset.Op {
+	return pinset.DelValueOp(t.Prefix + r.ID).IfRevision(r.Revision)
 }
 
 // Commit makes all changes or none. It returns the error of the failed operation.
-func Commit(ctx context.Context, s State, ops ...consensus.Op) error {
+func Commit(ctx context.Context, s State, ops ...pinset.Op) error {
 	done, err := s.CommitAtomic(ctx, ops...)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/test/testkit"
@@ -56,7 +57,7 @@ func TestTable(t *testing.T) {
 			if visible := bytes.Contains(value.Data, []byte("red")); err != nil || visible != (name == "open") {
 				t.Errorf("the stored form is %q, %v", value.Data, err)
 			}
-			later := consensus.SetValueOp(table.Prefix+"later", []byte(`{"version":4}`))
+			later := pinset.SetValueOp(table.Prefix+"later", []byte(`{"version":4}`))
 			if err := records.Commit(ctx, state, later); err != nil {
 				t.Fatal(err)
 			}

@@ -16,6 +16,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -42,7 +43,7 @@ const idForm = "%016x-%08x"
 
 // Entries returns the entries that a query selects, oldest first.
 func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
-	var after consensus.Position
+	var after pinset.Position
 	if q.Since != "" && q.Since != "0" {
 		if _, err := fmt.Sscanf(q.Since, idForm, &after.Index, &after.Count); err != nil {
 			return nil, fmt.Errorf("%w: since: %q is not the ID of an entry", consensus.ErrInvalid, q.Since)
@@ -77,8 +78,8 @@ func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry
 
 // pins returns enough changes of pins for a query. It omits the cluster's own changes.
 func (l *Log) pins(ctx context.Context, q wire.AuditQuery,
-	after consensus.Position) (found []wire.AuditEntry, err error) {
-	add := func(e consensus.Event) bool {
+	after pinset.Position) (found []wire.AuditEntry, err error) {
+	add := func(e pinset.Event) bool {
 		if e.Source != "" || e.By != "" && e.By != consensus.ByCluster {
 			found = append(found, entryOf(e))
 		}
@@ -101,10 +102,10 @@ func (l *Log) pins(ctx context.Context, q wire.AuditQuery,
 	}
 }
 
-func entryOf(e consensus.Event) wire.AuditEntry {
+func entryOf(e pinset.Event) wire.AuditEntry {
 	what := "pin "
 	own, _ := consensus.Owner{Name: e.By, Confined: true, Apart: true}.Event(e)
-	if own.Kind == consensus.OpUnpin { // even if others keep the pin
+	if own.Kind == pinset.OpUnpin { // even if others keep the pin
 		what = "unpin "
 	}
 	s := consensus.DecodeSource(e.Source)
@@ -122,7 +123,7 @@ func (l *Log) trim(ctx context.Context) (more bool, err error) {
 	if err != nil || len(all) <= kept+slack {
 		return false, err
 	}
-	var ops []consensus.Op
+	var ops []pinset.Op
 	for _, r := range all[:len(all)-kept] {
 		ops = append(ops, l.table.Delete(r))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/pause"
@@ -51,7 +52,7 @@ func (s *storage) Load(ctx context.Context, key string) ([]byte, error) {
 
 // Delete implements certmagic.Storage, for files.
 func (s *storage) Delete(ctx context.Context, key string) error {
-	_, err := s.files.State.Commit(ctx, consensus.DelValueOp(s.files.Prefix+key))
+	_, err := s.files.State.Commit(ctx, pinset.DelValueOp(s.files.Prefix+key))
 	return err
 }
 
@@ -109,6 +110,6 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 
 // Unlock implements certmagic.Locker.
 func (s *storage) Unlock(ctx context.Context, name string) error {
-	_, err := s.locks.State.Commit(ctx, consensus.DelValueOp(s.locks.Prefix+name))
+	_, err := s.locks.State.Commit(ctx, pinset.DelValueOp(s.locks.Prefix+name))
 	return err
 }

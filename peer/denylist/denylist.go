@@ -12,6 +12,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -104,7 +105,7 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 		return r, err
 	}
 	consensus.Describe(ctx, "deny %s", r.Rule)
-	_, err = d.o.State.Transact(ctx, func(ctx context.Context) (ops []consensus.Op, err error) {
+	_, err = d.o.State.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
 		return adding(ctx, d.o.State, r)
 	})
 	if err != nil {
@@ -114,7 +115,7 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 }
 
 // adding returns the operations that store a checked rule and its purge.
-func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []consensus.Op, err error) {
+func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []pinset.Op, err error) {
 	all, err := s.Values(ctx, rulePlace)
 	if err != nil {
 		return nil, err
@@ -153,7 +154,7 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 		return err
 	}
 	consensus.Describe(ctx, "no longer deny %s", rule)
-	_, err = d.o.State.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+	_, err = d.o.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		old, err := d.rules.Get(ctx, idOf(rule))
 		if old.Revision == 0 && err == nil {
 			err = ErrNotFound
@@ -161,7 +162,7 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 		if old.Revision == 0 {
 			return nil, err
 		}
-		return []consensus.Op{d.rules.Delete(old)}, nil
+		return []pinset.Op{d.rules.Delete(old)}, nil
 	})
 	if errors.Is(err, state.ErrNotFound) {
 		err = ErrNotFound

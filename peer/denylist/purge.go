@@ -8,6 +8,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/pause"
@@ -53,7 +54,7 @@ func (d *Denylist) purge(ctx context.Context) (more bool, err error) {
 
 // purged marks purges as done, unless the rule has changed meanwhile.
 func (d *Denylist) purged(ctx context.Context, batch []records.Record[wire.DenyRule]) error {
-	ops := make([]consensus.Op, len(batch))
+	ops := make([]pinset.Op, len(batch))
 	for i, r := range batch {
 		ops[i] = d.open.Delete(r)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -13,7 +13,7 @@ const takenDown = "taken down with a published name"
 
 // TakeDown returns the operations that deny a version of a name. There are none if it is already
 // denied, or cannot be, like the empty folder.
-func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]consensus.Op, error) {
+func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.Op, error) {
 	r.Reason = takenDown
 	r, err := check(r)
 	if err != nil {
@@ -26,13 +26,13 @@ func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]consensu
 }
 
 // BringBack returns the operations that undo TakeDown. An administrator's own rule stays.
-func BringBack(ctx context.Context, s records.State, rule string) ([]consensus.Op, error) {
+func BringBack(ctx context.Context, s records.State, rule string) ([]pinset.Op, error) {
 	rules := tableAt(s, rulePlace)
 	old, err := rules.Get(ctx, idOf(rule))
 	if err != nil || old.Value.Reason != takenDown {
 		return nil, err
 	}
-	return []consensus.Op{rules.Delete(old)}, nil
+	return []pinset.Op{rules.Delete(old)}, nil
 }
 
 // Key returns the same text for all forms of a content path.

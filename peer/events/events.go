@@ -23,6 +23,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/reconcile"
@@ -62,7 +63,7 @@ func New(o Options) *Feed { return &Feed{o} }
 // has them, and consensus.ErrInvalid if the position is after the end of the log.
 //
 // Changes of status and membership start now. Some may be missing.
-func (f *Feed) FollowEvents(ctx context.Context, after *consensus.Position,
+func (f *Feed) FollowEvents(ctx context.Context, after *pinset.Position,
 	emit func(wire.Event) error) error {
 	after, err := f.eventsFrom(ctx, after)
 	if err != nil {
@@ -77,7 +78,7 @@ func (f *Feed) FollowEvents(ctx context.Context, after *consensus.Position,
 
 // eventsFrom returns the position to start from. nil means now.
 func (f *Feed) eventsFrom(ctx context.Context,
-	after *consensus.Position) (*consensus.Position, error) {
+	after *pinset.Position) (*pinset.Position, error) {
 	if after != nil && after.Index <= f.o.Log.Applied() {
 		return after, nil
 	}
@@ -85,7 +86,7 @@ func (f *Feed) eventsFrom(ctx context.Context,
 	if err := f.o.Log.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	now := consensus.Behind(f.o.Log.Applied())
+	now := pinset.Behind(f.o.Log.Applied())
 	if after == nil {
 		return &now, nil
 	}
@@ -97,10 +98,10 @@ func (f *Feed) eventsFrom(ctx context.Context,
 }
 
 // followPinset sends the changes of the pinset.
-func (f *Feed) followPinset(ctx context.Context, after consensus.Position,
+func (f *Feed) followPinset(ctx context.Context, after pinset.Position,
 	send func(wire.Event) error) error {
 	if !f.o.Log.Remembers(after) {
-		return consensus.ErrForgotten
+		return pinset.ErrForgotten
 	}
 	if err := send(wire.Event{ID: eventID(after), Index: after.Index, Type: wire.EventStart,
 		At: time.Now()}); err != nil {
@@ -127,7 +128,7 @@ func (f *Feed) followPinset(ctx context.Context, after consensus.Position,
 
 // fullName returns the name of an event. The history truncates long names, so those come from the
 // pinset while it has the pin.
-func (f *Feed) fullName(ctx context.Context, e consensus.Event) string {
+func (f *Feed) fullName(ctx context.Context, e pinset.Event) string {
 	if len(e.Name) < longName {
 		return e.Name
 	}
@@ -140,9 +141,9 @@ func (f *Feed) fullName(ctx context.Context, e consensus.Event) string {
 }
 
 // changeEvent converts a change of the pinset.
-func changeEvent(e consensus.Event) wire.Event {
+func changeEvent(e pinset.Event) wire.Event {
 	kind := wire.EventPinned
-	if e.Kind == consensus.OpUnpin {
+	if e.Kind == pinset.OpUnpin {
 		kind = wire.EventUnpinned
 	}
 	return wire.Event{ID: eventID(e.At), Index: e.At.Index, Type: kind, Cid: e.Cid.String(),
@@ -153,7 +154,7 @@ func changeEvent(e consensus.Event) wire.Event {
 // first. FollowEvents continues after the event with the ID since.
 func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 	// Read the position first. Later changes are then in the list.
-	since = eventID(consensus.Behind(f.o.Log.Applied()))
+	since = eventID(pinset.Behind(f.o.Log.Applied()))
 	for _, e := range f.o.Log.Recent(limit) {
 		recent = append(recent, changeEvent(e))
 		since = eventID(e.At)
@@ -165,14 +166,14 @@ func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 // first, until each returns false.
 func (f *Feed) EventsBefore(ctx context.Context, until time.Time,
 	each func(wire.Event) bool) error {
-	return f.o.Log.EventsBefore(ctx, until, func(e consensus.Event) bool {
+	return f.o.Log.EventsBefore(ctx, until, func(e pinset.Event) bool {
 		e, sees := consensus.OwnerOf(ctx).Event(e)
 		return !sees || each(changeEvent(e))
 	})
 }
 
 // eventID returns a position as text.
-func eventID(p consensus.Position) string {
+func eventID(p pinset.Position) string {
 	if p.Count == math.MaxUint64 {
 		return fmt.Sprint(p.Index)
 	}

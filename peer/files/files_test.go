@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -326,7 +327,7 @@ func TestRootOfAnEarlierRelease(t *testing.T) {
 	must(t, r.put(ctx, "a", "one"))
 	root, err := r.Root()
 	must(t, err)
-	_, err = r.opts.Consensus.Commit(ctx, consensus.SetValueOp(treeKeys,
+	_, err = r.opts.Consensus.Commit(ctx, pinset.SetValueOp(treeKeys,
 		[]byte(`{"root":{"/":"`+root.String()+`"},"unflushed":"`+r.opts.ID.String()+`"}`)))
 	must(t, err)
 	must(t, r.put(ctx, "b", "two"))

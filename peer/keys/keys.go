@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -72,7 +73,7 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 		if r.Value, err = Generate(selfName); err != nil {
 			return nil, err
 		}
-		ops := []consensus.Op{k.places.Set(r)}
+		ops := []pinset.Op{k.places.Set(r)}
 		if place != selfPlace { // the cluster's belongs to its first publisher
 			ops = append(ops, k.own(ctx, r.Value.Name))
 		}
@@ -89,12 +90,12 @@ func (k *Keys) get(ctx context.Context, place string) (records.Record[Key], erro
 }
 
 // create returns the operation that stores a key in a free place.
-func (k *Keys) create(place string, key Key) consensus.Op {
+func (k *Keys) create(place string, key Key) pinset.Op {
 	return k.places.Put(place, key).IfRevision(0)
 }
 
 // commit makes all changes or none. It returns the error of the first operation that failed.
-func (k *Keys) commit(ctx context.Context, ops ...consensus.Op) error {
+func (k *Keys) commit(ctx context.Context, ops ...pinset.Op) error {
 	if err := records.Commit(ctx, k.values, ops...); err != nil {
 		return fmt.Errorf("commit keys: %w", err)
 	}

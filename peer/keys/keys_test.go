@@ -173,7 +173,7 @@ type dying struct {
 
 var errDead = errors.New("the peer has died")
 
-func (d *dying) CommitAtomic(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error) {
+func (d *dying) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
 	if d.left == 0 {
 		return consensus.Commit{}, errDead
 	}
@@ -212,7 +212,7 @@ type racing struct {
 	first func()
 }
 
-func (r *racing) CommitAtomic(ctx context.Context, ops ...consensus.Op) (consensus.Commit, error) {
+func (r *racing) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
 	if first := r.first; first != nil {
 		r.first = nil
 		first()

@@ -13,6 +13,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
@@ -81,7 +82,7 @@ func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 		return nil, fmt.Errorf("list keys: %w", err)
 	}
 	all := make(map[ipns.Name]Key)
-	for _, value := range append(values, consensus.Value{Key: selfName}) {
+	for _, value := range append(values, pinset.Value{Key: selfName}) {
 		key, err := k.Called(ctx, strings.TrimPrefix(value.Key, names))
 		if err != nil {
 			return nil, err
@@ -94,7 +95,7 @@ func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 }
 
 // Add returns the operation that stores a new key.
-func (k *Keys) Add(key Key) consensus.Op { return k.create(placeOf(key.Called), key) }
+func (k *Keys) Add(key Key) pinset.Op { return k.create(placeOf(key.Called), key) }
 
 // Published returns the table of the names that people have published, by IPNS name.
 func Published(s records.State) records.Table[wire.Name] {

@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/ipns"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -56,13 +57,13 @@ func (k *Keys) Owner(ctx context.Context, name ipns.Name) (records.Record[string
 // record already. The caller commits claim with the first record of the name, which makes the owner
 // of ctx its owner. The error is a *NotOwnerError.
 func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
-	published bool) (claim []consensus.Op, err error) {
+	published bool) (claim []pinset.Op, err error) {
 	owner, err := k.Owner(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	if owner.Revision == 0 && !published {
-		return []consensus.Op{k.own(ctx, name).IfRevision(0)}, nil
+		return []pinset.Op{k.own(ctx, name).IfRevision(0)}, nil
 	}
 	return nil, check(ctx, owner.Value)
 }
@@ -76,18 +77,18 @@ func check(ctx context.Context, owner string) error {
 }
 
 // Give returns the operation that makes an account the owner of a name and its key.
-func (k *Keys) Give(name ipns.Name, account string) consensus.Op {
+func (k *Keys) Give(name ipns.Name, account string) pinset.Op {
 	return k.owners.Put(name.Peer().String(), account)
 }
 
 // own is Give for the owner of ctx.
-func (k *Keys) own(ctx context.Context, name ipns.Name) consensus.Op {
+func (k *Keys) own(ctx context.Context, name ipns.Name) pinset.Op {
 	return k.Give(name, consensus.OwnerOf(ctx).Name)
 }
 
 // mayChange checks that the owner of ctx may remove or rename a key. forget removes the record of
 // the owner.
-func (k *Keys) mayChange(ctx context.Context, key Key) (forget []consensus.Op, err error) {
+func (k *Keys) mayChange(ctx context.Context, key Key) (forget []pinset.Op, err error) {
 	owner, err := k.Owner(ctx, key.Name)
 	if owner.Revision > 0 {
 		forget = append(forget, k.owners.Delete(owner))

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -72,10 +73,10 @@ func (k *Keys) HandOverAll(ctx context.Context, from string, to consensus.Owner)
 	// First, because one key may have several names and has only one owner.
 	only := consensus.Owner{Name: from, Confined: true, Apart: true}
 	giver := view{consensus.WithOwner(ctx, only), k}
-	values = slices.DeleteFunc(append(values, consensus.Value{Key: selfPlace}),
-		func(v consensus.Value) bool { return !giver.seesAt(v.Key) })
+	values = slices.DeleteFunc(append(values, pinset.Value{Key: selfPlace}),
+		func(v pinset.Value) bool { return !giver.seesAt(v.Key) })
 	for _, value := range values {
-		done, err := k.values.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+		done, err := k.values.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 			return view{consensus.WithOwner(ctx, to), k}.take(value.Key, from)
 		})
 		if err != nil {
@@ -87,12 +88,12 @@ func (k *Keys) HandOverAll(ctx context.Context, from string, to consensus.Owner)
 }
 
 // take returns the operations that make the owner of the view the owner of another account's key.
-func (v view) take(place, from string) ([]consensus.Op, error) {
+func (v view) take(place, from string) ([]pinset.Op, error) {
 	r, err := v.keys.places.Get(v.ctx, place)
 	if err != nil || r.Revision == 0 {
 		return nil, err
 	}
-	ops := []consensus.Op{v.keys.own(v.ctx, r.Value.Name)}
+	ops := []pinset.Op{v.keys.own(v.ctx, r.Value.Name)}
 	if place == selfPlace {
 		return ops, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/pause"
@@ -56,7 +57,7 @@ func (m member) encode() ([]byte, error) {
 	return raw, nil
 }
 
-func decodeMember(r consensus.MemberRecord) (member, error) {
+func decodeMember(r pinset.MemberRecord) (member, error) {
 	m := member{ID: r.ID}
 	if err := json.Unmarshal(r.Record, &m); err != nil {
 		return member{}, fmt.Errorf("decode record of peer %s: %w", r.ID, err)
@@ -201,7 +202,7 @@ func (p *Others) setMember(ctx context.Context, m member) error {
 			return nil // only an operator lifts a removal, see Forget
 		}
 	}
-	if err := records.Commit(ctx, p.o.Consensus, consensus.SetMemberOp(m.ID, record)); err != nil {
+	if err := records.Commit(ctx, p.o.Consensus, pinset.SetMemberOp(m.ID, record)); err != nil {
 		return fmt.Errorf("commit record of peer %s: %w", m.ID, err)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 
 	ma "github.com/multiformats/go-multiaddr"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -28,7 +28,7 @@ func FuzzRecords(f *testing.F) {
 			if err != nil {
 				return member{}, err
 			}
-			m, err := decodeMember(consensus.MemberRecord{Record: record})
+			m, err := decodeMember(pinset.MemberRecord{Record: record})
 			m.Addrs = slices.SortedFunc(slices.Values(m.Addrs), func(a, b ma.Multiaddr) int {
 				return strings.Compare(a.String(), b.String())
 			})
@@ -53,7 +53,7 @@ func TestRecordFormat(t *testing.T) {
 	const stored = `{"name":"one","version":"v","slot":"a","machine":"m","secret":"s",` +
 		`"removed":true,"addrs":["/ip4/192.0.2.1/tcp/1","/ip4/192.0.2.2/tcp/1"]}`
 	for _, want := range []string{stored, `{"name":"","version":"","addrs":null}`} {
-		m, err := decodeMember(consensus.MemberRecord{Record: []byte(want)})
+		m, err := decodeMember(pinset.MemberRecord{Record: []byte(want)})
 		slices.Reverse(m.Addrs)
 		if got := string(encoded(t)(m)); got != want || err != nil {
 			t.Errorf("got %s, %v, want %s", got, err, want)

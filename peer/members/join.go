@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/pause"
 )
@@ -113,7 +114,7 @@ func (p *Others) Forget(ctx context.Context, id peer.ID) error {
 	if err != nil || !book[id].Removed {
 		return err
 	}
-	if err := records.Commit(ctx, p.o.Consensus, consensus.DelMemberOp(id)); err != nil {
+	if err := records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(id)); err != nil {
 		return fmt.Errorf("forget that peer %s was removed: %w", id, err)
 	}
 	return nil

@@ -3,7 +3,7 @@ package members
 import (
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // A machine with an empty disk is recognised by its name or address. Names and addresses that other
@@ -31,11 +31,11 @@ func TestReplaced(t *testing.T) {
 		{"garbage", `{`, old, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			record := func(text string) consensus.MemberRecord {
-				return consensus.MemberRecord{ID: testID(t), Record: []byte(text)}
+			record := func(text string) pinset.MemberRecord {
+				return pinset.MemberRecord{ID: testID(t), Record: []byte(text)}
 			}
 			if got := Replaced(record(c.old), record(c.fresh),
-				[]consensus.MemberRecord{record(others)}); got != c.want {
+				[]pinset.MemberRecord{record(others)}); got != c.want {
 				t.Errorf("got %t", got)
 			}
 		})

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/complaint"
 	"github.com/underlay/underlay/internal/pause"
@@ -49,7 +49,7 @@ func (p *Others) onRetire(ctx context.Context, caller peer.ID,
 	}
 	p.o.Logger.Warn("replaced a member whose consensus data is damaged", "peer", caller, "new",
 		in.Successor)
-	return RetireReply{}, records.Commit(ctx, p.o.Consensus, consensus.DelMemberOp(caller))
+	return RetireReply{}, records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(caller))
 }
 
 // Retire asks the other members, until one agrees, to replace the peer with this key. Of the

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // machineTimeout bounds the lookup of this machine's name. The peer works without the name.
@@ -26,7 +26,7 @@ type Machines interface {
 var errUnmonitored = errors.New("its machine is not monitored; remove the member if that is gone")
 
 // SlotOf returns the slot in a peer's record, or an empty string.
-func SlotOf(r consensus.MemberRecord) string {
+func SlotOf(r pinset.MemberRecord) string {
 	m, err := decodeMember(r)
 	if err != nil || m.Removed {
 		return ""
@@ -36,8 +36,8 @@ func SlotOf(r consensus.MemberRecord) string {
 
 // Gone returns the function that returns nil if the machine in a record is gone for good, and
 // otherwise the reason for doubt. machines may be nil.
-func Gone(machines Machines) func(context.Context, consensus.MemberRecord) error {
-	return func(ctx context.Context, r consensus.MemberRecord) error {
+func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {
+	return func(ctx context.Context, r pinset.MemberRecord) error {
 		m, err := decodeMember(r)
 		switch {
 		case err != nil:

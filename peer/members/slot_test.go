@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // fakeMachines is a cloud of one machine.
@@ -47,7 +47,7 @@ func TestSlotsOfRecords(t *testing.T) {
 		{"garbage", `{`, cloud, "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			record := consensus.MemberRecord{ID: testID(t), Record: []byte(c.record)}
+			record := pinset.MemberRecord{ID: testID(t), Record: []byte(c.record)}
 			if slot, err := SlotOf(record), Gone(c.machines)(t.Context(), record); slot != c.slot ||
 				(err == nil) != c.gone {
 				t.Errorf("slot %q, gone: %v", slot, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/ipld/go-car/v2/storage"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/pinlist"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -293,7 +294,7 @@ func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err e
 			if saved.Type == api.MetaType {
 				pin.Mode = api.PinModeRecursive
 			}
-			add(consensus.AccountOf(consensus.Claim{Owner: claim.Owner, Account: claim.Account}),
+			add(consensus.AccountOf(pinset.Claim{Owner: claim.Owner, Account: claim.Account}),
 				pinlist.Entry{Cid: saved.Cid.String(), Timestamp: pin.Timestamp, PinOptions: api.PinOptions{
 					Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt}})
 		}

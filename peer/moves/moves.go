@@ -35,6 +35,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
@@ -160,14 +161,14 @@ func (m *Moves) file(id, kind string) string { return filepath.Join(m.o.Dir, id+
 func (m *Moves) change(ctx context.Context, id string,
 	edit func(*move) error) (wire.MoveStatus, error) {
 	var r records.Record[move]
-	_, err := m.o.State.Transact(ctx, func(ctx context.Context) (_ []consensus.Op, err error) {
+	_, err := m.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
 		if r, err = m.table.Get(ctx, id); err != nil {
 			return nil, err
 		}
 		if err := edit(&r.Value); err != nil {
 			return nil, err
 		}
-		return []consensus.Op{m.table.Set(r)}, nil
+		return []pinset.Op{m.table.Set(r)}, nil
 	})
 	return r.Value.MoveStatus, err
 }

@@ -13,7 +13,7 @@ import (
 	pb "github.com/libp2p/go-libp2p-record/pb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -76,7 +76,7 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 }
 
 // dataOf turns the result of Names.applied into that of a datastore.
-func dataOf(value consensus.Value, err error) ([]byte, error) {
+func dataOf(value pinset.Value, err error) ([]byte, error) {
 	if err == nil && value.Data == nil {
 		err = datastore.ErrNotFound
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/nodecopy"
 	"github.com/underlay/underlay/peer/keys"
@@ -39,7 +39,7 @@ type Options struct {
 	Sites string
 	// Follow commits the operations that store a new record, together with the version that it adds
 	// to its name. nil: they are committed alone.
-	Follow func(ctx context.Context, name ipns.Name, to path.Path, ops []consensus.Op) error
+	Follow func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error
 	// Note gets every failure of the cluster during a request, with the request's context, and
 	// returns it.
 	Note func(context.Context, error) error

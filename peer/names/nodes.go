@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -59,7 +60,7 @@ func (n *Names) recordNodes(ctx context.Context) (more bool, err error) {
 	for _, id := range n.o.Nodes(ctx) {
 		known, err := n.applied(ctx, knownNodes+ipns.NameFromPeer(id).String())
 		if err == nil && known.Revision == 0 {
-			err = n.commit(ctx, consensus.SetValueOp(known.Key, nil))
+			err = n.commit(ctx, pinset.SetValueOp(known.Key, nil))
 		}
 		if err != nil {
 			return false, err

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/keys"
 )
 
@@ -43,7 +44,7 @@ func TestNamesHaveOwners(t *testing.T) {
 		t.Fatalf("%v, %v", oldID, err)
 	}
 	// An earlier version leaves no such record.
-	if _, err := s.CommitAtomic(admin, consensus.DelValueOp(oldID[0].Key)); err != nil {
+	if _, err := s.CommitAtomic(admin, pinset.DelValueOp(oldID[0].Key)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Publish implements namesys.Publisher. Kubo's own publisher makes the record from the committed
@@ -54,8 +55,8 @@ type slot struct {
 	datastore.Datastore // nil: the publisher calls no other method
 	names               *Names
 	name                ipns.Name
-	old                 consensus.Value // by this peer's applied state
-	claim               []consensus.Op  // records the owner of the name, with its first record
+	old                 pinset.Value // by this peer's applied state
+	claim               []pinset.Op  // records the owner of the name, with its first record
 }
 
 // Get implements datastore.Read.

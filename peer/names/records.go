@@ -13,6 +13,7 @@ import (
 	"github.com/ipfs/boxo/path"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -84,10 +85,10 @@ func (n *Names) catchUp(ctx context.Context, name ipns.Name) error {
 }
 
 // applied returns a value by this peer's applied state. A missing value has no data.
-func (n *Names) applied(ctx context.Context, key string) (consensus.Value, error) {
+func (n *Names) applied(ctx context.Context, key string) (pinset.Value, error) {
 	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
 	if errors.Is(err, state.ErrNotFound) {
-		return consensus.Value{Key: key}, nil
+		return pinset.Value{Key: key}, nil
 	}
 	if err != nil {
 		return value, fmt.Errorf("read record of a name: %w", err)
@@ -98,14 +99,14 @@ func (n *Names) applied(ctx context.Context, key string) (consensus.Value, error
 // set stores a record if the revision of the value matches. Otherwise the error is
 // consensus.ErrConflict.
 func (n *Names) set(ctx context.Context, key string, rec []byte, revision uint64) error {
-	return n.commit(ctx, consensus.SetValueOp(key, rec).IfRevision(revision))
+	return n.commit(ctx, pinset.SetValueOp(key, rec).IfRevision(revision))
 }
 
 // publish is set for a record that may lead one of the cluster's names elsewhere. claim records the
 // owner of a new name.
 func (n *Names) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
-	claim ...consensus.Op) error {
-	ops := append(claim, consensus.SetValueOp(published+name.String(), rec).IfRevision(revision))
+	claim ...pinset.Op) error {
+	ops := append(claim, pinset.SetValueOp(published+name.String(), rec).IfRevision(revision))
 	to, err := valueOf(rec)
 	if err != nil || n.o.Follow == nil {
 		return n.commit(ctx, ops...)
@@ -140,7 +141,7 @@ func valueOf(raw []byte) (path.Path, error) {
 }
 
 // commit makes all changes or none.
-func (n *Names) commit(ctx context.Context, ops ...consensus.Op) error {
+func (n *Names) commit(ctx context.Context, ops ...pinset.Op) error {
 	done, err := n.o.Values.CommitAtomic(ctx, ops...)
 	if err != nil {
 		return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Republishing returns the duty that republishes the cluster's records once in every period. Period
@@ -57,7 +58,7 @@ func (n *Names) republish(ctx context.Context) error {
 }
 
 // renew commits and publishes a record with the same value and sequence number and a later expiry.
-func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value consensus.Value) error {
+func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value pinset.Value) error {
 	old, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
 		return err
@@ -74,9 +75,9 @@ func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value consensus.V
 
 // release removes an expired record without a key in the cluster. Until it expires, the record
 // moves to the space for clients, because others may have a newer one.
-func (n *Names) release(ctx context.Context, value consensus.Value) error {
+func (n *Names) release(ctx context.Context, value pinset.Value) error {
 	name, ours := strings.CutPrefix(value.Key, published)
-	gone := consensus.DelValueOp(value.Key).IfRevision(value.Revision)
+	gone := pinset.DelValueOp(value.Key).IfRevision(value.Revision)
 	rec, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
 		return n.commit(ctx, gone)
@@ -86,7 +87,7 @@ func (n *Names) release(ctx context.Context, value consensus.Value) error {
 	case err != nil || n.o.Now().After(end):
 		return n.commit(ctx, gone)
 	case ours:
-		return n.commit(ctx, gone, consensus.SetValueOp(stored+name, value.Data))
+		return n.commit(ctx, gone, pinset.SetValueOp(stored+name, value.Data))
 	}
 	return nil
 }

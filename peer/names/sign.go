@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/keys"
 )
 
@@ -25,10 +25,10 @@ const (
 
 // Next returns the operation that publishes a path under a key. After the commit, the caller passes
 // the operation's data to Announce.
-func (n *Names) Next(ctx context.Context, key keys.Key, to path.Path) (consensus.Op, error) {
+func (n *Names) Next(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
 	old, err := n.applied(ctx, published+key.Name.String())
 	if err != nil {
-		return consensus.Op{}, err
+		return pinset.Op{}, err
 	}
 	sequence := uint64(0)
 	if before, err := ipns.UnmarshalRecord(old.Data); err == nil {
@@ -37,7 +37,7 @@ func (n *Names) Next(ctx context.Context, key keys.Key, to path.Path) (consensus
 		}
 	}
 	raw, err := sign(key.Private, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
-	return consensus.SetValueOp(published+key.Name.String(), raw).IfRevision(old.Revision), err
+	return pinset.SetValueOp(published+key.Name.String(), raw).IfRevision(old.Revision), err
 }
 
 // Adopt publishes and announces the record of another node, with its sequence number and a new

@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // ErrPinned reports a pin that its owner already has.
@@ -18,7 +19,7 @@ var ErrPinned = errors.New("pinned already")
 // they are, with ErrPinned, unless they become recursive or end later. A dry run commits nothing.
 func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
 	who := consensus.OwnerOf(ctx).Name
-	decide := func(ctx context.Context) (ops []consensus.Op, _ error) {
+	decide := func(ctx context.Context) (ops []pinset.Op, _ error) {
 		refused = make([]error, len(pins))
 		for i, pin := range pins {
 			entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
@@ -42,7 +43,7 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 			}
 			if !pin.Timestamp.IsZero() {
 				claim := entry.Claims[slices.IndexFunc(entry.Claims,
-					func(c consensus.Claim) bool { return c.Owner == who })]
+					func(c pinset.Claim) bool { return c.Owner == who })]
 				claim.Pin.Timestamp = pin.Timestamp
 				entry = entry.With(claim)
 			}

@@ -9,15 +9,16 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // ChangePins makes many changes, in one log entry as far as possible, and returns their errors in
 // the same order. The effect is the same as calling API.Pin and API.Unpin one by one. Only the CID
 // and the options of a pin count. Changes of the same CID take effect one after the other.
 // ChangePins does not wait for blocks.
-func (p *Pinset) ChangePins(ctx context.Context, changes []consensus.Op) []error {
+func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	results := make([]error, len(changes))
-	ops := make([]consensus.Op, 0, len(changes))
+	ops := make([]pinset.Op, 0, len(changes))
 	places := make([]int, 0, len(changes)) // index of each operation's change
 	var single []int                       // changes that are made one by one
 	seen := make(map[api.Cid]bool, len(changes))
@@ -47,7 +48,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []consensus.Op) []error
 }
 
 // prepare returns the operation for a change, on condition that the pin is as this peer knows it.
-func (p *Pinset) prepare(ctx context.Context, change consensus.Op) (consensus.Op, error) {
+func (p *Pinset) prepare(ctx context.Context, change pinset.Op) (pinset.Op, error) {
 	c := change.Pin.Cid
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
 	switch {
@@ -61,7 +62,7 @@ func (p *Pinset) prepare(ctx context.Context, change consensus.Op) (consensus.Op
 }
 
 // change makes one change by itself.
-func (p *Pinset) change(ctx context.Context, change consensus.Op) error {
+func (p *Pinset) change(ctx context.Context, change pinset.Op) error {
 	c := change.Pin.Cid
 	if change.Removes() {
 		_, err := p.Unpin(ctx, c)

@@ -15,6 +15,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/internal/httperr"
@@ -30,13 +31,13 @@ func notYours(c api.Cid) error {
 
 // Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
 // values that the request omits, and refuses impossible ones.
-func (p *Pinset) Claim(ctx context.Context, e consensus.Entry, owner string,
-	wanted api.Pin) (consensus.Entry, error) {
+func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
+	wanted api.Pin) (pinset.Entry, error) {
 	return p.claim(ctx, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
 }
 
-func (p *Pinset) claim(ctx context.Context, e consensus.Entry, made consensus.Claim,
-	wanted api.Pin) (consensus.Entry, error) {
+func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
+	wanted api.Pin) (pinset.Entry, error) {
 	low, high, err := p.factors(ctx, wanted.PinOptions)
 	if err != nil {
 		return e, err
@@ -86,7 +87,7 @@ func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pi
 		before = api.PinWithOpts(pin.Cid, api.PinOptions{Name: held.Name, Metadata: held.Metadata,
 			ExpireAt: pin.ExpireAt})
 	}
-	pin = consensus.Strictest(pin, before)
+	pin = pinset.Strictest(pin, before)
 	pin.Name = cmp.Or(pin.Name, before.Name, called)
 	if len(before.Metadata) > 0 {
 		metadata := maps.Clone(before.Metadata)
@@ -107,11 +108,11 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 }
 
 // isVersion reports whether a claim belongs to a published name. It ends only with the version.
-func isVersion(c consensus.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForName) }
+func isVersion(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForName) }
 
 // isObject reports whether a claim belongs to a bucket with objects. It ends only with them. A
 // restore may leave claims of buckets that have none.
-func (p *Pinset) isObject(ctx context.Context, c consensus.Claim) bool {
+func (p *Pinset) isObject(ctx context.Context, c pinset.Claim) bool {
 	id, ok := strings.CutPrefix(c.Owner, consensus.ForBucket)
 	if !ok {
 		return false
@@ -124,14 +125,14 @@ func (p *Pinset) isObject(ctx context.Context, c consensus.Claim) bool {
 // release removes the claim of the owner of ctx from an entry. An owner without one removes all
 // claims that it may change, except the claims of names and buckets. The error is state.ErrNotFound
 // when there is no pin.
-func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entry, error) {
+func (p *Pinset) release(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	if !e.Pin.Defined() || !who.Sees(e) {
 		return e, state.ErrNotFound
 	}
-	isObject := func(c consensus.Claim) bool { return p.isObject(ctx, c) }
+	isObject := func(c pinset.Claim) bool { return p.isObject(ctx, c) }
 	own := e.Of(who.Name).Defined()
-	rest := e.Without(func(c consensus.Claim) bool {
+	rest := e.Without(func(c pinset.Claim) bool {
 		if own {
 			return c.Owner == who.Name
 		}
@@ -139,7 +140,7 @@ func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entr
 			who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(c))
 	})
 	if len(rest.Claims) == len(e.Claims) {
-		e = e.Without(func(c consensus.Claim) bool { // the error must not name them
+		e = e.Without(func(c pinset.Claim) bool { // the error must not name them
 			return !who.May(consensus.See, consensus.APin, consensus.AccountOf(c))
 		})
 		if i := slices.IndexFunc(e.Claims, isVersion); i >= 0 {
@@ -159,7 +160,7 @@ func (p *Pinset) release(ctx context.Context, e consensus.Entry) (consensus.Entr
 
 // Relax removes surplus holders from an entry that has lost claims. It keeps them when it cannot
 // choose.
-func (p *Pinset) Relax(ctx context.Context, e consensus.Entry) consensus.Entry {
+func (p *Pinset) Relax(ctx context.Context, e pinset.Entry) pinset.Entry {
 	if e.Pin.Defined() {
 		if holders, err := p.allocate(ctx, e.Pin, nil); err == nil {
 			e.Pin.Allocations = holders
@@ -171,7 +172,7 @@ func (p *Pinset) Relax(ctx context.Context, e consensus.Entry) consensus.Entry {
 // endClaim commits the end of the claim of the owner of ctx. It returns the pin as that owner saw
 // it.
 func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	done, err := p.update(ctx, "unpin", c, func(e consensus.Entry) (consensus.Entry, error) {
+	done, err := p.update(ctx, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		pin = p.shown(ctx, e)
 		return p.releaseUnsharded(ctx, e)
 	})

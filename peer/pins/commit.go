@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -27,7 +28,7 @@ func (e tooFewPeers) Unwrap() error { return e.error }
 
 // pinned is a committed entry.
 type pinned struct {
-	consensus.Entry
+	pinset.Entry
 	index uint64 // of the log entry
 }
 
@@ -35,7 +36,7 @@ type pinned struct {
 // is undefined if there is none. The log entry contains the replication factors, the holders and
 // the time, so all peers agree on them.
 func (p *Pinset) commitClaim(ctx context.Context, c api.Cid, decide decision) (pinned, error) {
-	return p.update(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
+	return p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		return p.decide(ctx, e, decide)
 	})
 }
@@ -46,14 +47,14 @@ type decision = func(old api.Pin) (api.Pin, error)
 // update replaces the entry of a CID with the result of change. action names the change in errors.
 // As in consensus.Transact, change runs again after a conflict, so no concurrent change is lost.
 func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
-	change func(consensus.Entry) (consensus.Entry, error)) (pinned, error) {
-	var entry consensus.Entry
+	change func(pinset.Entry) (pinset.Entry, error)) (pinned, error) {
+	var entry pinset.Entry
 	var refused error
-	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		if entry, refused = p.o.Consensus.Local().Entry(ctx, c); refused == nil {
 			entry, refused = change(entry)
 		}
-		return []consensus.Op{entry.Op()}, refused
+		return []pinset.Op{entry.Op()}, refused
 	})
 	switch {
 	case err == nil:
@@ -66,8 +67,8 @@ func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
 
 // decide returns the entry with the decided claim of the owner of ctx. An add never weakens the
 // owner's earlier claim.
-func (p *Pinset) decide(ctx context.Context, entry consensus.Entry,
-	decide decision) (consensus.Entry, error) {
+func (p *Pinset) decide(ctx context.Context, entry pinset.Entry,
+	decide decision) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
@@ -110,7 +111,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 
 // entryAtRevision returns a pin if it has the given revision.
 func (p *Pinset) entryAtRevision(ctx context.Context, c api.Cid,
-	revision uint64) (consensus.Entry, error) {
+	revision uint64) (pinset.Entry, error) {
 	entry, err := p.currentEntry(ctx, c)
 	if err == nil && entry.Revision != revision {
 		err = fmt.Errorf("pin of %s: %w", c, consensus.ErrConflict)
@@ -119,7 +120,7 @@ func (p *Pinset) entryAtRevision(ctx context.Context, c api.Cid,
 }
 
 // commitOne commits one operation. It does not wait until this peer has applied it.
-func (p *Pinset) commitOne(ctx context.Context, op consensus.Op) (consensus.Commit, error) {
+func (p *Pinset) commitOne(ctx context.Context, op pinset.Op) (consensus.Commit, error) {
 	done, err := p.o.Consensus.CommitOnLeader(ctx, op)
 	return done, cmp.Or(err, done.Err())
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -26,7 +27,7 @@ import (
 // holders that an acknowledgement needs. pause releases the lock until resume is called.
 func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 	pause func(context.Context) (resume func()),
-	decide func(context.Context) ([]records.Use, []consensus.Op, error)) (
+	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
 	await func(context.Context) error, err error) {
 	var local []api.Pin
 	defer func() {
@@ -51,7 +52,7 @@ func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
 		}
 		local = append(local, pin)
 	}
-	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		uses, ops, err := decide(ctx)
 		if err != nil {
 			return nil, err
@@ -99,7 +100,7 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 
 // claimUses returns the changed pins of the content whose use count changes for an owner.
 func (p *Pinset) claimUses(ctx context.Context, owner string,
-	uses []records.Use) (changed []consensus.Entry, err error) {
+	uses []records.Use) (changed []pinset.Entry, err error) {
 	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
 	uploaded, relabeled := make(map[api.Cid]bool), make(map[api.Cid]bool)
 	var order []api.Cid
@@ -143,19 +144,19 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 }
 
 // temporary selects the claim of an owner that ends within an hour.
-func temporary(owner string, now time.Time) func(consensus.Claim) bool {
-	return func(c consensus.Claim) bool {
+func temporary(owner string, now time.Time) func(pinset.Claim) bool {
+	return func(c pinset.Claim) bool {
 		return c.Owner == owner && c.Pin.ExpiredAt(now.Add(time.Hour))
 	}
 }
 
 // addUses returns an entry with its owner's use count raised by the given number.
-func (p *Pinset) addUses(ctx context.Context, entry consensus.Entry, owner, name string,
-	more int) (consensus.Entry, error) {
+func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name string,
+	more int) (pinset.Entry, error) {
 	pin := entry.Of(owner)
 	count := records.Uses(pin) + more
 	if count <= 0 {
-		return p.Relax(ctx, entry.Without(func(c consensus.Claim) bool { return c.Owner == owner })), nil
+		return p.Relax(ctx, entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })), nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pause"
 )
 
@@ -68,7 +69,7 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 // one depends on the revision of its pin, so a pin that is renewed meanwhile stays. Sharded content
 // has several pins, so expiryOps removes it itself.
 func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
-	now time.Time) (ops []consensus.Op, err error) {
+	now time.Time) (ops []pinset.Op, err error) {
 	for _, c := range cids {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // handOverPage is the number of pins read together, and the most that one entry changes.
@@ -22,7 +23,7 @@ func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) 
 		return 0, err
 	}
 	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every, func(page []api.Pin) error {
-		done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []consensus.Op, _ error) {
+		done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
 			for _, pin := range page {
 				more, err := p.handOverOps(ctx, pin.Cid, from, to)
 				if err != nil {
@@ -40,10 +41,10 @@ func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) 
 
 // handOverOps returns the operation that hands over the claims on a CID, or none.
 func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, from string,
-	to consensus.Owner) ([]consensus.Op, error) {
+	to consensus.Owner) ([]pinset.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
-	ofAccount := func(c consensus.Claim) bool { return consensus.AccountOf(c) == from }
-	given := func(c consensus.Claim) bool { return ofAccount(c) || c.Owner == from }
+	ofAccount := func(c pinset.Claim) bool { return consensus.AccountOf(c) == from }
+	given := func(c pinset.Claim) bool { return ofAccount(c) || c.Owner == from }
 	if err != nil || !slices.ContainsFunc(entry.Claims, given) {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, from string,
 		claim.Pin = old.Pin
 		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)
-			claim.Pin = consensus.Strictest(entry.Of(to.Name), old.Pin)
+			claim.Pin = pinset.Strictest(entry.Of(to.Name), old.Pin)
 		}
 		next = next.With(claim)
 	}
@@ -65,12 +66,12 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, from string,
 		return next.Counting(nil), nil
 	}
 	counted, err := p.o.Consensus.Counted(c)
-	charge := consensus.Counted{Account: to.Name}
+	charge := pinset.Counted{Account: to.Name}
 	for _, before := range counted {
 		charge.Bytes = max(charge.Bytes, before.Bytes)
 	}
 	if charge.Bytes == 0 && to.MaxBytes > 0 {
 		charge.Bytes, _, _ = p.o.Node.Size(ctx, next.Pin, 0) // 0 unless this peer has all blocks
 	}
-	return next.Counting([]consensus.Counted{charge}), err
+	return next.Counting([]pinset.Counted{charge}), err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -48,7 +49,7 @@ func (p Here) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, nam
 		if err := checkMode(wanted, old.Of(consensus.OwnerOf(ctx).Name)); err != nil {
 			return nil, err
 		}
-		wanted = consensus.Strictest(wanted, old.Pin) // other claims may need the whole DAG
+		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
 	}
 	if pause != nil {
 		if err := p.fetchMissing(ctx, wanted, pause); err != nil {
@@ -150,7 +151,7 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
 		return nil, fmt.Errorf("read pin of %s: %w", to, err)
 	}
-	var ops []consensus.Op
+	var ops []pinset.Op
 	if unpin { // first, so that its bytes are free in the account
 		rest, err := p.release(ctx, old)
 		if err != nil {

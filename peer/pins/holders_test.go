@@ -9,7 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -22,7 +22,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger(t))
-	if _, err := r.commitOne(t.Context(), consensus.PinOp(pin)); err != nil {
+	if _, err := r.commitOne(t.Context(), pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	collector := ipfs.NewConnector(r.node, r.o.Node, t.TempDir())

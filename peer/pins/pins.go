@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/peer/holdings"
@@ -77,7 +78,7 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 
 // ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
 // change acknowledged before the call.
-func (p *Pinset) ScanPins(ctx context.Context, q consensus.Query,
+func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (next string, err error) {
 	pins, err := p.o.Consensus.Shown(ctx)
 	if err != nil {
@@ -106,17 +107,17 @@ func (p *Pinset) PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, e
 }
 
 // shown returns a pin as the owner of ctx sees it.
-func (p *Pinset) shown(ctx context.Context, e consensus.Entry) api.Pin {
+func (p *Pinset) shown(ctx context.Context, e pinset.Entry) api.Pin {
 	who := consensus.OwnerOf(ctx)
 	return who.Mask(e).As(who.Name, p.o.Now())
 }
 
 // currentEntry returns a pin with its claims. It includes every acknowledged change. The error is
 // state.ErrNotFound when there is none.
-func (p *Pinset) currentEntry(ctx context.Context, c api.Cid) (consensus.Entry, error) {
+func (p *Pinset) currentEntry(ctx context.Context, c api.Cid) (pinset.Entry, error) {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {
-		return consensus.Entry{}, err
+		return pinset.Entry{}, err
 	}
 	entry, err := pins.Entry(ctx, c)
 	if err == nil && !entry.Pin.Defined() {
@@ -127,12 +128,12 @@ func (p *Pinset) currentEntry(ctx context.Context, c api.Cid) (consensus.Entry, 
 
 // Claims returns the claims on a CID that the owner of ctx may see. The error is state.ErrNotFound
 // when there is no pin.
-func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
+func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
 	return p.visibleClaims(ctx, c, consensus.AClaim)
 }
 
 // Owners is Claims without their options. It includes all accounts whose pins are visible.
-func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
+func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
 	claims, err := p.visibleClaims(ctx, c, consensus.APin)
 	for i := range claims {
 		claims[i].Pin = api.Pin{}
@@ -141,13 +142,13 @@ func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, erro
 }
 
 func (p *Pinset) visibleClaims(ctx context.Context, c api.Cid,
-	as consensus.Thing) ([]consensus.Claim, error) {
+	as consensus.Thing) ([]pinset.Claim, error) {
 	entry, err := p.currentEntry(ctx, c)
 	who := consensus.OwnerOf(ctx)
 	if err == nil && !who.Sees(entry) {
 		return nil, state.ErrNotFound
 	}
-	return slices.DeleteFunc(entry.Claims, func(c consensus.Claim) bool {
+	return slices.DeleteFunc(entry.Claims, func(c pinset.Claim) bool {
 		return !who.May(consensus.See, as, consensus.AccountOf(c))
 	}), err
 }

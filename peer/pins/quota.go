@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/peer/reconcile"
@@ -73,7 +74,7 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 
 // sizeOps returns the operations that set the sizes of pins. It measures the pins for which this
 // peer is responsible. It also reports running fetches that are already too large.
-func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []consensus.Op, err error) {
+func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []pinset.Op, err error) {
 	fetching := make(map[cid.Cid]uint64) // bytes so far, of pins that are not held yet
 	err = p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
 		func(pin api.PinInfo, fetched pinstatus.Progress) error {
@@ -101,7 +102,7 @@ func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []consensus.O
 			bytes, known, err = p.o.Node.Size(ctx, pin, 0)
 		}
 		if known && err == nil {
-			ops = append(ops, consensus.SettleOp(c, bytes))
+			ops = append(ops, pinset.SettleOp(c, bytes))
 		}
 	}
 	return ops, nil
@@ -111,7 +112,7 @@ func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []consensus.O
 func (p *Pinset) allowance(ctx context.Context, c api.Cid) (uint64, error) {
 	const all = ^uint64(0)
 	counted, err := p.o.Consensus.Counted(c)
-	open := slices.IndexFunc(counted, func(c consensus.Counted) bool { return !c.Settled })
+	open := slices.IndexFunc(counted, func(c pinset.Counted) bool { return !c.Settled })
 	if err != nil || open < 0 {
 		return all, err
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -16,7 +16,7 @@ func TestRefusedPinsAreTheClientsFault(t *testing.T) {
 	some := pinsOn(t, 2, stranger(t))
 	data, shard := some[0], some[1]
 	shard.Type, shard.MaxDepth = api.ShardType, 1
-	if _, err := r.o.Consensus.Commit(ctx, consensus.PinOp(data), consensus.PinOp(shard)); err != nil {
+	if _, err := r.o.Consensus.Commit(ctx, pinset.PinOp(data), pinset.PinOp(shard)); err != nil {
 		t.Fatal(err)
 	}
 	pin := func(c api.Cid, o api.PinOptions) error {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/internal/request"
@@ -36,8 +37,8 @@ const (
 
 // removedPin is the stored form of a pin.
 type removedPin struct {
-	Cid    api.Cid           `json:"cid"`
-	Claims []consensus.Claim `json:"claims"`
+	Cid    api.Cid        `json:"cid"`
+	Claims []pinset.Claim `json:"claims"`
 }
 
 // removalID returns the start of the IDs of removals at a time.
@@ -57,9 +58,9 @@ func (p *Pinset) BeginRemoval(ctx context.Context, r removal.Removal) (id string
 	if err != nil {
 		return "", err
 	}
-	ops := []consensus.Op{consensus.SetValueOp(removedSpace+id, data)}
+	ops := []pinset.Op{pinset.SetValueOp(removedSpace+id, data)}
 	for _, v := range old {
-		ops = append(ops, consensus.DelValueOp(v.Key))
+		ops = append(ops, pinset.DelValueOp(v.Key))
 	}
 	return id, p.commitEach(ctx, ops)
 }
@@ -82,14 +83,14 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 		if entry.Pin.Type != api.DataType {
 			return p.unpinSharded(ctx, entry.Pin)
 		}
-		ops := []consensus.Op{rest.Op()}
+		ops := []pinset.Op{rest.Op()}
 		data, err := json.Marshal(removedPin{c, removedClaims(entry, rest)})
 		if err != nil {
 			return fmt.Errorf("remember pin of %s: %w", c, err)
 		}
-		if len(data) <= consensus.MaxValueBytes { // larger metadata cannot be stored
+		if len(data) <= pinset.MaxValueBytes { // larger metadata cannot be stored
 			key := fmt.Sprintf("%s%s/%s/%d", removedSpace, id, c, entry.Revision)
-			ops = append(ops, consensus.SetValueOp(key, data))
+			ops = append(ops, pinset.SetValueOp(key, data))
 		}
 		if err = records.Commit(ctx, p.o.Consensus, ops...); err == nil {
 			return nil
@@ -101,7 +102,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 }
 
 // removedClaims lists the claims of an entry that rest lacks.
-func removedClaims(entry, rest consensus.Entry) (gone []consensus.Claim) {
+func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 	for _, claim := range entry.Claims {
 		if !rest.Of(claim.Owner).Defined() {
 			gone = append(gone, claim)
@@ -143,7 +144,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Remo
 }
 
 // restorable decodes the pins of a removal. It fails unless the owner of ctx may restore them all.
-func restorable(ctx context.Context, values []consensus.Value) ([]removedPin, error) {
+func restorable(ctx context.Context, values []pinset.Value) ([]removedPin, error) {
 	who, gone := consensus.OwnerOf(ctx), make([]removedPin, len(values))
 	for i, value := range values {
 		if err := json.Unmarshal(value.Data, &gone[i]); err != nil {
@@ -201,7 +202,7 @@ func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r removal.Removal,
 		return r, err
 	}
 	r.ID, r.Pins = id, countPins(gone)
-	return r, p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(key)})
+	return r, p.commitEach(ctx, []pinset.Op{pinset.DelValueOp(key)})
 }
 
 // restorePin restores a pin of a removal, and deletes its key there.
@@ -211,11 +212,11 @@ func (p *Pinset) restorePin(ctx context.Context, gone removedPin, key string) er
 			return err
 		}
 	}
-	return p.commitEach(ctx, []consensus.Op{consensus.DelValueOp(key)})
+	return p.commitEach(ctx, []pinset.Op{pinset.DelValueOp(key)})
 }
 
 // restoreClaim restores a claim, unless its owner has made a new one or it would have expired.
-func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim consensus.Claim) error {
+func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim) error {
 	if claim.Pin.ExpiredAt(p.o.Now()) {
 		return nil
 	}
@@ -224,7 +225,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim consensus.Cl
 	} else { // it must not count for the caller
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	_, err := p.update(ctx, "pin", c, func(e consensus.Entry) (consensus.Entry, error) {
+	_, err := p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		if e.Of(claim.Owner).Defined() {
 			return e, ErrPinned
 		}

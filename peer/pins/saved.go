@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/backup"
 )
 
@@ -43,7 +44,7 @@ func (p *Pinset) EachSaved(ctx context.Context, f func(backup.Pin) error) error 
 	})
 }
 
-func saved(e consensus.Entry, counted []consensus.Counted) backup.Pin {
+func saved(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 	s := backup.Pin{Pin: e.Pin}
 	for _, c := range e.Claims {
 		claim := backup.Claim{Owner: c.Owner, Account: c.Account}
@@ -69,8 +70,8 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 	if err != nil {
 		return err
 	}
-	_, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
-		ops := make([]consensus.Op, 0, len(pins)+len(remove))
+	_, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+		ops := make([]pinset.Op, 0, len(pins)+len(remove))
 		for _, pin := range pins {
 			more, err := p.restoreOps(ctx, pin, members)
 			if err != nil {
@@ -82,7 +83,7 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 			if entry, err := p.o.Consensus.Local().Entry(ctx, c); err != nil {
 				return nil, err
 			} else if entry.Pin.Defined() {
-				ops = append(ops, consensus.UnpinOp(c).IfRevision(entry.Revision))
+				ops = append(ops, pinset.UnpinOp(c).IfRevision(entry.Revision))
 			}
 		}
 		return ops, nil
@@ -95,18 +96,18 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 
 // restoreOps returns the operations that commit a pin of a backup.
 func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin,
-	members []peer.ID) ([]consensus.Op, error) {
+	members []peer.ID) ([]pinset.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
 	if err != nil {
 		return nil, err
 	}
 	if pin.Claims == nil {
-		entry = entry.With(consensus.Claim{Pin: pin.Pin})
+		entry = entry.With(pinset.Claim{Pin: pin.Pin})
 	} else {
-		entry = entry.Without(func(consensus.Claim) bool { return true })
+		entry = entry.Without(func(pinset.Claim) bool { return true })
 	}
 	for _, c := range pin.Claims {
-		claim := consensus.Claim{Owner: c.Owner, Account: c.Account, Pin: pin.Pin}
+		claim := pinset.Claim{Owner: c.Owner, Account: c.Account, Pin: pin.Pin}
 		if c.Pin != nil {
 			claim.Pin = *c.Pin
 		}
@@ -116,18 +117,18 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin,
 		return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
 	}
 	if pin.Claims == nil {
-		return []consensus.Op{entry.Op()}, nil
+		return []pinset.Op{entry.Op()}, nil
 	}
-	counted := make([]consensus.Counted, len(pin.Counted))
+	counted := make([]pinset.Counted, len(pin.Counted))
 	for i, c := range pin.Counted {
-		counted[i] = consensus.Counted{Account: c.Account, Bytes: c.Bytes}
+		counted[i] = pinset.Counted{Account: c.Account, Bytes: c.Bytes}
 	}
 	return entry.Counting(counted), nil
 }
 
 // holdersOf returns the holders of a restored pin: the backup's, or new ones if some of them are
 // not members. An expired pin keeps its own.
-func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry consensus.Entry,
+func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
 	members []peer.ID) ([]peer.ID, error) {
 	stranger := func(id peer.ID) bool { return !slices.Contains(members, id) }
 	unheld := pin.Type == api.DataType && !pin.IsPinEverywhere() && len(pin.Allocations) == 0

@@ -7,14 +7,14 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // errSharded reports a pin that only unpinSharded can remove.
 var errSharded = errors.New("sharded content is made of several pins")
 
 // releaseUnsharded is release, but fails with errSharded for sharded content.
-func (p *Pinset) releaseUnsharded(ctx context.Context, e consensus.Entry) (consensus.Entry, error) {
+func (p *Pinset) releaseUnsharded(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
 	rest, err := p.release(ctx, e)
 	if err == nil && e.Pin.Type != api.DataType {
 		err = errSharded
@@ -32,12 +32,12 @@ func (p *Pinset) unpinSharded(ctx context.Context, pin api.Pin) error {
 	if err != nil {
 		return fmt.Errorf("find the shards of %s: %w", pin.Cid, err)
 	}
-	ops := []consensus.Op{consensus.UnpinOp(pin.Cid), consensus.UnpinOp(*pin.Reference)}
+	ops := []pinset.Op{pinset.UnpinOp(pin.Cid), pinset.UnpinOp(*pin.Reference)}
 	seen := make(map[api.Cid]bool)
 	for _, link := range list.Links() {
 		if shard := api.NewCid(link.Cid); !seen[shard] { // equal shards have one pin
 			seen[shard] = true
-			ops = append(ops, consensus.UnpinOp(shard))
+			ops = append(ops, pinset.UnpinOp(shard))
 		}
 	}
 	return p.commitEach(ctx, ops) // other content may have removed the same shard

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -41,18 +41,18 @@ const endOfKeys = "\xff"
 
 // CommitValues sets and deletes values in one log entry. Deleting a missing value is not an error.
 func (p *Pinset) CommitValues(ctx context.Context, set map[string][]byte, remove []string) error {
-	ops := make([]consensus.Op, 0, len(set)+len(remove))
+	ops := make([]pinset.Op, 0, len(set)+len(remove))
 	for key, data := range set {
-		ops = append(ops, consensus.SetValueOp(key, data))
+		ops = append(ops, pinset.SetValueOp(key, data))
 	}
 	for _, key := range remove {
-		ops = append(ops, consensus.DelValueOp(key))
+		ops = append(ops, pinset.DelValueOp(key))
 	}
 	return p.commitEach(ctx, ops)
 }
 
 // commitEach commits independent operations. Removing something absent is not an error.
-func (p *Pinset) commitEach(ctx context.Context, ops []consensus.Op) error {
+func (p *Pinset) commitEach(ctx context.Context, ops []pinset.Op) error {
 	done, err := p.o.Consensus.Commit(ctx, ops...)
 	if err != nil {
 		return fmt.Errorf("commit %d changes: %w", len(ops), err)

@@ -21,6 +21,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // batch is how many pins are checked, and get new holders, together.
@@ -76,7 +77,7 @@ func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {
 func (p *Placement) Reassign(ctx context.Context, cids []api.Cid,
 	holders func(api.Pin) []peer.ID) (pins []api.Pin, index uint64, err error) {
 	done, err := p.o.Pinset.Transact(consensus.WithUpkeep(ctx),
-		func(ctx context.Context) (ops []consensus.Op, err error) {
+		func(ctx context.Context) (ops []pinset.Op, err error) {
 			pins = nil
 			for _, c := range cids {
 				entry, err := p.o.Pinset.Local().Entry(ctx, c)

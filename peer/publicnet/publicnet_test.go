@@ -16,6 +16,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
@@ -24,12 +25,12 @@ import (
 // memory is the stored public nodes.
 type memory struct {
 	records.State // nil: no other method is called
-	values        []consensus.Value
+	values        []pinset.Value
 }
 
-func (m memory) Values(context.Context, string) ([]consensus.Value, error) { return m.values, nil }
+func (m memory) Values(context.Context, string) ([]pinset.Value, error) { return m.values, nil }
 
-func (memory) CommitAtomic(context.Context, ...consensus.Op) (consensus.Commit, error) {
+func (memory) CommitAtomic(context.Context, ...pinset.Op) (consensus.Commit, error) {
 	return consensus.Commit{}, nil
 }
 
@@ -63,7 +64,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 		served <- Serve(ctx, Options{
 			ID: node.Identity, Node: node, Look: 10 * time.Millisecond, Remember: time.Hour,
 			Logger: slog.New(slog.DiscardHandler),
-			Values: memory{values: []consensus.Value{{Key: "public/damaged", Data: []byte("{")},
+			Values: memory{values: []pinset.Value{{Key: "public/damaged", Data: []byte("{")},
 				{Key: "public/another", Data: texts[0]}}},
 		})
 	}()
@@ -76,7 +77,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 	if err := <-served; err != nil {
 		t.Error(err)
 	}
-	damaged := memory{values: []consensus.Value{{Key: "public/damaged", Data: []byte("{")}}}
+	damaged := memory{values: []pinset.Value{{Key: "public/damaged", Data: []byte("{")}}}
 	_, err := Options{Node: node, Values: damaged}.storedNodes(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "damaged") {
 		t.Errorf("a value that cannot be read: %v", err)

@@ -12,6 +12,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/label"
 	"github.com/underlay/underlay/peer/keys"
 )
@@ -82,7 +83,7 @@ func (p *Published) Remove(ctx context.Context, address string) error {
 // Follow commits an IPNS record that one of kubo's commands has made, together with the version
 // that it adds. ops store the record. The error is consensus.ErrConflict if one is outdated.
 func (p *Published) Follow(ctx context.Context, id ipns.Name, to path.Path,
-	ops []consensus.Op) error {
+	ops []pinset.Op) error {
 	n, err := p.byID(ctx, id)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/names"
@@ -22,9 +23,9 @@ type change struct {
 	of      name   // as it was when the caller's rights were checked
 	account string // the owner, unless the request hands the name over
 	request wire.NameRequest
-	newKey  bool           // the key is not stored yet
-	gained  []api.Cid      // content to fetch first
-	record  []consensus.Op // store an IPNS record that the caller has made
+	newKey  bool        // the key is not stored yet
+	gained  []api.Cid   // content to fetch first
+	record  []pinset.Op // store an IPNS record that the caller has made
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *wire.Name) error
 }
@@ -34,11 +35,11 @@ type step struct {
 	change
 	before name
 	after  wire.Name
-	ops    []consensus.Op
+	ops    []pinset.Op
 	signed []byte // the IPNS record that the step has made
 }
 
-func (s *step) add(ops ...consensus.Op) { s.ops = append(s.ops, ops...) }
+func (s *step) add(ops ...pinset.Op) { s.ops = append(s.ops, ops...) }
 
 // commit makes a change in one log entry, and returns the name afterwards.
 func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
@@ -48,7 +49,7 @@ func (p *Published) commit(ctx context.Context, c change) (wire.Name, error) {
 	}
 	var s step
 	var tried bool
-	decide := func(ctx context.Context) (_ []records.Use, _ []consensus.Op, err error) {
+	decide := func(ctx context.Context) (_ []records.Use, _ []pinset.Op, err error) {
 		if tried && c.record != nil { // only the caller can make a newer record
 			return nil, nil, consensus.ErrConflict
 		}
@@ -125,7 +126,7 @@ func (p *Published) attempt(ctx context.Context, c change, owner string) (s step
 // exchange is pins.Exchange. Only new content needs the node's pin lock, so that no garbage
 // collection delays a takedown.
 func (p *Published) exchange(ctx context.Context, c change,
-	decide func(context.Context) ([]records.Use, []consensus.Op, error)) (
+	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
 	await func(context.Context) error, err error) {
 	claimant := consensus.ForName + c.of.key.Name.String()
 	if c.gained == nil {
@@ -170,7 +171,7 @@ func (p *Published) store(_ context.Context, s *step) error {
 		next.Value = s.after
 		next.Value.IPNS, next.Value.Account = "", "" // they are those of the key
 		op, last := p.names.Set(next), len(s.after.Versions)-1
-		if len(op.Value.Data) <= consensus.MaxValueBytes || last == 0 ||
+		if len(op.Value.Data) <= pinset.MaxValueBytes || last == 0 ||
 			s.after.Versions[last] == s.after.Current() {
 			s.add(op)
 			return nil

@@ -7,6 +7,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/denylist"
 )
 
@@ -21,7 +22,7 @@ func (p *Published) deny(ctx context.Context, s *step) (err error) {
 		if denied == denies(s.before.Name, v) || slices.IndexFunc(s.after.Versions, sameContent(v)) < i {
 			continue
 		}
-		var more []consensus.Op
+		var more []pinset.Op
 		switch {
 		case who.Confined:
 			return forbidden("only an administrator can deny the content of %s under its CID, or "+
@@ -41,7 +42,7 @@ func (p *Published) deny(ctx context.Context, s *step) (err error) {
 }
 
 // allow removes the rule for a version of a name, unless another name denies the same content.
-func (p *Published) allow(ctx context.Context, id string, v wire.Version) ([]consensus.Op, error) {
+func (p *Published) allow(ctx context.Context, id string, v wire.Version) ([]pinset.Op, error) {
 	all, _, err := p.names.All(ctx)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/domains"
 )
@@ -34,7 +35,7 @@ func (p *Published) tidy(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	var ops []consensus.Op
+	var ops []pinset.Op
 	var failed error
 	for _, n := range all {
 		left := n.Name
@@ -50,7 +51,7 @@ func (p *Published) tidy(ctx context.Context) (more bool, err error) {
 	}
 	history, err := p.o.State.Values(consensus.WithStale(ctx), p.history.Prefix)
 	for _, v := range history[min(len(history), keptChanges):] {
-		ops = append(ops, consensus.DelValueOp(v.Key))
+		ops = append(ops, pinset.DelValueOp(v.Key))
 	}
 	for some := range slices.Chunk(ops, batch) {
 		_, err := p.o.State.Commit(ctx, some...)
@@ -86,7 +87,7 @@ func (p *Published) purge(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	var paths, hosts []string
-	var done []consensus.Op
+	var done []pinset.Op
 	for _, r := range open[:min(len(open), batch)] {
 		paths, hosts = append(paths, r.Value.Paths...), append(hosts, r.Value.Hosts...)
 		done = append(done, p.purges.Delete(r))

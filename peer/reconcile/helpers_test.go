@@ -23,6 +23,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
@@ -46,7 +47,7 @@ type feed struct {
 
 	mu      sync.Mutex
 	pins    map[cid.Cid]api.Pin
-	changes consensus.Changes
+	changes pinset.Changes
 	applied uint64
 	news    chan struct{} // closed by the next change
 }
@@ -88,7 +89,7 @@ func (f *feed) replace(pins ...api.Pin) {
 		for _, pin := range pins {
 			f.pins[pin.Cid.Cid] = pin
 		}
-		f.changes = consensus.Changes{All: true}
+		f.changes = pinset.Changes{All: true}
 	})
 }
 
@@ -126,9 +127,9 @@ func (f *feed) until(ctx context.Context, cond func() bool) error {
 	}
 }
 
-func (f *feed) Next(ctx context.Context) (changes consensus.Changes, err error) {
+func (f *feed) Next(ctx context.Context) (changes pinset.Changes, err error) {
 	err = f.until(ctx, func() bool {
-		changes, f.changes = f.changes, consensus.Changes{}
+		changes, f.changes = f.changes, pinset.Changes{}
 		return changes.All || len(changes.CIDs) > 0
 	})
 	return changes, err
@@ -155,7 +156,7 @@ func (f *feed) Has(_ context.Context, c api.Cid) (bool, error) {
 }
 
 // Scan yields the pins sorted by CID. A CID is the cursor.
-func (f *feed) Scan(_ context.Context, q consensus.Query,
+func (f *feed) Scan(_ context.Context, q pinset.Query,
 	yield func(api.Pin) error) (next string, err error) {
 	f.mu.Lock()
 	pins := slices.SortedFunc(maps.Values(f.pins), func(a, b api.Pin) int {

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/wake"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -38,7 +39,7 @@ const (
 type Feed interface {
 	Ready(context.Context) <-chan struct{}
 	Local() consensus.Pins
-	Next(context.Context) (consensus.Changes, error)
+	Next(context.Context) (pinset.Changes, error)
 	WaitApplied(context.Context, uint64) error
 }
 

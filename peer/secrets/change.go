@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/complaint"
@@ -173,7 +174,7 @@ func (s *Secrets) change(ctx context.Context, secret []byte) error {
 // replace commits the ring that edit returns for the current one, and adopts it here. All members
 // must support rings.
 func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) error {
-	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		if err := s.checkReleases(ctx); err != nil {
 			return nil, err
 		}
@@ -196,7 +197,7 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		if stored.Value, err = next.wrap(); err != nil {
 			return nil, err
 		}
-		return []consensus.Op{s.table().Set(stored)}, nil
+		return []pinset.Op{s.table().Set(stored)}, nil
 	})
 	if err == nil {
 		err = s.state.Barrier(ctx) // so that this peer has applied it

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/peer/link"
@@ -66,7 +66,7 @@ func (f *fleet) stop(s *Secrets) {
 // store commits a sealed value.
 func (f *fleet) store(key string, by *Secrets) {
 	f.t.Helper()
-	op := consensus.SetValueOp(key, by.Seal(key, []byte("plain "+key)))
+	op := pinset.SetValueOp(key, by.Seal(key, []byte("plain "+key)))
 	if err := records.Commit(f.t.Context(), f.state, op); err != nil {
 		f.t.Fatal(err)
 	}

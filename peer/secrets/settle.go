@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -64,13 +65,13 @@ func (s *Secrets) reseal(ctx context.Context, now *opened) (more bool, err error
 		if err != nil {
 			return false, err
 		}
-		var ops []consensus.Op
+		var ops []pinset.Op
 		for _, v := range values {
 			if _, err := now.sealers[0].Open(v.Key, v.Data); err == nil {
 				continue
 			}
 			if plain, err := now.open(v.Key, v.Data); err == nil { // others are not sealed, or foreign
-				ops = append(ops, consensus.SetValueOp(v.Key, now.sealers[0].Seal(v.Key, plain)).
+				ops = append(ops, pinset.SetValueOp(v.Key, now.sealers[0].Seal(v.Key, plain)).
 					IfRevision(v.Revision))
 			}
 		}

@@ -43,20 +43,20 @@ type fakeCluster struct {
 
 	mu     sync.Mutex
 	index  uint64
-	values map[string]consensus.Value
+	values map[string]pinset.Value
 	grew   chan struct{}
 	fault  error  // the error of every call
 	before func() // called before each commit
 }
 
 func newFakeCluster() *fakeCluster {
-	return &fakeCluster{values: make(map[string]consensus.Value), grew: make(chan struct{})}
+	return &fakeCluster{values: make(map[string]pinset.Value), grew: make(chan struct{})}
 }
 
-func (c *fakeCluster) list() []consensus.Value {
+func (c *fakeCluster) list() []pinset.Value {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var values []consensus.Value
+	var values []pinset.Value
 	for _, key := range slices.Sorted(maps.Keys(c.values)) {
 		values = append(values, c.values[key])
 	}
@@ -81,7 +81,7 @@ func (c *fakeCluster) Ready(context.Context) <-chan struct{} {
 	return ready
 }
 
-func (c *fakeCluster) Value(_ context.Context, key string) (consensus.Value, error) {
+func (c *fakeCluster) Value(_ context.Context, key string) (pinset.Value, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	v, ok := c.values[key]
@@ -91,9 +91,9 @@ func (c *fakeCluster) Value(_ context.Context, key string) (consensus.Value, err
 	return v, c.fault
 }
 
-func (c *fakeCluster) Values(_ context.Context, prefix string) ([]consensus.Value, error) {
+func (c *fakeCluster) Values(_ context.Context, prefix string) ([]pinset.Value, error) {
 	values := c.list()
-	return slices.DeleteFunc(values, func(v consensus.Value) bool {
+	return slices.DeleteFunc(values, func(v pinset.Value) bool {
 		return !strings.HasPrefix(v.Key, prefix)
 	}), c.failure()
 }
@@ -116,7 +116,7 @@ func (c *fakeCluster) NextValues(ctx context.Context, _ string, seen uint64) (ui
 
 // CommitAtomic supports one condition, on the first operation.
 func (c *fakeCluster) CommitAtomic(_ context.Context,
-	ops ...consensus.Op) (consensus.Commit, error) {
+	ops ...pinset.Op) (consensus.Commit, error) {
 	if c.before != nil {
 		c.before()
 	}
@@ -127,7 +127,7 @@ func (c *fakeCluster) CommitAtomic(_ context.Context,
 	defer c.mu.Unlock()
 	done := consensus.Commit{Errs: make([]error, len(ops))}
 	was := c.values[versionKey].Revision
-	want := consensus.SetValueOp(versionKey, nil).IfRevision(was)
+	want := pinset.SetValueOp(versionKey, nil).IfRevision(was)
 	if !reflect.DeepEqual(ops[0], want) {
 		done.Errs[0] = consensus.ErrConflict
 		return done, nil

@@ -10,7 +10,7 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -41,7 +41,7 @@ type Local struct {
 
 // stored is the content of the file.
 type stored struct {
-	Values []consensus.Value
+	Values []pinset.Value
 }
 
 // OpenLocal reads the settings of the peer's last run. Without the file the peer gets them from the
@@ -66,7 +66,7 @@ func OpenLocal(o LocalOptions) *Local {
 }
 
 // read decodes the cluster's values. It logs and skips unreadable ones, so that the peer can start.
-func (l *Local) read(values []consensus.Value) overlay {
+func (l *Local) read(values []pinset.Value) overlay {
 	over, err := open(values, l.o.Sealer)
 	if err != nil {
 		l.o.Logger.Error("ignoring unreadable settings made through the API", "error", err)
@@ -94,7 +94,7 @@ func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
 }
 
 // save stores the new current settings.
-func (l *Local) save(values []consensus.Value) error {
+func (l *Local) save(values []pinset.Value) error {
 	raw, err := json.Marshal(stored{values})
 	if err != nil {
 		return fmt.Errorf("encode the current settings: %w", err)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -28,7 +28,7 @@ func table(sealer records.Sealer) records.Table[record] {
 }
 
 // open decodes the values of the cluster. It skips unreadable ones and names them in the error.
-func open(values []consensus.Value, sealer records.Sealer) (over overlay, err error) {
+func open(values []pinset.Value, sealer records.Sealer) (over overlay, err error) {
 	for _, v := range values {
 		if v.Key == versionKey {
 			over.revision = v.Revision
@@ -45,11 +45,11 @@ func open(values []consensus.Value, sealer records.Sealer) (over overlay, err er
 	return over, err
 }
 
-func openChange(v consensus.Value, sealer records.Sealer) (c Change, err error) {
+func openChange(v pinset.Value, sealer records.Sealer) (c Change, err error) {
 	if c.Path, err = parseKey(v.Key); err != nil {
 		return c, err
 	}
-	stored, err := table(sealer).Read([]consensus.Value{v})
+	stored, err := table(sealer).Read([]pinset.Value{v})
 	if err != nil {
 		return c, fmt.Errorf("setting %s: %w", c.Path, err)
 	}
@@ -76,12 +76,12 @@ func (o overlay) with(changes []Change) overlay {
 }
 
 // ops returns the operations that commit these changes. They fail if another change came between.
-func (o overlay) ops(changes []Change, sealer records.Sealer) ([]consensus.Op, error) {
-	ops := []consensus.Op{consensus.SetValueOp(versionKey, nil).IfRevision(o.revision)}
+func (o overlay) ops(changes []Change, sealer records.Sealer) ([]pinset.Op, error) {
+	ops := []pinset.Op{pinset.SetValueOp(versionKey, nil).IfRevision(o.revision)}
 	for _, old := range o.changes {
 		covers := func(c Change) bool { return len(old.Path) > len(c.Path) && old.Path.within(c.Path) }
 		if slices.ContainsFunc(changes, covers) {
-			ops = append(ops, consensus.DelValueOp(old.Path.key()))
+			ops = append(ops, pinset.DelValueOp(old.Path.key()))
 		}
 	}
 	for _, c := range changes {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/seal"
 )
 
@@ -31,7 +31,7 @@ func FuzzValue(f *testing.F) {
 		if _, err := sealer.Open(key+"x", sealed); !errors.Is(err, seal.ErrSealed) {
 			t.Errorf("what was sealed for %q is opened for another place: %v", key, err)
 		}
-		over, err := open([]consensus.Value{{Key: key, Data: sealed}}, sealer)
+		over, err := open([]pinset.Value{{Key: key, Data: sealed}}, sealer)
 		if err != nil || len(over.changes) == 0 {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // grant creates a token or user with a JSON object.
@@ -115,8 +116,8 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 		}
 		data := fmt.Appendf(nil, `{"version":1,"name":"ci","scopes":["pin"],"hash":%s,"max_pins":%d}`,
 			hash, limit)
-		_, err = r.values.CommitAtomic(t.Context(), consensus.SetValueOp(tokenKeys+made.ID, data),
-			consensus.SetValueOp(changeKey, nil))
+		_, err = r.values.CommitAtomic(t.Context(), pinset.SetValueOp(tokenKeys+made.ID, data),
+			pinset.SetValueOp(changeKey, nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +132,7 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 		t.Errorf("after a change by an earlier release: %s", got)
 	}
 	if _, err := r.values.CommitAtomic(t.Context(),
-		consensus.DelValueOp(accountKeys+made.Account)); err != nil {
+		pinset.DelValueOp(accountKeys+made.Account)); err != nil {
 		t.Fatal(err)
 	}
 	store(6)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/ask"
@@ -17,7 +18,7 @@ import (
 // edit collects the operations of one change. Its snapshot has the state before them.
 type edit struct {
 	*snapshot
-	ops []consensus.Op
+	ops []pinset.Op
 }
 
 // put stores a credential or an account.
@@ -25,7 +26,7 @@ func (e *edit) put(key string, record any) {
 	e.ops = append(e.ops, records.Table[any]{Codec: records.JSON[any](version)}.Put(key, record))
 }
 
-func (e *edit) delete(key string) { e.ops = append(e.ops, consensus.DelValueOp(key)) }
+func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)) }
 
 // change commits the edit that decide makes to the current credentials. It calls decide again if
 // another change comes first. It returns when no peer trusts the old credentials any more.
@@ -41,7 +42,7 @@ func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 		if err := decide(e); err != nil {
 			return err
 		}
-		unchanged := consensus.SetValueOp(changeKey, nil).IfRevision(b.revision)
+		unchanged := pinset.SetValueOp(changeKey, nil).IfRevision(b.revision)
 		done, err := r.values.CommitAtomic(ctx, append(e.ops, unchanged)...)
 		if err != nil {
 			return fmt.Errorf("change the credentials of the cluster: %w", err)

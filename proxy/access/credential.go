@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -86,7 +87,7 @@ type snapshot struct {
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
 // cannot read. Such a credential is never valid, but it still counts as existing.
-func newSnapshot(values []consensus.Value) (*snapshot, []error) {
+func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 	b := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
 		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
 	}}
@@ -101,7 +102,7 @@ func newSnapshot(values []consensus.Value) (*snapshot, []error) {
 }
 
 // add decodes one value into the snapshot.
-func (b *snapshot) add(v consensus.Value) error {
+func (b *snapshot) add(v pinset.Value) error {
 	switch id, isAccount := strings.CutPrefix(v.Key, accountKeys); {
 	case v.Key == changeKey:
 		b.revision = v.Revision

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/ask"
@@ -32,7 +33,7 @@ const (
 type Values interface {
 	records.State
 	// Usage returns the pins and bytes of an account.
-	Usage(ctx context.Context, account string) (consensus.Usage, error)
+	Usage(ctx context.Context, account string) (pinset.Account, error)
 }
 
 // Peers connects to the members of the cluster.

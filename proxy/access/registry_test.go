@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // All peers know a new token at once, and refuse it as soon as its revocation is acknowledged. The
@@ -160,7 +160,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	r := newRigs(t, 1, nil)[0]
 	for key, data := range map[string]string{tokenKeys + "a": "{",
 		tokenKeys + "b": `{"version": 2}`} {
-		op := consensus.SetValueOp(key, []byte(data))
+		op := pinset.SetValueOp(key, []byte(data))
 		if _, err := r.values.CommitAtomic(t.Context(), op); err != nil {
 			t.Fatal(err)
 		}

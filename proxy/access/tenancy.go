@@ -13,6 +13,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/wake"
@@ -89,7 +90,7 @@ func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) erro
 		}
 		if next.on() {
 			data, err := json.Marshal(next)
-			e.ops = append(e.ops, consensus.SetValueOp(tenancyKey, data))
+			e.ops = append(e.ops, pinset.SetValueOp(tenancyKey, data))
 			return err
 		}
 		if e.tenancy.on() { // a restore only adds missing values

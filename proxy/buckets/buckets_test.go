@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -128,7 +128,7 @@ func TestRemovalDuringWrite(t *testing.T) {
 	check(t, write(b, func() error {
 		return b.Change(t.Context(), func(s *Settings) error { s.Closing = true; return nil })
 	}))
-	removal := consensus.DelValueOp(s.buckets.Prefix + b.Name)
+	removal := pinset.DelValueOp(s.buckets.Prefix + b.Name)
 	if records.Commit(t.Context(), s.o.State, removal.IfRevision(b.revision)) == nil {
 		t.Error("the bucket was removed with an acknowledged object")
 	}

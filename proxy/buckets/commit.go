@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -18,11 +19,11 @@ const batch = 250
 type change struct {
 	*Bucket
 	uses []records.Use
-	ops  []consensus.Op
+	ops  []pinset.Op
 	err  error // of a record with a damaged CID
 }
 
-func (c *change) add(op consensus.Op) { c.ops = append(c.ops, op) }
+func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
 
 // use applies u to each CID of a record.
 func (c *change) use(content Content, u records.Use) {
@@ -51,7 +52,7 @@ func (c *change) release(content Content) { c.use(content, records.Use{Release: 
 func (b *Bucket) exchange(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
 	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
-		func(ctx context.Context) ([]records.Use, []consensus.Op, error) {
+		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 			c := &change{Bucket: b}
 			err := decide(ctx, c)
 			return c.uses, c.ops, errors.Join(err, c.err)
@@ -93,13 +94,13 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 func (b *Bucket) sweep(ctx context.Context) error {
 	all := records.NewTable[Content](b.s.o.State, "")
 	for from := b.below(""); ; {
-		var page []consensus.Value
+		var page []pinset.Value
 		err := b.exchange(ctx, nil, func(ctx context.Context, c *change) (err error) {
 			page, err = b.s.o.State.ValuesBetween(ctx, from, b.below(last), batch)
 			found, faults := all.Read(page)
 			for _, r := range found {
 				c.release(r.Value)
-				c.add(consensus.DelValueOp(r.ID).IfRevision(r.Revision))
+				c.add(pinset.DelValueOp(r.ID).IfRevision(r.Revision))
 			}
 			return errors.Join(err, faults)
 		})

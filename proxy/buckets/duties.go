@@ -8,6 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -32,7 +33,7 @@ var (
 	errNoRoom = errors.New("the work has to wait for room")
 )
 
-func (b *Bucket) note(kind string) consensus.Op { return consensus.SetValueOp(kind+b.Name, nil) }
+func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.Name, nil) }
 
 // Duties returns the work of the leader for the buckets.
 func (s *Store) Duties() []duty.Duty {
@@ -79,7 +80,7 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 				continue
 			}
 			if failed == nil || errors.Is(failed, ErrNoBucket) {
-				_, failed = s.o.State.Commit(ctx, consensus.DelValueOp(note.Key).IfRevision(note.Revision))
+				_, failed = s.o.State.Commit(ctx, pinset.DelValueOp(note.Key).IfRevision(note.Revision))
 			} else {
 				waiting[note.Key] = was
 			}

@@ -14,6 +14,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -119,7 +120,7 @@ func (b *Bucket) asFolder(root *api.Cid) storing {
 func (b *Bucket) Snapshot(ctx context.Context) (root api.Cid, err error) {
 	owner := consensus.OwnerOf(ctx).Name
 	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root),
-		func(ctx context.Context) ([]records.Use, []consensus.Op, error) {
+		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.Of(owner).Defined() {
 				return nil, nil, err

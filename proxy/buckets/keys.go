@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -74,7 +75,7 @@ func (c *change) setHead(o Object, revision uint64) {
 // deleteHead deletes the last version of a key, and the links that lead only there.
 func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.place(o.Key)
-	c.add(consensus.DelValueOp(at).IfRevision(o.revision))
+	c.add(pinset.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
 		link, err := c.objects().Get(ctx, links[i]) // first: each new key behind it changes it
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/proxy/access"
@@ -26,7 +27,7 @@ type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
 // Pins stores and claims content, see peer.API.
 type Pins interface {
 	Keep(ctx context.Context, owner string, store storing,
-		decide func(context.Context) ([]records.Use, []consensus.Op, error)) error
+		decide func(context.Context) ([]records.Use, []pinset.Op, error)) error
 	Stage(ctx context.Context, store storing) (release func(), err error)
 	Whole(ctx context.Context, c api.Cid) (bool, error)
 	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
@@ -179,7 +180,7 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 // Change changes the settings. edit may be called several times.
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
-	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []consensus.Op, err error) {
+	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
 		if now, err = b.reload(ctx); err != nil {
 			return nil, err
 		}
@@ -187,7 +188,7 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		if err := edit(&now.Settings); err != nil {
 			return nil, err
 		}
-		return []consensus.Op{b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)}, nil
+		return []pinset.Op{b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)}, nil
 	})
 	if err != nil {
 		return err
@@ -215,7 +216,7 @@ func (b *Bucket) Remove(ctx context.Context) error {
 			return err
 		}
 		err := records.Commit(ctx, b.s.o.State,
-			consensus.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
+			pinset.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
 		if err == nil {
 			return b.sweep(ctx)
 		}

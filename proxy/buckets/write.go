@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Source stores the content of an object or a part.
@@ -117,14 +117,14 @@ func (c *change) push(ctx context.Context, head, o Object) (_ Object, err error)
 func (c *change) discard(ctx context.Context, o Object) error {
 	c.release(o.Content)
 	if !o.Latest && o.revision != 0 {
-		c.add(consensus.DelValueOp(o.at))
+		c.add(pinset.DelValueOp(o.at))
 	}
 	if o.Upload == "" {
 		return nil
 	}
 	pages, err := c.s.o.State.Values(ctx, c.layouts(o.Upload).Prefix)
 	for _, page := range pages {
-		c.add(consensus.DelValueOp(page.Key))
+		c.add(pinset.DelValueOp(page.Key))
 	}
 	return err
 }
@@ -220,7 +220,7 @@ func (c *change) remove(ctx context.Context, head, o Object) error {
 		if before.NullStamp = head.NullStamp; before.ID == "" {
 			before.NullStamp = 0
 		}
-		c.add(consensus.DelValueOp(before.at))
+		c.add(pinset.DelValueOp(before.at))
 		c.setHead(before, head.revision)
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/contents"
 	"github.com/underlay/underlay/proxy/pinquery"
@@ -84,7 +85,7 @@ func (c *call) versionPins(names []wire.Name) map[api.Cid]bool {
 	return only
 }
 
-func isOwnClaim(c consensus.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
+func isOwnClaim(c pinset.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
 
 // sortNames sorts names in one of the orders of pinSorts.
 func (c *call) sortNames(names []wire.Name, sort string) {

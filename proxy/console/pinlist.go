@@ -14,6 +14,7 @@ import (
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/pinquery"
 	"github.com/underlay/underlay/proxy/unfinished"
 )
@@ -195,7 +196,7 @@ type unfinishedPins struct {
 }
 
 // ScanPins implements pinquery.Source.
-func (s unfinishedPins) ScanPins(ctx context.Context, q consensus.Query,
+func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (next string, err error) {
 	from, err := api.DecodeCid(q.After)
 	if err != nil && q.After != "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -52,7 +53,7 @@ func (c *call) checkEditable(cid api.Cid) error {
 // only with their versions and objects.
 func (c *call) mayRemove(cid api.Cid) bool {
 	claims, _ := c.o.Pins.Owners(c.ctx, cid) // none if it has just been removed
-	return slices.ContainsFunc(claims, func(claim consensus.Claim) bool {
+	return slices.ContainsFunc(claims, func(claim pinset.Claim) bool {
 		return isOwnClaim(claim) && !strings.HasPrefix(claim.Owner, consensus.ForBucket) &&
 			consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim))
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/removal"
@@ -29,7 +30,7 @@ type Pins interface {
 	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
-	Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
+	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
 
 	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
 	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)

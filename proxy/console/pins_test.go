@@ -21,6 +21,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/proxy/contents"
@@ -40,13 +41,13 @@ type pins struct {
 }
 
 // scanKey returns the position of a pin in the order of a query.
-func scanKey(q consensus.Query, p api.Pin) []byte {
+func scanKey(q pinset.Query, p api.Pin) []byte {
 	key, _ := base64.RawURLEncoding.DecodeString(q.Behind(p))
 	return key
 }
 
 // ScanPins implements console.Pins.
-func (f *pins) ScanPins(_ context.Context, q consensus.Query,
+func (f *pins) ScanPins(_ context.Context, q pinset.Query,
 	take func(api.Pin) error) (string, error) {
 	after, err := base64.RawURLEncoding.DecodeString(q.After)
 	if err != nil {
@@ -129,11 +130,11 @@ func (*pins) Look(_ context.Context, cids []api.Cid) map[api.Cid]contents.About 
 }
 
 // Owners implements console.Pins.
-func (f *pins) Owners(ctx context.Context, c api.Cid) ([]consensus.Claim, error) {
+func (f *pins) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
 	if _, _, err := f.PinRevision(ctx, c); err != nil {
 		return nil, err
 	}
-	return []consensus.Claim{{Owner: f.owner}}, nil
+	return []pinset.Claim{{Owner: f.owner}}, nil
 }
 
 // Now implements console.Pins.

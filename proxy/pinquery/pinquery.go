@@ -15,6 +15,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // maxChunk is the largest number of pins in one scan.
@@ -24,7 +25,7 @@ const maxChunk = 1000
 type Source interface {
 	// ScanPins calls f with the pins of a query. next is the cursor after them, or empty at the end.
 	// It sees all changes that were acknowledged before the call.
-	ScanPins(ctx context.Context, q consensus.Query, f func(api.Pin) error) (next string, err error)
+	ScanPins(ctx context.Context, q pinset.Query, f func(api.Pin) error) (next string, err error)
 }
 
 // Query selects the pins that meet all its conditions. They are ordered by the value of the first
@@ -51,8 +52,8 @@ type Span struct {
 }
 
 // index returns the query for the index, which checks only one condition.
-func (q Query) index() consensus.Query {
-	index := consensus.Query{ByName: q.ByName, ByDate: q.ByDate, Backward: q.Backward, After: q.After}
+func (q Query) index() pinset.Query {
+	index := pinset.Query{ByName: q.ByName, ByDate: q.ByDate, Backward: q.Backward, After: q.After}
 	if len(q.Meta) == 0 {
 		index.NamePrefix = q.NamePrefix
 		return index

@@ -10,14 +10,15 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/pinquery"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
-// pinset is a real pinset as a source.
-type pinset struct{ consensus.Pins }
+// listed is a real pinset as a source.
+type listed struct{ consensus.Pins }
 
-func (p pinset) ScanPins(ctx context.Context, q consensus.Query,
+func (p listed) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (string, error) {
 	return p.Scan(ctx, q, f)
 }
@@ -25,10 +26,10 @@ func (p pinset) ScanPins(ctx context.Context, q consensus.Query,
 // The pages of a query have each match once, whatever ends a page.
 func TestPages(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
-	var ops []consensus.Op
+	var ops []pinset.Op
 	for i := range 1200 {
 		c := api.NewCid(merkledag.NewRawNode(fmt.Append(nil, i)).Cid())
-		ops = append(ops, consensus.PinOp(api.PinWithOpts(c, api.PinOptions{Name: fmt.Sprintf("%04d", i),
+		ops = append(ops, pinset.PinOp(api.PinWithOpts(c, api.PinOptions{Name: fmt.Sprintf("%04d", i),
 			Metadata: map[string]string{"half": fmt.Sprint(i % 2), "third": fmt.Sprint(i % 3)}})))
 	}
 	if _, err := state.Commit(t.Context(), ops...); err != nil {
@@ -51,7 +52,7 @@ func TestPages(t *testing.T) {
 		var names []string
 		pages := 0
 		for more := true; more; pages++ {
-			found, span, err := pinquery.Collect(t.Context(), pinset{state.Local()}, c.q)
+			found, span, err := pinquery.Collect(t.Context(), listed{state.Local()}, c.q)
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}

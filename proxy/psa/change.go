@@ -12,6 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -152,7 +153,7 @@ func (s *Service) handOver(ctx context.Context, some []record, from, to string) 
 
 // change commits the draft that build completes.
 func (s *Service) change(ctx context.Context, build func(*draft) error) error {
-	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]consensus.Op, error) {
+	_, err := s.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		pins, err := s.state.Pins(ctx)
 		if err != nil {
 			return nil, err
@@ -171,7 +172,7 @@ type draft struct {
 	*Service
 	ctx  context.Context
 	pins consensus.Pins
-	ops  []consensus.Op
+	ops  []pinset.Op
 	cids []*cidDraft
 }
 
@@ -181,11 +182,11 @@ func (d *draft) store(r request, revision uint64) error {
 	if err != nil {
 		return err
 	}
-	if len(data) > consensus.MaxValueBytes {
+	if len(data) > pinset.MaxValueBytes {
 		return fault.Errorf(http.StatusRequestEntityTooLarge,
-			"the request has %d bytes; the limit is %d", len(data), consensus.MaxValueBytes)
+			"the request has %d bytes; the limit is %d", len(data), pinset.MaxValueBytes)
 	}
-	d.ops = append(d.ops, consensus.SetValueOp(r.key(), data).IfRevision(revision))
+	d.ops = append(d.ops, pinset.SetValueOp(r.key(), data).IfRevision(revision))
 	return nil
 }
 
@@ -195,7 +196,7 @@ func (d *draft) add(r request) error {
 		return err
 	}
 	on.made = append(on.made, r)
-	d.ops = append(d.ops, consensus.SetValueOp(r.indexKey(), nil))
+	d.ops = append(d.ops, pinset.SetValueOp(r.indexKey(), nil))
 	return d.store(r, 0)
 }
 
@@ -205,7 +206,7 @@ func (d *draft) remove(r record, successor api.Cid) error {
 		return err
 	}
 	on.ended, on.successor = append(on.ended, r.request), successor
-	d.ops = append(d.ops, consensus.DelValueOp(r.key()).IfRevision(r.revision),
-		consensus.DelValueOp(r.indexKey()))
+	d.ops = append(d.ops, pinset.DelValueOp(r.key()).IfRevision(r.revision),
+		pinset.DelValueOp(r.indexKey()))
 	return nil
 }

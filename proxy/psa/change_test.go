@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pinstatus"
 )
 
@@ -59,8 +60,8 @@ func TestPinsOfOthers(t *testing.T) {
 	direct, expiring := everywhere, everywhere
 	direct.Mode = api.PinModeDirect
 	expiring.ExpireAt = time.Now().Add(time.Hour).Truncate(time.Second).UTC()
-	theirs := func(c api.Cid, o api.PinOptions) consensus.Op {
-		return consensus.PinOp(api.PinWithOpts(c, o))
+	theirs := func(c api.Cid, o api.PinOptions) pinset.Op {
+		return pinset.PinOp(api.PinWithOpts(c, o))
 	}
 	for what, before := range map[string]*api.PinOptions{
 		"pinned since": nil, "pinned before": &everywhere, "pinned directly before": &direct,
@@ -100,7 +101,7 @@ func TestUnpinnedByOthers(t *testing.T) {
 		if settled {
 			r.settleAll()
 		}
-		r.commit(consensus.UnpinOp(c))
+		r.commit(pinset.UnpinOp(c))
 		got := want[PinStatus](t, r.ask("GET", "/pins/"+first.RequestID, ""), http.StatusOK)
 		if got.Status != statusFailed || got.Info["status_details"] == "" {
 			t.Errorf("settled %t: after an unpin it is %+v", settled, got)
@@ -280,11 +281,11 @@ func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 	r, c := newRig(t), cidOf(t, 1)
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
 	pin := api.PinWithOpts(c, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
-	if done, err := r.Commit(limited, consensus.PinOp(pin)); err != nil || done.Errs[0] != nil {
+	if done, err := r.Commit(limited, pinset.PinOp(pin)); err != nil || done.Errs[0] != nil {
 		t.Fatal(done, err)
 	}
 	r.post(c, "relies on it")
-	if _, err := r.Commit(t.Context(), consensus.SettleOp(c, 1<<20)); err != nil {
+	if _, err := r.Commit(t.Context(), pinset.SettleOp(c, 1<<20)); err != nil {
 		t.Fatal(err)
 	}
 	if pin := r.pinned(c); !pin.Defined() {

@@ -10,11 +10,12 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 func (r request) owner() string { return consensus.ForRequest + r.id.String() }
 
-func isRequest(c consensus.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForRequest) }
+func isRequest(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForRequest) }
 
 // wanted returns the requested pin.
 func (r request) wanted() api.Pin {
@@ -26,13 +27,13 @@ func (r request) wanted() api.Pin {
 
 // cidDraft is the part of a change for one CID.
 type cidDraft struct {
-	consensus.Entry         // after the change
-	before          api.Pin // undefined: there was none
-	held            bool    // it has earlier requests, so the holders are known
-	made, ended     []request
-	successor       api.Cid       // without other requests, the pin stays until this CID is held
-	swept           bool          // it no longer waits for a successor
-	earlier         earlierCounts // revision 0: none
+	pinset.Entry         // after the change
+	before       api.Pin // undefined: there was none
+	held         bool    // it has earlier requests, so the holders are known
+	made, ended  []request
+	successor    api.Cid       // without other requests, the pin stays until this CID is held
+	swept        bool          // it no longer waits for a successor
+	earlier      earlierCounts // revision 0: none
 }
 
 // on returns the draft for a CID.
@@ -56,7 +57,7 @@ func (d *draft) on(c api.Cid) (*cidDraft, error) {
 }
 
 // finish adds the operations on pins and returns all.
-func (d *draft) finish() ([]consensus.Op, error) {
+func (d *draft) finish() ([]pinset.Op, error) {
 	for _, on := range d.cids {
 		if err := d.finishOn(on); err != nil {
 			return nil, err
@@ -85,20 +86,20 @@ func (d *draft) finishOn(on *cidDraft) error {
 			return err
 		}
 	}
-	rest := on.Without(func(c consensus.Claim) bool {
+	rest := on.Without(func(c pinset.Claim) bool {
 		return slices.ContainsFunc(on.ended, func(r request) bool { return r.owner() == c.Owner })
 	})
 	requested := slices.ContainsFunc(rest.Claims, isRequest)
 	switch succeeded := on.successor.Defined() && on.Pin.Defined(); {
 	case !requested && succeeded: // protects common blocks from garbage collection
-		d.ops = append(d.ops, consensus.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
+		d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
 	case !requested && waits.Revision != 0:
 		on.Entry = d.cluster.Relax(d.ctx, rest)
 		d.ops = append(d.ops, d.notes.Delete(waits))
 	default:
 		on.Entry = d.cluster.Relax(d.ctx, rest)
 		if on.swept || len(on.made) > 0 && !on.knownToBeHeld() {
-			d.ops = append(d.ops, consensus.SetValueOp(waitKey(on.Cid), nil))
+			d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), nil))
 		}
 	}
 	if on.before.Defined() || on.Pin.Defined() {
@@ -139,9 +140,9 @@ func (d *draft) restore(on *cidDraft) error {
 		return err
 	}
 	if on.earlier.made == on.Revision { // the service made the pin
-		on.Entry = on.Without(func(c consensus.Claim) bool { return !isRequest(c) })
+		on.Entry = on.Without(func(c pinset.Claim) bool { return !isRequest(c) })
 	}
-	d.ops = append(d.ops, consensus.DelValueOp(earlierKey(on.Cid)).IfRevision(on.earlier.revision))
+	d.ops = append(d.ops, pinset.DelValueOp(earlierKey(on.Cid)).IfRevision(on.earlier.revision))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -31,7 +32,7 @@ func (d *draft) readEarlier(c api.Cid) (earlierCounts, error) {
 
 // decodeEarlier decodes a byte for the version, the number of requests, and the revision of the
 // pin.
-func decodeEarlier(v consensus.Value) (earlierCounts, error) {
+func decodeEarlier(v pinset.Value) (earlierCounts, error) {
 	if len(v.Data) == 0 || v.Data[0] != 1 {
 		return earlierCounts{}, fmt.Errorf("decode %s: version of %x is unknown to this program",
 			v.Key, v.Data)

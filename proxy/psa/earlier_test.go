@@ -7,7 +7,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 func TestCountsOfEarlierBuilds(t *testing.T) {
@@ -17,14 +17,14 @@ func TestCountsOfEarlierBuilds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := decodeEarlier(consensus.Value{Data: raw, Revision: 9}); err != nil ||
+		if got, err := decodeEarlier(pinset.Value{Data: raw, Revision: 9}); err != nil ||
 			got != (earlierCounts{made, 9}) {
 			t.Errorf("%s: decoded as %+v, %v", form, got, err)
 		}
 	}
 	for _, form := range []string{"", "02", "01", "0102", "0102ff"} {
 		raw, _ := hex.DecodeString(form)
-		if c, err := decodeEarlier(consensus.Value{Data: raw}); err == nil {
+		if c, err := decodeEarlier(pinset.Value{Data: raw}); err == nil {
 			t.Errorf("%q: decoded as %+v", form, c)
 		}
 	}
@@ -41,7 +41,7 @@ func TestRequestsOfEarlierBuilds(t *testing.T) {
 		if stays {
 			counts = "\x01\x02\x00"
 		}
-		ops := []consensus.Op{consensus.PinOp(pin), consensus.SetValueOp("psa/c/"+c.String(),
+		ops := []pinset.Op{pinset.PinOp(pin), pinset.SetValueOp("psa/c/"+c.String(),
 			[]byte(counts))}
 		var stored []request
 		for _, name := range []string{"one", "two"} {
@@ -51,8 +51,8 @@ func TestRequestsOfEarlierBuilds(t *testing.T) {
 				t.Fatal(err)
 			}
 			stored = append(stored, made)
-			ops = append(ops, consensus.SetValueOp(made.key(), data),
-				consensus.SetValueOp(made.indexKey(), nil))
+			ops = append(ops, pinset.SetValueOp(made.key(), data),
+				pinset.SetValueOp(made.indexKey(), nil))
 		}
 		r.commit(ops...)
 		if listed := r.list(every); listed.Count != 2 || listed.Results[0].Status != statusPinned {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // FuzzRecord checks that a record is refused, or encoded again without a change.
@@ -21,7 +21,7 @@ func FuzzRecord(f *testing.F) {
 	}
 	f.Add(data)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		got, err := decodeRecord(consensus.Value{Key: r.key(), Data: data})
+		got, err := decodeRecord(pinset.Value{Key: r.key(), Data: data})
 		if err != nil {
 			return
 		}
@@ -32,7 +32,7 @@ func FuzzRecord(f *testing.F) {
 		if err != nil {
 			t.Fatalf("what was decoded cannot be encoded: %v", err)
 		}
-		if twice, err := decodeRecord(consensus.Value{Key: r.key(), Data: again}); err != nil ||
+		if twice, err := decodeRecord(pinset.Value{Key: r.key(), Data: again}); err != nil ||
 			twice.pin.Name != got.pin.Name {
 			t.Errorf("decoded again as %+v, %v", twice, err)
 		}
@@ -85,7 +85,7 @@ func checkBody(t *testing.T, body string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := decodeRecord(consensus.Value{Key: made.key(), Data: data})
+	got, err := decodeRecord(pinset.Value{Key: made.key(), Data: data})
 	if err == nil {
 		got, err = got.whole()
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/test/testkit"
@@ -62,14 +63,14 @@ type fakeCluster struct {
 	asked  int // CIDs
 }
 
-func (f *fakeCluster) Claim(_ context.Context, e consensus.Entry, owner string,
-	pin api.Pin) (consensus.Entry, error) {
+func (f *fakeCluster) Claim(_ context.Context, e pinset.Entry, owner string,
+	pin api.Pin) (pinset.Entry, error) {
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax = -1, -1
 	pin.Timestamp = time.Now()
-	return e.With(consensus.Claim{Owner: owner, Pin: pin}), nil
+	return e.With(pinset.Claim{Owner: owner, Pin: pin}), nil
 }
 
-func (f *fakeCluster) Relax(_ context.Context, e consensus.Entry) consensus.Entry { return e }
+func (f *fakeCluster) Relax(_ context.Context, e pinset.Entry) pinset.Entry { return e }
 
 func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
 	f.mu.Lock()
@@ -200,7 +201,7 @@ func (r *rig) pinned(c api.Cid) api.Pin {
 }
 
 // commit changes the pinset like other APIs.
-func (r *rig) commit(ops ...consensus.Op) {
+func (r *rig) commit(ops ...pinset.Op) {
 	r.t.Helper()
 	if done, err := r.Commit(r.t.Context(), ops...); err != nil || done.Errs[0] != nil {
 		r.t.Fatalf("commit: %v, %v", done.Errs, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // listPage is the number of records in one read.
@@ -97,7 +98,7 @@ func cut(newest []record, limit int) []record {
 
 // eachRecord calls f with pages of the records that may match, newest first.
 func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) error) error {
-	decode := func(values []consensus.Value) (err error) {
+	decode := func(values []pinset.Value) (err error) {
 		page := make([]record, len(values))
 		for i, v := range values {
 			if page[i], err = decodeRecord(v); err != nil {
@@ -110,11 +111,11 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 	if len(q.cids) == 0 {
 		return eachValue(ctx, s.state, from, to, decode)
 	}
-	var values []consensus.Value
+	var values []pinset.Value
 	for _, c := range q.cids {
 		prefix := indexKeys(c)
 		first, end := prefix+from[len(recordSpace):], prefix+to[len(recordSpace):]
-		err := eachValue(ctx, s.state, first, end, each(func(v consensus.Value) error {
+		err := eachValue(ctx, s.state, first, end, each(func(v pinset.Value) error {
 			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if it has just ended
 			values = append(values, found...)
 			return err
@@ -123,8 +124,8 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 			return err
 		}
 	}
-	slices.SortFunc(values, func(a, b consensus.Value) int { return cmp.Compare(a.Key, b.Key) })
-	sameKey := func(a, b consensus.Value) bool { return a.Key == b.Key }
+	slices.SortFunc(values, func(a, b pinset.Value) int { return cmp.Compare(a.Key, b.Key) })
+	sameKey := func(a, b pinset.Value) bool { return a.Key == b.Key }
 	return decode(slices.CompactFunc(values, sameKey))
 }
 
@@ -142,7 +143,7 @@ func each[T any](f func(T) error) func([]T) error {
 
 // eachValue calls f with pages of the values between two keys, in order.
 func eachValue(ctx context.Context, s *consensus.Consensus, from, to string,
-	f func([]consensus.Value) error) error {
+	f func([]pinset.Value) error) error {
 	for {
 		values, err := s.ValuesBetween(ctx, from, to, listPage)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -129,7 +130,7 @@ type record struct {
 	revision uint64
 }
 
-func decodeRecord(v consensus.Value) (record, error) {
+func decodeRecord(v pinset.Value) (record, error) {
 	r, err := splitRecord(v)
 	if err != nil {
 		return record{}, fmt.Errorf("decode request %s: %w", v.Key, err)
@@ -139,7 +140,7 @@ func decodeRecord(v consensus.Value) (record, error) {
 
 var errShort = errors.New("too short")
 
-func splitRecord(v consensus.Value) (r record, err error) {
+func splitRecord(v pinset.Value) (r record, err error) {
 	r.revision = v.Revision
 	if r.id.time, err = parseTimeKey(v.Key[len(recordSpace):]); err != nil {
 		return r, err

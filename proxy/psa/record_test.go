@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 func multiaddr(t testing.TB, s string) api.Multiaddr {
@@ -60,7 +61,7 @@ func TestRecordsKeepTheirForm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := decodeRecord(consensus.Value{Key: r.key(), Data: raw, Revision: 7})
+	got, err := decodeRecord(pinset.Value{Key: r.key(), Data: raw, Revision: 7})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func TestDamagedRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	for size := range len(data) - 1 {
-		got, err := decodeRecord(consensus.Value{Key: r.key(), Data: data[:size]})
+		got, err := decodeRecord(pinset.Value{Key: r.key(), Data: data[:size]})
 		if err == nil {
 			_, err = got.whole()
 		}
@@ -85,7 +86,7 @@ func TestDamagedRecords(t *testing.T) {
 		}
 	}
 	data[0] = 2
-	if _, err := decodeRecord(consensus.Value{Key: r.key(), Data: data}); err == nil ||
+	if _, err := decodeRecord(pinset.Value{Key: r.key(), Data: data}); err == nil ||
 		!strings.Contains(err.Error(), "version 2") {
 		t.Errorf("of another version: %v", err)
 	}

@@ -1,7 +1,7 @@
 // Package psa serves the IPFS Pinning Service API, version 1.0.0, for a cluster.
 //
 // Requests are replicated values, so all peers have the same ones. Each request has a claim on the
-// pin of its CID (consensus.Claim), and is committed together with it, so the pin exists as long as
+// pin of its CID (pinset.Claim), and is committed together with it, so the pin exists as long as
 // a request needs it. An administrator can end the claims through another API. The requests then
 // have the status failed, until the CID is requested again.
 //
@@ -26,6 +26,7 @@ import (
 	"github.com/rs/cors"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/proxy/fault"
@@ -35,9 +36,9 @@ import (
 // Cluster allocates pins and knows their status.
 type Cluster interface {
 	// Claim adds the claim of an owner to an entry.
-	Claim(ctx context.Context, e consensus.Entry, owner string, pin api.Pin) (consensus.Entry, error)
+	Claim(ctx context.Context, e pinset.Entry, owner string, pin api.Pin) (pinset.Entry, error)
 	// Relax removes superfluous holders from an entry that has lost claims.
-	Relax(ctx context.Context, e consensus.Entry) consensus.Entry
+	Relax(ctx context.Context, e pinset.Entry) pinset.Entry
 	// Summaries returns the status of the pin of each CID.
 	Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error)
 	// Nodes returns the addresses of the members' IPFS nodes, with their peer IDs.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -23,7 +24,7 @@ func (s *Service) Settling() duty.Duty {
 
 // settle checks all CIDs with a note. waiting reports whether some are left.
 func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
-	err = s.eachNote(ctx, func(cids []api.Cid, notes []consensus.Value) error {
+	err = s.eachNote(ctx, func(cids []api.Cid, notes []pinset.Value) error {
 		settled, err := s.settleSome(ctx, cids, notes)
 		waiting = waiting || settled < len(notes)
 		return err
@@ -33,12 +34,12 @@ func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
 
 // settleSome returns the number of removed notes.
 func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
-	notes []consensus.Value) (settled int, err error) {
+	notes []pinset.Value) (settled int, err error) {
 	found, err := s.cluster.Summaries(ctx, cids)
 	if err != nil {
 		return 0, err
 	}
-	var ops []consensus.Op
+	var ops []pinset.Op
 	for i, v := range notes {
 		switch {
 		case len(v.Data) > 0:
@@ -50,7 +51,7 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 				settled++
 			}
 		case found[i].Safe() || !found[i].Pinned:
-			ops = append(ops, consensus.DelValueOp(v.Key).IfRevision(v.Revision))
+			ops = append(ops, pinset.DelValueOp(v.Key).IfRevision(v.Revision))
 		}
 	}
 	if len(ops) == 0 {
@@ -62,7 +63,7 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 
 // succeed ends the claims of replaced requests when the successor is held or gone.
 func (s *Service) succeed(ctx context.Context, c api.Cid,
-	note consensus.Value) (done bool, err error) {
+	note pinset.Value) (done bool, err error) {
 	if next, err := s.notes.Get(ctx, string(note.Data)); err != nil || next.Revision != 0 {
 		return false, err
 	}
@@ -77,8 +78,8 @@ func (s *Service) succeed(ctx context.Context, c api.Cid,
 }
 
 // eachNote calls f with pages of notes and their CIDs.
-func (s *Service) eachNote(ctx context.Context, f func([]api.Cid, []consensus.Value) error) error {
-	return eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(notes []consensus.Value) error {
+func (s *Service) eachNote(ctx context.Context, f func([]api.Cid, []pinset.Value) error) error {
+	return eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(notes []pinset.Value) error {
 		cids := make([]api.Cid, len(notes))
 		for i, v := range notes {
 			c, err := api.DecodeCid(v.Key[len(waitSpace):])

@@ -16,6 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/pinstatus"
 )
@@ -120,7 +121,7 @@ func (t *tracker) loadAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = t.eachNote(ctx, func(cids []api.Cid, _ []consensus.Value) error {
+	err = t.eachNote(ctx, func(cids []api.Cid, _ []pinset.Value) error {
 		for _, c := range cids {
 			t.unheld[c] = outcome{}
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pasted"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
@@ -126,7 +126,7 @@ func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 
 // bulkBatch has the changes of some lines.
 type bulkBatch struct {
-	changes []consensus.Op
+	changes []pinset.Op
 	places  []int // the index of each change in results
 	results []wire.BulkResult
 	cids    map[api.Cid]bool // of the changes
@@ -180,9 +180,9 @@ func (b *bulkBatch) add(number int, line []byte) {
 		b.results = append(b.results, result)
 		return
 	}
-	op := consensus.UnpinOp(change.Cid.Cid)
+	op := pinset.UnpinOp(change.Cid.Cid)
 	if change.Op != "unpin" {
-		op = consensus.PinOp(api.PinWithOpts(change.Cid.Cid, change.PinOptions))
+		op = pinset.PinOp(api.PinWithOpts(change.Cid.Cid, change.PinOptions))
 	}
 	b.cids[change.Cid.Cid] = true
 	b.changes, b.places = append(b.changes, op), append(b.places, len(b.results))

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/backup"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/proxy/pinquery"
@@ -35,12 +35,12 @@ type Cluster interface {
 
 	pinquery.Source
 	PinGet(ctx context.Context, c api.Cid) (api.Pin, error)
-	Claims(ctx context.Context, c api.Cid) ([]consensus.Claim, error)
+	Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
 	Pin(ctx context.Context, c api.Cid, o api.PinOptions) (api.Pin, error)
 	Unpin(ctx context.Context, c api.Cid) (api.Pin, error)
 	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
 	UnpinPath(ctx context.Context, path string) (api.Pin, error)
-	ChangePins(ctx context.Context, changes []consensus.Op) []error
+	ChangePins(ctx context.Context, changes []pinset.Op) []error
 
 	Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 	Uploads(ctx context.Context, holders []peer.ID) (_ context.Context, to ipld.DAGService,

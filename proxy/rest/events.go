@@ -14,7 +14,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -29,7 +29,7 @@ const (
 type Events interface {
 	// FollowEvents calls emit for each event after a position, from several goroutines, until ctx
 	// ends or emit fails. A nil position is now.
-	FollowEvents(ctx context.Context, after *consensus.Position, emit func(wire.Event) error) error
+	FollowEvents(ctx context.Context, after *pinset.Position, emit func(wire.Event) error) error
 }
 
 // events streams server-sent events (HTML standard, section 9.2). They start after the parameter
@@ -54,7 +54,7 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 		data, _ := json.Marshal(map[string]string{"message": err.Error()}) // never fails for a string
 		_ = sendText(w, fmt.Sprintf("event: error\ndata: %s\n\n", data))
 	case begun:
-	case errors.Is(err, consensus.ErrForgotten):
+	case errors.Is(err, pinset.ErrForgotten):
 		return fault.Errorf(http.StatusGone, "%w; list the pins again, and follow from now on", err)
 	default:
 		return err
@@ -63,7 +63,7 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 }
 
 // position returns the start of a stream; nil means now.
-func position(r *http.Request) (*consensus.Position, error) {
+func position(r *http.Request) (*pinset.Position, error) {
 	since := r.URL.Query().Get("since")
 	if id := r.Header.Get("Last-Event-ID"); id != "" {
 		since = id
@@ -73,7 +73,7 @@ func position(r *http.Request) (*consensus.Position, error) {
 	}
 	index, count, within := strings.Cut(since, "-")
 	n, err := strconv.ParseUint(index, 10, 64)
-	p := consensus.Behind(n)
+	p := pinset.Behind(n)
 	if within && err == nil {
 		p.Count, err = strconv.ParseUint(count, 10, 64)
 	}
@@ -100,7 +100,7 @@ func eventTypes(r *http.Request) (types []string, err error) {
 }
 
 // follow encodes the events of the selected types, and emits them.
-func (a *handlers) follow(ctx context.Context, after *consensus.Position, types []string,
+func (a *handlers) follow(ctx context.Context, after *pinset.Position, types []string,
 	emit func(string) error) error {
 	return a.Events.FollowEvents(ctx, after, func(e wire.Event) error {
 		if e.Type != wire.EventStart && types != nil && !slices.Contains(types, e.Type) {

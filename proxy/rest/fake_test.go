@@ -22,7 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/pinstatus"
 )
 
@@ -141,7 +141,7 @@ func (f *fakeCluster) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptio
 }
 
 // ScanPins ignores the query.
-func (f *fakeCluster) ScanPins(_ context.Context, _ consensus.Query,
+func (f *fakeCluster) ScanPins(_ context.Context, _ pinset.Query,
 	emit func(api.Pin) error) (string, error) {
 	pins := f.sorted()
 	if f.fail != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/pinopts"
 	"github.com/underlay/underlay/proxy/pinquery"
 )
@@ -54,7 +54,7 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	}
 	// A single scan shows the pinset of one moment.
 	return writeStream(a, w, r, func(ctx context.Context, emit func(api.Pin) error) error {
-		_, err := a.Cluster.ScanPins(ctx, consensus.Query{}, only(q.Keep, emit))
+		_, err := a.Cluster.ScanPins(ctx, pinset.Query{}, only(q.Keep, emit))
 		return err
 	})
 }

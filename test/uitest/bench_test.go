@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -105,7 +105,7 @@ func middle(b *testing.B, p *itest.Peer, cid string) string {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return consensus.Query{ByDate: true}.Behind(pin)
+	return pinset.Query{ByDate: true}.Behind(pin)
 }
 
 func memoryOf(b *testing.B, p *itest.Peer) int {

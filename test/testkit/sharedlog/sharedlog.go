@@ -102,7 +102,7 @@ func (m *Member) Barrier(context.Context) error {
 }
 
 // Values is consensus.Consensus.Values.
-func (m *Member) Values(ctx context.Context, prefix string) ([]consensus.Value, error) {
+func (m *Member) Values(ctx context.Context, prefix string) ([]pinset.Value, error) {
 	return m.machine.Values(ctx, prefix)
 }
 
@@ -112,12 +112,12 @@ func (m *Member) NextValues(ctx context.Context, space string, seen uint64) (uin
 }
 
 // Usage is consensus.Consensus.Usage.
-func (m *Member) Usage(_ context.Context, account string) (consensus.Usage, error) {
+func (m *Member) Usage(_ context.Context, account string) (pinset.Account, error) {
 	return m.machine.Account(account)
 }
 
 // CommitAtomic is consensus.Consensus.CommitAtomic.
-func (m *Member) CommitAtomic(_ context.Context, ops ...consensus.Op) (consensus.Commit, error) {
+func (m *Member) CommitAtomic(_ context.Context, ops ...pinset.Op) (consensus.Commit, error) {
 	body, err := pinset.EncodeCall(true, ops...)
 	if err != nil {
 		return consensus.Commit{}, err
