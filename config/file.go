@@ -30,7 +30,7 @@ func (l *loader) parse(path string, data []byte) error {
 	misread := slices.ContainsFunc(l.faults, func(f *Fault) bool {
 		return f.Problem == notMapping || strings.HasSuffix(f.Setting, notName)
 	})
-	if slips := textfile.YAMLSlips(data, err != nil || misread); slips != nil {
+	if slips := textfile.YAMLMistakes(data, err != nil || misread); slips != nil {
 		l.faults = nil // they follow from the slips
 		return fmt.Errorf("read settings file %s:\n%w", path, slips)
 	}

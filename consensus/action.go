@@ -81,7 +81,7 @@ func attribution(ctx context.Context, ops []pinset.Op) []pinset.Op {
 	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
 	switch account, a := OwnerOf(ctx).Name, ActionOf(ctx); {
 	case !slices.ContainsFunc(ops, pinset.Op.ChangesPin):
-	case ctx.Value(upkeepKey{}) != nil:
+	case ctx.Value(maintenanceKey{}) != nil:
 		return []pinset.Op{by(ByCluster)}
 	case a != nil:
 		return []pinset.Op{by(account), by(a.Encode())}

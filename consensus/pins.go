@@ -57,7 +57,7 @@ type appliedState interface {
 	Applied() uint64
 	WaitApplied(ctx context.Context, index uint64) error
 	Len(context.Context) (uint64, error)
-	Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
+	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
 	Counted(api.Cid) ([]pinset.Counted, error)
 	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)
 	Members(context.Context) ([]pinset.MemberRecord, error)
@@ -82,15 +82,16 @@ func (c *Consensus) Pins(ctx context.Context) (Pins, error) {
 	return c.machine.Store, nil
 }
 
-// Shown is Pins as ctx's owner sees the pinset. Pins on which the owner has a claim have the
+// VisiblePins is Pins as ctx's owner sees the pinset. Pins on which the owner has a claim have the
 // options of that claim.
-func (c *Consensus) Shown(ctx context.Context) (Pins, error) {
+func (c *Consensus) VisiblePins(ctx context.Context) (Pins, error) {
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}
 	owner := OwnerOf(ctx)
-	return pinset.Shown{Store: c.machine.Store, Owner: owner.Name, Sees: owner.Sees, Mask: owner.Mask,
-		Now: c.opts.Now()}, nil
+	return pinset.OwnerView{Store: c.machine.Store, Owner: owner.Name, Sees: owner.Sees,
+		Mask: owner.Mask,
+		Now:  c.opts.Now()}, nil
 }
 
 // EventsAfter is Events without the wait. It skips changes that this peer no longer keeps.

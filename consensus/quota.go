@@ -75,15 +75,15 @@ func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, 
 	return c.machine.Account(account)
 }
 
-type upkeepKey struct{}
+type maintenanceKey struct{}
 
-// ByCluster is the account in events of changes made WithUpkeep.
+// ByCluster is the account in events of changes made WithMaintenance.
 const ByCluster = "cluster"
 
-// WithUpkeep returns a context for changes that the cluster makes by itself, such as new holders.
-// They do not call protect.
-func WithUpkeep(ctx context.Context) context.Context {
-	return context.WithValue(ctx, upkeepKey{}, true)
+// WithMaintenance returns a context for changes that the cluster makes by itself, such as new
+// holders. They do not call protect.
+func WithMaintenance(ctx context.Context) context.Context {
+	return context.WithValue(ctx, maintenanceKey{}, true)
 }
 
 // protect keeps pins from removal by the quotas of accounts other than ctx's. Callers that rely on
@@ -116,7 +116,7 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 
 // protectPinned is protect for the pins among the operations.
 func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
-	if ctx.Value(upkeepKey{}) != nil {
+	if ctx.Value(maintenanceKey{}) != nil {
 		return nil
 	}
 	var cids []api.Cid

@@ -41,7 +41,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		"Paths, names and blocks that the gateway has not served because a denylist denies them.")
 	send("denylist_faults", gauge, uint64(now.Policy.Faults()),
 		"Lines of denylists that are not in force, and denylists that cannot be read.")
-	for kind, f := range now.cache.Figures() {
+	for kind, f := range now.cache.Stats() {
 		labels = prometheus.Labels{"kind": kind}
 		send("cache_hits_total", counter, f.Hits, "Cache hits.")
 		send("cache_misses_total", counter, f.Misses, "Cache misses.")

@@ -29,8 +29,8 @@ import (
 // other members.
 type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
 
-// Keep is pins.Exchange for the content that store returns; nil: none. It returns when enough peers
-// hold that.
+// Keep is Pinset.CommitUses for the content that store returns; nil: none. It returns when enough
+// peers hold that.
 func (a API) Keep(ctx context.Context, owner string, store storing,
 	decide func(context.Context) ([]records.Use, []pinset.Op, error)) error {
 	await, err := a.exchange(ctx, owner, store, decide)
@@ -44,7 +44,7 @@ func (a API) exchange(ctx context.Context, owner string, store storing,
 	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
 	await func(context.Context) error, err error) {
 	if store == nil {
-		return a.Exchange(ctx, owner, nil, nil, decide)
+		return a.CommitUses(ctx, owner, nil, nil, decide)
 	}
 	lock := a.peer.node.Blockstore.PinLock(ctx)
 	defer func() { lock.Unlock(ctx) }()
@@ -54,7 +54,7 @@ func (a API) exchange(ctx context.Context, owner string, store storing,
 	if err != nil {
 		return nil, err
 	}
-	return a.Exchange(ctx, owner, roots, func(ctx context.Context) (resume func()) {
+	return a.CommitUses(ctx, owner, roots, func(ctx context.Context) (resume func()) {
 		lock.Unlock(ctx)
 		return func() { lock = a.peer.node.Blockstore.PinLock(ctx) }
 	}, decide)
@@ -81,7 +81,7 @@ func (p *Peer) openAhead(context.Context) error {
 			holders, err := p.pinset.Place(ctx, api.PinOptions{})
 			return p.earlyHolders(holders), err
 		},
-		Crowded: p.keeper.Crowded,
+		NearlyFull: p.keeper.NearlyFull,
 	})
 	return nil
 }

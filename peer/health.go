@@ -37,7 +37,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Memory: memory(),
 		Pins:   p.reconciler.Unfinished(),
 		Apart:  p.others.Apart(),
-		Unmet:  p.others.Unmet(ctx),
+		Unmet:  p.others.UnreachableNodes(ctx),
 	}
 	if status.Leader != "" {
 		v.Consensus.Leader = status.Leader.String()
@@ -137,7 +137,7 @@ func (p *Peer) Caution(ctx context.Context) string {
 // isFetching reports whether a new member is still fetching its pins.
 func (p *Peer) isFetching(id peer.ID) bool {
 	if id == p.ID() {
-		return p.startedEmpty && p.reconciler.Filling()
+		return p.startedEmpty && p.reconciler.Backfilling()
 	}
 	return p.others.Fetching(id)
 }

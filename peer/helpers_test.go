@@ -95,7 +95,7 @@ func testLogger() *slog.Logger {
 }
 
 func testOptions(dir, listen string, peers ...string) Options {
-	var places members.Places
+	var places members.Discovery
 	if len(peers) > 0 {
 		places = fixedPlaces(peers)
 	}
@@ -138,7 +138,7 @@ func startPeer(t testing.TB, o Options) *running {
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)
 		serving.Go(func() error { return p.Serve(ctx) })
-		serving.Go(func() error { return duty.Serve(ctx, p.Office(), o.Logger, p.Duties()...) })
+		serving.Go(func() error { return duty.Serve(ctx, p.Leadership(), o.Logger, p.Duties()...) })
 		r.served <- serving.Wait()
 	}()
 	t.Cleanup(r.stop)

@@ -251,7 +251,7 @@ func (p *Peer) openPublished(context.Context) error {
 		hosts.Certs = p.certs
 	}
 	p.domains = domains.New(hosts)
-	p.published = published.New(published.Options{Outside: sites.Outside, State: p.consensus,
+	p.published = published.New(published.Options{Hooks: sites.Hooks, State: p.consensus,
 		Names: p.names, Keys: p.keys, Domains: p.domains, Pins: p.pinset, DAG: p.node.DAG,
 		Locker: p.node.Blockstore, Now: p.Now, Logger: p.logger})
 	return nil
@@ -261,7 +261,7 @@ func (p *Peer) openPlacement(context.Context) error {
 	p.placement = placement.New(placement.Options{
 		ID: p.ID(), Pinset: p.consensus, Connected: p.others.Connected,
 		Candidates: p.others.Candidates, Room: p.others.Room,
-		Crowded:    p.keeper.Crowded,
+		NearlyFull: p.keeper.NearlyFull,
 		RepinAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
 		Await: func(ctx context.Context, id peer.ID, pin api.Pin, index uint64) (gone bool, err error) {
 			return p.status.Wait(ctx, id, holdings.Receipt{Pin: pin, Index: index})

@@ -28,7 +28,7 @@ type Options struct {
 	// 32 bytes shared by all peers; nil: kept in the data directory, made on first start
 	Secret []byte
 
-	Places members.Places // where other peers may be; nil: this one is a cluster of one
+	Places members.Discovery // where other peers may be; nil: this one is a cluster of one
 	// Expect is the number of first members of a new cluster; 0: one at each address of Places.
 	Expect int
 	Record *genesis.Record // decides about the first members; nil: they vote
@@ -75,7 +75,7 @@ type Options struct {
 
 // Sites configure published names, their domains and their certificates.
 type Sites struct {
-	published.Outside
+	published.Hooks
 	Domains domains.Settings
 	HTTPS   *certs.Settings // nil: the gateway serves no HTTPS
 }

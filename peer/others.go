@@ -77,9 +77,9 @@ func (p *Peer) Names(ctx context.Context) (map[peer.ID]string, error) { return p
 // Now returns the time at which pins, credentials and names end, by the clocks of all members.
 func (p *Peer) Now() time.Time { return p.others.Now() }
 
-// Office returns the state for the leader's duties. Several of them remove expired things, so a new
-// leader waits until it can compare its clock with others.
-func (p *Peer) Office() duty.State { return leadership{p.consensus, p.others} }
+// Leadership returns the state for the leader's duties. Several of them remove expired things, so a
+// new leader waits until it can compare its clock with others.
+func (p *Peer) Leadership() duty.State { return leadership{p.consensus, p.others} }
 
 type leadership struct {
 	duty.State

@@ -97,12 +97,12 @@ func (p *Peer) HandOverKeys(ctx context.Context, from string, to consensus.Owner
 	return p.keys.HandOverAll(ctx, from, to)
 }
 
-// Unrenewed returns the gateway's certificates whose renewal has failed or is overdue.
-func (p *Peer) Unrenewed(ctx context.Context) ([]wire.Certificate, error) {
+// FailedRenewals returns the gateway's certificates whose renewal has failed or is overdue.
+func (p *Peer) FailedRenewals(ctx context.Context) ([]wire.Certificate, error) {
 	if p.certs == nil {
 		return nil, nil
 	}
-	return p.certs.Unrenewed(ctx)
+	return p.certs.FailedRenewals(ctx)
 }
 
 // Settings returns the shared settings of all peers' nodes.

@@ -265,7 +265,7 @@ func TestNameOfKubosCommands(t *testing.T) {
 	key := testKey(t)
 	p.check(keys.Put("site", key))
 	// An earlier release stores only the record.
-	stored, err := p.keys.Called(p.admin, "site")
+	stored, err := p.keys.ByName(p.admin, "site")
 	p.check(err)
 	op, err := p.names.Next(p.admin, stored, p.path("/ipfs/"+first))
 	p.check(errors.Join(err, records.Commit(p.admin, p.consensus, op)))

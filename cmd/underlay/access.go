@@ -123,7 +123,7 @@ func certificates(conf config.API) tlsfiles.Files {
 // returns an error if other hosts can reach the APIs and there is no credential.
 func (d *daemon) openAccess() (err error) {
 	p, conf := d.peer, d.conf
-	d.expiry = &expiry{files: d.certs, unrenewed: p.Unrenewed, logger: d.logger}
+	d.expiry = &expiry{files: d.certs, unrenewed: p.FailedRenewals, logger: d.logger}
 	if d.registry, err = access.OpenRegistry(p.Replicated(), p, d.log(logging.Access)); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (d *daemon) openAccess() (err error) {
 		Registry: d.registry, Kubo: d.node.API.Authorizations, Terms: terms, OIDC: provider,
 		S3: access.S3{Sealer: p.API().Secrets, Region: conf.S3.Region,
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
-		Belongings: d.belongings(), Logger: d.log(logging.Access),
+		Resources: d.resources(), Logger: d.log(logging.Access),
 	})
 	p.Replicated().NameAccounts(d.guard.AccountName)
 	if d.guard.Closed(terms) {

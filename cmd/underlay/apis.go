@@ -97,7 +97,7 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 	withCredentials.Handle("/access/", d.guard.API())
 	d.console = console.New(console.Options{
 		Buckets: d.buckets, Overview: vitals.Overview, Pins: p.API(), Names: p.Published(),
-		Contents: contents.New(p.API().Describe, p).Look, Unfinished: unfinished.New(p, p).List,
+		Contents: contents.New(p.API().Describe, p).Describe, Unfinished: unfinished.New(p, p).List,
 		Add: rest.NewAdder(cluster).Add, Commands: d.rpc.Clients, API: withCredentials,
 		Events: p.Events(), Audit: p.Audit(), Settings: d.settings.shown,
 		AccountName: d.guard.AccountName, Links: links.Ask, Hours: hours.Ask,

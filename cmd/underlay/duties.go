@@ -12,10 +12,10 @@ func (d *daemon) duties() []duty.Duty {
 		d.pinning.Settling())
 }
 
-// belongings lists the kinds of things that accounts own. A published name belongs to the owner of
+// resources lists the kinds of things that accounts own. A published name belongs to the owner of
 // its key, and its versions are pins.
-func (d *daemon) belongings() []access.Belongings {
-	return []access.Belongings{
+func (d *daemon) resources() []access.Resource {
+	return []access.Resource{
 		{Name: "keys", HandOver: d.peer.HandOverKeys},
 		{Name: "requests", HandOver: d.pinning.HandOver},
 		{Name: "files", HandOver: d.peer.Files().HandOver},

@@ -114,7 +114,10 @@ func (d *daemon) tasks(ending context.Context) []task {
 	tasks := []task{
 		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.registry.Serve,
 		d.expiry.Serve, d.copies.Serve, d.moves.Serve, d.greet, d.keepAnnounced,
-		func(ctx context.Context) error { return duty.Serve(ctx, p.Office(), d.logger, d.duties()...) },
+		func(ctx context.Context) error {
+			return duty.Serve(ctx, p.Leadership(), d.logger,
+				d.duties()...)
+		},
 		proxy.NewServer(calls, nil, d.requests("members", false, members),
 			d.conf.ShutdownTimeout/4, d.logger).Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },

@@ -21,8 +21,8 @@ var ErrForgotten = errors.New("these changes are no longer kept")
 // It means the same on every peer.
 type Position struct{ Index, Count uint64 }
 
-// Behind returns the position after all events of an entry.
-func Behind(index uint64) Position { return Position{index, math.MaxUint64} }
+// EndOf returns the position after all events of an entry.
+func EndOf(index uint64) Position { return Position{index, math.MaxUint64} }
 
 // Event is one change of the pinset.
 type Event struct {
@@ -76,7 +76,7 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 // no longer kept.
 func (m *Machine) Removed(seen uint64) (cids []api.Cid, now uint64, ok bool) {
 	now = m.Applied() // read first: a CID may be listed twice, but none is missed
-	events, err := m.EventsAfter(context.Background(), Behind(seen), maxRemoved)
+	events, err := m.EventsAfter(context.Background(), EndOf(seen), maxRemoved)
 	if err != nil || len(events) == maxRemoved {
 		return nil, now, false
 	}

@@ -43,7 +43,7 @@ func TestHistory(t *testing.T) {
 		namedPin(5, "refused").IfRevision(7)))
 	all := []string{"1-1 1 one", "1-2 1 two", "4-1 2 ", "4-2 1 two again"}
 	for after, rest := range map[Position]int{
-		{}: 0, {1, 1}: 1, {1, 2}: 2, Behind(1): 2, Behind(2): 2, {4, 1}: 3,
+		{}: 0, {1, 1}: 1, {1, 2}: 2, EndOf(1): 2, EndOf(2): 2, {4, 1}: 3,
 	} {
 		if got := told(t, m, after); !slices.Equal(got, all[rest:]) {
 			t.Errorf("behind %v: got %q, want %q", after, got, all[rest:])
@@ -61,7 +61,7 @@ func TestHistory(t *testing.T) {
 	}
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if events, err := m.Events(ended, Behind(4), 1); !errors.Is(err, context.Canceled) {
+	if events, err := m.Events(ended, EndOf(4), 1); !errors.Is(err, context.Canceled) {
 		t.Errorf("at the end: got %v, %v", events, err)
 	}
 }
@@ -78,15 +78,15 @@ func TestHistoryForgets(t *testing.T) {
 		}
 		m.Apply(command(t, uint64(i+1), 1, uint64(i+1), ops...))
 	}
-	for _, p := range []Position{{}, Behind(oldest - 1), {oldest, 1}} {
+	for _, p := range []Position{{}, EndOf(oldest - 1), {oldest, 1}} {
 		if events, err := m.Events(t.Context(), p, 1); err != nil || len(events) != 1 ||
 			events[0].At.Index > oldest {
 			t.Errorf("behind %v: got %v, %v", p, events, err)
 		}
 	}
-	for _, p := range []Position{{oldest, batch - 1}, Behind(oldest)} {
+	for _, p := range []Position{{oldest, batch - 1}, EndOf(oldest)} {
 		want := Position{oldest, batch}
-		if p == Behind(oldest) {
+		if p == EndOf(oldest) {
 			want = Position{oldest + 1, 1}
 		}
 		if events, err := m.Events(t.Context(), p, 1); err != nil || events[0].At != want {
@@ -97,11 +97,11 @@ func TestHistoryForgets(t *testing.T) {
 	if err := restoreBytes(m, takeSnapshot(t, source)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Events(t.Context(), Behind(uint64(entries)), 1); !errors.Is(err, ErrForgotten) {
+	if _, err := m.Events(t.Context(), EndOf(uint64(entries)), 1); !errors.Is(err, ErrForgotten) {
 		t.Errorf("after a restore: got %v", err)
 	}
 	m.Apply(command(t, uint64(entries+6), 5, 1, namedPin(1, "after")))
-	if got := told(t, m, Behind(uint64(entries+5))); len(got) != 1 {
+	if got := told(t, m, EndOf(uint64(entries+5))); len(got) != 1 {
 		t.Errorf("after a restore: got %q", got)
 	}
 }

@@ -78,8 +78,8 @@ func claimKeys(claims []Claim) (keys [][]byte) {
 // claimsOf returns the prefix of an owner's keys.
 func claimsOf(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) }
 
-// Ended returns the CIDs of the first limit pins on which a claim has expired by now.
-func (s *Store) Ended(ctx context.Context, now time.Time, limit int) ([]api.Cid, error) {
+// ExpiredPins returns the CIDs of the first limit pins on which a claim has expired by now.
+func (s *Store) ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error) {
 	until := timeKey(keyEnd, now)
 	return s.firstCids(ctx, between([]byte{keyEnd}, until), len(until), limit)
 }

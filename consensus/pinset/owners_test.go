@@ -239,7 +239,7 @@ func (s *ownersSim) update(owner string, from, to int) {
 // expire removes expired claims, as the leader does.
 func (s *ownersSim) expire() {
 	now := time.Unix(s.now, 0)
-	cids, err := s.peers[0].Ended(s.Context(), now, 100)
+	cids, err := s.peers[0].ExpiredPins(s.Context(), now, 100)
 	if err != nil {
 		s.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func (s *Store) List(ctx context.Context, out chan<- api.Pin) error {
 	return s.list(ctx, nil, out)
 }
 
-func (s *Store) list(ctx context.Context, as *Shown, out chan<- api.Pin) error {
+func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- api.Pin) error {
 	defer close(out)
 	_, err := s.scan(ctx, Query{}, as, func(p api.Pin) error {
 		select {

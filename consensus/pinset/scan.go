@@ -64,8 +64,8 @@ func (q Query) selects(p api.Pin) bool {
 	return ok && (q.MetaValue == "" || v == q.MetaValue)
 }
 
-// Behind returns the cursor that continues a scan of q after p, one of its pins.
-func (q Query) Behind(p api.Pin) string {
+// CursorAfter returns the cursor that continues a scan of q after p, one of its pins.
+func (q Query) CursorAfter(p api.Pin) string {
 	key := []byte{keyPin}
 	switch {
 	case q.MetaKey != "":
@@ -114,7 +114,7 @@ func (s *Store) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next 
 }
 
 // scan is Scan with the pins as a viewer sees them. A nil viewer sees them as they are stored.
-func (s *Store) scan(ctx context.Context, q Query, as *Shown,
+func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
 	f func(api.Pin) error) (next string, err error) {
 	bounds, err := q.bounds()
 	if err != nil {
@@ -144,7 +144,7 @@ func (s *Store) scan(ctx context.Context, q Query, as *Shown,
 // cursor is one scan in progress.
 type cursor struct {
 	*Store
-	as     *Shown
+	as     *OwnerView
 	ranges []keyRange       // which the scan merges
 	pins   *pebble.Iterator // nil when scanning the pins themselves
 }

@@ -24,8 +24,8 @@ func scanNames(t *testing.T, m *Machine, q Query) (names []string, pages int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if next != "" && q.Behind(last) != next {
-			t.Errorf("%+v: Behind gives %q, the scan %q", q, q.Behind(last), next)
+		if next != "" && q.CursorAfter(last) != next {
+			t.Errorf("%+v: Behind gives %q, the scan %q", q, q.CursorAfter(last), next)
 		}
 		if next == "" {
 			return names, pages

@@ -47,7 +47,7 @@ func TestScanFindsOwnNames(t *testing.T) {
 	}
 	sees := func(e Entry) bool { return !e.Pin.Cid.Equals(testCid(3)) }
 	for _, owner := range owners {
-		s := Shown{Store: m.Store, Owner: owner, Sees: sees}
+		s := OwnerView{Store: m.Store, Owner: owner, Sees: sees}
 		for _, q := range []Query{{}, {NamePrefix: "a"}, {ByName: true}, {NamePrefix: "zz"},
 			{MetaKey: "k"}, {MetaKey: "k", MetaValue: "1", NamePrefix: "a"}, {ByDate: true}} {
 			for _, q.Backward = range []bool{false, true} {
@@ -64,13 +64,13 @@ func TestScanFindsOwnNames(t *testing.T) {
 }
 
 // selected returns the pins that a query must find, one by one, without an index.
-func selected(t *testing.T, s Shown, q Query, pins int) (found []string) {
+func selected(t *testing.T, s OwnerView, q Query, pins int) (found []string) {
 	t.Helper()
 	var keys []string
 	for n := range pins {
 		p, err := s.Get(t.Context(), testCid(n))
 		if err == nil && q.selects(p) && (!q.ByName || p.Name != "") {
-			keys = append(keys, q.Behind(p)+" "+describe(p))
+			keys = append(keys, q.CursorAfter(p)+" "+describe(p))
 		}
 	}
 	slices.SortFunc(keys, func(a, b string) int {
@@ -95,13 +95,13 @@ func cursorBytes(t *testing.T, line string) []byte {
 func describe(p api.Pin) string { return fmt.Sprintf("%s %q %v", p.Cid, p.Name, p.Metadata) }
 
 // pages returns what a query finds, page by page.
-func pages(t *testing.T, s Shown, q Query) (found []string) {
+func pages(t *testing.T, s OwnerView, q Query) (found []string) {
 	t.Helper()
 	for {
 		on := 0
 		next, err := s.Scan(context.Background(), q, func(p api.Pin) error {
 			on++
-			found = append(found, q.Behind(p)+" "+describe(p))
+			found = append(found, q.CursorAfter(p)+" "+describe(p))
 			return nil
 		})
 		if err != nil {

@@ -32,7 +32,7 @@ func (v *visit) where(p place) pages.Place {
 // page sends a page of the gateway about content. build may change its header.
 func (v *visit) page(p place, kind string, build func(http.Header) ([]byte, error)) error {
 	h := p.header()
-	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, v.o.Pages.Edition(v.title), p.cid()))
+	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, v.o.Pages.DesignHash(v.title), p.cid()))
 	v.o.Pages.Secure(h)
 	done, err := v.conditions(h)
 	if done {

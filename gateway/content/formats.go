@@ -67,7 +67,7 @@ func (v *visit) otherFormat() error {
 			false)
 	}
 	if text := f.header.Get("X-Stream-Error"); text != "" && f.body != nil {
-		limits.Cut(v.ctx, http.StatusBadGateway, errors.New(text))
+		limits.Abort(v.ctx, http.StatusBadGateway, errors.New(text))
 	}
 	return f.err
 }

@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/underlay/underlay/internal/httperr"
 	"net"
 	"net/http"
 	"slices"
@@ -31,6 +30,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // Options configure a handler. Only Entries and Fixed may be zero. Blocks, Backend, Near and Cache

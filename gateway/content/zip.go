@@ -61,7 +61,7 @@ func (v *visit) zip(dir place) error {
 		err = z.Close()
 	}
 	if err != nil {
-		limits.Cut(v.ctx, statusOf(unreadable(err)), err)
+		limits.Abort(v.ctx, statusOf(unreadable(err)), err)
 	}
 	return nil
 }

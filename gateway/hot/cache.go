@@ -80,12 +80,12 @@ func defaultMemory() int64 {
 	return min(limit/16, 1<<30)
 }
 
-// Figures describe one part of a cache.
-type Figures struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }
+// Stats describe one part of a cache.
+type Stats struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }
 
-// Figures returns the figures of both parts, by name.
-func (c *Cache) Figures() map[string]Figures {
-	return map[string]Figures{"answers": c.answers.figures(), "nodes": c.nodes.figures()}
+// Stats returns the figures of both parts, by name.
+func (c *Cache) Stats() map[string]Stats {
+	return map[string]Stats{"answers": c.answers.figures(), "nodes": c.nodes.figures()}
 }
 
 // store is one part of a cache.
@@ -110,8 +110,8 @@ func newStore[K comparable, V any](bytes int64, weigh func(K, V) uint32) *store[
 	return s
 }
 
-func (s *store[K, V]) figures() Figures {
-	return Figures{s.hits.Load(), s.misses.Load(), s.evictions.Load(), s.WeightedSize(),
+func (s *store[K, V]) figures() Stats {
+	return Stats{s.hits.Load(), s.misses.Load(), s.evictions.Load(), s.WeightedSize(),
 		uint64(s.EstimatedSize())}
 }
 

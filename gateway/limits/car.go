@@ -57,7 +57,7 @@ func (c *car) Read(p []byte) (int, error) {
 			return 0, c.err
 		}
 		if c.err = c.next(); c.err != nil && !errors.Is(c.err, io.EOF) {
-			Cut(c.ctx, http.StatusBadGateway, c.err)
+			Abort(c.ctx, http.StatusBadGateway, c.err)
 		}
 	}
 	n := copy(p, c.out)

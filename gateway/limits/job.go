@@ -38,9 +38,9 @@ type job struct {
 
 type jobKey struct{}
 
-// Cut ends the request of ctx. If its response has not begun, the client gets the status. Otherwise
-// the response is cut, so that no client considers it complete.
-func Cut(ctx context.Context, status int, why error) {
+// Abort ends the request of ctx. If its response has not begun, the client gets the status.
+// Otherwise the response is cut, so that no client considers it complete.
+func Abort(ctx context.Context, status int, why error) {
 	kind := KindBroken
 	if status == http.StatusGone {
 		kind = KindSize

@@ -41,7 +41,7 @@ func (e *shallowEntries) Next() bool {
 	if len(e.Name()) > e.dir.length || (isDir && e.dir.levels == 0) {
 		e.deep = fmt.Errorf("the directories are nested more deeply, or their paths are longer, than " +
 			"this gateway archives")
-		Cut(e.dir.ctx, http.StatusGone, e.deep)
+		Abort(e.dir.ctx, http.StatusGone, e.deep)
 		return false
 	}
 	return true

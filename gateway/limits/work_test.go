@@ -300,7 +300,7 @@ func TestHandlerThatFailsInTheMiddle(t *testing.T) {
 			http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Etag", `"whole"`)
 				_, _ = w.Write(make([]byte, size))
-				Cut(r.Context(), http.StatusBadGateway, errors.New("broken"))
+				Abort(r.Context(), http.StatusBadGateway, errors.New("broken"))
 			})))
 		res, _, err := ask(t, s.URL)
 		switch {

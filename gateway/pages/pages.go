@@ -75,8 +75,8 @@ func contentPolicy(css []byte) string {
 		"'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 }
 
-// Edition returns a short hash of the design of listings and previews and of a title, for Etags.
-func (p *Pages) Edition(title string) string {
+// DesignHash returns a short hash of the design of listings and previews and of a title, for Etags.
+func (p *Pages) DesignHash(title string) string {
 	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(p.edition+title)))
 }
 

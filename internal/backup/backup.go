@@ -45,8 +45,8 @@ var (
 // magic begins every backup.
 const magic = `{"underlay_backup":`
 
-// Begins reports whether r begins like a backup of any version. The rest may be damaged.
-func Begins(r io.Reader) bool {
+// HasHeader reports whether r begins like a backup of any version. The rest may be damaged.
+func HasHeader(r io.Reader) bool {
 	start, _ := io.ReadAll(io.LimitReader(r, 64)) // enough for UTF-16; unreadable data is no backup
 	return bytes.HasPrefix(textfile.Plain(start), []byte(magic))
 }

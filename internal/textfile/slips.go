@@ -78,10 +78,10 @@ var quotedOrComment = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:^|[ \t]+)
 // maxSlips bounds a report, because one mistake is often on every line.
 const maxSlips = 10
 
-// YAMLSlips returns a [LineError] for each line with a typing or pasting mistake, or nil. Unless
+// YAMLMistakes returns a [LineError] for each line with a typing or pasting mistake, or nil. Unless
 // the text was refused, it reports only mistakes that parsers accept. It never quotes the text,
 // which may have secrets.
-func YAMLSlips(text []byte, refused bool) error {
+func YAMLMistakes(text []byte, refused bool) error {
 	var found []error
 	all := slips()
 	lines := Lines(strings.NewReader(string(text)))

@@ -28,8 +28,8 @@ type Options struct {
 	Transport http.RoundTripper
 	// Holders chooses the other peers that fetch an upload while it runs.
 	Holders func(context.Context) ([]peer.ID, error)
-	// Crowded reports whether pins and files have nearly filled the space of this peer.
-	Crowded func() (bool, error)
+	// NearlyFull reports whether pins and files have nearly filled the space of this peer.
+	NearlyFull func() (bool, error)
 }
 
 // Ahead is one peer's part in spreading uploads. Its methods may be called from any goroutine.

@@ -217,7 +217,7 @@ func TestAnnouncedBlocksAreFetched(t *testing.T) {
 			}
 			m := &members{store: here, all: all}
 			w := httptest.NewRecorder()
-			New(Options{Blocks: here, Members: m, Crowded: test.crowded}).ServeHTTP(w,
+			New(Options{Blocks: here, Members: m, NearlyFull: test.crowded}).ServeHTTP(w,
 				httptest.NewRequest(http.MethodPost, Path, test.list))
 			if w.Code != test.status || len(m.fetched) != test.fetched ||
 				slices.Contains(m.fetched, all[1].Cid()) {

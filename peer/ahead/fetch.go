@@ -50,7 +50,7 @@ func readList(body io.Reader) (cids []cid.Cid, err error) {
 
 // fetch stores blocks as needed ones, since a pin will soon ask for them.
 func (a *Ahead) fetch(ctx context.Context, cids []cid.Cid) error {
-	crowded, err := a.Crowded()
+	crowded, err := a.NearlyFull()
 	if err != nil {
 		return fmt.Errorf("fetch blocks of an upload: %w", err)
 	}

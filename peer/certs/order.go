@@ -66,8 +66,8 @@ func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
 	return false, err
 }
 
-// Unrenewed returns the certificates whose renewal has failed or is overdue.
-func (c *Certs) Unrenewed(ctx context.Context) (late []wire.Certificate, err error) {
+// FailedRenewals returns the certificates whose renewal has failed or is overdue.
+func (c *Certs) FailedRenewals(ctx context.Context) (late []wire.Certificate, err error) {
 	all, _, err := c.hosts.All(consensus.WithStale(ctx))
 	for _, r := range all {
 		if v := r.Value; v.PEM != "" && (v.Failures > 0 || c.o.Now().Sub(v.Due) > orderLimit) {

@@ -39,7 +39,7 @@ func TestUnrenewed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	late, err := c.Unrenewed(t.Context())
+	late, err := c.FailedRenewals(t.Context())
 	if err != nil || len(late) != 2 || late[0].Name != "failing" || late[1].Name != "overdue" {
 		t.Errorf("got %+v, %v, want the failing and the overdue one", late, err)
 	}

@@ -25,8 +25,8 @@ func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.O
 	return adding(ctx, s, r)
 }
 
-// BringBack returns the operations that undo TakeDown. An administrator's own rule stays.
-func BringBack(ctx context.Context, s records.State, rule string) ([]pinset.Op, error) {
+// Reinstate returns the operations that undo TakeDown. An administrator's own rule stays.
+func Reinstate(ctx context.Context, s records.State, rule string) ([]pinset.Op, error) {
 	rules := tableAt(s, rulePlace)
 	old, err := rules.Get(ctx, idOf(rule))
 	if err != nil || old.Value.Reason != takenDown {

@@ -96,8 +96,8 @@ func origin(scheme, host, port string) string {
 	return scheme + "://" + host
 }
 
-// Twin returns a host name with www if it has none, and without it otherwise.
-func Twin(host string) string {
+// WWWCounterpart returns a host name with www if it has none, and without it otherwise.
+func WWWCounterpart(host string) string {
 	if bare, ok := strings.CutPrefix(host, "www."); ok {
 		return bare
 	}
@@ -120,8 +120,8 @@ func (d *Domains) Serves(ctx context.Context, host string) bool {
 	if _, ok := d.o.NameAt(ctx, host); ok || slices.Contains(d.own(), host) {
 		return true
 	}
-	n, _ := d.o.NameAt(ctx, Twin(host))
-	return slices.Contains(n.Hosts, Twin(host))
+	n, _ := d.o.NameAt(ctx, WWWCounterpart(host))
+	return slices.Contains(n.Hosts, WWWCounterpart(host))
 }
 
 func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }

@@ -86,7 +86,7 @@ func (f *Feed) eventsFrom(ctx context.Context,
 	if err := f.o.Log.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	now := pinset.Behind(f.o.Log.Applied())
+	now := pinset.EndOf(f.o.Log.Applied())
 	if after == nil {
 		return &now, nil
 	}
@@ -132,7 +132,7 @@ func (f *Feed) fullName(ctx context.Context, e pinset.Event) string {
 	if len(e.Name) < longName {
 		return e.Name
 	}
-	if pins, err := f.o.Log.Shown(consensus.WithStale(ctx)); err == nil {
+	if pins, err := f.o.Log.VisiblePins(consensus.WithStale(ctx)); err == nil {
 		if pin, err := pins.Get(ctx, e.Cid); err == nil && strings.HasPrefix(pin.Name, e.Name) {
 			return pin.Name
 		}
@@ -154,7 +154,7 @@ func changeEvent(e pinset.Event) wire.Event {
 // first. FollowEvents continues after the event with the ID since.
 func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 	// Read the position first. Later changes are then in the list.
-	since = eventID(pinset.Behind(f.o.Log.Applied()))
+	since = eventID(pinset.EndOf(f.o.Log.Applied()))
 	for _, e := range f.o.Log.Recent(limit) {
 		recent = append(recent, changeEvent(e))
 		since = eventID(e.At)

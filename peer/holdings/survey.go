@@ -37,7 +37,7 @@ const (
 // The members' answers have the same order and are merged, so one page of pins is in memory.
 func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	f func(pinstatus.Status) error) error {
-	pins, err := h.o.Pinset.Shown(ctx)
+	pins, err := h.o.Pinset.VisiblePins(ctx)
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 		r.whole = r.ahead.kind == surveyEnd
 	}
 	status = r.self
-	switch calm := reconcile.Calm(pin, r.id); {
+	switch calm := reconcile.IdleStatus(pin, r.id); {
 	case r.err != nil && calm != api.TrackerStatusRemote: // remote follows from the pinset alone
 		status.Status, status.TS, status.Error = api.TrackerStatusClusterError, time.Now(), r.err.Error()
 	case r.err == nil && r.ahead.key == key && r.ahead.kind == surveyDiffers:

@@ -67,12 +67,12 @@ func (k *Keeper) Space() (Space, error) {
 	}, err
 }
 
-// Crowded reports whether pins and files have nearly filled the space.
-func (k *Keeper) Crowded() (bool, error) {
+// NearlyFull reports whether pins and files have nearly filled the space.
+func (k *Keeper) NearlyFull() (bool, error) {
 	if k.store == nil {
 		return false, nil
 	}
-	short, err := k.store.Short()
+	short, err := k.store.Shortage()
 	return short.Least > 0, err
 }
 

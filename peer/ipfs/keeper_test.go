@@ -222,7 +222,7 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 		t.Fatal(err)
 	}
 	hash := lost.Cid().Hash()
-	if err := errors.Join(k.store.Store.Delete(hash), k.store.Miss(cid.Raw, hash)); err != nil {
+	if err := errors.Join(k.store.Store.Delete(hash), k.store.MarkMissing(cid.Raw, hash)); err != nil {
 		t.Fatal(err)
 	}
 	node.Exchange = offline.Exchange(node.Blockstore) // no peer can answer
@@ -293,7 +293,7 @@ func TestInlinedBlockIsNotMissed(t *testing.T) {
 	}
 	// An earlier build may count it as missing. It can be fetched, but not stored.
 	node.Exchange = offline.Exchange(node.Blockstore)
-	if err := errors.Join(k.store.Miss(cid.Raw, multihash.Multihash{multihash.IDENTITY, 0}),
+	if err := errors.Join(k.store.MarkMissing(cid.Raw, multihash.Multihash{multihash.IDENTITY, 0}),
 		k.repair(t.Context())); err != nil {
 		t.Fatal(err)
 	}
@@ -328,7 +328,7 @@ func TestLostStoreIsMended(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, node, tr, true, "mended")
-	if doubtful, err := k.store.Doubtful(); doubtful || err != nil {
+	if doubtful, err := k.store.Untrusted(); doubtful || err != nil {
 		t.Errorf("the store is still in doubt: %t, %v", doubtful, err)
 	}
 }

@@ -55,7 +55,7 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 // blocks count as free, because the store removes them by itself.
 func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
-	lack, err := k.store.Short()
+	lack, err := k.store.Shortage()
 	short := lack.Least
 	if err != nil || short <= 0 {
 		return err
@@ -145,7 +145,7 @@ func (w *markWalk) block(c cid.Cid) error {
 	ctx := blocks.ForReader(context.Background()) // a full store cannot keep a cached block
 	_, err := w.store.GetSize(ctx, dshelp.MultihashToDsKey(c.Hash()))
 	if errors.Is(err, datastore.ErrNotFound) {
-		return w.store.Miss(c.Type(), c.Hash())
+		return w.store.MarkMissing(c.Type(), c.Hash())
 	}
 	return err
 }
@@ -184,7 +184,7 @@ func (k *Keeper) readNode(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 
 // checkPins finds missing blocks of pins and files after the index was rebuilt.
 func (k *Keeper) checkPins(ctx context.Context, dropUnwanted func(context.Context) error) error {
-	doubtful, err := k.store.Doubtful()
+	doubtful, err := k.store.Untrusted()
 	if err != nil || !doubtful || !k.checking.due() {
 		return err
 	}
@@ -197,5 +197,5 @@ func (k *Keeper) checkPins(ctx context.Context, dropUnwanted func(context.Contex
 		k.checking.failed()
 		return fmt.Errorf("look for lost blocks of pins: %w", err)
 	}
-	return k.store.Trust()
+	return k.store.MarkTrusted()
 }

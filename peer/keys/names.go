@@ -49,8 +49,8 @@ func placeOf(called string) string {
 	return names + called
 }
 
-// Called returns the key with a name in the keystore, or the zero Key.
-func (k *Keys) Called(ctx context.Context, called string) (Key, error) {
+// ByName returns the key with a name in the keystore, or the zero Key.
+func (k *Keys) ByName(ctx context.Context, called string) (Key, error) {
 	r, err := k.get(ctx, placeOf(called))
 	if err != nil {
 		return Key{}, fmt.Errorf("read key %q: %w", called, err)
@@ -61,17 +61,17 @@ func (k *Keys) Called(ctx context.Context, called string) (Key, error) {
 	return r.Value, nil
 }
 
-// Find is Called, but prefers a tenant's own keys.
+// Find is ByName, but prefers a tenant's own keys.
 func (k *Keys) Find(ctx context.Context, called string) (Key, error) {
-	key, err := k.Called(ctx, prefixOf(consensus.OwnerOf(ctx).Name)+called)
+	key, err := k.ByName(ctx, prefixOf(consensus.OwnerOf(ctx).Name)+called)
 	if err != nil || key.Private != nil {
 		return key, err
 	}
-	return k.Called(ctx, called)
+	return k.ByName(ctx, called)
 }
 
-// Short returns the name by which the owner of ctx finds the key.
-func (k Key) Short(ctx context.Context) string {
+// LocalName returns the name by which the owner of ctx finds the key.
+func (k Key) LocalName(ctx context.Context) string {
 	return strings.TrimPrefix(k.Called, prefixOf(consensus.OwnerOf(ctx).Name))
 }
 
@@ -83,7 +83,7 @@ func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 	}
 	all := make(map[ipns.Name]Key)
 	for _, value := range append(values, pinset.Value{Key: selfName}) {
-		key, err := k.Called(ctx, strings.TrimPrefix(value.Key, names))
+		key, err := k.ByName(ctx, strings.TrimPrefix(value.Key, names))
 		if err != nil {
 			return nil, err
 		}

@@ -76,14 +76,14 @@ func check(ctx context.Context, owner string) error {
 	return &NotOwnerError{cmp.Or(owner, theCluster)}
 }
 
-// Give returns the operation that makes an account the owner of a name and its key.
-func (k *Keys) Give(name ipns.Name, account string) pinset.Op {
+// SetOwner returns the operation that makes an account the owner of a name and its key.
+func (k *Keys) SetOwner(name ipns.Name, account string) pinset.Op {
 	return k.owners.Put(name.Peer().String(), account)
 }
 
-// own is Give for the owner of ctx.
+// own is SetOwner for the owner of ctx.
 func (k *Keys) own(ctx context.Context, name ipns.Name) pinset.Op {
-	return k.Give(name, consensus.OwnerOf(ctx).Name)
+	return k.SetOwner(name, consensus.OwnerOf(ctx).Name)
 }
 
 // mayChange checks that the owner of ctx may remove or rename a key. forget removes the record of

@@ -11,9 +11,9 @@ import (
 	"github.com/multiformats/go-multistream"
 )
 
-// Over returns a host whose streams all use one connection. Two processes with one identity have
-// connections of their own.
-func Over(h host.Host, conn network.Conn) host.Host { return over{h, conn} }
+// OverConn returns a host whose streams all use one connection. Two processes with one identity
+// have connections of their own.
+func OverConn(h host.Host, conn network.Conn) host.Host { return over{h, conn} }
 
 type over struct {
 	host.Host

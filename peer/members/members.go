@@ -26,11 +26,11 @@ import (
 // Options describe this peer and its cluster.
 type Options struct {
 	Name, Version string
-	Slot          string   // the place in the cluster that this peer fills; empty: none in particular
-	Machines      Machines // may be nil
-	Places        Places   // nil: this peer is a cluster of one
-	Expect        int      // how many first members a new cluster has; 0: one at each address
-	Stays         bool     // this peer never leaves an empty cluster, see ErrMoves
+	Slot          string    // the place in the cluster that this peer fills; empty: none in particular
+	Machines      Machines  // may be nil
+	Places        Discovery // nil: this peer is a cluster of one
+	Expect        int       // how many first members a new cluster has; 0: one at each address
+	Stays         bool      // this peer never leaves an empty cluster, see ErrMoves
 
 	Host      host.Host // of the private network
 	Key       crypto.PrivKey
@@ -112,7 +112,7 @@ func (p *Others) Connected(id peer.ID) bool {
 }
 
 // Blocks fetches blocks from the members' nodes only.
-func (p *Others) Blocks() exchange.SessionExchange { return p.links.blocks.Inside() }
+func (p *Others) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }
 
 // onHello answers a greeting.
 func (p *Others) onHello(ctx context.Context, from peer.ID, other Hello) Hello {

@@ -28,8 +28,9 @@ func (p *Others) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
 	return nodes, nil
 }
 
-// Unmet returns the names of the connected members whose nodes this peer's node cannot reach.
-func (p *Others) Unmet(ctx context.Context) (names []string) {
+// UnreachableNodes returns the names of the connected members whose nodes this peer's node cannot
+// reach.
+func (p *Others) UnreachableNodes(ctx context.Context) (names []string) {
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
 		if p.links.unreachable(s.Hello) && p.Connected(ids[i]) {

@@ -119,7 +119,7 @@ func (p *Others) liveProcesses(ctx context.Context, id peer.ID,
 	ctx, cancel := context.WithTimeout(ctx, lifeTimeout)
 	defer cancel()
 	lives := ask.Each(conns, func(conn network.Conn) *Life {
-		there, err := call[Life](ctx, link.Over(p.o.Host, conn), id, "Life", struct{}{})
+		there, err := call[Life](ctx, link.OverConn(p.o.Host, conn), id, "Life", struct{}{})
 		if err != nil {
 			return nil
 		}

@@ -27,7 +27,7 @@ func (n *Names) isNode(ctx context.Context, name ipns.Name) bool {
 
 // publishedSelf returns the name of the key self, if the cluster has published it.
 func (n *Names) publishedSelf(ctx context.Context) (ipns.Name, bool) {
-	self, err := n.o.Keys.Called(ctx, "self")
+	self, err := n.o.Keys.ByName(ctx, "self")
 	if err != nil || self.Private == nil {
 		return ipns.Name{}, false
 	}

@@ -155,12 +155,12 @@ func (p *Pinset) release(ctx context.Context, e pinset.Entry) (pinset.Entry, err
 		}
 		return e, notYours(e.Cid)
 	}
-	return p.Relax(ctx, rest), nil
+	return p.TrimHolders(ctx, rest), nil
 }
 
-// Relax removes surplus holders from an entry that has lost claims. It keeps them when it cannot
-// choose.
-func (p *Pinset) Relax(ctx context.Context, e pinset.Entry) pinset.Entry {
+// TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
+// cannot choose.
+func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
 	if e.Pin.Defined() {
 		if holders, err := p.allocate(ctx, e.Pin, nil); err == nil {
 			e.Pin.Allocations = holders

@@ -39,7 +39,7 @@ func (p *Pinset) Expiring() duty.Duty {
 // removeExpired removes all expired claims, and returns their number.
 func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int, err error) {
 	for {
-		cids, err := p.o.Consensus.Ended(ctx, now, expiryBatch)
+		cids, err := p.o.Consensus.ExpiredPins(ctx, now, expiryBatch)
 		if err != nil || len(cids) == 0 {
 			return removed, err
 		}
@@ -79,7 +79,7 @@ func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
 		switch {
 		case len(rest.Claims) == len(entry.Claims):
 		case entry.Pin.Type == api.DataType:
-			ops = append(ops, p.Relax(ctx, rest).Op())
+			ops = append(ops, p.TrimHolders(ctx, rest).Op())
 		case entry.Pin.Type == api.MetaType: // its shards are removed with it
 			_, err := p.entryAtRevision(ctx, c, entry.Revision)
 			if err == nil {

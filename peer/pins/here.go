@@ -165,7 +165,7 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	if entry = entry.With(claim); len(entry.Claims) == 1 {
 		entry.Pin.Allocations = pin.Allocations
 	} else {
-		entry = p.Relax(ctx, entry)
+		entry = p.TrimHolders(ctx, entry)
 	}
 	if err := p.fetchMissing(ctx, entry.Pin, pause); err != nil {
 		return nil, err

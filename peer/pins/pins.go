@@ -73,14 +73,14 @@ func (p *Pinset) Serve(ctx context.Context) error {
 // State returns the pinset as the owner of ctx may see it. It includes every change acknowledged
 // before the call on any peer.
 func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
-	return p.o.Consensus.Shown(ctx)
+	return p.o.Consensus.VisiblePins(ctx)
 }
 
 // ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
 // change acknowledged before the call.
 func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (next string, err error) {
-	pins, err := p.o.Consensus.Shown(ctx)
+	pins, err := p.o.Consensus.VisiblePins(ctx)
 	if err != nil {
 		return "", err
 	}

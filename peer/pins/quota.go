@@ -98,7 +98,7 @@ func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []pinset.Op, 
 		}
 		bytes, unsettled := fetching[c.Cid]
 		known := bytes > most
-		if !unsettled && reconcile.Calm(pin, p.o.ID) == api.TrackerStatusPinned && p.measures(pin) {
+		if !unsettled && reconcile.IdleStatus(pin, p.o.ID) == api.TrackerStatusPinned && p.measures(pin) {
 			bytes, known, err = p.o.Node.Size(ctx, pin, 0)
 		}
 		if known && err == nil {

@@ -136,7 +136,7 @@ func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Ent
 		if pin.Claims != nil || len(entry.Claims) == 1 {
 			return pin.Allocations, nil
 		}
-		return p.Relax(ctx, entry).Pin.Allocations, nil
+		return p.TrimHolders(ctx, entry).Pin.Allocations, nil
 	}
 	entry.Pin.Allocations = slices.DeleteFunc(slices.Clone(pin.Allocations), stranger)
 	return p.allocate(ctx, entry.Pin, nil)

@@ -26,7 +26,7 @@ const (
 // when ctx ends.
 func (p *Placement) Serve(ctx context.Context) error {
 	for pause.For(ctx, offloadInterval) {
-		if crowded, err := p.o.Crowded(); err != nil || !crowded {
+		if crowded, err := p.o.NearlyFull(); err != nil || !crowded {
 			continue // the node logs the error
 		}
 		moved, err := p.offload(ctx)

@@ -37,8 +37,8 @@ type Options struct {
 	Candidates func(context.Context) []Candidate
 	// Room returns the free bytes of each member.
 	Room func(context.Context) map[peer.ID]int64
-	// Crowded reports whether pins and files have nearly filled the space of this peer.
-	Crowded func() (bool, error)
+	// NearlyFull reports whether pins and files have nearly filled the space of this peer.
+	NearlyFull func() (bool, error)
 	// RepinAfter is how long a member may be away before its pins get other holders; 0: for ever.
 	RepinAfter func() time.Duration
 	// Await waits until a member holds a pin of the state at a log index. gone reports that the pinset
@@ -76,7 +76,7 @@ func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {
 // removed ones, and the log index.
 func (p *Placement) Reassign(ctx context.Context, cids []api.Cid,
 	holders func(api.Pin) []peer.ID) (pins []api.Pin, index uint64, err error) {
-	done, err := p.o.Pinset.Transact(consensus.WithUpkeep(ctx),
+	done, err := p.o.Pinset.Transact(consensus.WithMaintenance(ctx),
 		func(ctx context.Context) (ops []pinset.Op, err error) {
 			pins = nil
 			for _, c := range cids {

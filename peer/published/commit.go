@@ -123,14 +123,14 @@ func (p *Published) attempt(ctx context.Context, c change, owner string) (s step
 	return s, nil
 }
 
-// exchange is pins.Exchange. Only new content needs the node's pin lock, so that no garbage
+// exchange is Pinset.CommitUses. Only new content needs the node's pin lock, so that no garbage
 // collection delays a takedown.
 func (p *Published) exchange(ctx context.Context, c change,
 	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
 	await func(context.Context) error, err error) {
 	claimant := consensus.ForName + c.of.key.Name.String()
 	if c.gained == nil {
-		return p.o.Pins.Exchange(ctx, claimant, nil, nil, decide)
+		return p.o.Pins.CommitUses(ctx, claimant, nil, nil, decide)
 	}
 	lock := p.o.Locker.PinLock(ctx)
 	defer func() { lock.Unlock(ctx) }()
@@ -138,19 +138,19 @@ func (p *Published) exchange(ctx context.Context, c change,
 		lock.Unlock(ctx)
 		return func() { lock = p.o.Locker.PinLock(ctx) }
 	}
-	return p.o.Pins.Exchange(ctx, claimant, c.gained, pause, decide)
+	return p.o.Pins.CommitUses(ctx, claimant, c.gained, pause, decide)
 }
 
 // storeKey stores a new key, and a new owner.
 func (p *Published) storeKey(ctx context.Context, s *step) error {
 	key := s.of.key
 	if s.newKey || s.request.Account != "" {
-		s.add(p.o.Keys.Give(key.Name, s.after.Account))
+		s.add(p.o.Keys.SetOwner(key.Name, s.after.Account))
 	}
 	if !s.newKey {
 		return nil
 	}
-	if other, err := p.o.Keys.Called(ctx, key.Called); err != nil || other.Private != nil {
+	if other, err := p.o.Keys.ByName(ctx, key.Called); err != nil || other.Private != nil {
 		return cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
 			"publish again", key.Called))
 	}
@@ -265,7 +265,7 @@ func (p *Published) moveAddresses(ctx context.Context, s *step) error {
 func (p *Published) checkFree(ctx context.Context, s *step, address string) error {
 	used := address
 	if slices.Contains(s.after.Hosts, address) {
-		used = domains.Twin(address)
+		used = domains.WWWCounterpart(address)
 	}
 	other, err := p.find(consensus.WithOwner(ctx, consensus.Owner{}), used)
 	if err == nil && other.IPNS != "" && other.IPNS != s.after.IPNS &&

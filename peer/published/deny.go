@@ -52,7 +52,7 @@ func (p *Published) allow(ctx context.Context, id string, v wire.Version) ([]pin
 			return nil, nil
 		}
 	}
-	return denylist.BringBack(ctx, p.o.State, v.Target())
+	return denylist.Reinstate(ctx, p.o.State, v.Target())
 }
 
 // sameContent selects the versions with the content of v.

@@ -44,7 +44,7 @@ func (p *Published) tidy(ctx context.Context) (more bool, err error) {
 			ops = append(ops, p.names.Delete(n.stored))
 		case len(left.Versions) < len(n.Versions),
 			n.stored.Revision != 0 && n.Current() != n.stored.Value.Current():
-			_, err := p.commit(consensus.WithUpkeep(ctx), change{of: n, account: n.Account,
+			_, err := p.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account,
 				edit: func(context.Context, *wire.Name) error { return nil }})
 			failed = errors.Join(failed, err)
 		}
@@ -71,7 +71,7 @@ func (p *Published) purgeOf(s *step) purge {
 	for _, address := range unique(append(addressesOf(s.before.Name), addressesOf(s.after)...)) {
 		out.Paths = append(out.Paths, "/ipns/"+address)
 		if strings.Contains(address, ".") {
-			out.Hosts = append(out.Hosts, address, domains.Twin(address))
+			out.Hosts = append(out.Hosts, address, domains.WWWCounterpart(address))
 		} else if host := p.o.Domains.HostOf(address); host != "" {
 			out.Paths, out.Hosts = append(out.Paths, "/ipns/"+host), append(out.Hosts, host)
 		}

@@ -18,8 +18,8 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// Outside connects names to parts of the program outside the peer.
-type Outside struct {
+// Hooks connects names to parts of the program outside the peer.
+type Hooks struct {
 	// Account returns the account with a name or ID, with its quota.
 	Account func(ctx context.Context, s records.State, name string) (consensus.Owner, error)
 	// Purge removes content paths and whole hosts from a CDN; nil: there is none.
@@ -28,7 +28,7 @@ type Outside struct {
 
 // Options are all required.
 type Options struct {
-	Outside
+	Hooks
 	State   *consensus.Consensus
 	Names   *names.Names
 	Keys    *keys.Keys

@@ -170,7 +170,7 @@ func (p *Published) load(ctx context.Context, key keys.Key) (n name, err error) 
 	if key.Private == nil {
 		n.Versions = nil // as in kubo, the name ends with its key
 	}
-	called := key.Short(ctx)
+	called := key.LocalName(ctx)
 	other, err := p.addresses.Get(ctx, called)
 	if n.Label, n.Title = called, ""; other.Revision != 0 || checkLabel(called) != nil {
 		n.Label, n.Title = n.IPNS, called

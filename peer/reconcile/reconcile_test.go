@@ -251,10 +251,10 @@ func TestFillingEndsWithThePinsOfTheStart(t *testing.T) {
 	close(g.feed.ready)
 	g.serve()
 	g.eventually("the pin waits for its blocks", func() bool { return g.Checked() == nil })
-	if !g.Filling() {
+	if !g.Backfilling() {
 		t.Error("the peer lacks a pin, and is not filling")
 	}
 	g.feed.set(makeTree(t, "later").pin(api.PinModeRecursive))
 	g.addTree("at the start")
-	g.eventually("only later work is left", func() bool { return !g.Filling() })
+	g.eventually("only later work is left", func() bool { return !g.Backfilling() })
 }

@@ -98,9 +98,9 @@ var ErrUnchecked = errors.New("local pins are still being compared with the pins
 // local pins.
 func (r *Reconciler) Checked() error { return r.check.err() }
 
-// Filling reports whether first attempts at the differences of the first scan are still running.
-// Failed attempts and later work do not count, because some clusters always have them.
-func (r *Reconciler) Filling() bool {
+// Backfilling reports whether first attempts at the differences of the first scan are still
+// running. Failed attempts and later work do not count, because some clusters always have them.
+func (r *Reconciler) Backfilling() bool {
 	r.check.mu.Lock()
 	defer r.check.mu.Unlock()
 	return len(r.check.running) > 0

@@ -32,9 +32,9 @@ type Survey struct {
 	Cids  []api.Cid
 }
 
-// Unsettled calls differs with every pin of the survey whose status differs from Calm. It also
-// calls passed periodically, with the last CID that it checked. Pins come in the order of the given
-// CIDs, or in byte order if all are surveyed.
+// Unsettled calls differs with every pin of the survey whose status differs from IdleStatus. It
+// also calls passed periodically, with the last CID that it checked. Pins come in the order of the
+// given CIDs, or in byte order if all are surveyed.
 func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error {
 	if err := r.feed.WaitApplied(ctx, s.Index); err != nil {
@@ -42,7 +42,7 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	}
 	looked := 0
 	return r.eachOf(ctx, s.Cids, func(pin api.Pin) error {
-		if op, _ := r.stateOf(ctx, pin); op.shown() != Calm(pin, r.id) {
+		if op, _ := r.stateOf(ctx, pin); op.shown() != IdleStatus(pin, r.id) {
 			if err := differs(r.pinStatus(ctx, pin), op.fetched()); err != nil {
 				return err
 			}

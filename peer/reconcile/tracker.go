@@ -45,7 +45,7 @@ func (r *Reconciler) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
 // stateOf returns the operation on a pin of the pinset. If there is none, settled is true and op
 // has only a status.
 func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, settled bool) {
-	if calm := Calm(pin, r.id); calm != api.TrackerStatusPinned {
+	if calm := IdleStatus(pin, r.id); calm != api.TrackerStatusPinned {
 		return operation{status: calm}, true
 	}
 	held, err := r.pins.Has(ctx, pin)
@@ -64,8 +64,8 @@ func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, se
 	return operation{status: api.TrackerStatusUnexpectedlyUnpinned, err: errUnexpectedlyUnpinned}, true
 }
 
-// Calm is the status of a pin on a peer that has no work left on it.
-func Calm(pin api.Pin, id peer.ID) api.TrackerStatus {
+// IdleStatus is the status of a pin on a peer that has no work left on it.
+func IdleStatus(pin api.Pin, id peer.ID) api.TrackerStatus {
 	switch {
 	case pin.Type == api.MetaType:
 		return api.TrackerStatusSharded

@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Belongings is a kind of resource that accounts own.
-type Belongings struct {
+// Resource is a kind of resource that accounts own.
+type Resource struct {
 	Name string // in the plural
 	// HandOver gives all such things of an account to another one, and counts them. The operator's
 	// account is "". After an error a second call moves the rest.
@@ -137,7 +137,7 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	for _, kind := range g.belongings {
+	for _, kind := range g.resources {
 		if given.Moved[kind.Name], err = kind.HandOver(ctx, from, to); err != nil {
 			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
 				kind.Name, given.From, err)

@@ -15,7 +15,7 @@ import (
 func TestAccountsAPI(t *testing.T) {
 	var given []string
 	r := newRigs(t, 1, func(o *Options) {
-		o.Belongings = []Belongings{{"pins",
+		o.Resources = []Resource{{"pins",
 			func(_ context.Context, from string, to consensus.Owner) (int, error) {
 				given = append(given, fmt.Sprintf("%q with %d", from, to.MaxPins))
 				return 1, nil

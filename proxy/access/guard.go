@@ -25,9 +25,9 @@ type Options struct {
 	S3       S3
 	Kubo     map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
 	Terms
-	OIDC       OIDC
-	Belongings []Belongings // all kinds of things that accounts own
-	Logger     *slog.Logger
+	OIDC      OIDC
+	Resources []Resource // all kinds of things that accounts own
+	Logger    *slog.Logger
 }
 
 // Terms are the settings of this peer for access.
@@ -65,7 +65,7 @@ type Guard struct {
 	provider  *provider // nil: none
 	api       http.Handler
 
-	belongings []Belongings
+	resources []Resource
 }
 
 // New returns a guard.
@@ -73,7 +73,7 @@ func New(o Options) *Guard {
 	g := &Guard{
 		registry: o.Registry, kubo: newKuboUsers(o.Kubo), logger: o.Logger, s3: o.S3,
 		needs: newNeeds(), passwords: newPasswords(), attempts: newAttempts(time.Now),
-		provider: newProvider(o.OIDC), belongings: o.Belongings,
+		provider: newProvider(o.OIDC), resources: o.Resources,
 	}
 	g.Use(o.Terms)
 	g.api = newAPI(g)

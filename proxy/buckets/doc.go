@@ -6,7 +6,7 @@
 // `ipfs add --cid-version=1`.
 //
 // Not promised: that a list shows a single moment, or that callers may use a bucket. Package s3
-// decides that for its clients, and [Store.Mine] for all others.
+// decides that for its clients, and [Store.OwnBucket] for all others.
 //
 // Start reading at [Bucket.Put]. docs/design/s3.md has the layout of the records.
 package buckets

@@ -112,7 +112,7 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 			_, err = s.o.State.Commit(ctx, b.note(siteNotes))
 		}
 		if errors.Is(err, ErrNoBucket) {
-			err = left.sweep(consensus.WithUpkeep(ctx))
+			err = left.sweep(consensus.WithMaintenance(ctx))
 		}
 		if err != nil {
 			return false, err

@@ -70,7 +70,7 @@ func (b *Bucket) expire(ctx context.Context) error {
 	if len(b.Rules) == 0 {
 		return nil
 	}
-	ctx, now := consensus.WithUpkeep(ctx), b.s.o.Pins.Now()
+	ctx, now := consensus.WithMaintenance(ctx), b.s.o.Pins.Now()
 	var due []*Deletion
 	for head, err := range b.heads(ctx, "") {
 		if err == nil {

@@ -114,8 +114,8 @@ func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
 	return s.bucketOf(r), err
 }
 
-// Mine is Bucket for the buckets that the owner of ctx may change. Others do not exist for it.
-func (s *Store) Mine(ctx context.Context, name string) (*Bucket, error) {
+// OwnBucket is Bucket for the buckets that the owner of ctx may change. Others do not exist for it.
+func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
 	b, err := s.Bucket(ctx, name)
 	if err == nil && !b.belongsTo(consensus.OwnerOf(ctx)) {
 		return nil, fmt.Errorf("%.63s: %w", name, ErrNoBucket)

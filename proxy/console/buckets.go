@@ -66,7 +66,7 @@ func bucketList(c *call) error {
 }
 
 func bucketPage(c *call) error {
-	b, err := c.o.Buckets.Mine(c.ctx, c.r.PathValue("bucket"))
+	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func createBucket(c *call) error {
 }
 
 func changeBucket(c *call) error {
-	b, err := c.o.Buckets.Mine(c.ctx, c.r.PathValue("bucket"))
+	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func changeBucket(c *call) error {
 }
 
 func uploadObjects(c *call) error {
-	b, err := c.o.Buckets.Mine(c.ctx, c.r.PathValue("bucket"))
+	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
 	if err != nil {
 		return err
 	}

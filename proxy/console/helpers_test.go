@@ -79,7 +79,7 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 		f.api = http.NotFoundHandler()
 	}
 	return console.New(console.Options{
-		Overview: f.Overview, Pins: f.pins, Contents: f.pins.Look, Unfinished: f.pins.List,
+		Overview: f.Overview, Pins: f.pins, Contents: f.pins.Describe, Unfinished: f.pins.List,
 		Names: &f.names, Add: f.adder.Add, Commands: &f.commands, API: f.api, Audit: f, Events: f,
 		Links: answers(f.links, f.err), Hours: answers(f.hours, f.err),
 		Outages:     answers(f.outages, f.err),

@@ -42,7 +42,7 @@ type pins struct {
 
 // scanKey returns the position of a pin in the order of a query.
 func scanKey(q pinset.Query, p api.Pin) []byte {
-	key, _ := base64.RawURLEncoding.DecodeString(q.Behind(p))
+	key, _ := base64.RawURLEncoding.DecodeString(q.CursorAfter(p))
 	return key
 }
 
@@ -78,7 +78,7 @@ func (f *pins) ScanPins(_ context.Context, q pinset.Query,
 		case q.Limit > 0 && taken == q.Limit:
 			return last, nil
 		}
-		taken, last = taken+1, q.Behind(p.Pin)
+		taken, last = taken+1, q.CursorAfter(p.Pin)
 		f.scanned++
 		if err := take(p.Pin); err != nil {
 			return last, err
@@ -120,8 +120,8 @@ func (f *pins) at(c api.Cid) api.TrackerStatus {
 	return api.TrackerStatusPinned
 }
 
-// Look is the option Contents.
-func (*pins) Look(_ context.Context, cids []api.Cid) map[api.Cid]contents.About {
+// Describe is the option Contents.
+func (*pins) Describe(_ context.Context, cids []api.Cid) map[api.Cid]contents.About {
 	all := make(map[api.Cid]contents.About)
 	for _, c := range cids {
 		all[c] = contents.About{Bytes: 5 << 20, Kind: "file"}

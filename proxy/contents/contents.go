@@ -1,7 +1,7 @@
 // Package contents finds the size and the kind of pinned content, such as a file, a folder or a
 // website. It reads only the root block, on this peer or on another member.
 //
-// Start reading at [Contents.Look].
+// Start reading at [Contents.Describe].
 package contents
 
 import (
@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// timeout is how long Look waits for other members.
+	// timeout is how long Describe waits for other members.
 	timeout = time.Second
 	// maxCached is the size of the cache. Its entries stay valid, because a CID never changes its
 	// content.
@@ -54,9 +54,9 @@ func (s *Contents) answer(ctx context.Context, cids []api.Cid) (map[api.Cid]Abou
 	return found, nil
 }
 
-// Look describes the content of the CIDs, and omits unknown ones. It waits at most a second for
+// Describe describes the content of the CIDs, and omits unknown ones. It waits at most a second for
 // other members.
-func (s *Contents) Look(ctx context.Context, cids []api.Cid) map[api.Cid]About {
+func (s *Contents) Describe(ctx context.Context, cids []api.Cid) map[api.Cid]About {
 	found, missing := s.local(ctx, cids)
 	missing = missing[:min(len(missing), maxCids)]
 	if len(missing) == 0 {

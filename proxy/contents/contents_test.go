@@ -29,7 +29,8 @@ func (r *roots) describe(_ context.Context, c api.Cid) (bytes uint64, kind strin
 	return bytes, "file", known
 }
 
-// Look asks other members only for content without a local root block, and caches their answers.
+// Describe asks other members only for content without a local root block, and caches their
+// answers.
 func TestLook(t *testing.T) {
 	var cids []api.Cid
 	for i := range 4 {
@@ -51,7 +52,7 @@ func TestLook(t *testing.T) {
 		}
 	}
 	for range 2 {
-		found := here.Look(t.Context(), cids)
+		found := here.Describe(t.Context(), cids)
 		if len(found) != 2 || found[cids[0]].Bytes != 10 || found[cids[1]].Bytes != 11 ||
 			found[cids[1]].Kind != "file" {
 			t.Errorf("found %v", found)

@@ -79,7 +79,7 @@ func Each[T any](ctx context.Context, from Source, q Query,
 	convert func(context.Context, []api.Pin) ([]*T, error), take func(T) error) (s Span, err error) {
 	index, taken, last := q.index(), 0, api.Pin{}
 	if q.Cursor == nil {
-		q.Cursor = index.Behind
+		q.Cursor = index.CursorAfter
 	}
 	if index.Limit = maxChunk; q.Limit > 0 {
 		index.Limit = min(q.Limit+1, maxChunk) // one more shows whether another page follows

@@ -94,10 +94,10 @@ func (d *draft) finishOn(on *cidDraft) error {
 	case !requested && succeeded: // protects common blocks from garbage collection
 		d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
 	case !requested && waits.Revision != 0:
-		on.Entry = d.cluster.Relax(d.ctx, rest)
+		on.Entry = d.cluster.TrimHolders(d.ctx, rest)
 		d.ops = append(d.ops, d.notes.Delete(waits))
 	default:
-		on.Entry = d.cluster.Relax(d.ctx, rest)
+		on.Entry = d.cluster.TrimHolders(d.ctx, rest)
 		if on.swept || len(on.made) > 0 && !on.knownToBeHeld() {
 			d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), nil))
 		}

@@ -70,7 +70,7 @@ func (f *fakeCluster) Claim(_ context.Context, e pinset.Entry, owner string,
 	return e.With(pinset.Claim{Owner: owner, Pin: pin}), nil
 }
 
-func (f *fakeCluster) Relax(_ context.Context, e pinset.Entry) pinset.Entry { return e }
+func (f *fakeCluster) TrimHolders(_ context.Context, e pinset.Entry) pinset.Entry { return e }
 
 func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
 	f.mu.Lock()

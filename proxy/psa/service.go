@@ -37,8 +37,8 @@ import (
 type Cluster interface {
 	// Claim adds the claim of an owner to an entry.
 	Claim(ctx context.Context, e pinset.Entry, owner string, pin api.Pin) (pinset.Entry, error)
-	// Relax removes superfluous holders from an entry that has lost claims.
-	Relax(ctx context.Context, e pinset.Entry) pinset.Entry
+	// TrimHolders removes superfluous holders from an entry that has lost claims.
+	TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry
 	// Summaries returns the status of the pin of each CID.
 	Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error)
 	// Nodes returns the addresses of the members' IPFS nodes, with their peer IDs.

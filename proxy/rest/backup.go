@@ -206,7 +206,7 @@ func (j *restoreJob) flush(ctx context.Context) error {
 }
 
 // values replaces the shared values by those of the backup. Accounts and credentials are only
-// added; see access.Restores.
+// added; see access.RestoreFilter.
 func (j *restoreJob) values(ctx context.Context) error {
 	if ours, err := j.pinset.Accept(ctx, j.summary.Seal); err != nil {
 		return err
@@ -236,7 +236,7 @@ func (j *restoreJob) values(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	restores := access.Restores(credentials, j.force)
+	restores := access.RestoreFilter(credentials, j.force)
 	batch, size := make(map[string][]byte), 0
 	commit := func() error {
 		n := min(len(gone), restoreBatch)

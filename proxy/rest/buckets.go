@@ -21,7 +21,7 @@ func (a *handlers) buckets(r *http.Request) (any, error) {
 
 // bucketParam returns the bucket of a request, if it is one of the caller's.
 func (a *handlers) bucketParam(r *http.Request) (*buckets.Bucket, error) {
-	return a.Buckets.Mine(r.Context(), mux.Vars(r)["name"])
+	return a.Buckets.OwnBucket(r.Context(), mux.Vars(r)["name"])
 }
 
 func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {

@@ -73,7 +73,7 @@ func position(r *http.Request) (*pinset.Position, error) {
 	}
 	index, count, within := strings.Cut(since, "-")
 	n, err := strconv.ParseUint(index, 10, 64)
-	p := pinset.Behind(n)
+	p := pinset.EndOf(n)
 	if within && err == nil {
 		p.Count, err = strconv.ParseUint(count, 10, 64)
 	}

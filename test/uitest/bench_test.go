@@ -105,7 +105,7 @@ func middle(b *testing.B, p *itest.Peer, cid string) string {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return pinset.Query{ByDate: true}.Behind(pin)
+	return pinset.Query{ByDate: true}.CursorAfter(pin)
 }
 
 func memoryOf(b *testing.B, p *itest.Peer) int {

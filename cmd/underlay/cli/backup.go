@@ -150,7 +150,7 @@ func (s *session) backup(ctx context.Context, to string, keep int) error {
 
 // saveBackup downloads a backup, and checks that it is complete.
 func (s *session) saveBackup(ctx context.Context, path string) (pins int, err error) {
-	if err := checkReplaceable(path, "backup", backup.Begins); err != nil {
+	if err := checkReplaceable(path, "backup", backup.HasHeader); err != nil {
 		return 0, err
 	}
 	state, err := s.api.Backup(ctx)

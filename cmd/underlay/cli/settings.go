@@ -208,7 +208,7 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	if err = decoder.Decode(&file); errors.Is(err, io.EOF) { // only comments
 		err = nil
 	}
-	if err := cmp.Or(textfile.YAMLSlips(raw, err != nil), err); err != nil {
+	if err := cmp.Or(textfile.YAMLMistakes(raw, err != nil), err); err != nil {
 		return file, usagef("%s: %w", path, err)
 	}
 	if (file.Token != "" || file.Auth != "") && info.Mode().Perm()&0o077 != 0 {

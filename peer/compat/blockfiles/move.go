@@ -182,7 +182,7 @@ func (s *Mover) copyOne(hash multihash.Multihash) (size int, err error) {
 	data, err := s.Get(hash)
 	if errors.Is(err, datastore.ErrNotFound) {
 		s.log.Warn("a block of an earlier format is damaged", "block", hash.B58String())
-		return 0, s.to.Miss(cid.Raw, hash)
+		return 0, s.to.MarkMissing(cid.Raw, hash)
 	}
 	if err != nil {
 		return 0, err

@@ -158,7 +158,7 @@ func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, e
 	}
 	a.damaged.Store(copyIn{repo.Dir, string(hash)}, true)
 	a.log.Warn("an adopted block is damaged", "repository", repo.Dir, "block", hash.B58String())
-	if err := a.to.Miss(cid.Raw, hash); err != nil {
+	if err := a.to.MarkMissing(cid.Raw, hash); err != nil {
 		return nil, err
 	}
 	return nil, datastore.ErrNotFound
@@ -210,14 +210,15 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	return s.Adopted.size(hash)
 }
 
-// Doubtful reports whether blocks may have been lost without a record, until Trust is called.
-func (s *Store) Doubtful() (bool, error) {
-	doubtful, err := s.Store.Doubtful()
+// Untrusted reports whether blocks may have been lost without a record, until MarkTrusted is
+// called.
+func (s *Store) Untrusted() (bool, error) {
+	doubtful, err := s.Store.Untrusted()
 	return doubtful || s.Adopted.lost.Load(), err
 }
 
-// Trust notes that all lost blocks are recorded as missing.
-func (s *Store) Trust() error {
+// MarkTrusted notes that all lost blocks are recorded as missing.
+func (s *Store) MarkTrusted() error {
 	s.Adopted.lost.Store(false)
-	return s.Store.Trust()
+	return s.Store.MarkTrusted()
 }

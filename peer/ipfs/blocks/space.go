@@ -75,8 +75,8 @@ type Shortage struct {
 	Full        bool  // there is no room at all, or a write found none
 }
 
-// Short measures the shortage of room.
-func (s *Store) Short() (Shortage, error) {
+// Shortage measures the shortage of room.
+func (s *Store) Shortage() (Shortage, error) {
 	room, total, err := s.space.room()
 	below := func(share float64) int64 { return int64(float64(total)*share) - room }
 	if below(lowRoom) <= 0 {

@@ -182,23 +182,24 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 	return moved, err
 }
 
-// Doubtful reports whether the index was rebuilt since the last call of Trust. A rebuilt index
-// lacks the blocks of lost packs.
-func (s *Store) Doubtful() (doubtful bool, err error) {
+// Untrusted reports whether the index was rebuilt since the last call of MarkTrusted. A rebuilt
+// index lacks the blocks of lost packs.
+func (s *Store) Untrusted() (doubtful bool, err error) {
 	err = s.read(func(db *pebble.DB) error {
-		doubtful, err = hasFlag(db, keyDoubt)
+		doubtful, err = hasFlag(db, keyUntrusted)
 		return err
 	})
 	return doubtful, err
 }
 
-// Trust marks a rebuilt index as trusted. Miss must have been called for every missing block.
-func (s *Store) Trust() error {
-	return s.read(func(db *pebble.DB) error { return db.Delete([]byte{keyDoubt}, pebble.Sync) })
+// MarkTrusted marks a rebuilt index as trusted. MarkMissing must have been called for every missing
+// block.
+func (s *Store) MarkTrusted() error {
+	return s.read(func(db *pebble.DB) error { return db.Delete([]byte{keyUntrusted}, pebble.Sync) })
 }
 
-// Miss records a missing block, as if its copy were damaged.
-func (s *Store) Miss(codec uint64, hash multihash.Multihash) error {
+// MarkMissing records a missing block, as if its copy were damaged.
+func (s *Store) MarkMissing(codec uint64, hash multihash.Multihash) error {
 	return s.edit(func(b batch) error {
 		if _, err := lookUp(b.db, hash); !errors.Is(err, ErrNotFound) {
 			return err
@@ -207,14 +208,14 @@ func (s *Store) Miss(codec uint64, hash multihash.Multihash) error {
 	})
 }
 
-// Absentee is a block whose copy is damaged or lost.
-type Absentee struct {
+// MissingBlock is a block whose copy is damaged or lost.
+type MissingBlock struct {
 	Hash  multihash.Multihash
 	Codec uint64
 }
 
 // Missing lists up to limit blocks whose copy is damaged or lost.
-func (s *Store) Missing(limit int) (all []Absentee, err error) {
+func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
 	x, release, err := s.acquire()
 	if err != nil {
 		return nil, err
@@ -228,7 +229,7 @@ func (s *Store) Missing(limit int) (all []Absentee, err error) {
 		hash := multihash.Multihash(bytes.Clone(it.Key()[1:]))
 		at, err := lookUp(x.db, hash)
 		if err == nil && at.damaged {
-			all = append(all, Absentee{hash, at.codec})
+			all = append(all, MissingBlock{hash, at.codec})
 		} else if err != nil && !errors.Is(err, ErrNotFound) {
 			return nil, errors.Join(err, it.Close())
 		}

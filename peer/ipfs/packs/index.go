@@ -176,7 +176,7 @@ func (s *Store) fillIndex(db *pebble.DB) error {
 	err := errors.Join(
 		b.Set([]byte{keyNext}, binary.BigEndian.AppendUint32(nil, s.next), nil),
 		b.Set([]byte{keyGeneration}, binary.BigEndian.AppendUint32(nil, s.generation.Load()), nil),
-		b.Set([]byte{keyDoubt}, nil, nil),
+		b.Set([]byte{keyUntrusted}, nil, nil),
 		b.Set([]byte{keyWhole}, nil, nil),
 	)
 	if err != nil {

@@ -16,7 +16,7 @@ const (
 	keyGeneration = 'g' // the current generation, 4 bytes
 	keyWhole      = 'w' // present once the index covers all packs
 	keyClean      = 'c' // present after an orderly Close
-	keyDoubt      = 'u' // present until Trust is called for a new index
+	keyUntrusted  = 'u' // present until MarkTrusted is called for a new index
 	// keyVerified has the number of the pack that VerifyNext has checked last, and when: 4 and 8
 	// bytes.
 	keyVerified = 'v'

@@ -9,9 +9,9 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// Inside returns an exchange that asks only the members. If none has a block, it is not found after
-// one round trip. It lives as long as this exchange, and closing it does nothing.
-func (x *Exchange) Inside() exchange.SessionExchange {
+// MembersOnly returns an exchange that asks only the members. If none has a block, it is not found
+// after one round trip. It lives as long as this exchange, and closing it does nothing.
+func (x *Exchange) MembersOnly() exchange.SessionExchange {
 	members := *x
 	members.wider = emptyNetwork{x.wider}
 	return inside{&members}

@@ -15,7 +15,7 @@ func TestInside(t *testing.T) {
 	list := makeBlocks(4, 100)
 	nodes[2].put(t, list[:2]...)
 	nodes[0].wider.add(list...)
-	inside := nodes[0].Inside()
+	inside := nodes[0].MembersOnly()
 	if _, err := inside.GetBlock(t.Context(), list[0].Cid()); err != nil {
 		t.Errorf("what a member has: %v", err)
 	}

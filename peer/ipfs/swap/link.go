@@ -53,10 +53,11 @@ type link struct {
 	protocol protocol.ID
 	patience time.Duration
 
-	flight *semaphore.Weighted
-	size   atomic.Int64 // recent average size of a block, which estimates the cost of a request
-	heard  atomic.Int64 // number of times the member has sent data
-	lateAt atomic.Int64 // heard, plus one, when the member was too slow; then it gets no new requests
+	flight   *semaphore.Weighted
+	size     atomic.Int64 // recent average size of a block, which estimates the cost of a request
+	received atomic.Int64 // number of times the member has sent data
+	// lateAt is received plus one while the member is too slow. It then gets no new requests.
+	lateAt atomic.Int64
 
 	rests atomic.Int64 // no requests before this Unix time in nanoseconds
 
@@ -88,7 +89,7 @@ func (l *link) resting() bool { return time.Now().UnixNano() < l.rests.Load() }
 func (l *link) rest() { l.rests.Store(time.Now().Add(restTime).UnixNano()) }
 
 // late reports whether the member was too slow and has sent nothing since.
-func (l *link) late() bool { return l.lateAt.Load() == l.heard.Load()+1 }
+func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
 
 // ask sends a request when the limit on open requests allows it. It waits for that like await. The
 // channel gets one reply, which may be an error, and must have room for it.
@@ -115,37 +116,37 @@ func (l *link) acquire(ctx context.Context, cost int64) error {
 		return nil
 	}
 	for {
-		heard := l.heard.Load()
+		received := l.received.Load()
 		timed, cancel := context.WithTimeout(ctx, l.patience)
 		err := l.flight.Acquire(timed, cost)
 		cancel()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if l.heard.Load() == heard {
-			l.lateAt.Store(heard + 1)
+		if l.received.Load() == received {
+			l.lateAt.Store(received + 1)
 			return errLate
 		}
 	}
 }
 
 // await waits for the reply to a request for a block, until the member has sent nothing for
-// patience. Without a reply it returns the number in heard, for lateAt.
+// patience. Without a reply it returns the number in received, for lateAt.
 func (l *link) await(ctx context.Context, replies <-chan reply,
-	patience time.Duration) (r reply, heard int64, answered bool) {
+	patience time.Duration) (r reply, received int64, answered bool) {
 	for {
-		heard = l.heard.Load()
+		received = l.received.Load()
 		late := time.NewTimer(patience)
 		select {
 		case r = <-replies:
 			late.Stop()
-			return r, heard, true
+			return r, received, true
 		case <-ctx.Done():
 			late.Stop()
-			return reply{}, heard, false
+			return reply{}, received, false
 		case <-late.C:
-			if l.heard.Load() == heard {
-				return reply{}, heard, false
+			if l.received.Load() == received {
+				return reply{}, received, false
 			}
 		}
 	}

@@ -72,7 +72,7 @@ func TestRefusedOffersLeaveRequestsAlone(t *testing.T) {
 		if err := nodes[1].store.Put(t.Context(), b); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := nodes[0].Inside().GetBlock(t.Context(), b.Cid()); err != nil {
+		if _, err := nodes[0].MembersOnly().GetBlock(t.Context(), b.Cid()); err != nil {
 			t.Fatal(err)
 		}
 	}

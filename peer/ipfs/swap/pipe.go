@@ -108,7 +108,7 @@ func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
 
 // read delivers answers. Each must arrive in time after the previous one.
 func (p *pipe) read() {
-	in := bufio.NewReaderSize(countingReader{p.stream, &p.link.heard}, bufferSize)
+	in := bufio.NewReaderSize(countingReader{p.stream, &p.link.received}, bufferSize)
 	for {
 		if err := p.readOne(in); err != nil {
 			p.link.fail(p, fmt.Errorf("receive: %w", err))
@@ -121,14 +121,14 @@ func (p *pipe) read() {
 // seem silent.
 type countingReader struct {
 	io.Reader
-	heard *atomic.Int64
+	received *atomic.Int64
 }
 
 // Read implements io.Reader.
 func (h countingReader) Read(b []byte) (int, error) {
 	n, err := h.Reader.Read(b)
 	if n > 0 {
-		h.heard.Add(1)
+		h.received.Add(1)
 	}
 	return n, err
 }

@@ -173,7 +173,7 @@ func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	}
 	asked := make(chan reply, 1)
 	first.ask(ctx, request{kindGet, c}, asked)
-	r, heard, answered := first.await(ctx, asked, patience)
+	r, received, answered := first.await(ctx, asked, patience)
 	if block := s.accept(c, r); block != nil || ctx.Err() != nil {
 		return block
 	}
@@ -182,10 +182,10 @@ func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	}
 	silent := make(map[*link]int64, len(links))
 	for _, l := range others {
-		silent[l] = l.heard.Load()
+		silent[l] = l.received.Load()
 	}
 	if !answered {
-		silent[first] = heard
+		silent[first] = received
 	}
 	return s.fromAny(ctx, c, first, silent, asked, survey)
 }
@@ -213,8 +213,8 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 			block = s.get(ctx, c, r.from)
 		}
 		if block != nil {
-			if heard, waits := silent[first]; waits {
-				first.lateAt.Store(heard + 1)
+			if received, waits := silent[first]; waits {
+				first.lateAt.Store(received + 1)
 			}
 			return block
 		}
@@ -225,9 +225,9 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 // dropLate removes the links that have sent nothing since the last check, and marks them as late.
 func dropLate(silent map[*link]int64) {
 	for l, before := range silent {
-		heard := l.heard.Load()
-		if silent[l] = heard; heard == before {
-			l.lateAt.Store(heard + 1)
+		received := l.received.Load()
+		if silent[l] = received; received == before {
+			l.lateAt.Store(received + 1)
 			delete(silent, l)
 		}
 	}
@@ -246,9 +246,9 @@ func (s *session) survey(ctx context.Context, c cid.Cid, links []*link) <-chan r
 func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 	replies := make(chan reply, 1)
 	l.ask(ctx, request{kindGet, c}, replies)
-	r, heard, answered := l.await(ctx, replies, l.patience)
+	r, received, answered := l.await(ctx, replies, l.patience)
 	if !answered && ctx.Err() == nil {
-		l.lateAt.Store(heard + 1)
+		l.lateAt.Store(received + 1)
 	}
 	return s.accept(c, r)
 }

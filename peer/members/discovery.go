@@ -18,8 +18,8 @@ const (
 	discoverIntervalSettled = 30 * time.Second
 )
 
-// Places returns the possible addresses of other peers, see package discover.
-type Places interface {
+// Discovery returns the possible addresses of other peers, see package discover.
+type Discovery interface {
 	// Addrs returns addresses, host:port. With an error it may still return some.
 	Addrs(ctx context.Context) ([]string, error)
 }

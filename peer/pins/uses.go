@@ -17,15 +17,15 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Exchange commits the operations that decide returns, together with an owner's claims on the
+// CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes: all or none. The owner has one claim on a CID, whatever the
-// count. gained is the content whose count may rise; Exchange fetches and pins it on this peer
+// count. gained is the content whose count may rise; CommitUses fetches and pins it on this peer
 // first.
 //
-// decide may be called several times, as in consensus.Transact, whose errors Exchange returns. The
-// caller holds the node's pin lock during Exchange, and not during await, which waits for the
+// decide may be called several times, as in consensus.Transact, whose errors CommitUses returns.
+// The caller holds the node's pin lock during CommitUses, and not during await, which waits for the
 // holders that an acknowledgement needs. pause releases the lock until resume is called.
-func (p *Pinset) Exchange(ctx context.Context, owner string, gained []api.Cid,
+func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 	pause func(context.Context) (resume func()),
 	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
 	await func(context.Context) error, err error) {
@@ -134,7 +134,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 			return nil, err
 		}
 		if uploaded[c] { // afterwards, so that the holders of the upload stay
-			next = p.Relax(ctx, next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now())))
+			next = p.TrimHolders(ctx, next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now())))
 		}
 		if next.Pin.Defined() || entry.Pin.Defined() {
 			changed = append(changed, next)
@@ -156,7 +156,8 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name st
 	pin := entry.Of(owner)
 	count := records.Uses(pin) + more
 	if count <= 0 {
-		return p.Relax(ctx, entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })), nil
+		return p.TrimHolders(ctx, entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })),
+			nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})

@@ -9,8 +9,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 )
 
-// Shown is the pinset as an owner sees it: see Entry.As.
-type Shown struct {
+// OwnerView is the pinset as an owner sees it: see Entry.As.
+type OwnerView struct {
 	*Store
 	Owner string
 	Sees  func(Entry) bool  // whether the owner may see a pin
@@ -18,10 +18,10 @@ type Shown struct {
 	Now   time.Time         // claims that have ended by then do not count
 }
 
-var _ state.ReadOnly = Shown{}
+var _ state.ReadOnly = OwnerView{}
 
 // Get implements state.ReadOnly as Store does.
-func (s Shown) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
+func (s OwnerView) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
 	e, err := s.Entry(ctx, c)
 	if err == nil && (!e.Pin.Defined() || !s.Sees(e)) {
 		return api.Pin{}, state.ErrNotFound
@@ -30,7 +30,7 @@ func (s Shown) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
 }
 
 // Has implements state.ReadOnly.
-func (s Shown) Has(ctx context.Context, c api.Cid) (bool, error) {
+func (s OwnerView) Has(ctx context.Context, c api.Cid) (bool, error) {
 	_, err := s.Get(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
@@ -39,17 +39,18 @@ func (s Shown) Has(ctx context.Context, c api.Cid) (bool, error) {
 }
 
 // List implements state.ReadOnly as Store does.
-func (s Shown) List(ctx context.Context, out chan<- api.Pin) error {
+func (s OwnerView) List(ctx context.Context, out chan<- api.Pin) error {
 	return s.list(ctx, &s, out)
 }
 
 // Scan selects pins as Store does, by the names, metadata and dates that the owner sees.
-func (s Shown) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string, err error) {
+func (s OwnerView) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string,
+	err error) {
 	return s.scan(ctx, q, &s, f)
 }
 
 // of returns a pin as the owner sees it.
-func (s Shown) of(e Entry) api.Pin {
+func (s OwnerView) of(e Entry) api.Pin {
 	if s.Mask != nil {
 		e = s.Mask(e)
 	}
@@ -57,7 +58,7 @@ func (s Shown) of(e Entry) api.Pin {
 }
 
 // hasOwn reports whether the owner finds a pin by a claim of its own, and not by the pin itself.
-func (s Shown) hasOwn(e Entry) bool {
+func (s OwnerView) hasOwn(e Entry) bool {
 	own := e.Of(s.Owner)
 	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)
 }
