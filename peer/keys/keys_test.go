@@ -291,7 +291,10 @@ func TestKeysHaveOwners(t *testing.T) {
 	if err := as("user ann").Delete("diary"); !errors.As(err, new(*NotOwnerError)) {
 		t.Errorf("the key has lost its owner with one of its names: %v", err)
 	}
-	for _, name := range []string{"diary", "bob", "site"} {
+	if err := rename(as("").Renaming(), "bob", "site", true); err != nil {
+		t.Errorf("an administrator replaces a key: %v", err)
+	}
+	for _, name := range []string{"diary", "site"} {
 		if err := as("").Delete(name); err != nil {
 			t.Errorf("an administrator removes %s: %v", name, err)
 		}

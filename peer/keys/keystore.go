@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -76,13 +77,8 @@ func (v view) Delete(name string) error {
 		if err != nil {
 			return err
 		}
-		forget, err := v.keys.mayChange(v.ctx, r.Value)
+		forget, err := v.release(name, r.Value)
 		if err != nil {
-			return err
-		}
-		if others, err := v.others(name, r.Value); err != nil || others {
-			forget = nil
-		} else if err := v.keys.checkUnused(v.ctx, r.Value); err != nil {
 			return err
 		}
 		err = v.keys.commit(v.ctx, append(forget, v.keys.places.Delete(r))...)
@@ -91,6 +87,18 @@ func (v view) Delete(name string) error {
 			return err
 		}
 	}
+}
+
+// release checks that a key may lose a name. With its last name, forget removes the record of its
+// owner.
+func (v view) release(name string, key Key) (forget []pinset.Op, err error) {
+	if forget, err = v.keys.mayChange(v.ctx, key); err != nil {
+		return nil, err
+	}
+	if others, err := v.others(name, key); err != nil || others {
+		return nil, err
+	}
+	return forget, v.keys.checkUnused(v.ctx, key)
 }
 
 // others reports whether the same key has another name.

@@ -7,6 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Renaming returns the keystore for a command that renames a key. Such a command makes three calls:
@@ -65,6 +66,7 @@ func (r *renaming) rename(from string) error {
 	if _, err := r.keys.mayChange(r.ctx, old.Value); err != nil {
 		return err
 	}
+	var forget []pinset.Op
 	next, err := r.find(r.to)
 	switch {
 	case errors.Is(err, keystore.ErrNoSuchKey):
@@ -73,13 +75,10 @@ func (r *renaming) rename(from string) error {
 	case r.overwrites != r.to:
 		return keystore.ErrKeyExists
 	default:
-		if _, err := r.keys.mayChange(r.ctx, next.Value); err != nil {
-			return err
-		}
-		if err := r.keys.checkUnused(r.ctx, next.Value); err != nil {
+		if forget, err = r.release(r.to, next.Value); err != nil {
 			return err
 		}
 	}
 	next.Value = old.Value
-	return r.keys.commit(r.ctx, r.keys.places.Set(next), r.keys.places.Delete(old))
+	return r.keys.commit(r.ctx, append(forget, r.keys.places.Set(next), r.keys.places.Delete(old))...)
 }
