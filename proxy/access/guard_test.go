@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -234,6 +235,27 @@ func TestManyClientsWithOnePassword(t *testing.T) {
 			t.Errorf("status %d", status)
 		}
 	}
+}
+
+// Concurrent requests with the correct password do not pay back earlier wrong ones.
+func TestCorrectPasswordsReturnOneAttempt(t *testing.T) {
+	r := newRigs(t, 1, withAdmin)[0]
+	now := time.Now() // constant
+	r.guard.attempts.now = func() time.Time { return now }
+	r.want(http.StatusCreated, "POST", "/access/users", adminToken,
+		`{"name": "alice", "password": "correct horse", "scopes": ["read"]}`)
+	sender := client{addressOf(httptest.NewRequest("GET", "/id", nil)), "password",
+		r.guard.passwords.group("alice")}
+	for range attemptBurst - 1 {
+		r.guard.attempts.take(sender)
+	}
+	var clients sync.WaitGroup
+	for range attemptBurst {
+		clients.Go(func() { r.ask("GET", "/id", "alice:correct horse", "") })
+	}
+	clients.Wait()
+	r.want(http.StatusUnauthorized, "GET", "/id", "alice:guess", "")
+	r.want(http.StatusTooManyRequests, "GET", "/id", "alice:guess", "")
 }
 
 // A correct password is remembered until it changes. The check of an unknown user takes as long as
