@@ -94,7 +94,8 @@ func allowedBlocks(of blockservice.BlockService, p *policy.Policy) blockservice.
 		allowedExchange{of.Exchange(), of.Exchange(), p}, o...)
 }
 
-// allowedStore is a blockstore whose reads of denied blocks fail with [policy.Denied].
+// allowedStore is a blockstore whose reads of denied blocks fail with [policy.Denied]. Has is not
+// checked: boxo calls it only for only-if-cached, and package content passes no such header on.
 type allowedStore struct {
 	blockstore.Blockstore
 	policy *policy.Policy

@@ -77,7 +77,7 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 }
 
 // ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
-// change acknowledged before the call.
+// change acknowledged before the call. Closing the peer waits for f, so f must end with ctx.
 func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (next string, err error) {
 	pins, err := p.o.Consensus.VisiblePins(ctx)

@@ -64,9 +64,11 @@ func (s *Contents) Describe(ctx context.Context, cids []api.Cid) map[api.Cid]Abo
 	}
 	answers, _ := s.question.Others(ctx, missing) // on an error the content stays unknown
 	for _, a := range answers {
-		for c, about := range a.Value {
-			found[c] = about
-			s.cache.Add(c, about)
+		for _, c := range missing {
+			if about, ok := a.Value[c]; ok {
+				found[c] = about
+				s.cache.Add(c, about)
+			}
 		}
 	}
 	return found
