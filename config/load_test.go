@@ -238,8 +238,7 @@ func TestWhichFile(t *testing.T) {
 			t.Errorf("file %q: name %q, %v, want %q", file, c.Name, err, want)
 		}
 	}
-	_,
-		err := Load(LoadOptions{File: one + ".missing",
+	_, err := Load(LoadOptions{File: one + ".missing",
 		Getenv: env(map[string]string{"UNDERLAY_CLUSTER_HEARTBEAT": "x"})})
 	if !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), one+".missing") {
 		t.Errorf("missing file: %v, want an error that names it", err)

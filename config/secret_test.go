@@ -144,8 +144,8 @@ func TestErrorsHideSecrets(t *testing.T) {
 		mustHide(t, err, bad)
 	})
 	t.Run("flags", func(t *testing.T) {
-		_,
-			err := Load(LoadOptions{Getenv: env(nil), Flags: flags(t, "--cluster-secret", bad, "--ipfs", bad,
+		_, err := Load(LoadOptions{Getenv: env(nil), Flags: flags(t, "--cluster-secret", bad, "--ipfs",
+			bad,
 			"--cluster-pin-workers", bad)})
 		mustHide(t, err, bad)
 	})

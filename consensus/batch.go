@@ -192,8 +192,8 @@ func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...pinset.Op) (Commi
 	return c.commitOnLeader(ctx, false, ops)
 }
 
-func (c *Consensus) commitAndApply(ctx context.Context, atomic bool, ops []pinset.Op) (Commit,
-	error) {
+func (c *Consensus) commitAndApply(ctx context.Context, atomic bool,
+	ops []pinset.Op) (Commit, error) {
 	r, err := c.commitOnLeader(ctx, atomic, ops)
 	if err != nil {
 		return Commit{}, err

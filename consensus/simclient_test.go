@@ -121,8 +121,8 @@ func (c *simClient) change(l *life, limit time.Duration, in simInput) {
 	}
 }
 
-func (c *simClient) commit(l *life, limit time.Duration, atomic bool, ops []pinset.Op) (Commit,
-	error) {
+func (c *simClient) commit(l *life, limit time.Duration, atomic bool,
+	ops []pinset.Op) (Commit, error) {
 	ctx, cancel := context.WithTimeout(request.WithID(context.Background(),
 		fmt.Sprint("client-", c.n)), limit)
 	defer cancel()

@@ -20,8 +20,8 @@ import (
 //
 // When Transact returns, every read after a Barrier sees the operations, on any peer, but Local may
 // not yet. It fails with the errors of decide and of Commit.
-func (c *Consensus) Transact(ctx context.Context, decide func(context.Context) ([]pinset.Op,
-	error)) (Commit, error) {
+func (c *Consensus) Transact(ctx context.Context,
+	decide func(context.Context) ([]pinset.Op, error)) (Commit, error) {
 	for current := false; ; current = true {
 		if current {
 			if err := c.Barrier(ctx); err != nil {

@@ -78,8 +78,8 @@ func TestIdleConnectionsOutliveThoseOfBalancers(t *testing.T) {
 		l.conn <- there
 		in := bufio.NewReader(here)
 		answer := func() string {
-			if _,
-				err := io.WriteString(here, "GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"); err != nil {
+			if _, err := io.WriteString(here,
+				"GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"); err != nil {
 				return err.Error()
 			}
 			res, err := http.ReadResponse(in, nil)

@@ -24,8 +24,7 @@ func TestConditionalChanges(t *testing.T) {
 	if _, err := a.RepinAt(ctx, c, api.PinOptions{}, 1); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("repin of no pin: %v", err)
 	}
-	if _,
-		err := a.Pin(ctx, c,
+	if _, err := a.Pin(ctx, c,
 		api.PinOptions{Name: "first", Metadata: map[string]string{"k": "v"}}); err != nil {
 		t.Fatal(err)
 	}

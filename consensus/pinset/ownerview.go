@@ -44,8 +44,8 @@ func (s OwnerView) List(ctx context.Context, out chan<- api.Pin) error {
 }
 
 // Scan selects pins as Store does, by the names, metadata and dates that the owner sees.
-func (s OwnerView) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string,
-	err error) {
+func (s OwnerView) Scan(ctx context.Context, q Query,
+	f func(api.Pin) error) (next string, err error) {
 	return s.scan(ctx, q, &s, f)
 }
 

@@ -18,8 +18,8 @@ func framed(text []byte) []byte {
 // FuzzMeta checks that any file, even with a valid checksum, is refused as corrupt or has a content
 // that can be written and read again.
 func FuzzMeta(f *testing.F) {
-	good,
-		err := encodeMeta(metaContent{Stable: map[string][]byte{"CurrentTerm": {0, 0, 0, 0, 0, 0, 0, 9}}})
+	good, err := encodeMeta(metaContent{Stable: map[string][]byte{"CurrentTerm": {0, 0, 0, 0, 0, 0, 0,
+		9}}})
 	if err != nil {
 		f.Fatal(err)
 	}

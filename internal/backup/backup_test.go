@@ -236,8 +236,7 @@ func TestIncompletePins(t *testing.T) {
 	if _, _, err := read([]byte(whole)); err != nil {
 		t.Fatal(err)
 	}
-	if _, _,
-		err := read([]byte(strings.Replace(whole, `"type"`, `"name":"M`+"\xfc"+`ller","type"`,
+	if _, _, err := read([]byte(strings.Replace(whole, `"type"`, `"name":"M`+"\xfc"+`ller","type"`,
 		1))); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "UTF-8") {
 		t.Errorf("Latin-1: %v", err)
 	}

@@ -9,8 +9,7 @@ import (
 func TestTunnelEndsHere(t *testing.T) {
 	s := serveOn(t, listenLoopback(t), Options{Handler: hello(), Grace: patience, Tunnels: true})
 	c := dial(t, s.addr)
-	if _,
-		err := c.Write(
+	if _, err := c.Write(
 		[]byte("CONNECT elsewhere.test:80 HTTP/1.1\r\nHost: elsewhere.test:80\r\n\r\n")); err != nil {
 		t.Fatal(err)
 	}

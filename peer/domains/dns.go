@@ -137,8 +137,8 @@ func (d *Domains) uncached(ctx context.Context, server, host string) (r route) {
 
 // allowedIssuers returns the certificate authorities that CAA records allow for a host, and the
 // name that has the records (RFC 8659). No issuers means that all are allowed.
-func (d *Domains) allowedIssuers(ctx context.Context, host string) (issuers []string, at string,
-	err error) {
+func (d *Domains) allowedIssuers(ctx context.Context,
+	host string) (issuers []string, at string, err error) {
 	for _, at := range withParents(host) {
 		records, err := d.query(ctx, "", at, dns.TypeCAA)
 		rules := only[*dns.CAA](records)

@@ -59,8 +59,8 @@ func (s *system) closeRoot(w *writer) {
 // After end the caller must call commit. It returns when all changes of the operation are
 // acknowledged. On consensus.ErrConflict another peer has changed the tree, and the caller must
 // repeat the operation. After any other error the outcome may be unknown.
-func (f *Files) Begin(ctx context.Context) (root *mfs.Root,
-	end func() (commit func(context.Context) error), err error) {
+func (f *Files) Begin(ctx context.Context) (
+	root *mfs.Root, end func() (commit func(context.Context) error), err error) {
 	s := f.of(ctx)
 	if err := s.takeTurn(ctx); err != nil {
 		return nil, nil, err

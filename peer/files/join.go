@@ -16,8 +16,8 @@ var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
 
 // Join lets a long upload add nodes to root beside other changes of the tree. Each node is one
 // step. At the end the caller calls commit, which returns when all of them are acknowledged.
-func (f *Files) Join(ctx context.Context) (root *mfs.Root, commit func(context.Context) error,
-	err error) {
+func (f *Files) Join(ctx context.Context) (
+	root *mfs.Root, commit func(context.Context) error, err error) {
 	s := f.of(ctx)
 	if err := checkMayGrow(ctx); err != nil {
 		return nil, nil, err

@@ -73,8 +73,8 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 
 // newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
 // members. unsure reports whether a member that did not answer may have more.
-func (s *system) newBlocks(ctx context.Context, base, next cid.Cid) (found []cid.Cid, unsure bool,
-	err error) {
+func (s *system) newBlocks(ctx context.Context, base,
+	next cid.Cid) (found []cid.Cid, unsure bool, err error) {
 	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
 	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {

@@ -36,8 +36,7 @@ func someCID(t testing.TB) api.Cid {
 
 func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
 	release := make(chan struct{})
-	client, _,
-		id := awaitPair(t, func(_ context.Context, r reconcile.AwaitRequest) (
+	client, _, id := awaitPair(t, func(_ context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
 		if r.Index == 0 { // the first one is answered last
 			<-release
@@ -76,8 +75,7 @@ func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
 
 func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 	waits := make(chan struct{}, 8)
-	client, gate,
-		id := awaitPair(t, func(ctx context.Context, r reconcile.AwaitRequest) (
+	client, gate, id := awaitPair(t, func(ctx context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
 		if r.Index == 1 {
 			return reconcile.AwaitReply{Held: true}, nil

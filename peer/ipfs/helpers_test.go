@@ -29,8 +29,8 @@ func onLoopback(conf *kuboconfig.Config) error {
 }
 
 // arranged returns an Options.Arrange that keeps the node on loopback, and makes further changes.
-func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config) (map[string]any,
-	error) {
+func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config) (
+	map[string]any, error) {
 	return func(conf *kuboconfig.Config) (map[string]any, error) {
 		err := onLoopback(conf)
 		for _, f := range changes {

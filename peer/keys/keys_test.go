@@ -255,8 +255,7 @@ func TestRenameMeetsAnother(t *testing.T) {
 func TestKeysHaveOwners(t *testing.T) {
 	keys := newKeys(t, lone.Open(t, t.TempDir()))
 	as := func(name string) Keyring {
-		ring,
-			err := keys.Open(consensus.WithOwner(t.Context(),
+		ring, err := keys.Open(consensus.WithOwner(t.Context(),
 			consensus.Owner{Name: name, Confined: name != ""}))
 		if err != nil {
 			t.Fatal(err)

@@ -64,8 +64,8 @@ func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 
 // HandOverAll gives the keys of an account to another one, with the names that they publish, and
 // counts them. A key whose name the receiver uses already gets a number.
-func (k *Keys) HandOverAll(ctx context.Context, from string, to consensus.Owner) (moved int,
-	err error) {
+func (k *Keys) HandOverAll(ctx context.Context, from string,
+	to consensus.Owner) (moved int, err error) {
 	values, err := k.values.Values(ctx, names)
 	if err != nil {
 		return 0, err

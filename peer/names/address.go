@@ -62,8 +62,8 @@ var (
 
 // lookUp returns the name behind the first segment of a path: an IPNS name, a label or a host name.
 // Foreign domains have none.
-func (n *Names) lookUp(ctx context.Context, segment string) (name ipns.Name, ours bool,
-	err error) {
+func (n *Names) lookUp(ctx context.Context,
+	segment string) (name ipns.Name, ours bool, err error) {
 	if name, err := ipns.NameFromString(segment); err == nil {
 		return name, true, nil
 	}
@@ -83,8 +83,8 @@ func (n *Names) lookUp(ctx context.Context, segment string) (name ipns.Name, our
 
 // shownAt returns a published name as visitors of one of its addresses see it, by this peer's
 // applied state. preview reports whether the address belongs to a preview.
-func (n *Names) shownAt(ctx context.Context, name ipns.Name, address string) (shown wire.Name,
-	preview bool, err error) {
+func (n *Names) shownAt(ctx context.Context, name ipns.Name,
+	address string) (shown wire.Name, preview bool, err error) {
 	all, id := keys.Published(n.o.Values), name.String()
 	value, err := n.applied(ctx, all.Prefix+id)
 	if err != nil || value.Data == nil {

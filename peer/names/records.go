@@ -119,8 +119,8 @@ func (n *Names) publish(ctx context.Context, name ipns.Name, rec []byte, revisio
 
 // Target returns where the cluster's record of a name leads, by this peer's applied state. The
 // revision is 0 if there is no record.
-func (n *Names) Target(ctx context.Context, name ipns.Name) (to path.Path, revision uint64,
-	err error) {
+func (n *Names) Target(ctx context.Context,
+	name ipns.Name) (to path.Path, revision uint64, err error) {
 	value, err := n.applied(ctx, published+name.String())
 	if err != nil || value.Data == nil {
 		return nil, 0, err

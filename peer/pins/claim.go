@@ -59,8 +59,8 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	wanted.Timestamp, wanted.Allocations = p.o.Now(), nil
 	made.Pin = wanted
 	next := e.With(made)
-	next.Pin.Allocations,
-		err = p.allocate(ctx, next.Pin, append(slices.Clip(preferred), ahead.Holders(ctx)...))
+	next.Pin.Allocations, err = p.allocate(ctx, next.Pin, append(slices.Clip(preferred), ahead.Holders(
+		ctx)...))
 	if err != nil {
 		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", wanted.Cid, err)}
 	}

@@ -16,8 +16,8 @@ const handOverPage = 64
 // HandOver gives all claims of an account to another one, and returns the number of their pins.
 // They count for the receiver's quota, even beyond its limit. The owner of ctx must have no quota.
 // from may also name a bucket, as consensus.ForBucket and its ID.
-func (p *Pinset) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
-	err error) {
+func (p *Pinset) HandOver(ctx context.Context, from string,
+	to consensus.Owner) (moved int, err error) {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {
 		return 0, err

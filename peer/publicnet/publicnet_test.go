@@ -45,8 +45,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = h.Close() })
-		text,
-			err := json.Marshal(
+		text, err := json.Marshal(
 			kuboconfig.BootstrapPeerStrings([]peer.AddrInfo{{ID: h.ID(), Addrs: h.Addrs()}}))
 		if err != nil {
 			t.Fatal(err)

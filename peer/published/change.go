@@ -19,8 +19,8 @@ import (
 
 // Change makes all changes of a request in one step, and returns the name afterwards. With new
 // content it returns when enough peers hold it.
-func (p *Published) Change(ctx context.Context, address string, b wire.NameRequest) (wire.Name,
-	error) {
+func (p *Published) Change(ctx context.Context, address string,
+	b wire.NameRequest) (wire.Name, error) {
 	r, err := parse(b)
 	if err != nil {
 		return wire.Name{}, err

@@ -17,8 +17,8 @@ const keptChanges = 10_000
 
 // History returns the last changes of the name at an address, latest first. Without an address it
 // covers all names that the owner of ctx may see.
-func (p *Published) History(ctx context.Context, address string, limit int) ([]wire.NameChange,
-	error) {
+func (p *Published) History(ctx context.Context, address string,
+	limit int) ([]wire.NameChange, error) {
 	var only wire.Name
 	var err error
 	if address != "" {

@@ -147,8 +147,8 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 }
 
 // parties looks up the two accounts of a hand-over.
-func (g *Guard) parties(ctx context.Context, giver, receiver string) (from string,
-	to consensus.Owner, err error) {
+func (g *Guard) parties(ctx context.Context, giver,
+	receiver string) (from string, to consensus.Owner, err error) {
 	if receiver == "" {
 		return "", to, invalid("to: must name an account")
 	}

@@ -100,8 +100,8 @@ func (g *Guard) issue(r *http.Request) (any, error) {
 }
 
 // derive creates a token that acts for another credential and ends with it, or after a time.
-func (g *Guard) derive(r *http.Request, parent *credential, lasts time.Duration) (secret string,
-	err error) {
+func (g *Guard) derive(r *http.Request, parent *credential,
+	lasts time.Duration) (secret string, err error) {
 	for parent.Parent != "" {
 		root := g.registry.cached().byKey[parent.Parent]
 		if root == nil {

@@ -31,8 +31,8 @@ type reader struct {
 	ready      [][]byte
 }
 
-func (b *Bucket) newReader(ctx context.Context, from, length int64, files ...Content) (*reader,
-	error) {
+func (b *Bucket) newReader(ctx context.Context, from, length int64,
+	files ...Content) (*reader, error) {
 	r := &reader{skip: from, left: length}
 	for _, file := range slices.Backward(files) {
 		c, err := cid.Decode(file.Cid)

@@ -157,8 +157,8 @@ func (b *Bucket) Abort(ctx context.Context, u Upload) error {
 
 // Complete ends an upload, and stores some of its parts as u.Object, with that object's ETag and
 // checksum.
-func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part, when Condition) (Object,
-	error) {
+func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
+	when Condition) (Object, error) {
 	o, files, extents := u.Object, make([]Content, len(parts)), make([]Extent, len(parts))
 	o.Key, o.Upload = u.Key, u.ID
 	for i, p := range parts {

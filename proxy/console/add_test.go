@@ -129,8 +129,7 @@ func TestAdd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &fake{}
-			kind,
-				body := form(
+			kind, body := form(
 				append([]sent{{field: "name", content: "<my> pin"}, {field: "replication", content: "2"},
 					{field: "version", content: "1"}}, c.parts...)...)
 			w := post(newConsole(t, f), "/ui/add", kind, body)

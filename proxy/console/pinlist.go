@@ -107,8 +107,8 @@ func (c *call) indexedPage(s pinSearch, q pinquery.Query, filter pinFilter) (l p
 
 // sortedPage collects and sorts the matches of a search, and returns the page at an offset.
 // complete is false if the search has reached a limit.
-func (c *call) sortedPage(s pinSearch, q pinquery.Query, from int) (l pinList, complete bool,
-	err error) {
+func (c *call) sortedPage(s pinSearch, q pinquery.Query,
+	from int) (l pinList, complete bool, err error) {
 	q.ByDate = c.cluster.Pins > maxScannable || !s.Searches()
 	q.Backward, q.Limit, q.Stop = q.ByDate, maxSorted, stopAfter(scanTimeout)
 	found, span, err := pinquery.Collect(c.ctx, c.o.Pins, q)

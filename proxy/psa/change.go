@@ -118,8 +118,8 @@ func (s *Service) owned(ctx context.Context, r record) (record, error) {
 
 // HandOver gives the requests of an account to another one, and counts them. Their claims move with
 // the account's other pins.
-func (s *Service) HandOver(ctx context.Context, from string, to consensus.Owner) (moved int,
-	err error) {
+func (s *Service) HandOver(ctx context.Context, from string,
+	to consensus.Owner) (moved int, err error) {
 	const atOnce = 32 // a log entry fits this many requests of the largest size
 	err = s.eachRecord(ctx, query{}, func(page []record) error {
 		for some := range slices.Chunk(page, atOnce) {

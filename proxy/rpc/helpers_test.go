@@ -171,8 +171,8 @@ func branch(t testing.TB, data string, children ...ipld.Node) *merkledag.ProtoNo
 }
 
 // newNode opens a real node without network, and returns the directory of its repository.
-func newNode(t testing.TB, configure ...func(*kuboconfig.Config)) (node *core.IpfsNode,
-	dir string) {
+func newNode(t testing.TB,
+	configure ...func(*kuboconfig.Config)) (node *core.IpfsNode, dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "ipfs")
 	node, err := ipfs.Open(context.Background(), ipfs.Options{

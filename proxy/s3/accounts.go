@@ -103,8 +103,8 @@ func (store) PutBucketAcl(ctx context.Context, name string, acl []byte) error {
 }
 
 // GetObjectAcl returns the ACL of the bucket. Objects have none of their own.
-func (store) GetObjectAcl(ctx context.Context, in *s3.GetObjectAclInput) (*s3.GetObjectAclOutput,
-	error) {
+func (store) GetObjectAcl(ctx context.Context,
+	in *s3.GetObjectAclInput) (*s3.GetObjectAclOutput, error) {
 	return nil, do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 		if _, err := c.object(b, *in.Key, c.query("versionId")); err != nil {
 			return err

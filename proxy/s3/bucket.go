@@ -153,8 +153,8 @@ func (store) PutBucketOwnershipControls(ctx context.Context, name string,
 
 // GetBucketOwnershipControls also decides whether the library accepts an ACL. Until the owner
 // chooses, ACLs are off, and setting one turns them on.
-func (store) GetBucketOwnershipControls(ctx context.Context, name string) (types.ObjectOwnership,
-	error) {
+func (store) GetBucketOwnershipControls(ctx context.Context,
+	name string) (types.ObjectOwnership, error) {
 	return within(ctx, name, func(c *call, b *buckets.Bucket) (types.ObjectOwnership, error) {
 		switch stored, chosen := b.Documents[docOwnership]; {
 		case stored != "":

@@ -37,8 +37,8 @@ func (store) CompleteMultipartUpload(ctx context.Context, in *s3.CompleteMultipa
 	return out, "", err
 }
 
-func (c *call) complete(b *buckets.Bucket, in *s3.CompleteMultipartUploadInput) (o buckets.Object,
-	err error) {
+func (c *call) complete(b *buckets.Bucket,
+	in *s3.CompleteMultipartUploadInput) (o buckets.Object, err error) {
 	u, err := b.Upload(c.ctx, *in.Key, *in.UploadId)
 	if err != nil {
 		return o, err

@@ -35,8 +35,8 @@ func deleted(d *buckets.Deletion) types.DeletedObject {
 	return out
 }
 
-func (store) DeleteObject(ctx context.Context, in *s3.DeleteObjectInput) (*s3.DeleteObjectOutput,
-	error) {
+func (store) DeleteObject(ctx context.Context,
+	in *s3.DeleteObjectInput) (*s3.DeleteObjectOutput, error) {
 	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
 		d := deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
 		err := b.Delete(c.ctx, d)
@@ -46,8 +46,8 @@ func (store) DeleteObject(ctx context.Context, in *s3.DeleteObjectInput) (*s3.De
 	})
 }
 
-func (store) DeleteObjects(ctx context.Context, in *s3.DeleteObjectsInput) (s3response.DeleteResult,
-	error) {
+func (store) DeleteObjects(ctx context.Context,
+	in *s3.DeleteObjectsInput) (s3response.DeleteResult, error) {
 	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (out s3response.DeleteResult,
 		err error) {
 		if len(in.Delete.Objects) > maxPage {

@@ -62,8 +62,8 @@ func (c *call) replyTags(tags map[string]string) map[string]string {
 	return tags
 }
 
-func (store) GetObjectTagging(ctx context.Context, name, key, version string) (map[string]string,
-	error) {
+func (store) GetObjectTagging(ctx context.Context, name, key,
+	version string) (map[string]string, error) {
 	o, err := marked(ctx, name, key, version, false)
 	return callOf(ctx).replyTags(o.Tags), err
 }

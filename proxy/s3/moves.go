@@ -76,8 +76,8 @@ func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets
 
 // AdoptObject stores an object that EachObject has described, in a bucket of the owner of ctx. It
 // creates a missing bucket, and never replaces an object. A dry run has no content.
-func (m Mover) AdoptObject(ctx context.Context, as api.PinOptions, content io.Reader) (known bool,
-	err error) {
+func (m Mover) AdoptObject(ctx context.Context, as api.PinOptions,
+	content io.Reader) (known bool, err error) {
 	name, key, _ := strings.Cut(strings.TrimPrefix(as.Name, "s3://"), "/")
 	b, err := m.Buckets.Bucket(ctx, name)
 	if errors.Is(err, buckets.ErrNoBucket) {

@@ -118,8 +118,8 @@ func describeUpload(u buckets.Upload) s3response.Upload {
 		ChecksumAlgorithm: types.ChecksumAlgorithm(sum.Algorithm), ChecksumType: typeOf(sum)}
 }
 
-func (store) ListParts(ctx context.Context, in *s3.ListPartsInput) (out s3response.ListPartsResult,
-	err error) {
+func (store) ListParts(ctx context.Context,
+	in *s3.ListPartsInput) (out s3response.ListPartsResult, err error) {
 	err = withUpload(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
 		u buckets.Upload) error {
 		d := describeUpload(u)

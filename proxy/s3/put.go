@@ -135,8 +135,8 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 }
 
 // copySource returns the version that a copy reads, and its bucket.
-func (c *call) copySource(source, owner *string, when backend.PreConditions) (b *buckets.Bucket,
-	o buckets.Object, err error) {
+func (c *call) copySource(source, owner *string,
+	when backend.PreConditions) (b *buckets.Bucket, o buckets.Object, err error) {
 	// The cut comes first, because a decoded key may contain the separator.
 	path, version, versioned := strings.Cut(text(source), versionQuery)
 	if versioned && version == "" { // the library has authorized another key

@@ -169,8 +169,8 @@ func inOrder(t *testing.T, text string, parts ...string) {
 // api.trust_network.
 func checkSettings(t *testing.T, m machine, open bool) config.Config {
 	t.Helper()
-	conf,
-		err := config.Load(config.LoadOptions{File: filepath.Join(m.dir, "etc/underlay/underlay.yaml")})
+	conf, err := config.Load(config.LoadOptions{File: filepath.Join(m.dir,
+		"etc/underlay/underlay.yaml")})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, m.read("etc/underlay/underlay.yaml"))
 	}

@@ -121,8 +121,8 @@ func stopLimit(t *testing.T) float64 {
 // take.
 func TestUnitWaitsForDrain(t *testing.T) {
 	limit := stopLimit(t)
-	conf,
-		err := config.Load(config.LoadOptions{File: filepath.Join(root, "deploy/package/underlay.yaml")})
+	conf, err := config.Load(config.LoadOptions{File: filepath.Join(root,
+		"deploy/package/underlay.yaml")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -160,8 +160,8 @@ func (f *Fixture) makeRedirects(m maker) (err error) {
 	}); err != nil {
 		return err
 	}
-	if f.broken,
-		err = m.dir(map[string]any{"_redirects": "/only-one-part\n", "file.txt": "text"}); err != nil {
+	if f.broken, err = m.dir(map[string]any{"_redirects": "/only-one-part\n",
+		"file.txt": "text"}); err != nil {
 		return err
 	}
 	f.spa, err = m.dir(map[string]any{"_redirects": "/* /index.html 200\n", "index.html": indexPage,

@@ -27,8 +27,8 @@ type call struct {
 }
 
 // method returns a step that calls a method of a kind of client.
-func method(kind, name string, do func(ctx context.Context, c client.Client, vars variables) (any,
-	error)) step {
+func method(kind, name string,
+	do func(ctx context.Context, c client.Client, vars variables) (any, error)) step {
 	return step{label: name, action: call{kind, name, do}}
 }
 

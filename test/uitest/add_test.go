@@ -165,8 +165,7 @@ func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	shoot(b, "console-added-without-scripts")
 	cid := strings.TrimPrefix(attribute(b, "#outcome a.pin", "href"), "/ui/pins/")
 	for path, want := range map[string]string{name: "without scripts", "d/é/f": "f"} {
-		if got,
-			err := c.Peers[1].Fetch("/ipfs/" + cid + "/" +
+		if got, err := c.Peers[1].Fetch("/ipfs/" + cid + "/" +
 			(&url.URL{Path: path}).EscapedPath()); err != nil || string(got) != want {
 			b.T.Errorf("%s: %q, %v", path, got, err)
 		}

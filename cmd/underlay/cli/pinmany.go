@@ -79,8 +79,8 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 
 // writeChanges writes a change for each entry of a list, on the line with the entry's number. It
 // returns the entries that it cannot read in faults.
-func writeChanges(w io.Writer, in io.Reader, template change) (faults []client.BulkResult,
-	err error) {
+func writeChanges(w io.Writer, in io.Reader,
+	template change) (faults []client.BulkResult, err error) {
 	buffered, written := bufio.NewWriter(w), 0
 	out := json.NewEncoder(buffered)
 	err = pinlist.Read(in, template.PinOptions, func(e pinlist.Entry) error {

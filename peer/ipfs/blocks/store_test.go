@@ -18,8 +18,7 @@ import (
 
 func open(t testing.TB, repo string, limits Limits) *Store {
 	t.Helper()
-	s,
-		err := Open(Options{Repo: repo, Limits: limits,
+	s, err := Open(Options{Repo: repo, Limits: limits,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	if err != nil {
 		t.Fatal(err)
