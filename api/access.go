@@ -16,7 +16,7 @@ type Grant struct {
 	Expires   time.Time `json:"expires,omitzero"`
 	Parent    string    `json:"parent,omitempty"`  // the credential that issued the token
 	Account   string    `json:"account,omitempty"` // the ID of the account that it acts for
-	Bucket    string    `json:"bucket,omitempty"`  // the only one that an S3 key may use
+	Bucket    string    `json:"bucket,omitempty"`  // the only bucket that an S3 key may use
 	Quota
 	Token string `json:"token,omitempty"` // the secret, only in the response that creates it
 }
@@ -39,13 +39,13 @@ type Quota struct {
 	Used     *Usage `json:"used,omitempty"` // nil without a limit
 }
 
-// Usage is the size of an account's pins.
+// Usage is the number and total size of an account's pins.
 type Usage struct {
 	Pins  uint64 `json:"pins"`
 	Bytes uint64 `json:"bytes"`
 }
 
-// GrantRequest creates a credential, or changes the fields that are set.
+// GrantRequest creates or updates a credential. An update changes only the fields that are set.
 type GrantRequest struct {
 	Name     string          `json:"name,omitempty"`
 	For      string          `json:"for,omitempty"`      // account name or ID; a new name creates one
@@ -57,7 +57,7 @@ type GrantRequest struct {
 	MaxBytes json.RawMessage `json:"max_bytes,omitempty"`
 }
 
-// Limit returns a limit for a [GrantRequest]; 0 removes it.
+// Limit encodes a quota limit for a [GrantRequest]; 0 removes the limit.
 func Limit(most uint64) json.RawMessage {
 	if most == 0 {
 		return json.RawMessage("null")

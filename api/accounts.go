@@ -16,7 +16,7 @@ type Account struct {
 	Quota
 }
 
-// AccountRequest changes the fields of an account that are set.
+// AccountRequest updates an account. Only the fields that are set change.
 type AccountRequest struct {
 	Name     string          `json:"name,omitempty"`
 	MaxPins  json.RawMessage `json:"max_pins,omitempty"` // see Limit
@@ -35,7 +35,7 @@ type Given struct {
 	Moved map[string]int `json:"moved"` // counts by kind, such as "pins"
 }
 
-// Summary returns the numbers as text.
+// Summary formats the counts as text.
 func (g Given) Summary() string {
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(g.Moved)) {
@@ -47,5 +47,5 @@ func (g Given) Summary() string {
 // Tenants says whether the cluster isolates its accounts.
 type Tenants struct {
 	On    bool     `json:"on"`
-	Peers []string `json:"peers,omitempty"` // that have access.tenants in their settings
+	Peers []string `json:"peers,omitempty"` // those configured with access.tenants
 }

@@ -6,10 +6,10 @@ import "time"
 type AuditEntry struct {
 	ID         string    `json:"id,omitempty"` // sorts in the order of the changes
 	At         time.Time `json:"at"`
-	Account    string    `json:"account,omitempty"`    // that made the change; empty: the operator
+	Account    string    `json:"account,omitempty"`    // who made the change; empty: operator
 	Credential string    `json:"credential,omitempty"` // of the request
 	From       string    `json:"from,omitempty"`       // address of the client
-	Via        string    `json:"via,omitempty"`        // ID of the peer that took the request
+	Via        string    `json:"via,omitempty"`        // ID of the receiving peer
 	What       string    `json:"what"`                 // the command or route
 	Detail     string    `json:"detail,omitempty"`     // what was changed
 }

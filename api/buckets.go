@@ -15,7 +15,7 @@ type Bucket struct {
 	// Objects and Bytes count the latest versions. Bucket lists omit them.
 	Objects *uint64 `json:"objects,omitempty"`
 	Bytes   *uint64 `json:"bytes,omitempty"`
-	// Cid is the folder with its objects, in the response to POST /buckets/NAME/snapshot.
+	// Cid is a folder of the bucket's objects, in the response to POST /buckets/NAME/snapshot.
 	Cid string `json:"cid,omitempty"`
 }
 
@@ -27,7 +27,7 @@ type BucketRequest struct {
 // S3KeyRequest creates a key of the S3 API. Without For it acts for the account of the caller.
 type S3KeyRequest struct {
 	GrantRequest
-	Bucket string `json:"bucket,omitempty"` // the only one that the key may use
+	Bucket string `json:"bucket,omitempty"` // the only bucket that the key may use
 	// ID and Secret import a key that clients already have. Without For it gets its own account.
 	ID     string `json:"id,omitempty"`
 	Secret string `json:"secret,omitempty"`

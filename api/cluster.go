@@ -1,8 +1,8 @@
 // Package api has the JSON types of a peer's REST API. Its handlers, the Go client, and members
-// that query each other share them. Types of IPFS Cluster are in its own package of this name, so
-// files import this one as wire.
+// that query each other share them. IPFS Cluster's types are in a package of the same name, so this
+// one is imported as wire.
 //
-// The names, order and omission of fields are a promise to clients of earlier releases.
+// The names, order and omission of fields must stay compatible with clients of earlier releases.
 package api
 
 // Consensus is the response to GET /health/consensus. Times are in milliseconds.
@@ -22,8 +22,8 @@ type Consensus struct {
 	Caution string `json:"caution,omitempty"`
 }
 
-// Health is the response of a ready peer to GET /health if there is a caution and the client
-// accepts a body. Otherwise the response is empty.
+// Health is a ready peer's response to GET /health when there is a warning and the client accepts a
+// body. Otherwise the response is empty.
 type Health struct {
 	Caution string `json:"caution"` // as in Consensus
 }
@@ -42,9 +42,9 @@ type Restored struct {
 
 // NewSecret is the request and the response of POST /secret. The request may omit all fields.
 type NewSecret struct {
-	// Secret is the new secret of the cluster, 64 hexadecimal digits. In the request, an empty one
-	// means a random one.
+	// Secret is the new cluster secret, 64 hexadecimal digits. If the request leaves it empty, a
+	// random one is generated.
 	Secret string `json:"secret,omitempty"`
-	// Late names the members that get the secret when they come back. Only the response has it.
+	// Late lists the members that will get the secret when they return. It is set only in responses.
 	Late []string `json:"late,omitempty"`
 }

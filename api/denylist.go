@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// DenyRule denies content to the public.
+// DenyRule blocks public access to content.
 type DenyRule struct {
 	Rule string `json:"rule"` // /ipfs/CID[/PATH], /ipns/NAME[/PATH] or //HASH
 	// 410, or 451 for legal reasons; 0: the status in each peer's settings.

@@ -21,8 +21,8 @@ const (
 
 // Event is one event of GET /events. Fields that its type does not use are empty.
 type Event struct {
-	// The position after the event, the same on every peer. Changes of the pinset and the start have
-	// one.
+	// The position after the event, the same on every peer. Only pinset changes and the start event
+	// have one.
 	ID    string `json:"id,omitempty"`
 	Index uint64 `json:"index,omitempty"` // of the log entry
 	Type  string `json:"type"`
@@ -32,10 +32,10 @@ type Event struct {
 	// The status of the pin on that peer, as in GET /pins, or of the peer's membership.
 	Status string `json:"status,omitempty"`
 	Error  string `json:"error,omitempty"`
-	// The account that made a change of the pinset: "token ID" or "user NAME", or "cluster" if the
-	// cluster itself gave a pin other holders; empty: unknown.
+	// The account that changed the pinset: "token ID" or "user NAME", or "cluster" if the cluster
+	// itself reassigned the pin to other holders; empty: unknown.
 	By string `json:"by,omitempty"`
-	// The time, by the clock of the leader or of the peer whose status it is.
+	// The time on the leader's clock or, for a status event, on that peer's clock.
 	At time.Time `json:"at"`
 }
 

@@ -8,12 +8,12 @@ type Announcement struct {
 	PeerName string    `json:"peer_name"`
 	At       time.Time `json:"at,omitzero"`     // zero: assigned to the member, but not done yet
 	Until    time.Time `json:"until,omitzero"`  // when the record expires
-	Error    string    `json:"error,omitempty"` // the member did not answer
+	Error    string    `json:"error,omitempty"` // the member did not respond
 }
 
 // The steps by which an outside node finds content, in order.
 const (
-	StepNetwork   = "network"   // public nodes answer
+	StepNetwork   = "network"   // public nodes respond
 	StepName      = "name"      // the name resolves
 	StepAnnounced = "announced" // a member is a provider
 	StepAddress   = "address"   // it has a reachable address
@@ -29,7 +29,7 @@ type Check struct {
 	Steps []CheckStep `json:"steps"`
 }
 
-// CheckStep is a step of a Check. Each provider has only the last step that it reached.
+// CheckStep is a step of a Check. Only the last step reached is listed for each provider.
 type CheckStep struct {
 	Step string `json:"step"`
 	Node string `json:"node,omitempty"` // the provider

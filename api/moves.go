@@ -16,8 +16,8 @@ const (
 // The states of a move. The last three are final.
 const (
 	MoveWaiting   = "waiting"   // for its peer, which runs one move at a time
-	MoveReading   = "reading"   // the source
-	MoveSecuring  = "securing"  // everything is pinned; the holders get the blocks
+	MoveReading   = "reading"   // reading the source
+	MoveSecuring  = "securing"  // everything is pinned; the holders are fetching the blocks
 	MoveReleasing = "releasing" // the blocks of a repository are copied into packs
 	MoveDone      = "done"
 	MoveStopped   = "stopped"
@@ -45,7 +45,7 @@ type MoveRequest struct {
 	S3       S3Access `json:"s3,omitzero"`
 
 	BlocksOnly bool `json:"blocks_only,omitempty"` // serves a repository's blocks, and nothing else
-	Release    bool `json:"release,omitempty"`     // copies them, so that it may be deleted
+	Release    bool `json:"release,omitempty"`     // copies them, so it can be deleted
 	Lost       bool `json:"lost,omitempty"`        // lets a release forget a missing repository
 
 	// These select what is exported.
@@ -91,7 +91,7 @@ type MoveStatus struct {
 
 	Incomplete int           `json:"incomplete"`
 	Refused    int           `json:"refused"`
-	Problems   []MoveProblem `json:"problems,omitempty"` // the first of these two kinds
+	Problems   []MoveProblem `json:"problems,omitempty"` // the first incomplete or refused items
 	Notes      []string      `json:"notes,omitempty"`
 }
 
@@ -118,7 +118,7 @@ func (m MoveStatus) Title() string {
 type MoveProblem struct {
 	What string `json:"what"` // a CID, a file, a line or a key
 	Name string `json:"name,omitempty"`
-	// Incomplete is set if only blocks are missing. Otherwise it was refused.
+	// Incomplete is set if only blocks are missing. Otherwise the item was refused.
 	Incomplete bool   `json:"incomplete,omitempty"`
 	Reason     string `json:"reason"`
 }

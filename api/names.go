@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Name is a label under which people publish a file or folder. It leads to the current version, and
+// Name is a label under which people publish a file or folder. It points to the current version and
 // keeps earlier ones.
 type Name struct {
 	Label string `json:"label"`           // in addresses: price-list
@@ -14,8 +14,8 @@ type Name struct {
 	// IPNS is the name in the IPFS network, /ipns/IPNS. It never changes.
 	IPNS    string `json:"ipns,omitempty"`
 	Account string `json:"account,omitempty"` // the owner; empty: the operator
-	// Plain marks a name that only `ipfs name publish` has published. As in kubo, it pins nothing,
-	// and its only address is the IPNS name. A new version, label or setting from this API ends that.
+	// Plain marks a name published only with `ipfs name publish`. As in kubo, it pins nothing, and its
+	// only address is the IPNS name. A new version, label or setting from this API clears the flag.
 	Plain bool `json:"plain,omitempty"`
 	// Gateway is the URL of the responding peer's gateway, for Address.
 	Gateway string `json:"gateway,omitempty"`
@@ -23,26 +23,26 @@ type Name struct {
 	URL string `json:"url,omitempty"`
 	// Hosts are the custom domains of the name.
 	Hosts []string `json:"hosts,omitempty"`
-	// Former are earlier labels. They still lead here.
+	// Former are earlier labels. They still resolve to this name.
 	Former []string `json:"former,omitempty"`
-	// Versions are the kept versions, latest first. The first one that is not a preview is current.
+	// Versions are those retained, latest first. The first one that is not a preview is current.
 	Versions []Version `json:"versions"`
 	// Keep is how many versions are kept, and KeepFor how long; 0: the default, and forever.
 	Keep    int           `json:"keep,omitempty"`
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 	// Gone is set while the name is taken down.
 	Gone *Takedown `json:"gone,omitempty"`
-	// Warnings are the mistakes in the current version. The response to a preview has those of the
-	// preview.
+	// Warnings are the mistakes in the current version. The response to a preview lists the preview's
+	// mistakes instead.
 	Warnings []Warning `json:"warnings,omitempty"`
 }
 
-// Version is content that a name leads to, or has led to.
+// Version is content that a name points to, or once pointed to.
 type Version struct {
 	Cid string `json:"cid"`
 	// Path is set if `ipfs name publish` has published a path below Cid, or another name.
 	Path string    `json:"path,omitempty"`
-	At   time.Time `json:"at"`           // zero if an earlier release has published it
+	At   time.Time `json:"at"`           // zero if an earlier release published it
 	By   string    `json:"by,omitempty"` // the account that published it
 	// File is the name of a single file, for downloads.
 	File string `json:"file,omitempty"`
@@ -50,13 +50,13 @@ type Version struct {
 	Preview bool   `json:"preview,omitempty"`
 	Label   string `json:"label,omitempty"`
 	URL     string `json:"url,omitempty"`
-	// Undone marks a version that ReturnPrevious has left, and skips from then on.
+	// Undone marks a version that was rolled back. ReturnPrevious skips it from then on.
 	Undone bool `json:"undone,omitempty"`
-	// Denied marks content that was taken down under its CID too.
+	// Denied marks content whose CID was also taken down.
 	Denied bool `json:"denied,omitempty"`
 }
 
-// Takedown says who has taken a name down, and when.
+// Takedown says who took a name down, and when.
 type Takedown struct {
 	At time.Time `json:"at"`
 	By string    `json:"by,omitempty"`
@@ -69,7 +69,7 @@ type Warning struct {
 	Text string `json:"text"`
 }
 
-// String returns the mistake with its place.
+// String returns the warning with its location.
 func (w Warning) String() string {
 	if w.Line == 0 {
 		return w.File + ": " + w.Text
@@ -77,7 +77,7 @@ func (w Warning) String() string {
 	return fmt.Sprintf("%s, line %d: %s", w.File, w.Line, w.Text)
 }
 
-// Current returns the version that the name leads to, or the zero Version.
+// Current returns the version that the name points to, or the zero Version.
 func (n Name) Current() Version {
 	for _, v := range n.Versions {
 		if !v.Preview {
@@ -128,25 +128,25 @@ const (
 	ReturnPrevious = "previous" // Return: the version before the current one
 )
 
-// NameRequest is the body of POST /names/NAME. All its changes are made in one step.
+// NameRequest is the body of POST /names/NAME. All its changes are applied atomically.
 type NameRequest struct {
-	// Over is the CID that the caller has seen as current, or OverNothing. If it has changed,
-	// nothing changes and the status is 409.
+	// Over is the CID that the caller expects to be current, or OverNothing. On a mismatch, nothing
+	// changes and the status is 409.
 	Over string `json:"over,omitempty"`
 
-	// Cid publishes content as the current version. It creates the name if there is none, and brings
-	// back one that was taken down.
+	// Cid publishes content as the current version. It creates the name if there is none, and restores
+	// one that was taken down.
 	Cid  string `json:"cid,omitempty"`
 	File string `json:"file,omitempty"` // name of a single file, for downloads
-	// Uploaded says that the publisher has just added the content, with a pin for at most an hour.
-	// The name's pin replaces it.
+	// Uploaded says that the publisher has just added the content, pinned for at most an hour. The
+	// name's pin replaces it.
 	Uploaded bool `json:"uploaded,omitempty"`
 	Preview  bool `json:"preview,omitempty"` // keeps the version without making it current
 
-	// Return makes a kept version or a preview current: its CID, or ReturnPrevious.
+	// Return makes a retained version or a preview current. It is a CID or ReturnPrevious.
 	Return string `json:"return,omitempty"`
 
-	Label string `json:"label,omitempty"` // a new label; the earlier one still leads here
+	Label string `json:"label,omitempty"` // a new label; the old one keeps working
 	Title string `json:"title,omitempty"`
 	// Account transfers the name to the account with this name or ID; "cluster" is the operator's.
 	Account string `json:"account,omitempty"`
@@ -155,13 +155,13 @@ type NameRequest struct {
 	Keep    *int      `json:"keep,omitempty"`
 	KeepFor *string   `json:"keep_for,omitempty"` // a duration such as 90d; 0: forever
 
-	// Gone takes the name down everywhere, or brings it back.
+	// Gone takes the name down everywhere, or restores it.
 	Gone *bool `json:"gone,omitempty"`
 	// Content, with Gone, also denies the CIDs of all versions. Only administrators may do that.
 	Content bool `json:"content,omitempty"`
 }
 
-// The values of NameChange.Did. They fit between a person and a title.
+// The values of NameChange.Did. Each is the verb in a sentence of the form "person verb title".
 const (
 	DidPublish  = "published"
 	DidReplace  = "replaced"
@@ -175,7 +175,7 @@ const (
 	DidRemove   = "removed"
 )
 
-// NameChange is an entry in the history of names: By Did Title.
+// NameChange is an entry in the name history. It reads as the sentence "By Did Title".
 type NameChange struct {
 	At      time.Time `json:"at"`
 	By      string    `json:"by,omitempty"` // an account; empty: the operator
@@ -196,7 +196,7 @@ const (
 	DomainWrongRecord = "wrong_record"
 	DomainCached      = "cached"      // the record is right, but resolvers still have an old answer
 	DomainProxy       = "proxy"       // a proxy responds instead of the gateway
-	DomainUnreachable = "unreachable" // the record is right, but no gateway answers
+	DomainUnreachable = "unreachable" // the record is right, but no gateway responds
 	DomainCAA         = "caa"         // a CAA record forbids the certificate
 	DomainCertificate = "certificate" // only the certificate is missing
 	DomainUnknown     = "unknown"     // the check itself failed

@@ -32,7 +32,7 @@ type PeerOverview struct {
 	Waiting string `json:"waiting,omitempty"`
 }
 
-// Answers reports whether the peer answers.
+// Answers reports whether the peer is responding.
 func (p PeerOverview) Answers() bool { return p.Error == "" }
 
 // Label is the peer's name, or its ID if it has none.
@@ -47,7 +47,7 @@ func (o Overview) Peer(id string) (PeerOverview, bool) {
 	return o.Peers[i], true
 }
 
-// Answering counts the peers that answer.
+// Answering counts the responding peers.
 func (o Overview) Answering() (n int) {
 	for _, p := range o.Peers {
 		if p.Answers() {
@@ -57,7 +57,7 @@ func (o Overview) Answering() (n int) {
 	return n
 }
 
-// Unfinished sums up the pins that the answering peers do not hold yet. A pin counts once for each
+// Unfinished sums up the pins that the responding peers do not hold yet. A pin counts once for each
 // such peer.
 func (o Overview) Unfinished() (sum PinVitals) {
 	for _, p := range o.Peers {
@@ -88,7 +88,7 @@ type Alert struct {
 	Grave  bool      `json:"grave"`
 	Kind   string    `json:"kind"` // one of the Alert constants
 	Text   string    `json:"text"`
-	Repair string    `json:"repair"`         // the repair; empty: none is needed
+	Repair string    `json:"repair"`         // how to fix it; empty: no action needed
 	Peer   string    `json:"peer,omitempty"` // the ID of the peer with the problem
 	Since  time.Time `json:"since,omitzero"` // zero: unknown
 }
@@ -96,25 +96,25 @@ type Alert struct {
 // Kinds of alerts.
 const (
 	AlertLeader   = "leader"   // there is no leader, or a peer cannot reach it
-	AlertDown     = "down"     // a peer does not answer
+	AlertDown     = "down"     // a peer is not responding
 	AlertVote     = "vote"     // a peer has no vote
 	AlertPins     = "pins"     // a peer is missing pins
 	AlertDisk     = "disk"     // a disk is full, or will be
 	AlertBlocks   = "blocks"   // blocks are damaged
 	AlertPublic   = "public"   // a peer is cut off from the public network
-	AlertNodes    = "nodes"    // the IPFS nodes of peers do not reach each other
+	AlertNodes    = "nodes"    // the IPFS nodes of peers cannot reach each other
 	AlertSetAside = "setaside" // damaged data was set aside
 	AlertBehind   = "behind"   // a peer has not applied the latest changes
 	AlertExpiry   = "expiry"   // a certificate expires soon
 	AlertVersion  = "version"  // peers run different versions
-	AlertSecret   = "secret"   // the settings of a peer lack the secret in use
+	AlertSecret   = "secret"   // a peer's settings lack the current secret
 )
 
 // Verdict summarizes the state of the cluster in words.
 type Verdict struct {
 	Grade string `json:"grade"` // one of the constants below
 	Text  string `json:"text"`  // whether content is available
-	Next  string `json:"next"`  // the effect of another loss, or the work in progress
+	Next  string `json:"next"`  // the effect of another failure, or the work in progress
 }
 
 // Grades of a Verdict.

@@ -24,13 +24,13 @@ type Added struct {
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// Progress is the amount that a peer has fetched of a pin so far.
+// Progress is how much of a pin a peer has fetched so far.
 type Progress struct {
 	Nodes int    `json:"nodes"`
 	Bytes uint64 `json:"bytes"`
 }
 
-// Move is a change of one holder of a pin, planned or done.
+// Move is a planned or completed transfer of a pin from one holder to another.
 type Move struct {
 	Cid   string `json:"cid"`
 	Name  string `json:"name,omitempty"`

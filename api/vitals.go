@@ -2,12 +2,12 @@ package api
 
 import "time"
 
-// Vitals is a peer's report on its own state. It costs very little, however many pins there are.
+// Vitals is a peer's report on its own state. It is cheap to produce, even with many pins.
 type Vitals struct {
 	ID      string            `json:"id"`
 	Name    string            `json:"name"`
 	Version string            `json:"version"`
-	Tags    map[string]string `json:"tags,omitempty"` // tags of its settings, such as its zone
+	Tags    map[string]string `json:"tags,omitempty"` // its configured tags, such as its zone
 	Started time.Time         `json:"started"`        // start of the process
 
 	Consensus ConsensusVitals `json:"consensus"`
@@ -15,24 +15,24 @@ type Vitals struct {
 	Memory    MemoryVitals    `json:"memory"`
 	Pins      PinVitals       `json:"pins"`
 
-	// Public is the node's state in the public IPFS network; nil: it does not join that.
+	// Public is the node's state in the public IPFS network; nil: it does not join that network.
 	Public *PublicVitals `json:"public,omitempty"`
 
 	// Gateway is the URL of the peer's gateway. Its host is 0.0.0.0 if it listens on all
 	// addresses.
 	Gateway string `json:"gateway,omitempty"`
 
-	// SetAside are directories with earlier consensus data of this peer, which has joined as a new
-	// member since. The data is damaged or, with ForeignMark in the name, has lost changes.
+	// SetAside lists directories of consensus data from before this peer rejoined as a new member. The
+	// data is damaged or, with ForeignMark in the name, holds changes that the cluster has lost.
 	SetAside []string `json:"set_aside,omitempty"`
 
 	// Apart has a sentence about each configured peer that is not in the cluster.
 	Apart []string `json:"apart,omitempty"`
 
-	// Unmet has the names of the peers whose IPFS nodes this peer's node cannot reach.
+	// Unmet lists, by name, the peers whose IPFS nodes this peer's node cannot reach.
 	Unmet []string `json:"unmet,omitempty"`
 
-	// Expiring has the certificates that expire within two weeks and are not being renewed.
+	// Expiring lists the certificates that expire within two weeks and are not being renewed.
 	Expiring []Certificate `json:"expiring,omitempty"`
 
 	// SecretDiffers reports that the secret in the peer's settings is not the one in use.
@@ -53,8 +53,8 @@ const (
 	CertGateway  = "gateway"   // from ACME
 )
 
-// ForeignMark is part of the names of directories with changes that the cluster has lost, because
-// disks were restored from earlier copies.
+// ForeignMark appears in the names of directories holding changes that the cluster has lost,
+// because disks were restored from earlier copies.
 const ForeignMark = ".foreign-"
 
 // PublicVitals is a node's state in the public IPFS network.
@@ -62,14 +62,14 @@ type PublicVitals struct {
 	Known int `json:"known"` // known nodes that it can ask for content
 }
 
-// ConsensusVitals is a peer's part in the consensus.
+// ConsensusVitals is a peer's consensus state.
 type ConsensusVitals struct {
 	Leader string `json:"leader"` // its ID; empty while there is none
 	Term   uint64 `json:"term"`
 	Voter  bool   `json:"voter"`
 	// Applied is the last applied log entry that holds operations.
 	Applied uint64 `json:"applied"`
-	// LastContactMs is the time since the last message of the leader; negative if there never was one.
+	// LastContactMs is the time since the leader's last message; negative if there never was one.
 	LastContactMs int64 `json:"last_contact_ms"`
 	// Waiting lists, on the leader, the new members that have caught up but have no vote, with the
 	// reasons.
@@ -80,18 +80,18 @@ type ConsensusVitals struct {
 type DiskVitals struct {
 	Used uint64 `json:"used"`
 	Free uint64 `json:"free"`
-	// Cached is the part of Free that holds blocks for visitors. They are evicted on demand.
+	// Cached is the part of Free that caches blocks for visitors. They are evicted on demand.
 	Cached uint64 `json:"cached"`
 	// Damaged is the number of damaged or lost blocks that no other peer has sent yet.
 	Damaged uint64 `json:"damaged"`
-	// Repaired is the number of damaged or lost blocks that were replaced since the peer's start.
+	// Repaired is the number of damaged or lost blocks that were replaced since the peer started.
 	Repaired uint64 `json:"repaired,omitempty"`
-	// FullIn is the number of seconds until the disk is full, at the rate of the last days; 0: unknown
-	// or never.
+	// FullIn is the number of seconds until the disk is full, at the growth rate of the last few days;
+	// 0: unknown or never.
 	FullIn int64 `json:"full_in"`
 }
 
-// MemoryVitals is the memory of the process and its limit; 0 means no limit.
+// MemoryVitals is the process's memory use and its limit; 0 means no limit.
 type MemoryVitals struct {
 	Used  uint64 `json:"used"`
 	Limit uint64 `json:"limit"`
