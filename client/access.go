@@ -22,7 +22,7 @@ func (c *Client) Grant(ctx context.Context, kind Credentials, r GrantRequest) (G
 	return call[Grant](ctx, c, route("POST "+string(kind)).with(r))
 }
 
-// CreateS3Key creates a key of the S3 API.
+// CreateS3Key creates an S3 API key.
 func (c *Client) CreateS3Key(ctx context.Context, r wire.S3KeyRequest) (wire.S3Key, error) {
 	return call[wire.S3Key](ctx, c, route("POST "+string(S3Keys)).with(r))
 }
@@ -32,7 +32,7 @@ func (c *Client) Grants(ctx context.Context, kind Credentials) ([]Grant, error) 
 	return call[[]Grant](ctx, c, route("GET "+string(kind)))
 }
 
-// Change changes the fields of a credential that are set in the request.
+// Change updates a credential. Only the fields set in the request change.
 func (c *Client) Change(ctx context.Context, kind Credentials, id string,
 	r GrantRequest) (Grant, error) {
 	return call[Grant](ctx, c, route("PUT "+string(kind)+"/{}", id).with(r))
@@ -53,7 +53,7 @@ func (c *Client) Accounts(ctx context.Context) ([]wire.Account, error) {
 	return call[[]wire.Account](ctx, c, route("GET /access/accounts"))
 }
 
-// ChangeAccount changes the account with a name or ID.
+// ChangeAccount updates the account with the given name or ID.
 func (c *Client) ChangeAccount(ctx context.Context, account string,
 	r wire.AccountRequest) (wire.Account, error) {
 	return call[wire.Account](ctx, c, route("PUT /access/accounts/{}", account).with(r))
@@ -75,7 +75,7 @@ func (c *Client) SetTenants(ctx context.Context, on bool) (wire.Tenants, error) 
 	return call[wire.Tenants](ctx, c, route("PUT /access/tenants").with(wire.Tenants{On: on}))
 }
 
-// AuditLog returns the entries of the audit log that a query selects, oldest first.
+// AuditLog returns the audit log entries matching a query, oldest first.
 func (c *Client) AuditLog(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
 	r := route("GET /audit").param("since", q.Since).flag("no-pins", q.NoPins)
 	if q.Limit != 0 {

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// Error is an error response of the API.
+// Error is an error response from the API.
 type Error struct {
 	Status  int
 	Message string
@@ -37,7 +37,7 @@ var (
 
 const maxErrorBytes = 64 << 10
 
-// request describes a call of the API.
+// request describes an API call.
 type request struct {
 	method, path string // the path is escaped
 	query        url.Values
@@ -111,7 +111,7 @@ func (c *Client) build(ctx context.Context, r *request) (*http.Request, error) {
 }
 
 // upload gives a request a body of unknown length. The request fails as soon as its context ends,
-// even while source waits for input. The copying goroutine ends with the next input of source.
+// even while source waits for input. The copying goroutine exits after source's next read.
 func upload(req *http.Request, source io.Reader) {
 	out, in := io.Pipe()
 	req.Body, req.ContentLength = out, -1

@@ -74,7 +74,7 @@ func (c *Client) URL() string { return c.base }
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// These types of the REST API have a second name here, so that most programs import one package.
+// These REST API types are aliased here, so that most programs need to import only one package.
 type (
 	Alert        = wire.Alert
 	BulkResult   = wire.BulkResult
@@ -86,12 +86,12 @@ type (
 	Quota        = wire.Quota
 )
 
-// TypeStart is the type of the first event of a stream, which has its position.
+// TypeStart is the type of the first event of a stream, which carries the stream's position.
 const TypeStart = wire.EventStart
 
-// TLS has the names of PEM files. All are optional.
+// TLS holds the paths of PEM files. All are optional.
 type TLS struct {
-	CA        string // certificate authorities that replace those of the system
+	CA        string // certificate authorities to use instead of the system's
 	Cert, Key string // the client's certificate
 	// Own is the server's certificate. Without CA the client trusts only this one, for any host name.
 	Own string

@@ -51,12 +51,12 @@ func (c *Client) Overview(ctx context.Context) (wire.Overview, error) {
 	return call[wire.Overview](ctx, c, route("GET /overview"))
 }
 
-// CollectGarbage removes unpinned blocks from all peers, or only from the responding one.
+// CollectGarbage removes unpinned blocks from all peers, or only the responding one if local.
 func (c *Client) CollectGarbage(ctx context.Context, local bool) (api.GlobalRepoGC, error) {
 	return call[api.GlobalRepoGC](ctx, c, route("POST /ipfs/gc").flag("local", local))
 }
 
-// RotateSecret gives the cluster a new secret of 64 hexadecimal digits; empty: a random one.
+// RotateSecret sets a new cluster secret of 64 hexadecimal digits, or a random one if it is empty.
 func (c *Client) RotateSecret(ctx context.Context, secret string) (wire.NewSecret, error) {
 	return call[wire.NewSecret](ctx, c, route("POST /secret").with(wire.NewSecret{Secret: secret}))
 }
@@ -99,8 +99,8 @@ func (c *Client) Restore(ctx context.Context, file io.Reader,
 		route("POST /restore").flag("force", o.Force).flag("pins-only", o.PinsOnly).with(file))
 }
 
-// StartMove begins an adoption or an export on the peer, and does not wait for its end. If the same
-// request is still running, it returns that move.
+// StartMove begins an adoption or an export on the peer, and does not wait for it to finish. If the
+// same request is still running, it returns that move.
 func (c *Client) StartMove(ctx context.Context, r wire.MoveRequest) (wire.MoveStatus, error) {
 	return call[wire.MoveStatus](ctx, c, route("POST /moves").with(r))
 }
@@ -115,7 +115,7 @@ func (c *Client) Move(ctx context.Context, id string) (wire.MoveStatus, error) {
 	return call[wire.MoveStatus](ctx, c, route("GET /moves/{}", id))
 }
 
-// StopMove ends a move. Starting it again resumes it.
+// StopMove stops a move. Starting it again resumes it.
 func (c *Client) StopMove(ctx context.Context, id string) (wire.MoveStatus, error) {
 	return call[wire.MoveStatus](ctx, c, route("DELETE /moves/{}", id))
 }

@@ -20,13 +20,13 @@ type Entry struct {
 	Dir  bool   `json:"dir"`
 }
 
-// Types of directories in the response of ls.
+// Directory types in an ls response.
 const (
 	unixfsDirectory = 1
 	unixfsShard     = 5
 )
 
-// rpc returns the request for a command of kubo.
+// rpc returns the request for a kubo command.
 func rpc(command, arg string) *request {
 	return route("POST /api/v0/{}", command).params(url.Values{"arg": {arg}})
 }
@@ -149,7 +149,7 @@ func (c *Client) Names(ctx context.Context) ([]wire.Name, error) {
 	return call[[]wire.Name](ctx, c, route("GET /names"))
 }
 
-// Name returns the published name with a label, a host name or an IPNS name.
+// Name looks up a published name by its label, host name or IPNS name.
 func (c *Client) Name(ctx context.Context, address string) (wire.Name, error) {
 	return call[wire.Name](ctx, c, route("GET /names/{}", address))
 }
@@ -161,7 +161,7 @@ func (c *Client) ChangeName(ctx context.Context, address string,
 	return call[wire.Name](ctx, c, route("POST /names/{}", address).with(change))
 }
 
-// RemoveName deletes a published name with its versions.
+// RemoveName deletes a published name and its versions.
 func (c *Client) RemoveName(ctx context.Context, address string) error {
 	return c.do(ctx, route("DELETE /names/{}", address))
 }
@@ -195,7 +195,7 @@ func (c *Client) SnapshotBucket(ctx context.Context, name string) (wire.Bucket, 
 	return call[wire.Bucket](ctx, c, route("POST /buckets/{}/snapshot", name))
 }
 
-// GiveBucket transfers a bucket to the account with a name or ID.
+// GiveBucket transfers a bucket to the account with the given name or ID.
 func (c *Client) GiveBucket(ctx context.Context, name, account string) (wire.Bucket, error) {
 	return call[wire.Bucket](ctx, c,
 		route("POST /buckets/{}/give", name).with(wire.BucketRequest{Account: account}))

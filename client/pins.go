@@ -24,8 +24,8 @@ func pinRoute(method, name string) *request {
 	return route(method+" /pins"+strings.Repeat("/{}", len(segments)), segments...)
 }
 
-// Pin pins a CID or an IPFS path. It returns when the pin is committed. [Client.Status] has the
-// progress of the peers.
+// Pin pins a CID or an IPFS path. It returns when the pin is committed. [Client.Status] reports
+// each peer's progress.
 func (c *Client) Pin(ctx context.Context, name string, options url.Values) (api.Pin, error) {
 	return call[api.Pin](ctx, c, pinRoute("POST", name).params(options))
 }
@@ -59,16 +59,16 @@ func (c *Client) Allocations(ctx context.Context, s Selection, f func(api.Pin) e
 	return stream(ctx, c, s.request("GET /allocations"), f)
 }
 
-// Bulk sends changes of pins, one JSON object per line. It calls f for each result while it is
-// still sending.
+// Bulk sends pin changes, one JSON object per line. It calls f for each result while it is still
+// sending.
 func (c *Client) Bulk(ctx context.Context, changes io.Reader, f func(BulkResult) error) error {
 	r := route("POST /pins").with(changes)
 	r.header.Set("Content-Type", "application/x-ndjson")
 	return stream(ctx, c, r, f)
 }
 
-// Status is the status of a pin on one peer, by its name in IPFS Cluster. There are more than the
-// constants.
+// Status is the status of a pin on one peer, as IPFS Cluster names it. The constants below are only
+// a subset.
 type Status string
 
 // Some of the statuses.
@@ -94,7 +94,7 @@ type PeerStatus struct {
 }
 
 // PinStatus is the status of a pin on all peers. It decodes only some of the fields, because the
-// addresses of the peers are slow to parse. Its JSON keeps all fields.
+// addresses of the peers are slow to parse. Marshaling it preserves all fields.
 type PinStatus struct {
 	Cid   string                `json:"cid"`
 	Name  string                `json:"name"`

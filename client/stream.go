@@ -21,7 +21,7 @@ const (
 )
 
 // stream sends a request and calls f for each JSON line of the response, until f fails. Errors in
-// the trailer come last.
+// the trailer are returned at the end.
 func stream[T any](ctx context.Context, c *Client, r *request, f func(T) error) error {
 	resp, err := c.send(ctx, r)
 	if err != nil {
@@ -96,8 +96,8 @@ type EventOptions struct {
 	Types []string // empty: all
 }
 
-// Events calls f for each event, with its JSON, until f fails or the connection ends. The latter
-// is an [ErrCutOff].
+// Events calls f for each event, with its JSON, until f fails or the connection closes. A closed
+// connection returns [ErrCutOff].
 func (c *Client) Events(ctx context.Context, o EventOptions,
 	f func(e Event, raw []byte) error) error {
 	r := route("GET /events").param("since", o.Since).param("type", strings.Join(o.Types, ","))
@@ -140,7 +140,7 @@ func (c *Client) readEvents(body io.Reader, f func(Event, []byte) error) error {
 	return nil // a broken connection also ends the stream
 }
 
-// event calls f for one event. The last event may be the reason why the stream ends.
+// event calls f for one event. A final error event explains why the stream ends.
 func (c *Client) event(kind string, data []byte, f func(Event, []byte) error) error {
 	if kind == "error" {
 		var fault struct{ Message string }
