@@ -7,10 +7,10 @@ import (
 )
 
 // leaderAcks records when each voter last acknowledged this peer as the leader of a term. It orders
-// the appends of this peer by sequence numbers instead of times.
+// this peer's appends by sequence number instead of by time.
 //
-// raft's VerifyLeader also counts answers to heartbeats sent long before the call. A leader that
-// was frozen finds such answers waiting and believes that it still leads.
+// raft's VerifyLeader also counts responses to heartbeats sent long before the call. A leader that
+// was frozen finds such responses waiting and believes that it is still the leader.
 type leaderAcks struct {
 	mu    sync.Mutex
 	seq   uint64 // of the latest append
@@ -29,7 +29,7 @@ func (a *leaderAcks) nextSeq() uint64 {
 	return a.seq
 }
 
-// ack records that a server, as a follower of term, answered the append with a sequence number.
+// ack records that a server, as a follower in term, acknowledged the append numbered seq.
 func (a *leaderAcks) ack(id raft.ServerID, term, seq uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -38,8 +38,8 @@ func (a *leaderAcks) ack(id raft.ServerID, term, seq uint64) {
 	}
 }
 
-// majority reports whether most voters have answered an append of term sent after since. This
-// peer, self, counts as one of them.
+// majority reports whether a majority of voters acknowledged an append sent in term after since.
+// This peer, self, counts as one of them.
 func (a *leaderAcks) majority(servers []raft.Server, self raft.ServerID, term, since uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

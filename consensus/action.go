@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Action describes a request for the audit log. Changes of pins carry its Source into their events.
-// If it has a What or a description, its first commit also stores an entry, in the same step.
+// Action describes a request for the audit log. Pin events record its Source. If it has a What or a
+// description, its first commit also stores an audit entry, in the same call.
 type Action struct {
 	Source
 	What string // the command or route
@@ -31,10 +31,10 @@ type Action struct {
 type Source struct {
 	Credential string  // the request's own
 	From       string  // address of the client
-	Via        peer.ID // that received the request
+	Via        peer.ID // the peer that received the request
 }
 
-// Encode returns the form of the source in log entries and between members.
+// Encode serializes the source for log entries and for calls between members.
 func (s Source) Encode() string { return s.Credential + "\x00" + s.From + "\x00" + string(s.Via) }
 
 // DecodeSource is the inverse of Encode. Missing parts are empty.
@@ -61,7 +61,7 @@ type auditEntry struct {
 
 type actionKey struct{}
 
-// WithAction returns the context of a request for the audit log.
+// WithAction returns a context that carries a request's action for the audit log.
 func WithAction(ctx context.Context, a *Action) context.Context {
 	return context.WithValue(ctx, actionKey{}, a)
 }
@@ -72,7 +72,7 @@ func ActionOf(ctx context.Context) *Action {
 	return a
 }
 
-// NoOp returns an operation without an effect. Its commit stores the action of its context.
+// NoOp returns an operation with no effect. Committing it logs the context's action.
 func NoOp() pinset.Op { return pinset.SetValueOp(pinset.ByKey, nil) }
 
 // attribution returns the operations that name the author of a call's pin changes, if there are
@@ -91,7 +91,7 @@ func attribution(ctx context.Context, ops []pinset.Op) []pinset.Op {
 	return nil
 }
 
-// Describe adds the details of a change to the request's audit entry. It must contain no secret.
+// Describe adds the details of a change to the request's audit entry. Never include secrets.
 func Describe(ctx context.Context, format string, args ...any) {
 	if a := ActionOf(ctx); a != nil {
 		text := fmt.Sprintf(format, args...)

@@ -33,15 +33,15 @@ type autopilotDelegate struct {
 	c *Consensus
 
 	mu       sync.Mutex
-	lastSeen map[raft.ServerID]time.Time // when a member last answered
-	asked    time.Time                   // when the last question ended
+	lastSeen map[raft.ServerID]time.Time // when a member last responded
+	asked    time.Time                   // when the last poll finished
 	removing map[raft.ServerID]bool      // removals in progress
 }
 
 var _ autopilot.ApplicationIntegration = (*autopilotDelegate)(nil)
 
 // superviseMembers runs the autopilot while this peer leads. New members get a vote when they have
-// caught up; members that stay away are removed. It runs until the consensus closes.
+// caught up; members that stay unreachable are removed. It runs until the consensus closes.
 func (c *Consensus) superviseMembers() {
 	d := c.succession.d
 	pilot := autopilot.New(c.raft, d,
@@ -84,7 +84,7 @@ func (d *autopilotDelegate) resetLastSeen() {
 // AutopilotConfig implements autopilot.ApplicationIntegration.
 func (d *autopilotDelegate) AutopilotConfig() *autopilot.Config {
 	return &autopilot.Config{
-		CleanupDeadServers:      true, // the failed ones of KnownServers and succession
+		CleanupDeadServers:      true, // those that KnownServers or succession report as failed
 		LastContactThreshold:    2 * d.c.opts.Heartbeat,
 		MaxTrailingLogs:         trailingEntries,
 		MinQuorum:               minVoters,
@@ -96,8 +96,8 @@ func (d *autopilotDelegate) AutopilotConfig() *autopilot.Config {
 func (d *autopilotDelegate) NotifyState(*autopilot.State) {}
 
 // KnownServers implements autopilot.ApplicationIntegration. It returns every member, because
-// autopilot removes the missing ones at once. A member without contact during the grace period has
-// failed.
+// autopilot immediately removes any that are missing. A member that was silent for the whole grace
+// period is reported as failed.
 func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -120,7 +120,7 @@ func (d *autopilotDelegate) KnownServers() map[raft.ServerID]*autopilot.Server {
 	return known
 }
 
-// silence returns how long a member has been silent. It is 0 if it answered the last question.
+// silence returns how long a member has been silent. It is 0 if it responded to the last poll.
 func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -130,8 +130,8 @@ func (d *autopilotDelegate) silence(id raft.ServerID) time.Duration {
 	return 0
 }
 
-// FetchServerStats implements autopilot.ApplicationIntegration. It asks all members in parallel and
-// omits those that do not answer.
+// FetchServerStats implements autopilot.ApplicationIntegration. It polls all members in parallel
+// and omits those that do not respond.
 func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	servers map[raft.ServerID]*autopilot.Server) map[raft.ServerID]*autopilot.ServerStats {
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
@@ -202,11 +202,11 @@ type statsReply = struct {
 	LastContactMs int64
 	LastTerm      uint64
 	LastIndex     uint64
-	// TakesRequests is true. Earlier builds ask for it before they call ProposeFor.
+	// TakesRequests is always true. Earlier builds check it before they call ProposeFor.
 	TakesRequests bool
 }
 
-// statsOf asks a member for its log position. It returns nil if there is no answer.
+// statsOf asks a member for its log position. It returns nil if there is no response.
 func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.ServerStats {
 	var r statsReply
 	member, err := c.peerOf(id)

@@ -24,9 +24,9 @@ type round struct {
 
 // Barrier waits until this peer has applied every operation acknowledged before the call. A read of
 // Local that follows is linearizable, whichever peer acknowledged the write. Any goroutine may call
-// it. It retries until ctx ends or CommitTimeout is over, then fails with ErrNoLeader, ErrClosed or
-// ctx's error. A peer without a cluster fails at once with ErrNotMember. With WithStale it returns
-// at once and fails only with ErrClosed.
+// it. It retries until ctx ends or CommitTimeout expires, then fails with ErrNoLeader, ErrClosed or
+// ctx's error. A peer without a cluster fails immediately with ErrNotMember. With WithStale it
+// returns immediately and fails only with ErrClosed.
 func (c *Consensus) Barrier(ctx context.Context) error {
 	if IsStale(ctx) {
 		if c.isClosing() {
@@ -44,7 +44,7 @@ func (c *Consensus) Barrier(ctx context.Context) error {
 	if err := c.awaitRound(ctx, r); err != nil {
 		return err
 	}
-	// Before this peer agrees with that leader, its state may hold foreign entries.
+	// Until this peer's log matches that leader's, its state may hold foreign entries.
 	for c.guard.agreedTerm.Load() < r.reply.Term && c.raft.State() != raft.Leader {
 		if err := c.pause(ctx, nil); err != nil {
 			return err
@@ -90,7 +90,7 @@ func (c *Consensus) joinRound() (*round, error) {
 	return r, nil
 }
 
-// runRounds runs rounds until no caller waits.
+// runRounds runs rounds until no caller is waiting.
 func (c *Consensus) runRounds() {
 	for {
 		c.rounds.mu.Lock()
@@ -153,8 +153,8 @@ func (c *Consensus) readIndexAsLeader() indexReply {
 
 type staleKey struct{}
 
-// WithStale returns a context for reads without a request to the leader. Barrier and Pins then
-// return at once, and the state may lag behind the cluster.
+// WithStale returns a context for reads that do not contact the leader. Barrier and Pins then
+// return immediately, and the state may lag behind the cluster.
 func WithStale(ctx context.Context) context.Context {
 	return context.WithValue(ctx, staleKey{}, true)
 }

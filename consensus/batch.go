@@ -14,9 +14,9 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// batcher packs waiting calls into log entries and proposes them. A few workers take turns. A call
-// that meets an idle batcher is proposed at once; under load, calls that wait behind the entries in
-// flight share the next entry.
+// batcher packs waiting calls into log entries and proposes them. A few workers take turns. An idle
+// batcher proposes a call immediately; under load, calls queued behind in-flight entries share the
+// next entry.
 type batcher struct {
 	client  pinset.ClientID
 	queue   *queue
@@ -105,8 +105,8 @@ func (b *batcher) close(ctx context.Context) {
 	b.cancel()
 }
 
-// window assigns sequence numbers to entries. It blocks while an entry that is a whole client
-// window older is unfinished, because the state machine would forget that entry's outcome.
+// window assigns sequence numbers to entries. It blocks while an unfinished entry is a whole
+// ClientWindow behind, because the state machine would forget that entry's outcome.
 type window struct {
 	mu     sync.Mutex
 	ended  *sync.Cond
@@ -153,7 +153,7 @@ type Commit struct {
 	// Index of the log entry that holds the operations.
 	Index uint64
 	// Errs has one result for each operation, nil for success. Unpinning a CID that is not pinned
-	// yields state.ErrNotFound, a condition that does not hold ErrConflict.
+	// yields state.ErrNotFound; a failed condition yields ErrConflict.
 	Errs []error
 }
 
@@ -174,7 +174,7 @@ func (c Commit) Err() error {
 //
 // Nothing was changed if the error is only ErrNoLeader, ErrNotMember, ErrOverloaded, ErrDiskFull,
 // ErrInvalid, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of them, means
-// that the operations may or may not take effect. Single operations can fail too: see Commit.Errs.
+// that the operations may or may not take effect. Each operation can fail too: see Commit.Errs.
 func (c *Consensus) Commit(ctx context.Context, ops ...pinset.Op) (Commit, error) {
 	return c.commitAndApply(ctx, false, ops)
 }
@@ -185,9 +185,9 @@ func (c *Consensus) CommitAtomic(ctx context.Context, ops ...pinset.Op) (Commit,
 	return c.commitAndApply(ctx, true, ops)
 }
 
-// CommitOnLeader is Commit without the wait for this peer. It returns when the entry is committed
-// on a majority and applied on the leader. Every read after a Barrier then sees it, on any peer,
-// but Local may not yet.
+// CommitOnLeader is Commit without waiting for the local apply. It returns when the entry is
+// committed on a majority and applied on the leader. Every read after a Barrier then sees it, on
+// any peer, but Local may not yet.
 func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...pinset.Op) (Commit, error) {
 	return c.commitOnLeader(ctx, false, ops)
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// Bootstrap founds a cluster with exactly these voters, of which this peer is one. This peer must
-// have no state. One call on one peer is enough; all of them may call it with the same set, at any
-// time and repeatedly. It fails with ErrHasState if this peer already holds state of a cluster.
+// Bootstrap founds a cluster with exactly these voters, including this peer. This peer must have no
+// state. One call on one peer is enough; all of them may call it with the same set, at any time and
+// repeatedly. It fails with ErrHasState if this peer already holds cluster state.
 func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	if len(peers) == 0 {
 		return fmt.Errorf("bootstrap cluster: %w: no peers", ErrInvalid)
@@ -50,17 +50,17 @@ func firstMembers(peers []peer.ID) raft.Configuration {
 // storeFirst stores the configuration as the first log entry. The caller must hold the guard, so
 // that nothing else reaches raft.
 //
-// raft refuses to bootstrap a peer that has a term, and the vote request of another first member is
-// enough to set one. If that member died before it sent the entry, no peer could bootstrap any
-// more. Storing the entry in spite of a term is safe. Entry 1 of term 1 is the same on all first
+// raft refuses to bootstrap a peer that has a term, and a vote request from another founding member
+// is enough to set one. If that member died before it sent the entry, no peer could bootstrap any
+// more. Storing the entry despite a term is safe. Entry 1 of term 1 is the same on all founding
 // members, so a late peer behaves like one that had the entry from the start and was unreachable.
-// Before that it can only have voted for members with the entry, which it would have done with it
-// too. Term and vote stay as they are.
+// Until then it can only have voted for members that have the entry, as it would have if it had the
+// entry itself. Term and vote stay as they are.
 func (c *Consensus) storeFirst(conf raft.Configuration) error {
 	if err := c.raft.BootstrapCluster(conf).Error(); !errors.Is(err, raft.ErrCantBootstrap) {
 		return err
 	}
-	// raft has answered after everything that the guard passed to it, so only a term can still arrive.
+	// raft has now handled everything that the guard passed to it, so only a term can still arrive.
 	if c.HasState() {
 		return ErrHasState
 	}
@@ -68,7 +68,7 @@ func (c *Consensus) storeFirst(conf raft.Configuration) error {
 		Data: raft.EncodeConfiguration(conf)}
 	for {
 		term := c.raft.CurrentTerm()
-		// No leader sent this request, so it names none.
+		// No leader sent this request, so its leader fields are empty.
 		resp, err := c.guard.append(&raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term,
 			Entries: []*raft.Log{first},

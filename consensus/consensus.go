@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/internal/gate"
 )
 
-// Names below Options.Dir. The snapshot store fixes its own name.
+// Subdirectories of Options.Dir.
 const (
 	stateDir    = "state"
 	restoreDir  = "restore"
@@ -32,7 +32,7 @@ const (
 	stepTimeout = 5 * time.Second
 )
 
-// Consensus is one peer's part in the replicated pinset. Any goroutine may call its methods.
+// Consensus is one peer's replica of the pinset. Any goroutine may call its methods.
 type Consensus struct {
 	appliedState
 	opts Options
@@ -48,7 +48,7 @@ type Consensus struct {
 	leaders  *leaderWatch
 	forward  *forwarder
 	batcher  *batcher
-	electNow chan struct{} // wakes speedUpElections after a change of connections or members
+	electNow chan struct{} // wakes speedUpElections when connections or members change
 	disk     *diskWatch
 	rounds   rounds
 	counters counters
@@ -57,21 +57,21 @@ type Consensus struct {
 	succession  *succession
 	accountName atomic.Pointer[func(id string) string] // see NameAccounts
 
-	barrierTerm atomic.Uint64 // term in which raft's barrier has passed here
+	barrierTerm atomic.Uint64 // last term in which raft's barrier completed here
 	ready       chan struct{}
 
 	ctx        context.Context // cancels background work
 	cancel     context.CancelFunc
 	closing    chan struct{}
 	background gate.Gate // our own goroutines
-	// raft never answers calls made while it shuts down, so every call passes this gate first.
+	// Calls made while raft shuts down never return, so every call passes this gate first.
 	gate gate.Gate
 
 	closeOnce sync.Once
 	closeErr  error
 }
 
-// Open opens or creates the stores below o.Dir, brings the state up to date and starts raft. A peer
+// Open opens or creates the stores in o.Dir, brings the state up to date and starts raft. A peer
 // without state then waits for Bootstrap, or for the leader of a cluster that has added it. The
 // caller must call Close.
 func Open(o Options) (*Consensus, error) {
@@ -139,9 +139,9 @@ func (c *Consensus) startRaft() error {
 	conf.SnapshotInterval = c.opts.SnapshotInterval
 	conf.TrailingLogs = c.opts.TrailingEntries
 	conf.NoLegacyTelemetry = true
-	// The state is durable itself, and openStores restores it when it is behind.
+	// The state is itself durable, and openStores restores it when it is behind.
 	conf.NoSnapshotRestoreOnStart = true
-	// A removed peer must answer its own calls until it is closed.
+	// A removed peer must keep serving its own calls until it is closed.
 	conf.ShutdownOnRemove = false
 	r, err := c.newRaft(conf, transport)
 	if err != nil {
@@ -156,7 +156,7 @@ func (c *Consensus) startRaft() error {
 	return nil
 }
 
-// newRaft is raft.NewRaft with its panic turned into an error. raft panics when it cannot read the
+// newRaft is raft.NewRaft with its panic converted to an error. raft panics when it cannot read the
 // log.
 func (c *Consensus) newRaft(conf *raft.Config, t raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
@@ -188,8 +188,8 @@ func (c *Consensus) awaitReady() {
 // It never closes if Close comes first.
 func (c *Consensus) Ready(context.Context) <-chan struct{} { return c.ready }
 
-// CaughtUp reports whether the channel of Ready is closed. Before that, the state may lack entries
-// of this peer's own log.
+// CaughtUp reports whether the Ready channel is closed. Until then, the state may lack entries from
+// this peer's own log.
 func (c *Consensus) CaughtUp() bool { return isClosed(c.ready) }
 
 // HasState reports whether this peer belongs to a cluster, or once did. A term alone does not
@@ -216,7 +216,7 @@ func (c *Consensus) close() error {
 	c.forward.close()
 	step, cancel := context.WithTimeout(context.Background(), stepTimeout)
 	defer cancel()
-	// raft still runs here, so every call that waits for it gets an answer.
+	// raft is still running here, so every call waiting for it returns.
 	return errors.Join(
 		withAction("wait for calls of raft", within(step, c.gate.Close)),
 		withAction("wait for background work", within(step, c.background.Close)),

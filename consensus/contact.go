@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// contacts logs once when a member stops answering this leader, and once when it answers again.
+// contacts logs once when a member stops responding to this leader, and once when it recovers.
 type contacts struct {
 	log *slog.Logger
 
@@ -20,7 +20,7 @@ func newContacts(log *slog.Logger) *contacts {
 	return &contacts{log: log, away: make(map[raft.ServerID]bool)}
 }
 
-// observe handles one observation of raft.
+// observe handles one raft observation.
 func (c *contacts) observe(data any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

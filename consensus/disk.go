@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// diskInterval is the time between two checks of the disk.
+	// diskInterval is the interval between disk checks.
 	diskInterval = time.Second
-	// hangBeats is how many heartbeats a write of the log may last before the disk counts as hanging.
-	// A leader then steps down: see guard.
+	// hangBeats is how many heartbeats a log write may take before the disk counts as hung. A leader
+	// then steps down: see guard.
 	hangBeats = 5
 )
 
@@ -35,7 +35,7 @@ type diskWatch struct {
 
 	hangsAfter time.Duration // a slower log write counts as hung
 	opened     time.Time
-	writing    atomic.Int64 // time from opened to the start of the running write; 0: none runs
+	writing    atomic.Int64 // time from opened to the start of the running write; 0: no write
 	hung       bool         // at the last check
 }
 
@@ -49,7 +49,7 @@ func newDiskWatch(o Options) *diskWatch {
 
 func (w *diskWatch) hasRoom() bool { return w.now.Load() >= w.min }
 
-// write notes the start of a write of the log. The caller must call end. Writes exclude each other.
+// write records the start of a log write. The caller must call end. Writes never overlap.
 func (w *diskWatch) write() (end func()) {
 	w.writing.Store(max(1, int64(time.Since(w.opened))))
 	return func() { w.writing.Store(0) }
@@ -61,7 +61,7 @@ func (w *diskWatch) hangs() bool {
 	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.hangsAfter
 }
 
-// check reads the free space. It logs each change between enough and too little, and when the disk
+// check reads the free space. It logs when the disk becomes full or has room again, and when it
 // starts or stops hanging.
 func (w *diskWatch) check() {
 	if hangs := w.hangs(); hangs != w.hung {

@@ -12,6 +12,6 @@
 // with Next and Local.
 //
 // Start with consensus.go (Open, Close and their parts), then pins.go for reads and batch.go for
-// the path of a write. Package pinset is the state machine, package raftstore the files below raft.
+// the path of a write. Package pinset is the state machine, package raftstore raft's storage.
 // docs/design/consensus.md has the invariants and the state after a crash at each point.
 package consensus

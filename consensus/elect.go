@@ -12,17 +12,17 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// raft detects a missing leader by a timeout of one to two Heartbeats. The peers mostly know
-// earlier: they have just started, or the connection to the leader broke because its process died.
+// raft detects a missing leader by a timeout of one to two Heartbeats. The peers usually know
+// sooner: they have just started, or the connection to the leader broke because its process died.
 // This file uses that knowledge.
 //
 // Once a majority is connected, the voters campaign one by one, in the order of their
 // IDs, electionStep apart. The first one with all committed entries wins, so votes are not split.
 //
 // To make a follower campaign, this peer briefly shortens its heartbeat timeout to the leader's
-// lease, half a Heartbeat. raft then checks the clock at once. A shorter timeout could elect a
-// second leader beside the old one. A timeout that stayed short would cost slow machines their
-// leaders.
+// lease, half a Heartbeat. raft then checks its timer immediately. A shorter timeout could elect a
+// second leader alongside the old one. A permanently short timeout would cause needless elections
+// on slow machines.
 //
 // A live leader is safe: a peer in contact with it neither campaigns nor votes for others.
 
@@ -30,7 +30,7 @@ const (
 	// electionStep is the delay between two candidates. It is enough for an election between
 	// neighbours, and short compared with Heartbeat.
 	electionStep = 40 * time.Millisecond
-	// electionTick is the interval of checks while no leader is reachable.
+	// electionTick is the polling interval while no leader is reachable.
 	electionTick = 10 * time.Millisecond
 )
 
@@ -48,7 +48,7 @@ func (c *Consensus) speedUpElections() {
 		leader, changed := c.leaders.refresh()
 		settled := leader != "" && c.isReachable(leader)
 		if eager {
-			eager = false // the follower has looked at its clock by now
+			eager = false // the follower has checked its timer by now
 			c.setEager(false)
 		}
 		var tick <-chan time.Time
@@ -56,7 +56,7 @@ func (c *Consensus) speedUpElections() {
 			turn = campaign{}
 		} else {
 			if turn.due(c, leader) {
-				// A follower acts at once only when its timeout is shortened.
+				// A follower acts immediately only when its timeout is shortened.
 				eager = true
 				c.setEager(true)
 			}
@@ -74,7 +74,7 @@ func (c *Consensus) speedUpElections() {
 
 // campaign tracks this peer's turn to start an election.
 type campaign struct {
-	since   time.Time // since when a majority is connected; zero: it is not
+	since   time.Time // when a majority became connected; zero: none is
 	lastRun time.Time // last candidacy
 	term    uint64    // at that time
 }
@@ -99,7 +99,7 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	if silence := c.raft.LastContact().Add(lease); start.Before(silence) {
 		start = silence
 	}
-	// A candidate that was below the floor of a voter has a new term, and need not wait.
+	// A candidate that was below a voter's floor has a new term, and need not wait.
 	failed := now.Sub(g.lastRun) < c.opts.Heartbeat && c.raft.CurrentTerm() < g.term+termStep/2
 	if failed || c.raft.State() != raft.Follower ||
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {
@@ -109,7 +109,7 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 	return true
 }
 
-// setEager shortens or restores raft's timeouts. Shorter ones take effect at once.
+// setEager shortens or restores raft's timeouts. Shorter ones take effect immediately.
 func (c *Consensus) setEager(eager bool) {
 	conf := c.raft.ReloadableConfig()
 	conf.HeartbeatTimeout = c.opts.Heartbeat

@@ -31,12 +31,12 @@ var (
 	ErrNotMember = errors.New("not in a cluster")
 	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = corrupt.Err
-	// ErrForeign: this peer holds changes that the cluster does not know, because the disks of others
-	// were rolled back. It must not return under its old ID.
+	// ErrForeign: this peer holds changes unknown to the cluster, because other peers' disks were
+	// rolled back. It must not return under its old ID.
 	ErrForeign = pinset.ErrForeign
-	// ErrConflict is the result of an operation whose condition does not hold.
+	// ErrConflict is the result of an operation whose condition fails.
 	ErrConflict = pinset.ErrConflict
-	// ErrOverPins and ErrOverBytes: the pin exceeds its account's quota. A QuotaError has the figures.
+	// ErrOverPins and ErrOverBytes: the pin exceeds its account's quota. A QuotaError has the numbers.
 	ErrOverPins  = pinset.ErrOverPins
 	ErrOverBytes = pinset.ErrOverBytes
 	// ErrNotApplied is the result of a valid operation in an atomic call that failed because of

@@ -11,20 +11,20 @@ import (
 
 // A disk that is rolled back forgets terms and votes. Its peer could then help to elect a second
 // leader for a term, and two entries could have the same index and term. Terms therefore grow with
-// time: a peer takes part in elections only for terms above its floor, which is the time of its
-// start in milliseconds. All terms in use before a rollback are below the floor of the peer that
-// starts on it. Entries written since then also win elections against entries that other disks have
+// time: a peer takes part in elections only for terms above its floor, which is its start time in
+// milliseconds. All terms in use before a rollback are below the floor of the peer that restarts on
+// that disk. Entries written since then also win elections against entries that other disks have
 // lost.
 //
-// A candidate below the floor of a voter learns a new term from the refusal, and campaigns again. A
-// handover needs no floor, because its voters follow a leader, which they would not if there had
-// been a later one.
+// A candidate below a voter's floor learns a new term from the refusal, and campaigns again. A
+// handover needs no floor, because its voters follow a leader, and they would not if a later leader
+// had existed.
 
 const (
 	// termStep is the spacing of the terms that peers choose. Peers that choose at about the same time
-	// mostly get the same one, and an election needs one more round at most.
+	// usually get the same one, and an election needs at most one extra round.
 	termStep = 1000
-	// termEra is more than any time in milliseconds. A term is a multiple of it, plus a time.
+	// termEra exceeds any timestamp in milliseconds. A term is a multiple of it plus a timestamp.
 	termEra = 10_000_000_000_000
 	// termSkew is how far a term may be ahead of a correct clock.
 	termSkew = 60_000
@@ -33,7 +33,7 @@ const (
 var errBelowFloor = errors.New("the term began before this peer was started")
 
 // termOf returns the term at which elections resume at a given time, given the latest known term.
-// Terms never go back, so after one wrong clock they would stay ahead of all floors, perhaps for
+// Terms never decrease, so after one wrong clock they would stay ahead of all floors, perhaps for
 // years. A term from the future therefore begins a new era, in which the time is right again.
 func termOf(now time.Time, known uint64) uint64 {
 	term := uint64(max(0, now.UnixMilli())/termStep+1) * termStep % termEra // not negative
@@ -44,13 +44,13 @@ func termOf(now time.Time, known uint64) uint64 {
 	return term
 }
 
-// belowFloor reports whether a vote for the request could be a second one.
+// belowFloor reports whether granting the request could be a second vote in its term.
 func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
 	return req.Term < g.floor && !req.LeadershipTransfer
 }
 
-// raiseTerm lifts this peer above its floor, unless it knows a leader. The request names no
-// candidate and an empty log, so raft takes over its term and refuses the vote.
+// raiseTerm raises this peer's term above its floor, unless it knows a leader. The request names no
+// candidate and an empty log, so raft adopts its term and refuses the vote.
 func (g *guard) raiseTerm() {
 	if g.raft.CurrentTerm() >= g.floor {
 		return

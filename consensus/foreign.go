@@ -8,18 +8,18 @@ import (
 )
 
 // A committed entry is final. Raft lets a leader overwrite the log of a follower, and relies on the
-// voters to elect no leader that lacks a final entry. Voters whose disks were rolled back may elect
-// one anyway. A follower with more entries would then drop them from its log and keep their effects
-// in its state. The guard therefore compares a leader's entries with this peer's final ones before
-// raft sees them. If they differ, this peer ends with ErrForeign, and must not return under its old
-// ID.
+// voters not to elect a leader that lacks a final entry. Voters whose disks were rolled back may
+// elect one anyway. A follower with more entries would then drop them from its log and keep their
+// effects in its state. The guard therefore compares a leader's entries with this peer's final ones
+// before raft sees them. If they differ, this peer stops with ErrForeign, and must not return under
+// its old ID.
 //
 // Two entries can be compared by their terms, because no term has two leaders: see floor.go.
 
-// position is the place of an entry in the history of a cluster.
+// position identifies an entry in a cluster's history.
 type position struct{ index, term uint64 }
 
-// positions returns the entries of a request, beginning with the one that they follow.
+// positions returns the entries of a request, beginning with the one that precedes them.
 func positions(req *raft.AppendEntriesRequest) []position {
 	all := []position{{req.PrevLogEntry, req.PrevLogTerm}}
 	for _, e := range req.Entries {
@@ -31,8 +31,8 @@ func positions(req *raft.AppendEntriesRequest) []position {
 // lastCommitted returns the last entry beyond the snapshot that this peer knows to be committed.
 func (g *guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
-// compare compares an entry of a leader with this peer's, and returns the term here. Entries before
-// the snapshot are gone, but terms never fall along a log, so theirs were not later.
+// compare returns the local term of a leader's entry, and whether the two differ. Entries before
+// the snapshot are gone, but terms never decrease, so theirs were at most the snapshot's.
 func (g *guard) compare(e, snapshot position) (own uint64, compare bool) {
 	var entry raft.Log
 	switch {
@@ -46,8 +46,8 @@ func (g *guard) compare(e, snapshot position) (own uint64, compare bool) {
 	return own, own != e.term
 }
 
-// checkAppend compares the leader's entries with those of this peer. Mostly they follow this
-// peer's last one, and there is nothing to compare. raft ignores a leader of an earlier term.
+// checkAppend compares the leader's entries with this peer's. Usually they follow this peer's last
+// entry, and there is nothing to compare. raft ignores a leader from an earlier term.
 func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 	last, err := g.log.LastIndex()
 	if err == nil && last > 0 && req.PrevLogEntry == last || req.Term < g.raft.CurrentTerm() {
@@ -93,7 +93,7 @@ func (g *guard) end(err error) {
 	}
 }
 
-// refuse answers a call if this peer has ended.
+// refuse rejects a call if end was called, and reports whether it did.
 func (g *guard) refuse(rpc raft.RPC) bool {
 	err := g.ended.Load()
 	if err == nil {

@@ -19,8 +19,8 @@ const (
 	forwardService  = "Consensus"
 )
 
-// Codes of the leader's answers. The RPC library carries errors as text, on which no code should
-// branch.
+// Result codes in the leader's replies. The RPC library carries errors as text, which callers
+// should not branch on.
 const (
 	codeOK        = iota
 	codeNotLeader // nothing was changed: ask the leader
@@ -31,7 +31,7 @@ const (
 	codeDiskFull  // the leader has no space, nothing was changed
 )
 
-// codeError returns the error of a code for logs and traces, nil for codeOK. Do not branch on it.
+// codeError returns a code as an error for logs and traces, nil for codeOK. Do not branch on it.
 func codeError(code int) error {
 	switch code {
 	case codeOK:
@@ -64,7 +64,7 @@ type (
 	indexReply = struct {
 		Code  int
 		Index uint64
-		Term  uint64 // of the leader; members of the first releases leave it out
+		Term  uint64 // of the leader; members running early releases omit it
 	}
 	memberReply = struct {
 		Code    int
@@ -145,8 +145,8 @@ func newForwarder(c *Consensus) (*forwarder, error) {
 
 func (f *forwarder) close() { f.host.RemoveStreamHandler(forwardProtocol) }
 
-// call calls a method of the leader and cancels it when the leader changes. reached reports whether
-// the leader may have received it. The reply must not be used after an error.
+// call invokes a method on the leader and cancels it when the leader changes. reached reports
+// whether the leader may have received it. The reply must not be used after an error.
 func (f *forwarder) call(ctx context.Context, leader peer.ID, changed <-chan struct{},
 	method string, args, out any) (reached bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)

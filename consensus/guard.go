@@ -21,10 +21,10 @@ var (
 // an older snapshot or an earlier term (see terms), from electing two leaders for a term (see
 // floor.go), and from overwriting committed entries (see foreign.go).
 //
-// When a follower's answers get lost, its leader may think that it is further behind than it is.
+// When a follower's responses are lost, the leader may underestimate how far it has caught up.
 // raft's follower refuses an append that follows an entry covered only by its snapshot, so the
 // leader ends up sending a snapshot. The follower accepts even one that is older than its log. It
-// then drops acknowledged entries, its state goes back, and it panics or restarts without end. The
+// then drops acknowledged entries, its state goes back, and it panics or restarts endlessly. The
 // guard relies on the fact that every snapshot holds only committed entries.
 type guard struct {
 	*raft.NetworkTransport
@@ -36,14 +36,14 @@ type guard struct {
 	applied    func() uint64 // index of the state
 	logger     *slog.Logger
 	fatal      func(error)
-	raft       progress      // from serve on
+	raft       progress      // set by serve
 	floor      uint64        // see floor.go
-	low        chan struct{} // gets a value when this peer campaigns below its floor
+	low        chan struct{} // signalled when this peer campaigns below its floor
 	agreedTerm atomic.Uint64
 	ended      atomic.Pointer[error] // why this peer has left its cluster
 	rpcs       chan raft.RPC
 	passing    chan struct{} // a lock, held while a call is passed to raft
-	hangs      func() bool   // whether this peer's disk hangs
+	hangs      func() bool   // whether this peer's disk is hung
 	stop       chan struct{}
 	once       sync.Once
 	serving    sync.WaitGroup
@@ -106,7 +106,7 @@ func (g *guard) serve(r progress) {
 	})
 }
 
-// exclusively calls f while no call of another peer except heartbeats is passed to raft. Once the
+// exclusively calls f while calls from other peers, except heartbeats, are held back. Once the
 // guard is closed it may skip f.
 func (g *guard) exclusively(f func()) {
 	select {
@@ -143,7 +143,7 @@ func (g *guard) pass(rpc raft.RPC) {
 
 // AppendEntries implements raft.Transport. It records the followers' acknowledgements.
 //
-// A leader whose disk hangs sends nothing, so that the others elect another one. raft itself would
+// A leader with a hung disk sends nothing, so that the others elect another one. raft itself would
 // keep sending heartbeats: their goroutines do not write, and the one that checks the lease waits
 // for the disk.
 func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
@@ -165,8 +165,8 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	return nil
 }
 
-// SetHeartbeatHandler implements raft.Transport. Heartbeats of another term than the current one go
-// to raft's main loop.
+// SetHeartbeatHandler implements raft.Transport. Heartbeats from any term but the current one go to
+// raft's main loop.
 func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
@@ -176,7 +176,7 @@ func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	})
 }
 
-// intercept handles a call, alone or through raft, or leaves it to raft and returns false.
+// intercept handles a call, directly or through raft. It returns false to leave the call to raft.
 func (g *guard) intercept(rpc raft.RPC) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
@@ -202,7 +202,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 		if !g.covers(req.LastLogIndex, req.LastLogTerm) {
 			return false
 		}
-		// An unread body would be taken for the next call.
+		// An unread body would be mistaken for the next call.
 		_, err := io.Copy(io.Discard, rpc.Reader)
 		if err == nil && req.Term > now {
 			// raft must learn the term first, from the next heartbeat.
@@ -226,8 +226,8 @@ func (g *guard) covers(index, term uint64) bool {
 	return index <= g.snapshot().index
 }
 
-// follow passes an append to raft and its answer back. After a success this peer's log agrees with
-// the leader's as far as the request reaches.
+// follow passes an append to raft and relays the response. On success, this peer's log matches the
+// leader's up to the request's last entry.
 func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	reach := req.PrevLogEntry + uint64(len(req.Entries))
 	g.trim(req)
@@ -270,7 +270,7 @@ func (g *guard) trim(req *raft.AppendEntriesRequest) {
 func (g *guard) snapshot() position {
 	list, err := g.snapshots.List()
 	if err != nil || len(list) == 0 {
-		return position{} // raft then acts as without a guard
+		return position{} // raft then behaves as if there were no guard
 	}
 	return position{list[0].Index, list[0].Term}
 }

@@ -17,7 +17,7 @@ import (
 // leaderWatch caches the leader that this peer's raft knows.
 type leaderWatch struct {
 	raft     *raft.Raft
-	hangs    func() bool // whether this peer's disk hangs
+	hangs    func() bool // whether this peer's disk is hung
 	log      *slog.Logger
 	observer *raft.Observer
 	events   chan raft.Observation
@@ -82,7 +82,7 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 	_, server := w.raft.LeaderWithID()
 	id, err := peer.Decode(string(server))
 	if err != nil || w.raft.State() == raft.Leader && w.hangs() {
-		id = "" // raft knows of no leader, or still names this peer while its disk hangs
+		id = "" // raft knows of no leader, or still names this peer while its disk is hung
 	}
 	if id != w.id {
 		w.id = id
@@ -116,8 +116,8 @@ func (w *leaderWatch) wait(ctx context.Context,
 	}
 }
 
-// askLeader calls an idempotent method of the current leader, or here if this peer leads. It
-// retries until a reply is final or ctx ends.
+// askLeader calls an idempotent method on the current leader, or the function here if this peer
+// leads. It retries until a reply is final or ctx ends.
 func askLeader[R any](ctx context.Context, c *Consensus, method string, args any, here func() R,
 	final func(R) bool) (none R, _ error) {
 	for {
@@ -140,7 +140,7 @@ func askLeader[R any](ctx context.Context, c *Consensus, method string, args any
 	}
 }
 
-// noLeader returns the reason why waiting for a leader ended.
+// noLeader returns the error for a failed wait for a leader.
 func (c *Consensus) noLeader(err error) error {
 	if c.isClosing() {
 		return ErrClosed

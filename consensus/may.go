@@ -7,7 +7,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Act is an action of an account on a thing.
+// Act is an action that an account performs on a resource.
 type Act int
 
 // The acts.
@@ -19,7 +19,7 @@ const (
 // Thing is a kind of resource that accounts own.
 type Thing int
 
-// The kinds of things.
+// The kinds of resources.
 const (
 	APin    Thing = iota // a pinned CID
 	AClaim               // an account's options for a CID that it has pinned or requested
@@ -28,16 +28,16 @@ const (
 	AnEvent              // a change of a pin
 )
 
-// Anybody owns the shared tree of files, and the requests of the pinning service that an earlier
-// release has stored without an account. They stay as open as they were.
+// Anybody owns the shared file tree, and pinning service requests that an earlier release stored
+// without an account. They remain as accessible as they were.
 const Anybody = "anybody"
 
-// May is the single authorization rule, used by all APIs. owner is the name of the account that the
-// thing belongs to. It is empty for the operator, who owns everything that no other account does.
+// May is the single authorization rule, used by all APIs. owner names the account that the resource
+// belongs to. It is empty for the operator, who owns everything that no other account does.
 //
-// Accounts may see and change their own things. Owners that are not Confined act for the operator
-// too, and may see and change all. Others see everybody's pins, keys and events, unless they are
-// kept Apart.
+// Accounts may see and change their own resources. Owners that are not Confined also act for the
+// operator, and may see and change everything. Others see everybody's pins, keys and events, unless
+// they are kept Apart.
 func (o Owner) May(do Act, what Thing, owner string) bool {
 	switch {
 	case !o.Confined, owner == o.Name:
@@ -59,8 +59,8 @@ func (o Owner) Sees(e pinset.Entry) bool {
 	})
 }
 
-// Edits returns the claim that changes when the owner edits a pin: its own, or else the only claim,
-// if that is an account's and the owner may change it.
+// Edits returns the claim that changes when the owner edits a pin: its own or, failing that, the
+// pin's only claim, if it belongs directly to an account and the owner may change it.
 func (o Owner) Edits(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
 	for _, c := range claims {
 		sole := len(claims) == 1 && !belongsToThing(c)
@@ -71,7 +71,7 @@ func (o Owner) Edits(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
 	return pinset.Claim{}, false
 }
 
-// Files returns the account whose tree of files the owner uses. It is empty for the shared tree.
+// Files returns the account whose file tree the owner uses. It is empty for the shared tree.
 func (o Owner) Files() string {
 	if o.May(Change, AFile, Anybody) {
 		return ""
@@ -89,8 +89,8 @@ func (o Owner) Mask(e pinset.Entry) pinset.Entry {
 	return e
 }
 
-// Event returns a change of the pinset as the owner sees it. For an owner that sees only its own
-// pins, a pin ends with its last claim.
+// Event returns a pinset change as the owner sees it. For an owner that sees only its own pins, the
+// removal of its last claim appears as an unpin.
 func (o Owner) Event(e pinset.Event) (_ pinset.Event, sees bool) {
 	if o.May(See, AnEvent, Anybody) {
 		return e, true
@@ -110,8 +110,8 @@ func (o Owner) Event(e pinset.Event) (_ pinset.Event, sees bool) {
 	return e, true
 }
 
-// Some claims belong to a thing and not to an account directly. Their owner is a prefix with the ID
-// of the thing, and they name the account of the thing.
+// Some claims belong to a resource rather than directly to an account. Their Owner is a prefix
+// followed by the resource's ID, and their Account is the resource's account.
 const (
 	ForRequest = "request " // of the pinning service
 	ForName    = "name "    // of a published name

@@ -21,7 +21,7 @@ const (
 
 // servers returns raft's latest configuration, which may not be committed yet.
 func (c *Consensus) servers() []raft.Server {
-	// raft answers this from memory.
+	// raft serves this from memory.
 	f := c.raft.GetConfiguration()
 	if f.Error() != nil {
 		return nil
@@ -41,7 +41,7 @@ func (c *Consensus) peerOf(server raft.ServerID) (peer.ID, error) {
 	return id, err
 }
 
-// IsMember reports whether a peer is a member, by raft's latest configuration.
+// IsMember reports whether a peer is a member, according to raft's latest configuration.
 func (c *Consensus) IsMember(id peer.ID) bool {
 	return slices.ContainsFunc(c.servers(), func(s raft.Server) bool {
 		member, err := c.peerOf(s.ID)
@@ -49,7 +49,7 @@ func (c *Consensus) IsMember(id peer.ID) bool {
 	})
 }
 
-// Voters returns the members that have a vote, by raft's latest configuration.
+// Voters returns the members that have a vote, according to raft's latest configuration.
 func (c *Consensus) Voters() []peer.ID {
 	var ids []peer.ID
 	for _, s := range c.servers() {
@@ -96,7 +96,7 @@ func (c *Consensus) checkInCluster() error {
 
 // AddPeer makes a peer a member. It gets a vote when it has caught up and been stable for
 // Stabilization. Adding a member again does nothing. AddPeer retries until ctx ends or
-// CommitTimeout is over.
+// CommitTimeout expires.
 func (c *Consensus) AddPeer(ctx context.Context, id peer.ID) error {
 	if err := c.changeMember(ctx, memberAdd, id); err != nil {
 		return fmt.Errorf("add peer %s: %w", id, err)
@@ -105,7 +105,7 @@ func (c *Consensus) AddPeer(ctx context.Context, id peer.ID) error {
 }
 
 // RmPeer removes a member, which may be this peer or the leader. Removing a peer that is not a
-// member does nothing. RmPeer retries until ctx ends or CommitTimeout is over.
+// member does nothing. RmPeer retries until ctx ends or CommitTimeout expires.
 func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 	if err := c.changeMember(ctx, memberRemove, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
@@ -113,7 +113,7 @@ func (c *Consensus) RmPeer(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// Handover gives the leadership to another voter. It does nothing if this peer does not lead or is
+// Handover transfers leadership to another voter. It does nothing if this peer does not lead or is
 // alone. It retries until ctx ends. Call it before Close, so that the cluster need not wait for a
 // timeout.
 func (c *Consensus) Handover(ctx context.Context) error {
@@ -207,7 +207,7 @@ func (c *Consensus) confirmAsLeader() memberReply {
 	return memberReply{Code: codeOK}
 }
 
-// Status is a snapshot of one peer's part in the consensus.
+// Status is a snapshot of one peer's consensus state.
 type Status struct {
 	ID     peer.ID
 	Leader peer.ID // empty when unknown
@@ -219,10 +219,10 @@ type Status struct {
 	// log.
 	Applied   uint64
 	LastIndex uint64
-	// LastContact is the time since the last message of the leader. It is 0 on the leader and negative
-	// if there never was one.
+	// LastContact is the time since the leader's last message. It is 0 on the leader and negative if
+	// there never was one.
 	LastContact time.Duration
-	// Hangs: a write of this peer's log has lasted for several heartbeats.
+	// Hangs reports that a write to this peer's log has been running for several heartbeats.
 	Hangs bool
 	// Waiting lists, on the leader, the new members whose slot's vote still belongs to another member,
 	// with the reason.

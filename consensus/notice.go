@@ -8,12 +8,12 @@ import (
 )
 
 // Followers learn of a commit with raft's next append, which an idle leader sends only after its
-// CommitTimeout. A notice updates them at once. It is an empty append, so it needs no sync.
+// CommitTimeout. A notice updates them immediately. It is an empty append, so it needs no sync.
 //
 // A notice follows the last entry that the follower has acknowledged, and commits nothing beyond
 // that entry. raft does not see it, and a lost one only costs time.
 
-// notices has the state of each follower, as far as the leader's appends show it.
+// notices tracks the state of each follower, as seen from the leader's appends.
 type notices struct {
 	proposing atomic.Int64 // proposals in progress, whose appends make notices unnecessary
 
@@ -58,8 +58,8 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	n.followers[id] = &follower{target: target, notice: req}
 }
 
-// announce sends a notice to each follower that has committed entries without knowing it. It does
-// not wait. Callers are raft's goroutines or inside the gate, so none races with Close.
+// announce sends a notice to each follower that holds entries it does not know are committed. It
+// does not wait. Callers are raft's goroutines or inside the gate, so none races with Close.
 func (g *guard) announce() {
 	n := &g.notices
 	if n.proposing.Load() > 0 {

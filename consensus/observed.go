@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// observedLog measures the writes of raft's log.
+// observedLog measures writes to raft's log.
 type observedLog struct {
 	logStore
 	disk    *diskWatch
@@ -15,7 +15,7 @@ type observedLog struct {
 
 var _ raft.MonotonicLogStore = observedLog{}
 
-// IsMonotonic implements raft.MonotonicLogStore for the log within.
+// IsMonotonic implements raft.MonotonicLogStore for the wrapped log.
 func (l observedLog) IsMonotonic() bool {
 	m, ok := l.logStore.(raft.MonotonicLogStore)
 	return ok && m.IsMonotonic()
@@ -34,7 +34,7 @@ func (l observedLog) StoreLogs(entries []*raft.Log) error {
 	return err
 }
 
-// observedSnapshots measures duration and size of completed snapshots.
+// observedSnapshots measures the duration and size of completed snapshots.
 type observedSnapshots struct {
 	raft.SnapshotStore
 	observe func(seconds float64)

@@ -33,37 +33,37 @@ type Options struct {
 	// Stabilization is how long a new member must be caught up before it votes
 	// (10 s).
 	Stabilization time.Duration
-	// DeadAfter is how long a member may be away before it is removed, if enough voters remain. 0
-	// removes none.
+	// DeadAfter is how long a member may be unreachable before it is removed, if enough voters remain.
+	// 0 disables removal.
 	DeadAfter time.Duration
 	// Slot returns the slot in a peer's record, or "" if it has none. nil: no peer has one. One member
 	// of each slot has a vote, see succession.
 	Slot func(pinset.MemberRecord) string
-	// Gone returns nil if a peer's machine, by its record, is gone for good, and otherwise the reason
-	// for doubt. nil: it is never certain. The leader asks about silent members whose slot has another
-	// member.
+	// Gone returns nil if the machine in a peer's record is gone for good, and otherwise why that is
+	// uncertain. If Gone is nil, it is never certain. The leader calls it for silent members whose
+	// slot has another member.
 	Gone func(context.Context, pinset.MemberRecord) error
-	// Replaced reports whether a new member runs in the place of a silent one, whose data is thus
-	// lost. others are the other members that answer. nil: unknown.
+	// Replaced reports whether a new member runs in place of a silent one, whose data is thus lost.
+	// others are the other responding members. nil: unknown.
 	Replaced func(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool
-	// Weigh returns the size of a pin if it is known at once. It may stop counting above most. It is
-	// called for pins that count for an account with a limit on bytes. nil: no size is known.
+	// Weigh returns the size of a pin if it is known immediately. It may stop counting above most. It
+	// is called for pins charged to an account with a byte quota. nil: no size is known.
 	Weigh func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool)
-	// Fatal is called when this peer can no longer apply committed entries (panic). It should end the
+	// Fatal is called when this peer can no longer apply committed entries (panic). It should exit the
 	// process, because the peer refuses all work afterwards.
 	Fatal func(error)
 
 	// Outside returns the reason why this peer belongs to no cluster yet, or nil if it may find a
-	// leader at any moment. While there is a reason, calls that need a leader fail at once with
+	// leader at any moment. While there is a reason, calls that need a leader fail immediately with
 	// ErrNotMember and the reason. nil: there is none.
 	Outside func() error
 
-	// Now returns the time at which pins end; nil: this machine's clock.
+	// Now returns the current time for pin expiry; nil: this machine's clock.
 	Now func() time.Time
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe Observers
-	// Tracer starts the spans of entries that this peer commits for requests of others; nil: none.
+	// Tracer starts the spans for entries that this peer commits for other peers' requests; nil: none.
 	Tracer trace.Tracer
 
 	// BatchOps is how many operations go into one log entry (512). A single
@@ -82,7 +82,7 @@ type Options struct {
 	TrailingEntries uint64
 	// SnapshotInterval is how often the need for a snapshot is checked (2 min).
 	SnapshotInterval time.Duration
-	// SegmentBytes is the size of the files of the raft log (64 MiB).
+	// SegmentBytes is the size of the raft log's segment files (64 MiB).
 	SegmentBytes int
 	// MinFree is how many bytes must be free on the disk of Dir (64 MiB). With less, this peer refuses
 	// operations: see ErrDiskFull.
@@ -94,7 +94,7 @@ type Options struct {
 	freeBytes func(dir string) (int64, error)
 }
 
-// errCannotTell is the default answer of Options.Gone.
+// errCannotTell is the default result of Options.Gone.
 var errCannotTell = errors.New("cannot tell whether its machine is gone")
 
 const (
@@ -104,7 +104,7 @@ const (
 	queueBytes = 64 << 20
 )
 
-// withDefaults replaces zero values by the defaults. It returns all faults at once.
+// withDefaults fills in the defaults and validates the options. It returns all errors together.
 func (o Options) withDefaults() (Options, error) {
 	var faults []error
 	if o.Dir == "" {
@@ -128,7 +128,7 @@ func (o Options) withDefaults() (Options, error) {
 	return o, errors.Join(faults...)
 }
 
-// defaults replaces zero values by the defaults.
+// defaults replaces zero values with the defaults.
 func (o Options) defaults() Options {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -8,9 +8,9 @@ type Owner struct {
 	// Name is the ID of the account. Accounts that began with a credential are named after it: "user
 	// NAME" or "token ID".
 	Name string
-	// Confined owners can change only their own things, see May.
+	// Confined owners can change only their own resources, see May.
 	Confined bool
-	// Apart owners also see only their own things.
+	// Apart owners are further limited to seeing only their own resources.
 	Apart bool
 	// Publishes is the label of the only name that the request may see and publish; empty: no limit.
 	Publishes string
@@ -36,13 +36,13 @@ func OwnerOf(ctx context.Context) Owner {
 
 type payerKey struct{}
 
-// WithPayer returns a context for changes to a thing of another account. The claims of the thing
-// belong to that account, and count for its quota.
+// WithPayer returns a context for changes to another account's resource. The resource's claims
+// belong to that account and count toward its quota.
 func WithPayer(ctx context.Context, o Owner) context.Context {
 	return context.WithValue(ctx, payerKey{}, o)
 }
 
-// PayerOf returns the account set by WithPayer, or else the owner.
+// PayerOf returns the account set by WithPayer, or the owner if there is none.
 func PayerOf(ctx context.Context) Owner {
 	if o, ok := ctx.Value(payerKey{}).(Owner); ok {
 		return o

@@ -25,7 +25,7 @@ type Pins interface {
 var _ Pins = (*pinset.Store)(nil)
 
 // EachPage calls f with all pins for which keep returns true, page by page. It reads size pins at a
-// time, so that it holds no view of the state while f works. It may miss pins that are added or
+// time, so that it holds no view of the state while f runs. It may miss pins that are added or
 // removed meanwhile. It stops with f's error when f fails.
 func EachPage(ctx context.Context, pins Pins, size int, keep func(api.Pin) bool,
 	f func([]api.Pin) error) error {
@@ -94,7 +94,7 @@ func (c *Consensus) VisiblePins(ctx context.Context) (Pins, error) {
 		Now:  c.opts.Now()}, nil
 }
 
-// EventsAfter is Events without the wait. It skips changes that this peer no longer keeps.
+// EventsAfter is a non-blocking Events. It skips changes that this peer no longer keeps.
 func (c *Consensus) EventsAfter(ctx context.Context, after pinset.Position,
 	limit int) ([]pinset.Event, error) {
 	oldest, err := c.machine.OldestEvent()

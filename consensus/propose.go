@@ -17,7 +17,7 @@ import (
 const (
 	// enqueueTimeout bounds how long raft may take to accept an entry.
 	enqueueTimeout = time.Second
-	// retryPause is the pause after a failed attempt. A change of leader ends it early.
+	// retryPause is the pause after a failed attempt. A leader change cuts it short.
 	retryPause = 25 * time.Millisecond
 	// slowEntry is the time above which the leader logs an entry as late.
 	slowEntry = 2 * time.Second
@@ -119,7 +119,7 @@ func (c *Consensus) appendTraced(from peer.ID, entry []byte, w tracedStep) propo
 }
 
 // appendAsLeader appends an entry to the log if this peer leads, and waits until it is applied or
-// lost. It needs no context, because raft answers within its lease even without a majority.
+// lost. It needs no context, because raft returns within its lease even without a majority.
 func (c *Consensus) appendAsLeader(entry []byte) proposeReply {
 	if !c.gate.Enter() {
 		return proposeReply{Code: codeClosed}

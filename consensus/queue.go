@@ -11,7 +11,7 @@ import (
 
 // call is one Commit in progress.
 type call struct {
-	of    context.Context // the caller's, which identifies the request
+	of    context.Context // the caller's context, which identifies the request
 	count int             // operations
 	body  []byte          // the encoded operations
 	done  chan callResult
@@ -56,7 +56,7 @@ func (q *queue) push(c *call) error {
 	if q.closed {
 		return ErrClosed
 	}
-	// An empty queue takes any call. Otherwise one larger than the bound could never pass.
+	// An empty queue accepts any call. Otherwise a call larger than the limit could never be queued.
 	if q.ops > 0 && (q.ops+c.count > q.maxOps || q.bytes+len(c.body) > q.maxBytes) {
 		return fmt.Errorf("%w: %d operations", ErrOverloaded, q.ops)
 	}
@@ -85,7 +85,7 @@ func (q *queue) remove(c *call) {
 	q.bytes -= len(c.body)
 }
 
-// take removes calls from the front, as many as fit the limits, but at least one if any waits.
+// take removes calls from the front, as many as fit the limits, but at least one if any is waiting.
 func (q *queue) take(maxOps, maxBytes int) (calls []*call, ops int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

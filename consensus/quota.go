@@ -52,8 +52,8 @@ func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {
 		name: c.accountLabel(account.Name)}
 }
 
-// NameAccounts sets the function that returns the name of the account with an ID, or the ID if it
-// is unknown. Without one, quota errors show IDs.
+// NameAccounts sets the function that maps an account ID to its name, or to the ID itself if it is
+// unknown. Without one, quota errors show IDs.
 func (c *Consensus) NameAccounts(name func(id string) string) { c.accountName.Store(&name) }
 
 // accountLabel returns the kind and the name of an account: "token ci" for the ID "token 4f2a".
@@ -77,16 +77,16 @@ func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, 
 
 type maintenanceKey struct{}
 
-// ByCluster is the account in events of changes made WithMaintenance.
+// ByCluster is the account recorded in events for changes made under WithMaintenance.
 const ByCluster = "cluster"
 
-// WithMaintenance returns a context for changes that the cluster makes by itself, such as new
-// holders. They do not call protect.
+// WithMaintenance returns a context for changes that the cluster makes on its own, such as
+// assigning new holders. They do not call protect.
 func WithMaintenance(ctx context.Context) context.Context {
 	return context.WithValue(ctx, maintenanceKey{}, true)
 }
 
-// protect keeps pins from removal by the quotas of accounts other than ctx's. Callers that rely on
+// protect prevents the quotas of accounts other than ctx's from removing pins. Callers that rely on
 // an existing pin need it; operations that pin call it themselves. A quota removes a pin only while
 // its size is unknown, so protect settles these pins with 0 bytes. A pin that Local has after
 // protect is safe.
@@ -128,7 +128,7 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 	return c.protect(ctx, cids...)
 }
 
-// charge makes the pins among the operations count for an account.
+// charge charges the pins among the operations to an account.
 func (c *Consensus) charge(ctx context.Context, account Owner, ops []pinset.Op) []pinset.Op {
 	ops = slices.Clone(ops)
 	for i, op := range ops {
@@ -162,12 +162,12 @@ func (c *Consensus) chargeUnchanged(ctx context.Context, account Owner, op pinse
 	})
 }
 
-// explainQuotaErrors replaces the quota errors among the results by a QuotaError with the figures.
+// explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError.
 func (c *Consensus) explainQuotaErrors(ctx context.Context, account Owner, ops []pinset.Op,
 	done Commit) {
 	for i, err := range done.Errs {
 		if errors.Is(err, ErrOverPins) || errors.Is(err, ErrOverBytes) {
-			_ = c.machine.WaitApplied(ctx, done.Index) // otherwise the figures may be old
+			_ = c.machine.WaitApplied(ctx, done.Index) // otherwise the usage may be stale
 			full := c.OverBytes(account, ops[i].Bytes)
 			full.err = err
 			done.Errs[i] = full

@@ -9,11 +9,11 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// ErrNoState reports a directory without state of any cluster.
+// ErrNoState reports a directory without any cluster state.
 var ErrNoState = errors.New("there is no consensus state to recover")
 
 // Recover makes peer id the only member of its cluster. The consensus in dir must be closed. It is
-// for a cluster that has lost its majority for good: the log of this peer becomes the truth,
+// for a cluster that has lost its majority for good: this peer's log becomes authoritative,
 // including entries that were never committed. The other members must not start again with their
 // old data, because two of them could form a majority of the old cluster.
 //

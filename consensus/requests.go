@@ -13,7 +13,7 @@ import (
 )
 
 // requests are the requests behind an entry, one context for each call. The contexts only identify
-// requests: their calls may be over. They never enter the log.
+// requests: their calls may have returned. They never enter the log.
 type requests []context.Context
 
 // pack returns the requests in the form that the leader receives, nil if there are none.

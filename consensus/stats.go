@@ -18,7 +18,7 @@ type Observers struct {
 	Snapshot func(seconds float64)    // time to write a snapshot, this peer's own or the leader's
 }
 
-// filled replaces nil observers by ones that do nothing.
+// filled replaces nil observers with no-ops.
 func (o Observers) filled() Observers {
 	for _, observe := range []*func(float64){&o.Commit, &o.Batch, &o.Log, &o.Snapshot} {
 		if *observe == nil {
@@ -28,7 +28,7 @@ func (o Observers) filled() Observers {
 	return o
 }
 
-// Stats are figures of one peer's part in the consensus. Counters start at Open.
+// Stats are one peer's consensus statistics. Counters start at Open.
 type Stats struct {
 	Status
 	// CommitIndex and AppliedIndex count all entries of raft's log, including those without
@@ -38,7 +38,7 @@ type Stats struct {
 	Voters, NonVoters         int
 	Pins                      uint64 // in this peer's applied state
 
-	// Operations of this peer's calls, by outcome.
+	// Operations in this peer's calls, by outcome.
 	Proposed, Committed, Refused, Failed uint64
 	// QueuedOps and QueuedBytes are not in an entry yet.
 	QueuedOps, QueuedBytes int

@@ -29,13 +29,13 @@ type logStore interface {
 	raft.LogStore
 	raft.StableStore
 	io.Closer
-	Arm() // makes later faults fatal
+	Arm() // makes later failures fatal
 }
 
-// storage is the storage below the stores. The simulation replaces it.
+// storage is the backend that the stores use. The simulation replaces it.
 type storage struct {
 	fs            vfs.FS                                   // of the state
-	renew         func(dir string, log *slog.Logger) error // replaces a damaged state by an empty one
+	renew         func(dir string, log *slog.Logger) error // swaps a damaged state for an empty one
 	openLog       func(o Options, room func() bool) (logStore, error)
 	openSnapshots func(Options) (raft.SnapshotStore, error)
 }
@@ -47,9 +47,9 @@ func onDisk() storage {
 }
 
 // openStores opens the state, the log and the snapshots, and checks that they are intact and
-// consistent. It reads all of them, because damage found later ends the process. A damaged state is
-// rebuilt from the other two. Damage of log or snapshots is ErrCorrupt: this peer may have lost
-// entries that it acknowledged, so it must not return under its old ID.
+// consistent. It reads all of them, because damage found later is fatal. A damaged state is rebuilt
+// from the other two. Damage to the log or snapshots is ErrCorrupt: this peer may have lost entries
+// that it acknowledged, so it must not return under its old ID.
 func openStores(o Options, on storage, closing <-chan struct{},
 	room func() bool) (s *stores, err error) {
 	if err := on.fs.MkdirAll(o.Dir, 0o700); err != nil {
@@ -61,8 +61,8 @@ func openStores(o Options, on storage, closing <-chan struct{},
 			err = errors.Join(err, s.close())
 		}
 	}()
-	// The state comes first, because its lock reports another process at once. The log would wait for
-	// it.
+	// The state comes first, because its lock detects another process immediately. The log would block
+	// instead.
 	if err := on.renew(filepath.Join(o.Dir, stateDir), o.Logger); err != nil {
 		return s, err
 	}
@@ -86,7 +86,7 @@ func openStores(o Options, on storage, closing <-chan struct{},
 		return s, err
 	}
 	err = s.machine.RestoreIfBehind(s.snapshots)
-	if errors.Is(err, ErrCorrupt) { // with the right checksum
+	if errors.Is(err, ErrCorrupt) { // although the checksum is valid
 		err = fmt.Errorf("%w: %v", corrupt.ErrVersion, err)
 	}
 	if err != nil {

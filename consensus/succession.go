@@ -14,27 +14,27 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// goneTimeout bounds the calls of Options.Gone in one pass.
+// goneTimeout bounds the calls to Options.Gone in one pass.
 const goneTimeout = 5 * time.Second
 
 // succession lets a new member replace a dead one that is gone for good. It is raft-autopilot's
 // promoter on the leader. It decides again every few seconds from the current state, so a leader
 // that dies in between leaves nothing unfinished.
 //
-// A new member is the heir of another one in the same slot, or of a silent one that it has
+// A new member is the heir of an old member in the same slot, or of a silent one that it has
 // replaced: the same machine came back with an empty disk. It catches up without a vote, and waits
-// while the other one has its vote. The other one is removed when three conditions hold: the heir
-// has been stable for Stabilization, the other one has been silent for as long, and its data or its
+// while the old member has one. The old member is removed when three conditions hold: the heir has
+// been stable for Stabilization, the old member has been silent for as long, and its data or its
 // machine is certainly gone. The heir gets its vote in the next pass.
 //
-// This order never needs more peers than the reverse. Before the removal, a majority of three
-// voters with one dead is both others. After it, a majority is both of two, the same two. With the
-// new vote it is any two of three. If the new member voted first, there would be four voters, one
+// This order never needs more peers than the reverse. Before the removal, with one of three voters
+// dead, a majority needs both survivors. After it, a majority needs the same two. Once the heir
+// votes, any two of three will do. If the new member voted first, there would be four voters, one
 // of them dead. All three others would have to be up, including the new one, which is the least
 // proven. If it lost its disk too, there would never be a majority again.
 //
 // Taking the dead member's vote is harmless only because that member cannot return. A member that
-// merely does not answer keeps its vote, and the new one waits. Without a majority there is no
+// merely does not respond keeps its vote, and the new one waits. Without a majority there is no
 // leader and no succession: see Recover.
 type succession struct {
 	autopilot.StablePromoter
@@ -46,7 +46,7 @@ type succession struct {
 	waiting map[peer.ID]string // members without a vote, with the reason
 }
 
-// goneAnswer is the cached answer of Options.Gone for a member's record.
+// goneAnswer is the cached result of Options.Gone for a member's record.
 type goneAnswer struct {
 	record string
 	at     time.Time
@@ -65,12 +65,12 @@ type candidate struct {
 
 var _ autopilot.Promoter = (*succession)(nil)
 
-// candidates returns the members, by raft's latest configuration.
+// candidates returns the members, according to raft's latest configuration.
 func (s *succession) candidates(state *autopilot.State) []candidate {
 	c := s.d.c
 	records, err := c.Members(c.ctx)
 	if err != nil || state == nil {
-		return nil // it is closing, or has just begun
+		return nil // closing, or autopilot has just started
 	}
 	members := make(map[raft.ServerID]raft.ServerSuffrage)
 	for _, m := range c.servers() {
@@ -88,7 +88,7 @@ func (s *succession) candidates(state *autopilot.State) []candidate {
 	return all
 }
 
-// replaced reports whether a member came back as another one, without its data. Only a new member
+// replaced reports whether a member came back under a new ID, without its data. Only a new member
 // counts, because two old ones may be alike.
 func (s *succession) replaced(all []candidate, old, fresh candidate) bool {
 	if old.silence == 0 || fresh.silence > 0 || fresh.voter {
@@ -109,8 +109,8 @@ func (s *succession) inherits(all []candidate, old, fresh candidate) bool {
 		(old.slot != "" && old.slot == fresh.slot || s.replaced(all, old, fresh))
 }
 
-// CalculatePromotionsAndDemotions implements autopilot.Promoter. A stable member gets a vote if no
-// other voter has its place.
+// CalculatePromotionsAndDemotions implements autopilot.Promoter. A stable member gets a vote unless
+// another voter occupies its place.
 func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 	state *autopilot.State) autopilot.RaftChanges {
 	changes := s.StablePromoter.CalculatePromotionsAndDemotions(conf, state)
@@ -126,14 +126,14 @@ func (s *succession) CalculatePromotionsAndDemotions(conf *autopilot.Config,
 		}) {
 			changes.Promotions = slices.Delete(changes.Promotions, at, at+1)
 		} else {
-			fresh.voter = true // of two new members of a slot one gets the vote
+			fresh.voter = true // only one new member per slot gets the vote
 		}
 	}
 	return changes
 }
 
 // FilterFailedServerRemovals implements autopilot.Promoter. It adds replaceable members to those
-// that were away for too long. Autopilot still makes sure that enough voters remain.
+// that were unreachable for too long. Autopilot still makes sure that enough voters remain.
 func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *autopilot.State,
 	failed *autopilot.FailedServers) *autopilot.FailedServers {
 	ctx, cancel := context.WithTimeout(s.d.c.ctx, goneTimeout)
@@ -170,8 +170,8 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 	return failed
 }
 
-// gone returns nil if a silent member cannot return, and otherwise the reason for doubt. It stores
-// new answers of Options.Gone.
+// gone returns nil if a silent member cannot return, and otherwise why that is uncertain. It caches
+// new results of Options.Gone.
 func (s *succession) gone(ctx context.Context, all []candidate, old candidate, heirs []candidate,
 	answers map[peer.ID]goneAnswer) error {
 	if slices.ContainsFunc(heirs, func(m candidate) bool { return s.replaced(all, old, m) }) {
@@ -182,7 +182,7 @@ func (s *succession) gone(ctx context.Context, all []candidate, old candidate, h
 }
 
 // askGone returns whether a silent member's machine is gone. A yes is cached for the same record,
-// any other answer for Stabilization.
+// any other result for Stabilization.
 func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
 	last, asked := s.answers[m.id]
 	if asked && last.record == string(m.record.Record) &&

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Keys of raft in its stable store.
+// raft's keys in its stable store.
 const (
 	keyCurrentTerm   = "CurrentTerm"
 	keyVoteTerm      = "LastVoteTerm"
@@ -16,13 +16,13 @@ const (
 
 // terms is raft's stable store with two more guarantees.
 //
-// The term of this peer never goes back. After a step from term 4 to 3 it could vote a second time
-// in both. raft handles heartbeats in parallel with its main loop, so that a slow disk does not
-// delay them. A heartbeat of term n that arrives while the main loop moves from n to n+1 sets the
-// term back to n. Here the two exclude each other: the term does not rise while a heartbeat is
+// This peer's term never decreases. After a step from term 4 to 3 it could vote a second time in
+// both. raft handles heartbeats in parallel with its main loop, so that a slow disk does not delay
+// them. A heartbeat of term n that arrives while the main loop moves from n to n+1 sets the term
+// back to n. Here the two are mutually exclusive: the term does not rise while a heartbeat is
 // handled, and only heartbeats of the current term bypass the main loop.
 //
-// A vote is stored as a whole. raft stores its term and then its candidate. If the peer dies in
+// A vote is never half stored. raft stores its term and then its candidate. If the peer dies in
 // between, the previous candidate gets a vote that raft mistakes for a repeat, without checking the
 // candidate's log. terms stores the candidate first, so a crash leaves an old term instead.
 type terms struct {

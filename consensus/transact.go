@@ -14,12 +14,12 @@ import (
 //
 // decide must read with the context that it gets, and each operation must name the revision that it
 // is based on (Op.IfRevision). Transact calls decide again when a revision is outdated or an
-// operation has nothing to remove, so decide must have no other effect. The first call reads this
-// peer's applied state, which costs no request; later ones follow a Barrier. An error of decide
-// ends Transact only if it follows a Barrier; before that it only causes one.
+// operation has nothing to remove, so decide must have no side effects. The first call reads this
+// peer's applied state, which needs no network call; later ones follow a Barrier. An error from
+// decide is returned only if it follows a Barrier; otherwise it triggers one and a retry.
 //
 // When Transact returns, every read after a Barrier sees the operations, on any peer, but Local may
-// not yet. It fails with the errors of decide and of Commit.
+// not yet. It returns the errors of decide and Commit.
 func (c *Consensus) Transact(ctx context.Context,
 	decide func(context.Context) ([]pinset.Op, error)) (Commit, error) {
 	for current := false; ; current = true {

@@ -23,7 +23,7 @@ const raftProtocol protocol.ID = "/underlay/raft/1"
 
 // holdDial is how long a dial waits for an unreachable peer to return. raft doubles its pause after
 // each failed call, up to ten seconds. A dial that fails late keeps the pause short, so a restarted
-// peer gets its entries at once.
+// peer gets its entries immediately.
 const holdDial = 15 * time.Second
 
 // streams carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike raft's
@@ -33,7 +33,7 @@ type streams struct {
 	incoming chan net.Conn
 	ctx      context.Context // cancels outgoing dials; cancelled by cut
 	cancel   context.CancelFunc
-	closed   chan struct{} // ends Accept
+	closed   chan struct{} // unblocks Accept
 	once     sync.Once
 	notifiee network.Notifiee
 
@@ -155,7 +155,7 @@ func (s *streams) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
 }
 
 // awaitPeer waits until the peer connects to this one. It returns false when the time is up or the
-// layer is cut, and at once if the peer is connected but refuses the stream.
+// layer is cut, and immediately if the peer is connected but refuses the stream.
 func (s *streams) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
 	if s.host.Network().Connectedness(id) == network.Connected {
 		return false

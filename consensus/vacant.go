@@ -16,7 +16,7 @@ import (
 // ErrOccupied reports a cluster with members, pins or values that must not be lost.
 var ErrOccupied = errors.New("the cluster is in use")
 
-// maxInitial exceeds the number of values that the peers of a new cluster set by themselves.
+// maxInitial exceeds the number of values that the peers of a new cluster set automatically.
 const maxInitial = 100
 
 // Vacant returns nil if this peer can leave its cluster without loss: the peer is the only member,

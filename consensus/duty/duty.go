@@ -1,8 +1,8 @@
 // Package duty runs the leader's cluster-wide jobs, such as removing expired pins. A [Duty] runs on
-// every member, but works only on the leader.
+// every member, but does its work only on the leader.
 //
 // Promise: the next leader resumes the duties of a lost one. Not promised: that two members never
-// overlap briefly. Changes must therefore be conditional on a revision.
+// overlap briefly. Writes must therefore be conditional on a revision.
 package duty
 
 import (
@@ -20,10 +20,10 @@ import (
 const (
 	// checkInterval is how often a member checks whether it has become the leader.
 	checkInterval = time.Second
-	// firstRetry is the pause after a failure. It doubles with each further one, up to lastRetry.
+	// firstRetry is the pause after a failure. It doubles with each further failure, up to lastRetry.
 	firstRetry = time.Second
 	lastRetry  = time.Minute
-	// warnAfter is the retry pause at which failures become warnings. Briefer failures are transient.
+	// warnAfter is the retry pause above which failures log warnings. Shorter outages are transient.
 	warnAfter = 10 * time.Second
 	// share bounds a duty's share of time: a pause lasts this many times as long as the preceding run.
 	share = 10
@@ -36,8 +36,8 @@ type Duty struct {
 	Every time.Duration
 	// First is the pause before the first run of a new leader.
 	First time.Duration
-	// Space, unless it is empty, names the values that the duty works on. When nothing is left to do,
-	// it rests until one of them changes.
+	// Space, if set, names the values that the duty works on. When nothing is left to do, the duty
+	// sleeps until one of them changes.
 	Space string
 	// Begin is called when this member becomes the leader; may be nil.
 	Begin func()
@@ -66,7 +66,7 @@ type runner struct {
 	state  State
 	logger *slog.Logger
 
-	seen  uint64        // the change of Space up to which nothing is left to do
+	seen  uint64        // the last change to Space that was fully processed
 	retry time.Duration // the pause after the last failure; 0: it succeeded
 }
 
@@ -99,7 +99,7 @@ func (r *runner) serve(ctx context.Context) error {
 func (r *runner) run(ctx context.Context) (time.Duration, error) {
 	began, changed := time.Now(), uint64(0)
 	if r.Space != "" {
-		// A context that has ended makes NextValues return at once.
+		// A cancelled context makes NextValues return immediately.
 		past, cancel := context.WithCancel(ctx)
 		cancel()
 		now, err := r.state.NextValues(past, r.Space, r.seen)

@@ -16,9 +16,9 @@ type Reply struct {
 	// Packed holds the results, see UnpackResults.
 	Packed []byte
 	// Forgotten means that the outcome of this sequence number is no longer known. The entry may be a
-	// repetition, so it was not applied.
+	// duplicate, so it was not applied.
 	Forgotten bool
-	// Err is the reason why the machine has stopped. It is unknown whether the entry was applied.
+	// Err is the error that stopped the machine. It is unknown whether the entry was applied.
 	Err error
 }
 
@@ -33,8 +33,8 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		index: m.Applied()}
 	defer a.batch.Close()
 	for i, l := range logs {
-		// Leaders of earlier releases append entries without data, to announce a commit. Those up to
-		// the applied index are replayed after a restart.
+		// Leaders running earlier releases append entries without data, to announce a commit. After a
+		// restart, raft replays already applied entries.
 		if l.Type != raft.LogCommand || len(l.Data) == 0 || l.Index <= a.index {
 			continue
 		}
@@ -183,7 +183,7 @@ func (a *application) remove(op *Op, s *slot) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid)
 }
 
-// addEvent records a change of the pinset. stored is the pin before it.
+// addEvent records a pinset change. stored is the pin before the change.
 func (a *application) addEvent(op *Op, stored []byte) error {
 	if !op.ChangesPin() {
 		return nil

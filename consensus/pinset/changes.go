@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// maxDirty bounds the set of changed CIDs that wait for the consumer.
+// maxDirty bounds the set of changed CIDs waiting for the consumer.
 const maxDirty = 65536
 
 // Changes lists the pins that may have changed since the previous call of Next. It has no values:
@@ -73,8 +73,8 @@ func (d *dirtySet) take() (Changes, bool) {
 	return ch, true
 }
 
-// Next waits for changes of pins since the previous call and returns them. Only one consumer may
-// use it at a time. After a start it includes changes that raft replays from the log, but none from
+// Next waits for pin changes since the previous call and returns them. Only one consumer may use it
+// at a time. After a start it includes changes that raft replays from the log, but none from
 // before: scan the state once at start. It fails with ErrClosed or ctx's error.
 func (m *Machine) Next(ctx context.Context) (Changes, error) {
 	for {

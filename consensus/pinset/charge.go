@@ -9,8 +9,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// charge makes a pin count for its account, or returns the code of the quota that it exceeds. s is
-// the slot of the pin before the operation.
+// charge counts a pin toward its account's quota, or returns the code of the quota that it exceeds.
+// s is the slot of the pin before the operation.
 func (a *application) charge(op *Op, s *slot) (byte, error) {
 	want := op.charge
 	held, err := a.counted(op.Pin.Cid)
@@ -38,9 +38,9 @@ func (a *application) charge(op *Op, s *slot) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid, want.counted(want.Known))
 }
 
-// recount makes a pin count for exactly the accounts of its claims. If the account of the operation
-// is a new one, it must have room. Sizes that are still unknown count as settled with 0 bytes, so
-// that a pin of several owners is not removed because of one of them.
+// recount charges a pin to exactly the accounts of its claims. If the operation's account is newly
+// charged, it must have room. Sizes that are still unknown count as settled with 0 bytes, so that a
+// pin with several owners is not removed because of one of them.
 func (a *application) recount(op *Op) (byte, error) {
 	claimed := func(account string) bool {
 		return slices.ContainsFunc(op.claims, func(c Claim) bool { return c.Account == account })
@@ -66,7 +66,7 @@ func (a *application) recount(op *Op) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid, append(held, want.counted(true))...)
 }
 
-// admit stores the limits of a charge if the account has room for it. before is the pin's present
+// admit stores the limits of a charge if the account has room for it. before is the pin's current
 // charge, which it replaces.
 func (a *application) admit(want *Charge, before Counted, known bool) (byte, error) {
 	account, err := a.account(want.Account)
@@ -90,8 +90,8 @@ func becomesRecursive(stored []byte, pin api.Pin) (bool, error) {
 	return old.Mode == api.PinModeDirect && pin.Mode != api.PinModeDirect, err
 }
 
-// settle sets the size of a pin that counts for an account, or removes the pin if the size exceeds
-// the quota.
+// settle sets the size of a pin charged to an account, or removes the pin if the size exceeds the
+// quota.
 func (a *application) settle(op *Op, s *slot) (byte, error) {
 	held, err := a.counted(op.Pin.Cid)
 	if err != nil {
@@ -113,7 +113,7 @@ func (a *application) settle(op *Op, s *slot) (byte, error) {
 	return resultOK, a.countFor(op.Pin.Cid, held...)
 }
 
-// countFor makes a pin count for exactly these accounts.
+// countFor charges a pin to exactly these accounts.
 func (a *application) countFor(c api.Cid, next ...Counted) error {
 	before, err := a.counted(c)
 	if err != nil || len(before) == 0 && len(next) == 0 {
@@ -170,7 +170,7 @@ func (a *application) set(key, value []byte) error {
 	return nil
 }
 
-// counted returns the accounts for which a pin counts.
+// counted returns the accounts that a pin is charged to.
 func (a *application) counted(c api.Cid) ([]Counted, error) {
 	s, err := a.slot(chargeKey(c))
 	if err != nil || s.value == nil {
@@ -196,7 +196,7 @@ func (s *Store) Account(name string) (Account, error) {
 	return decodeAccount(stored)
 }
 
-// Counted returns the accounts for which a pin counts.
+// Counted returns the accounts that a pin is charged to.
 func (s *Store) Counted(c api.Cid) ([]Counted, error) {
 	stored, err := s.lookUp(chargeKey(c))
 	if err != nil || stored == nil {
@@ -205,8 +205,8 @@ func (s *Store) Counted(c api.Cid) ([]Counted, error) {
 	return decodeCounted(stored)
 }
 
-// Unsettled returns the first limit CIDs after one, in byte order, whose pins count for an account
-// with an unknown size. api.CidUndef starts from the beginning.
+// Unsettled returns up to limit CIDs following after, in byte order, whose pins are charged to an
+// account but have no known size yet. api.CidUndef starts from the beginning.
 func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error) {
 	from := []byte{keyUnsettled}
 	if after.Defined() {

@@ -12,11 +12,11 @@ import (
 )
 
 // Claim is one owner's request to keep a CID pinned. The content is held as its strictest claim
-// requires, until the last claim ends.
+// requires, until the last claim is gone.
 type Claim struct {
 	// Owner is empty for the cluster itself.
 	Owner string
-	// Account is the account for which the claim counts; empty: none.
+	// Account is the account that the claim is charged to; empty: none.
 	Account string
 	// Pin has the owner's options, without holders.
 	Pin api.Pin
@@ -61,7 +61,7 @@ func (e Entry) As(owner string, now time.Time) api.Pin {
 	return own
 }
 
-// With returns the entry with a claim added. It replaces an earlier claim of the same owner.
+// With returns the entry with a claim added. It replaces the same owner's earlier claim.
 func (e Entry) With(c Claim) Entry {
 	claims := slices.Clone(e.Claims)
 	switch i := slices.IndexFunc(claims, func(old Claim) bool { return old.Owner == c.Owner }); {
@@ -114,7 +114,7 @@ func (e Entry) Op() Op {
 	return op
 }
 
-// Counting returns the operations that store the entry and make the pin count for exactly these
+// Counting returns the operations that store the entry and charge the pin to exactly these
 // accounts, regardless of quotas. They belong in one atomic call.
 func (e Entry) Counting(counted []Counted) []Op {
 	e.recount = e.recount || e.Revision > 0 || len(counted) > 0
@@ -179,8 +179,8 @@ func union[T any](a, b []T, equal func(T, T) bool) []T {
 }
 
 // Entry returns a pin with its claims; without a pin there are none. A pin stored without claims
-// has one, of the account for which it counts or else of the cluster. Builds before claims stored
-// all pins so.
+// gets one, owned by the account it is charged to or otherwise by the cluster. Builds that predate
+// claims stored all pins this way.
 func (s *Store) Entry(_ context.Context, c api.Cid) (Entry, error) {
 	stored, err := s.lookUp(pinKey(c))
 	if err != nil || stored == nil {

@@ -22,9 +22,9 @@ type outcome struct {
 	packed []byte // results of the operations
 }
 
-// clientTable keeps the outcomes of recent entries, so that an entry that was proposed twice is
-// applied once. It is replicated state, so its content depends only on the log. Only the machine's
-// apply goroutine uses it.
+// clientTable keeps the outcomes of recent entries, so that an entry proposed twice is applied
+// once. It is replicated state, so its content depends only on the log. Only the machine's apply
+// goroutine uses it.
 type clientTable struct {
 	clients map[ClientID]*client
 }

@@ -55,7 +55,7 @@ func (r *reader) count(size int) int {
 	return int(n)
 }
 
-// end returns the first error, which may be that bytes are left over.
+// end returns the first error, or an error if bytes are left over.
 func (r *reader) end() error {
 	if len(r.buf) > 0 {
 		r.fail("%d bytes left over", len(r.buf))

@@ -56,7 +56,7 @@ type entryCall struct {
 }
 
 // EncodeCall encodes a call for a log entry. If atomic is set, all operations take effect or none.
-// Errors match ErrInvalid, except that of a FailedOp.
+// Errors match ErrInvalid, except a FailedOp's own error.
 func EncodeCall(atomic bool, ops ...Op) ([]byte, error) {
 	b := []byte{0}
 	if atomic {
@@ -98,7 +98,7 @@ func (o Op) appendHead(b []byte) []byte {
 	return b
 }
 
-// EncodeEntry joins encoded calls to an entry.
+// EncodeEntry joins encoded calls into an entry.
 func EncodeEntry(client ClientID, seq uint64, calls ...[]byte) []byte {
 	size := 1 + clientIDLen + 2*binary.MaxVarintLen64
 	for _, c := range calls {

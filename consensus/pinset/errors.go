@@ -14,16 +14,16 @@ var (
 	ErrInvalid = errors.New("invalid operation")
 	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = corrupt.Err
-	// ErrForeign: this peer holds changes that the cluster does not know, because the disks of others
-	// were rolled back.
+	// ErrForeign: this peer holds changes unknown to the cluster, because other peers' disks were
+	// rolled back.
 	ErrForeign = errors.New("this peer holds changes that the cluster does not know")
-	// ErrConflict is the result of an operation whose condition does not hold.
+	// ErrConflict is the result of an operation whose condition fails.
 	ErrConflict = errors.New("changed by another request meanwhile")
 	// ErrNotApplied is the result of a valid operation in an atomic call that failed because of
 	// another one.
 	ErrNotApplied = errors.New("not applied, because another operation of the same call failed")
-	// ErrOverPins is the result of a pin that exceeds its account's number of pins.
+	// ErrOverPins is the result of a pin that exceeds its account's pin quota.
 	ErrOverPins = errors.New("the account has reached its number of pins")
-	// ErrOverBytes is the result of a pin that exceeds its account's number of bytes.
+	// ErrOverBytes is the result of a pin that exceeds its account's byte quota.
 	ErrOverBytes = errors.New("the pin exceeds the account's number of bytes")
 )

@@ -20,8 +20,8 @@ import (
 // The value holds kind, time, CID, name and account. Source and shares follow, unless an earlier
 // build wrote it. Events are not in snapshots: a peer that received one has only later events.
 const (
-	// minEvents is how many events are kept at least. When there are eventSlack more, the oldest
-	// are removed together.
+	// minEvents is the minimum number of events kept. When there are eventSlack more, the oldest are
+	// removed together.
 	minEvents  = 1_000_000
 	eventSlack = minEvents / 16
 	// maxEventName is the maximum length of a stored name.

@@ -24,27 +24,27 @@ type Position struct{ Index, Count uint64 }
 // EndOf returns the position after all events of an entry.
 func EndOf(index uint64) Position { return Position{index, math.MaxUint64} }
 
-// Event is one change of the pinset.
+// Event is one change to the pinset.
 type Event struct {
 	At   Position // the position after this event
 	Kind OpKind   // OpPin or OpUnpin
 	Cid  api.Cid
 	Name string    // of the pin; empty for OpUnpin
-	Time time.Time // by the clock of the leader
+	Time time.Time // on the leader's clock
 	By   string    // account behind the change; empty: the cluster, or unknown
 	// Source describes the request behind the change, see ByKey; empty: unknown.
 	Source string
-	// Shares has the accounts whose claims have changed. It is empty if only the cluster has any.
+	// Shares lists the accounts whose claims changed. It is empty if only the cluster has a claim.
 	Shares []Share
 }
 
-// Remembers reports whether all changes of the pinset after a position are kept.
+// Remembers reports whether all pinset changes after a position are still kept.
 func (m *Machine) Remembers(p Position) bool {
 	_, err := m.EventsAfter(context.Background(), p, 0)
 	return err == nil
 }
 
-// Recent returns up to limit of the latest changes of the pinset, oldest first.
+// Recent returns up to limit of the latest pinset changes, oldest first.
 func (m *Machine) Recent(limit int) (found []Event) {
 	// There are none if the state is closing.
 	_ = m.EventsBefore(context.Background(), time.Time{}, func(e Event) bool {
@@ -56,8 +56,8 @@ func (m *Machine) Recent(limit int) (found []Event) {
 	return found
 }
 
-// Events waits for changes of the pinset after a position and returns up to limit of them. It fails
-// with ErrForgotten, ErrClosed or ctx's error.
+// Events waits for pinset changes after a position and returns up to limit of them. It fails with
+// ErrForgotten, ErrClosed or ctx's error.
 func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Event, error) {
 	for {
 		applied := m.Applied() // read first: the events of this entry are stored

@@ -14,11 +14,11 @@ import (
 //	'i', name, CID                  for pins with a name
 //	'k', metadata key, value, CID   for each metadata item with a key
 //
-// Keys sort like their texts. A text is cut after maxTermBytes; a scan compares the rest with the
-// pin itself. A zero byte in a text becomes 00 ff, and 00 00 ends the text.
+// Keys sort like their texts. A text is truncated to maxTermBytes; a scan compares the rest with
+// the pin itself. A zero byte in a text becomes 00 ff, and 00 00 ends the text.
 const maxTermBytes = 512
 
-// appendText appends a text without its end, as a prefix of all longer texts.
+// appendText appends a text without its terminator, so that it is a prefix of all longer texts.
 func appendText(b []byte, s string) []byte {
 	for _, c := range []byte(s[:min(len(s), maxTermBytes)]) {
 		if b = append(b, c); c == 0 {

@@ -13,8 +13,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// Each peer builds the local indexes by itself. They are not in snapshots, because earlier builds
-// do not know them. They have keys only:
+// Each peer builds its own local indexes. They are not in snapshots, because earlier builds do not
+// know them. They have keys only:
 //
 //	'd', time of the last change, CID    for each pin
 //	'e', first expiry, CID               for each pin with a claim that expires
@@ -33,7 +33,7 @@ func allKeys(p api.Pin, claims []Claim) [][]byte {
 	return slices.Concat(timeKeys(p, claims), indexKeys(p), claimKeys(claims))
 }
 
-// timeKeys returns the keys of a pin in the indexes of times.
+// timeKeys returns the keys of a pin in the date and expiry indexes.
 func timeKeys(p api.Pin, claims []Claim) [][]byte {
 	if end := endKey(p, claims); end != nil {
 		return [][]byte{dateKey(p), end}
@@ -94,7 +94,7 @@ func isLocal(key []byte) bool {
 // mismatch instead, and restart their event history.
 const longEvents = 1 << 63
 
-// indexBatch is how many bytes of the indexes are written at once.
+// indexBatch is how many bytes of the indexes are written per batch.
 const indexBatch = 4 << 20
 
 // buildIndexes rebuilds the local indexes after a restore, and after an earlier build has written

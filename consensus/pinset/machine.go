@@ -16,21 +16,21 @@ import (
 
 // Options configure Open. All but FS and CacheBytes are required.
 type Options struct {
-	// FS holds Dir and Scratch (the operating system's files).
+	// FS holds Dir and Scratch; nil: the operating system's file system.
 	FS vfs.FS
 	// Dir holds the state. Open creates it if needed. No other Machine may use it.
 	Dir string
-	// Scratch is a path beside Dir, on the same file system. Restores create and delete a directory
+	// Scratch is a path next to Dir, on the same file system. Restores create and delete a directory
 	// there.
 	Scratch string
-	// CacheBytes is the size of the block cache (Pebble's default).
+	// CacheBytes is the size of the block cache; 0: Pebble's default.
 	CacheBytes int64
 	// Logger receives Pebble's log lines.
 	Logger *slog.Logger
-	// Fatal is called when entries can no longer be applied. It should end the process, because the
+	// Fatal is called when entries can no longer be applied. It should exit the process, because the
 	// machine refuses all work afterwards.
 	Fatal func(error)
-	// Closing Done ends waits for changes and for the applied index.
+	// Closing Done cancels waits for changes and for the applied index.
 	Done <-chan struct{}
 }
 

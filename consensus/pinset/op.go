@@ -26,19 +26,19 @@ const (
 	OpSetValue OpKind = 5
 	// OpDelValue deletes the value of a key. Its result is state.ErrNotFound if there is none.
 	OpDelValue OpKind = 6
-	// OpSettle sets the size of a pin that counts for an account and was made before its size was
-	// known. If the size exceeds the quota, the pin is removed and the result is ErrOverBytes. If the
-	// size is already known, the result is state.ErrNotFound.
+	// OpSettle sets the size of a pin that was charged to an account before its size was known. If the
+	// size exceeds the quota, the pin is removed and the result is ErrOverBytes. If the size is
+	// already known, the result is state.ErrNotFound.
 	OpSettle OpKind = 7
 )
 
 const (
 	// conditional is the flag of an operation with a revision, in its kind byte.
 	conditional = 0x80
-	// charged is the flag of a pin that counts for an account.
+	// charged is the flag of a pin charged to an account.
 	charged = 0x40
-	// recounted is the flag of a pin that must count for exactly the accounts of its claims. Builds
-	// without claims stop at it.
+	// recounted is the flag of a pin that must be charged to exactly the accounts of its claims.
+	// Builds that predate claims stop when they reach it.
 	recounted = 0x20
 )
 
@@ -97,7 +97,7 @@ func SetValueOp(key string, data []byte) Op {
 // DelValueOp returns the operation that deletes the value of a key.
 func DelValueOp(key string) Op { return Op{Kind: OpDelValue, Value: Value{Key: key}} }
 
-// FailedOp stands in for an operation that could not be made. A call that contains it fails with
+// FailedOp stands in for an operation that could not be built. A call that contains it fails with
 // err, and is never proposed.
 func FailedOp(err error) Op { return Op{Kind: OpSetValue, failure: err} }
 
@@ -109,14 +109,14 @@ func (o Op) IfRevision(n uint64) Op {
 	return o
 }
 
-// For returns o, which must be OpPin, with a charge: a new pin counts for the charge's account. Its
-// result is ErrOverPins or ErrOverBytes if it exceeds the account's quota.
+// For returns o, which must be OpPin, with a charge: a new pin counts toward that account's quota.
+// Its result is ErrOverPins or ErrOverBytes if it exceeds the account's quota.
 func (o Op) For(c Charge) Op {
 	o.charge = &c
 	return o
 }
 
-// Recounts reports whether the operation may make an existing pin count for another account.
+// Recounts reports whether the operation may charge an existing pin to another account.
 func (o Op) Recounts() bool { return o.recount }
 
 // ChangesPin reports whether the operation pins or unpins.

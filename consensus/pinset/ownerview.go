@@ -14,8 +14,8 @@ type OwnerView struct {
 	*Store
 	Owner string
 	Sees  func(Entry) bool  // whether the owner may see a pin
-	Mask  func(Entry) Entry // hides the options of others; may be nil
-	Now   time.Time         // claims that have ended by then do not count
+	Mask  func(Entry) Entry // hides other owners' options; may be nil
+	Now   time.Time         // claims that have expired by then do not count
 }
 
 var _ state.ReadOnly = OwnerView{}
@@ -57,7 +57,7 @@ func (s OwnerView) of(e Entry) api.Pin {
 	return e.As(s.Owner, s.Now)
 }
 
-// hasOwn reports whether the owner finds a pin by a claim of its own, and not by the pin itself.
+// hasOwn reports whether the owner finds a pin through its own claim's index keys, not the pin's.
 func (s OwnerView) hasOwn(e Entry) bool {
 	own := e.Of(s.Owner)
 	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// A pin in a log entry is the protobuf form of ipfs-cluster's library, with the fields that this
+// A pin in a log entry is the protobuf form of ipfs-cluster's library, plus the fields that this
 // form loses:
 //
 //	uvarint length, protobuf
@@ -96,7 +96,7 @@ func decodePin(b []byte) (api.Pin, error) {
 		return api.Pin{}, fmt.Errorf("decode pin: %w: no CID", ErrCorrupt)
 	}
 	p.Type, p.Mode, p.UserAllocations = api.PinType(typ), api.PinMode(mode), users
-	// The library returns local time, so that peers in different time zones would print the pin
+	// The library returns local time, so peers in different time zones would print the pin
 	// differently.
 	if !p.ExpireAt.IsZero() {
 		p.ExpireAt = p.ExpireAt.UTC()
@@ -109,7 +109,6 @@ func decodePin(b []byte) (api.Pin, error) {
 
 // appendStored appends a stored pin or value: its revision as uvarint, then the data as in the log
 // entry that wrote it. The revision is the index of that entry.
-
 func appendStored(b []byte, revision uint64, data []byte) []byte {
 	return append(binary.AppendUvarint(b, revision), data...)
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// A pin may count for accounts, in their number of pins and of bytes. It counts for the account
-// that created it until it is removed, for whatever reason. A pin with claims of several owners
-// counts for the account of each, see Claim. Pins without an account have no record here.
+// A pin may count toward the pin and byte quotas of accounts. It is charged to the account that
+// created it until it is removed, for whatever reason. A pin claimed by several owners is charged
+// to each owner's account, see Claim. Pins without an account have no record here.
 //
 // The keys are
 //
 //	'a', account  usage and limits of the account: an Account
-//	'c', CID      the accounts for which the pin counts: one Counted or more
+//	'c', CID      the accounts that the pin is charged to: one Counted or more
 //	'u', CID      no value; the size of the pin is not known yet
 
-// Charge names the account for which a new pin counts. An existing pin keeps its accounts, or has
+// Charge names the account that a new pin is charged to. An existing pin keeps its accounts, or has
 // none, unless it was direct and becomes recursive.
 type Charge struct {
 	Account string
@@ -121,7 +121,7 @@ func (a Account) checkLimits(pins, bytes uint64, known bool) byte {
 	}
 }
 
-// Counted names an account for which a pin counts, with the pin's size if that is known.
+// Counted names an account that a pin is charged to, with the pin's size if that is known.
 type Counted struct {
 	Account string
 	Bytes   uint64

@@ -19,8 +19,8 @@ func pinKey(c api.Cid) []byte {
 	return append(append(make([]byte, 0, 1+c.ByteLen()), keyPin), c.KeyString()...)
 }
 
-// List implements state.ReadOnly. It sends all pins of one moment, ordered by the bytes of their
-// CIDs, and closes out. It stops when ctx ends.
+// List implements state.ReadOnly. It sends a consistent view of all pins, ordered by the bytes of
+// their CIDs, and closes out. It stops when ctx ends.
 func (s *Store) List(ctx context.Context, out chan<- api.Pin) error {
 	return s.list(ctx, nil, out)
 }
@@ -93,8 +93,8 @@ func (s *Store) counter(key string) (uint64, error) {
 	return s.number(key)
 }
 
-// collect decodes the first limit records within the bounds, in the state of one moment. decode
-// must copy the bytes that it keeps.
+// collect decodes the first limit records within the bounds, from a consistent view. decode must
+// copy the bytes that it keeps.
 func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, limit int,
 	decode func(key, value []byte) (T, error)) (all []T, err error) {
 	if err := s.enter(); err != nil {

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Restore implements raft.FSM. It replaces the whole state by a snapshot. It writes the snapshot to
-// table files beside the state and verifies them. Then one atomic step of the store ingests them
-// and drops the old state. A crash leaves the old state or the new one, and readers see one or the
+// Restore implements raft.FSM. It replaces the whole state with a snapshot. It writes the snapshot
+// to table files next to the state and verifies them. The store then atomically ingests them and
+// drops the old state. A crash leaves the old state or the new one, and readers see one or the
 // other.
 func (m *Machine) Restore(source io.ReadCloser) error {
 	// raft closes the source, and keeps its log if this fails.

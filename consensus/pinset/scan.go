@@ -14,8 +14,8 @@ import (
 )
 
 // Query selects pins that meet all conditions that are set. The zero value selects all. Pins are
-// ordered by the bytes of their CIDs, with NamePrefix or ByName by name, with MetaKey by metadata
-// value, and with ByDate by the time of the last change.
+// ordered by CID bytes by default, by name with NamePrefix or ByName, by metadata value with
+// MetaKey, and by modification time with ByDate.
 type Query struct {
 	// NamePrefix is a prefix of the name.
 	NamePrefix string
@@ -27,8 +27,8 @@ type Query struct {
 	ByDate bool
 	// Backward reverses the order.
 	Backward bool
-	// After is the next of an earlier scan of the same query, in either direction. The scan continues
-	// there.
+	// After is the cursor returned by an earlier scan of the same query, in either direction. The scan
+	// resumes there.
 	After string
 	// Limit is the maximum number of pins; 0 or less: no limit.
 	Limit int
@@ -104,10 +104,10 @@ func (q Query) bounds() (*pebble.IterOptions, error) {
 	return between(lower, upper), nil
 }
 
-// Scan calls f with each pin that q selects, in the state of one moment. It holds one pin in memory
-// at a time. It stops with f's error when f fails. next continues the scan after the last pin that
-// f accepted, and is empty at the end. It stays valid when the pinset changes: pins that stay are
-// returned once. f must not close the state. Other errors match ErrInvalid, ErrClosed or
+// Scan calls f with each pin that q selects, from a consistent view. It holds one pin in memory at
+// a time. It stops with f's error when f fails. The cursor next resumes the scan after the last pin
+// that f accepted, and is empty at the end. It stays valid when the pinset changes: pins that
+// remain are returned once. f must not close the state. Other errors match ErrInvalid, ErrClosed or
 // ErrCorrupt, or come from ctx or the disk.
 func (s *Store) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string, err error) {
 	return s.scan(ctx, q, nil, f)
@@ -145,7 +145,7 @@ func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
 type cursor struct {
 	*Store
 	as     *OwnerView
-	ranges []keyRange       // which the scan merges
+	ranges []keyRange       // the ranges that the scan merges
 	pins   *pebble.Iterator // nil when scanning the pins themselves
 }
 
@@ -159,7 +159,7 @@ func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 
 // openIndex opens the other ranges that an index scan reads: the pins and the viewer's claims.
 func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
-	// Clones read the same moment.
+	// Clones share the same view of the state.
 	clone := func(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
 		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: bounds})
 	}
@@ -228,7 +228,7 @@ func (c *cursor) run(ctx context.Context, q Query, f func(api.Pin) error) (next 
 	return "", nil
 }
 
-// nearest returns the range with the next key, nil at the end of all.
+// nearest returns the range with the next key, or nil when all are exhausted.
 func (c *cursor) nearest(backward bool) (next *keyRange) {
 	for i := range c.ranges {
 		r := &c.ranges[i]
@@ -276,7 +276,7 @@ func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
 	}
 	p = c.as.of(e)
 	if by := r.key()[0]; len(e.Claims) > 1 && (by == keyName || by == keyMetadata) {
-		// The key may have a masked text, which the cursor would reveal.
+		// The key may contain masked text, which the cursor would reveal.
 		_, found = slices.BinarySearchFunc(indexKeys(p), r.key(), bytes.Compare)
 		return p, found, nil
 	}

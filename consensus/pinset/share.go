@@ -14,7 +14,7 @@ type Share struct {
 }
 
 // sharesOf compares a stored pin, nil if there is none, with the result of an operation. The claims
-// of the account by count as changed even if they are the same.
+// of the acting account, by, count as changed even if they are the same.
 func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	var before []Claim
 	if stored != nil {

@@ -72,7 +72,7 @@ func (a *application) commit() error {
 		}
 		switch s.key[0] {
 		case keyValue:
-			if key := string(s.key[1:]); key != ByKey { // no consumer follows these
+			if key := string(s.key[1:]); key != ByKey { // nothing watches ByKey
 				values = append(values, key)
 			}
 		case keyMember, keyAccount, keyCharge, keyUnsettled:
@@ -109,7 +109,7 @@ func (a *application) commit() error {
 		}
 	}
 	a.count = count
-	// The index comes last, so that callers that wait for it find the changes.
+	// The applied index is set last, so that callers waiting for it see the changes.
 	a.dirty.add(cids)
 	a.spaces.changed(a.index, values)
 	a.setApplied(a.index)
@@ -135,7 +135,7 @@ func (a *application) writeValue(s *slot) error {
 	}
 }
 
-// writeIndexes replaces the index keys of the old version by those of the new one.
+// writeIndexes replaces the old version's index keys with the new version's.
 func (a *application) writeIndexes(s *slot) error {
 	var old [][]byte
 	if s.before != nil {

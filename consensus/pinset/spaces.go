@@ -8,8 +8,7 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// spaces records the last change of values by the space of their keys. Callers can wait for the
-// next one.
+// spaces records when the values of each space last changed. Callers can wait for the next change.
 type spaces struct {
 	mu      sync.Mutex
 	all     uint64            // index at which any value may have changed
@@ -42,7 +41,7 @@ func (s *spaces) changedAll(index uint64) {
 }
 
 // NextValues waits until a value of a space may have changed after entry seen, and returns the
-// entry for the next call. Read Values after it. The first call, with 0, returns at once unless
+// entry for the next call. Read Values after it. The first call, with 0, returns immediately unless
 // nothing was ever applied. Any number of callers may wait. It fails with ErrClosed or ctx's error.
 func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (uint64, error) {
 	s := m.spaces

@@ -77,8 +77,8 @@ func openStore(o Options) (*Store, error) {
 		// Applying continues while tables are written.
 		MemTableStopWritesThreshold: 4,
 		EventListener: &pebble.EventListener{
-			// The caller that met the damage gets an error too. While the state is being opened that is
-			// enough.
+			// The caller that hit the corruption also gets an error. While the state is being opened, that
+			// is enough.
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				if opened.Load() {
 					o.Fatal(fmt.Errorf("state: file %s: %w: %w", i.Path, ErrCorrupt, i.Details))
@@ -107,7 +107,7 @@ func openStore(o Options) (*Store, error) {
 	return s, nil
 }
 
-// checkVersion refuses a state of another layout, and sets the version of a new one.
+// checkVersion rejects a state with another layout, and writes the version to a new state.
 func (s *Store) checkVersion() error {
 	v, err := s.value([]byte(metaVersion))
 	if err != nil {

@@ -28,7 +28,7 @@ type tables struct {
 
 	version, applied, count []byte
 	pins                    uint64
-	indexed, expected       indexSum // index keys in the snapshot, and those of its pins
+	indexed, expected       indexSum // index keys in the snapshot, and those derived from its pins
 	counted                 countedSum
 	clients                 *clientTable
 }

@@ -56,14 +56,13 @@ func (s *Store) Value(_ context.Context, key string) (Value, error) {
 	return decodeValue(key, stored)
 }
 
-// Values returns the values whose key begins with prefix, ordered by key, in the state of one
-// moment.
+// Values returns the values whose key begins with prefix, ordered by key, from a consistent view.
 func (s *Store) Values(ctx context.Context, prefix string) ([]Value, error) {
 	return s.ValuesBetween(ctx, prefix, prefix+"\xff", math.MaxInt) // keys are UTF-8
 }
 
-// ValuesBetween returns the first limit values with from <= key < to, ordered by key, in the state
-// of one moment.
+// ValuesBetween returns the first limit values with from <= key < to, ordered by key, from a
+// consistent view.
 func (s *Store) ValuesBetween(ctx context.Context, from, to string, limit int) ([]Value, error) {
 	// The upper bound keeps the iterator out of deleted values after the range.
 	values, err := collect(ctx, s, between(valueKey(from), valueKey(max(from, to))), limit,

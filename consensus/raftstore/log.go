@@ -32,7 +32,7 @@ type Options struct {
 	SegmentBytes int
 	// Logger receives raft-wal's log lines.
 	Logger hclog.Logger
-	// Fatal is called, after Arm, when a write has failed or a stored entry is damaged. It should end
+	// Fatal is called, after Arm, when a write has failed or a stored entry is damaged. It should exit
 	// the process, because the log refuses all writes afterwards.
 	Fatal func(error)
 	// Room reports whether the disk has space. After a write that failed for lack of space, the log is
@@ -109,7 +109,7 @@ func (l *Log) open() (*wal.WAL, error) {
 	return w, nil
 }
 
-// Arm makes later faults fatal. Until then, the caller that starts raft gets them as errors.
+// Arm makes later failures fatal. Until then, they are returned to the caller that starts raft.
 func (l *Log) Arm() { l.armed.Store(true) }
 
 // Close closes the files. raft must have stopped. It may be called twice.
@@ -293,7 +293,7 @@ func (l *Log) repair() error {
 	return nil
 }
 
-// fail stores the first failure for good and, after Arm, reports it.
+// fail records the first failure permanently and, after Arm, reports it.
 func (l *Log) fail(err error) error {
 	l.failMu.Lock()
 	first := l.failed == nil

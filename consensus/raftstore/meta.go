@@ -21,9 +21,9 @@ import (
 // The meta file holds raft's term and vote, which must never be lost, and the list of the log's
 // files. It is one frame, see files.go.
 //
-// Zeros fill it up to metaBytes. It is replaced as a whole: the new content goes to a spare file
-// that already has its space on the disk, then the two files are exchanged. An election thus needs
-// no free space. There is always one whole file, and damage cannot make it look like an older one.
+// It is padded with zeros to metaBytes. It is replaced as a whole: the new content goes to a
+// preallocated spare file, then the two files are exchanged. An election thus needs no free space.
+// There is always one complete file, and damage cannot make it look like an older one.
 const (
 	metaName  = "meta"
 	spareName = "meta.spare"
@@ -131,7 +131,7 @@ func (m *meta) save(c metaContent) error {
 	return nil
 }
 
-// prepareSpare allocates the space of the spare file.
+// prepareSpare preallocates the spare file.
 func (m *meta) prepareSpare() error {
 	spare := filepath.Join(m.dir, spareName)
 	if info, err := os.Stat(spare); err == nil && info.Size() >= metaBytes {

@@ -30,7 +30,7 @@ const (
 	tempSuffix = ".tmp"
 )
 
-// snapHeader is the metadata that raft needs of a snapshot.
+// snapHeader is the metadata that raft needs for a snapshot.
 type snapHeader struct {
 	Version            raft.SnapshotVersion
 	Index, Term        uint64
@@ -41,7 +41,7 @@ type snapHeader struct {
 // Snapshots is raft's snapshot store. It keeps the newest snapshot.
 type Snapshots struct {
 	dir string
-	mu  sync.Mutex // serializes changes of the files
+	mu  sync.Mutex // serializes changes to the files
 }
 
 var _ raft.SnapshotStore = (*Snapshots)(nil)
@@ -157,7 +157,7 @@ func (r *snapReader) Read(b []byte) (int, error) {
 		}
 		return n, err
 	}
-	// Some readers know the size and never read the end, so the last piece must already report damage.
+	// Some readers know the size and never read to EOF, so the last chunk must report any damage.
 	if r.end = r.verify(); !errors.Is(r.end, io.EOF) {
 		return n, r.end
 	}

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// swap replaces file b by a in one atomic step. If the file system supports an exchange, a is b's
-// old file afterwards, otherwise it is gone.
+// swap atomically replaces file b with a. If the file system supports an exchange, a is b's old
+// file afterwards, otherwise it is gone.
 func swap(a, b string) error {
 	err := unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
 	if err == nil {

@@ -4,5 +4,5 @@ package raftstore
 
 import "os"
 
-// swap replaces file b by a in one atomic step. a is gone afterwards.
+// swap atomically replaces file b with a. a is gone afterwards.
 func swap(a, b string) error { return os.Rename(a, b) }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Codec is the stored form of values.
+// Codec converts values to and from their stored form.
 type Codec[T any] struct {
 	Encode func(T) ([]byte, error)
 	Decode func([]byte) (T, error)
@@ -19,8 +19,8 @@ func Bytes() Codec[[]byte] {
 	return Codec[[]byte]{same, same}
 }
 
-// JSON stores values as JSON. Version 0 has no version in its form. With another one the value must
-// be an object, and gets the member "version" first.
+// JSON stores values as JSON. Version 0 stores no version. With any other version the value must be
+// an object, and a "version" field is prepended.
 func JSON[T any](version int) Codec[T] {
 	head := `{"version":` + strconv.Itoa(version)
 	return Codec[T]{

@@ -1,5 +1,5 @@
-// Package records keeps typed values in the replicated state. A [Table] has the values of one kind:
-// how they are encoded, whether they are sealed, and their keys. Package space lists the kinds.
+// Package records keeps typed values in the replicated state. A [Table] describes one kind of
+// value: its encoding, its keys, and whether it is sealed. Package space lists the kinds.
 //
 // Changes are operations, which callers commit together with others. They are compare-and-swap on
 // the record's revision.
@@ -38,7 +38,7 @@ type Sealer interface {
 	Open(key string, sealed []byte) ([]byte, error)
 }
 
-// Table has the records of one type below a prefix. Any goroutine may use it.
+// Table holds the records of one type under a key prefix. Any goroutine may use it.
 type Table[T any] struct {
 	State  State
 	Prefix string // of the keys, followed by the ID of a record
@@ -51,7 +51,7 @@ func NewTable[T any](s State, prefix string) Table[T] {
 	return Table[T]{State: s, Prefix: prefix, Codec: JSON[T](1)}
 }
 
-// Record is a value with its place in the table.
+// Record is a value with its ID and revision.
 type Record[T any] struct {
 	ID    string
 	Value T
@@ -73,7 +73,7 @@ func (t Table[T]) Get(ctx context.Context, id string) (Record[T], error) {
 }
 
 // All returns all records by ID, linearizably unless ctx is stale. It skips unreadable records,
-// such as those of a later release, and names them in faults.
+// such as those written by a later release, and reports them in faults.
 func (t Table[T]) All(ctx context.Context) (all []Record[T], faults, err error) {
 	values, err := t.State.Values(ctx, t.Prefix)
 	if err != nil {
@@ -137,7 +137,7 @@ func (t Table[T]) Delete(r Record[T]) pinset.Op {
 	return pinset.DelValueOp(t.Prefix + r.ID).IfRevision(r.Revision)
 }
 
-// Commit makes all changes or none. It returns the error of the failed operation.
+// Commit applies all operations or none. It returns the error of the failed operation.
 func Commit(ctx context.Context, s State, ops ...pinset.Op) error {
 	done, err := s.CommitAtomic(ctx, ops...)
 	if err != nil {
@@ -146,11 +146,11 @@ func Commit(ctx context.Context, s State, ops ...pinset.Op) error {
 	return done.Err()
 }
 
-// retryPause is the pause after a failed call of Follow.
+// retryPause is the pause before Follow retries a failed call.
 const retryPause = time.Second
 
-// Follow calls apply at once and after every change in a space, until ctx ends. It retries a failed
-// call.
+// Follow calls apply immediately and after every change in a space, until ctx ends. It retries a
+// failed call.
 func Follow(ctx context.Context, s State, space string, logger *slog.Logger,
 	apply func(context.Context) error) error {
 	for seen := uint64(0); ; {

@@ -11,17 +11,17 @@ type Use struct {
 	Cid     api.Cid
 	Name    string // of the pin
 	Release bool   // removes the reference
-	// Relabel adds no reference. It gives the claim this name, and the account that pays now.
+	// Relabel adds no reference. It gives the claim this name, and charges it to the current payer.
 	Relabel bool
-	// Uploaded ends the claim of the caller on the content, if that ends within an hour anyway: it
-	// only protected an upload.
+	// Uploaded removes the caller's claim on the content if it expires within an hour anyway: it only
+	// protected an upload.
 	Uploaded bool
 }
 
-// UsesKey is the metadata of a claim whose owner uses the content several times.
+// UsesKey is the metadata key for a claim's reference count, set if there are several references.
 const UsesKey = "uses"
 
-// Uses returns how often the owner of a claim uses its content.
+// Uses returns how many references the owner of a claim has to its content.
 func Uses(claimed api.Pin) int {
 	if !claimed.Defined() {
 		return 0

@@ -7,16 +7,16 @@ package space
 
 import "strings"
 
-// Space is a kind of replicated values.
+// Space is one kind of replicated value.
 type Space struct {
 	Name string
-	// Flushed values reach the disk at once, because they restrict access. After a crash a peer needs
-	// them before it has a leader, without which raft cannot replay the log.
+	// Flushed values reach the disk immediately, because they restrict access. After a crash a peer
+	// needs them before it has a leader, without which raft cannot replay the log.
 	Flushed bool
 	// Overwritten values are replaced by a restore even without force, because every cluster in use
 	// has some.
 	Overwritten bool
-	// Initial values exist in every new cluster, which counts as empty with them.
+	// Initial values exist in every new cluster, which still counts as empty.
 	Initial bool
 	// Unsaved values are not in backups.
 	Unsaved bool
@@ -45,8 +45,8 @@ const (
 	Node      = "node"       // IDs of nodes, which are aliases of the key called self
 	Object    = "object"     // objects and uploads in buckets
 	PSA       = "psa"        // requests of the pinning service
-	Public    = "public"     // nodes of the public network that members have met
-	Purge     = "purge"      // changed names that the CDN may still have
+	Public    = "public"     // public network nodes that members have seen
+	Purge     = "purge"      // changed names that the CDN may still have cached
 	Record    = "record"     // IPNS records that clients have stored
 	Removed   = "removed"    // pins whose removal can be undone
 	Secret    = "secret"     // the data keys, sealed with the secret
@@ -84,7 +84,7 @@ func All() []Space {
 	}
 }
 
-// Of returns the space of a key. A later program may have added it; then only its name is known.
+// Of returns the space of a key. A later release may have added it; then only its name is known.
 func Of(key string) Space {
 	name, _, _ := strings.Cut(key, "/")
 	for _, s := range All() {
