@@ -32,7 +32,7 @@ import (
 func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
-	near, all := blockservice.New(store, o.Held), n.Blocks // the blocks of near count as cached
+	near, all := blockservice.New(store, o.Held), n.Blocks // blocks from near count as cached
 	records, names := routing.ValueStore(n.Routing), n.Namesys
 	if cfg.Gateway.NoFetch {
 		near = blockservice.New(store, offline.Exchange(store))
@@ -95,7 +95,7 @@ func allowedBlocks(of blockservice.BlockService, p *policy.Policy) blockservice.
 }
 
 // allowedStore is a blockstore whose reads of denied blocks fail with [policy.Denied]. Has is not
-// checked: boxo calls it only for only-if-cached, and package content passes no such header on.
+// checked: boxo calls it only for only-if-cached, and package content does not forward that header.
 type allowedStore struct {
 	blockstore.Blockstore
 	policy *policy.Policy

@@ -22,7 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
-// Server limits without a setting.
+// Server limits that are not configurable.
 const (
 	readHeaderTimeout = 10 * time.Second
 	idleTimeout       = 75 * time.Second
@@ -34,18 +34,18 @@ const (
 type Options struct {
 	Node *core.IpfsNode // the real node, with its local pinner; the caller closes it
 
-	// NamesOver wraps the gateway's own name system, so that it knows as many names as the node's. The
-	// gateway has one only with Gateway.NoFetch.
+	// NamesOver wraps the gateway's own name system, so that it resolves the same names as the node's.
+	// The gateway has one only with Gateway.NoFetch.
 	NamesOver func(namesys.NameSystem) namesys.NameSystem
 
-	// Published returns the published name at a label, a host name or a key. The node's name system
+	// Published returns the published name for a label, a host name or a key. The node's name system
 	// must resolve the same addresses.
 	Published func(ctx context.Context, address string) (Name, bool)
 	// IsSite reports whether a host name is reserved for a published name.
 	IsSite func(host string) bool
 
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
-	// Names are in lower case and without ports. See gatewayconf.OtherHosts for stars.
+	// Names are in lower case and without ports. See gatewayconf.OtherHosts for wildcards.
 	Hosts map[string]Host
 	// RootRedirect is the target of the path /; empty: the node's Gateway.RootRedirect.
 	RootRedirect string
@@ -65,14 +65,14 @@ type Options struct {
 	// LandingPage is an HTML file for the path /. If it is empty, the path leads to RootRedirect, to
 	// the node's Gateway.RootRedirect, or to a built-in page.
 	LandingPage string
-	// RobotsFile is served as /robots.txt; empty: it asks crawlers to leave content alone.
+	// RobotsFile is served as /robots.txt; empty: a default that excludes crawlers from content.
 	RobotsFile string
 
 	Trust     Trust // proxies whose headers name the client
 	Limits    Limits
-	Unlimited []netip.Prefix // clients without limits per client
-	// Removals changes after content was removed from this peer, which invalidates the cache of
-	// popular files.
+	Unlimited []netip.Prefix // clients exempt from per-client limits
+	// Removals changes after content was removed from this peer, which invalidates the popular-file
+	// cache.
 	Removals func() uint64
 	// CacheBytes is the memory for popular files. 0 is a sixteenth of the available memory, a negative
 	// value turns the cache off.
@@ -83,7 +83,7 @@ type Options struct {
 	// Policy denies content. The caller runs its Serve.
 	Policy *policy.Policy
 
-	// Domains answers the requests that prove and secure a domain, and passes on all others.
+	// Domains handles the requests that verify and secure a domain, and passes on all others.
 	Domains func(http.Handler) http.Handler
 	// Observe wraps the whole handler.
 	Observe func(http.Handler) http.Handler
@@ -112,7 +112,7 @@ type setup struct {
 
 // New returns a gateway on the listener l, which it owns from then on. It serves nothing before
 // Serve. Before Open it returns 503 for everything except /healthz. The caller must call Close,
-// also after Serve has returned. New uses only the options Trust, Limits, Unlimited, Observe,
+// even after Serve has returned. New uses only the options Trust, Limits, Unlimited, Observe,
 // ShutdownTimeout and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	g := &Gateway{refusals: newRefusals()}
@@ -137,8 +137,8 @@ func New(l net.Listener, o Options) *Gateway {
 	return g
 }
 
-// Open makes the gateway serve the content of the options' node. It may be called once, also during
-// Serve. Call Close before closing the node.
+// Open makes the gateway serve the content of the options' node. It may be called once, even while
+// Serve is running. Call Close before closing the node.
 func (g *Gateway) Open(o Options) error {
 	use, err := g.Replace(o)
 	if err != nil {
@@ -153,9 +153,9 @@ func (g *Gateway) Open(o Options) error {
 }
 
 // Replace prepares new options and returns a function that puts them into effect for later
-// requests. The cache of popular files and the counts of clients start afresh. Some limits keep the
-// values of New: the number of connections, the size of headers, and the time for answers that are
-// not paced.
+// requests. The popular-file cache and the per-client counters are reset. Some limits keep the
+// values given to New: the number of connections, the header size, and the timeout for unpaced
+// responses.
 func (g *Gateway) Replace(o Options) (use func(), err error) {
 	if o.Node == nil {
 		return nil, errors.New("open gateway: no node given")
@@ -183,10 +183,10 @@ func (g *Gateway) Ready() bool { return g.ready.why() == nil }
 func (g *Gateway) Drain() { g.ready.draining.Store(true) }
 
 // Serve handles requests until ctx ends or Close is called. When ctx ends, it drains and refuses
-// new connections. Requests that run, or still arrive on open connections, get
-// Options.ShutdownTimeout. Shortly before that is over, requests still waiting for content are
-// asked to retry elsewhere. Serve then cuts the rest and returns nil. It may be called once. An
-// error means that the listener failed, or that a handler did not end after its request was cut.
+// new connections. Requests that are running, or still arrive on open connections, get
+// Options.ShutdownTimeout to finish. Shortly before it expires, requests still waiting for content
+// are asked to retry elsewhere. Serve then aborts the rest and returns nil. It may be called once.
+// An error means that the listener failed, or that an aborted handler did not return.
 func (g *Gateway) Serve(ctx context.Context) error {
 	log, grace := g.serving.Logger, g.serving.Grace
 	log.Info("gateway serving", "address", g.Addr().String())

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Headers that pages of other sites may send and read, besides those that browsers always allow.
+// Headers that cross-origin pages may send and read, besides those that browsers always allow.
 const (
 	allowedHeaders = "Content-Type, Range, User-Agent, X-Requested-With"
 	exposedHeaders = "Accept-Ranges, Content-Disposition, Content-Encoding, Content-Length, " +
@@ -24,9 +24,9 @@ func canonical(configured map[string][]string) http.Header {
 	return all
 }
 
-// headers adds headers to every answer, including refusals and redirects: without CORS headers a
+// headers adds headers to every response, including refusals and redirects: without CORS headers a
 // web page cannot tell a 429 from a broken network. It therefore precedes every step that can
-// respond. It answers preflight requests itself, because browsers do not follow their redirects.
+// respond. It handles preflight requests itself, because browsers do not follow their redirects.
 func headers(configured map[string][]string) step {
 	all := http.Header{"Access-Control-Allow-Origin": {"*"},
 		"Access-Control-Allow-Methods": {"GET, HEAD, OPTIONS"}}
@@ -53,7 +53,7 @@ func headers(configured map[string][]string) step {
 			if maps.Copy(h, all); r.Method != http.MethodOptions {
 				next.ServeHTTP(w, r)
 			} else if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
-				// No header gives a request more rights here.
+				// No header grants a request extra privileges here.
 				h.Set("Access-Control-Allow-Headers", h.Get("Access-Control-Allow-Headers")+", "+asked)
 				h.Add("Vary", "Access-Control-Request-Headers")
 			}

@@ -39,7 +39,7 @@ func ruleOf(h Host) *boxo.PublicGateway {
 }
 
 // hostRules define the allowed content of each host. Boxo's own table uses the exact text of the
-// Host header, so a wildcard, a port or another case would bypass it.
+// Host header, so a wildcard, a port or different letter case would bypass it.
 type hostRules struct {
 	named       map[string]*boxo.PublicGateway
 	others      bool // hosts without an entry serve content by path
@@ -132,7 +132,7 @@ func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {
 	return o, known || h.others
 }
 
-// onOneHost sets r.Host to the canonical name of the requested host. It removes a final dot,
+// onOneHost sets r.Host to the canonical name of the requested host. It removes a trailing dot,
 // normalizes case and uses the name that a balancer forwards. The labels before a namespace are
 // content and stay as they are.
 func onOneHost(next http.Handler) http.Handler {

@@ -21,7 +21,7 @@ type Trust = forwarded.Options
 // Limits bound the load on the gateway.
 type Limits = gatewayconf.Limits
 
-// withNodeSettings replaces 0 by the node's settings for limits that follow them.
+// withNodeSettings fills unset limits from the node's settings, where it has an equivalent.
 func withNodeSettings(l Limits, gw kubo.Gateway) Limits {
 	if l.RetrievalTimeout <= 0 {
 		l.RetrievalTimeout = gw.RetrievalTimeout.WithDefault(kubo.DefaultRetrievalTimeout)
@@ -40,8 +40,8 @@ func withNodeSettings(l Limits, gw kubo.Gateway) Limits {
 	return l
 }
 
-// isUnlimited reports whether an address has no limits per client. A connection without an address
-// did not come over a network.
+// isUnlimited reports whether an address is exempt from per-client limits. A connection without an
+// address did not come over a network.
 func (o *Options) isUnlimited(a netip.Addr) bool {
 	return !a.IsValid() || slices.ContainsFunc(o.Unlimited,
 		func(p netip.Prefix) bool { return p.Contains(a) })
@@ -59,12 +59,12 @@ func (g *Gateway) connections(l Limits) httpserver.Bounds {
 	}
 }
 
-// beforeContent is how long a request may take before the search for content begins. It resolves
-// its host name in the DNS in that time.
+// beforeContent is how long a request may take before the search for content begins. This covers
+// the DNS lookup of its host name.
 const beforeContent = 20 * time.Second
 
-// writeTimeout returns the timeout of answers that are not paced: the wait for content and a
-// reader's pause together.
+// writeTimeout returns the timeout for unpaced responses: the wait for content plus a reader's
+// pause.
 func writeTimeout(l Limits) time.Duration {
 	if l.MinSendRate <= 0 {
 		return 0

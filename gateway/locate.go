@@ -60,7 +60,7 @@ func (l locator) ownPages(own *pages.Pages) step {
 func (l locator) isOwnHost(r *http.Request) bool {
 	name := hostOnly(r.Host)
 	rule := cmp.Or(l.hosts.named[r.Host], l.hosts.named[name])
-	if rule == nil || len(rule.Paths) == 0 { // the latter is a website or nothing
+	if rule == nil || len(rule.Paths) == 0 { // a host without paths serves at most a website
 		return false
 	}
 	if rule.NoDNSLink || !strings.Contains(name, ".") || net.ParseIP(name) != nil {
@@ -121,7 +121,7 @@ func (l locator) locate(next http.Handler) http.Handler {
 type translation struct {
 	http.ResponseWriter
 	query  string
-	passed context.Context // of the translated request; nil: boxo has answered
+	passed context.Context // of the translated request; nil: boxo has responded
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -132,8 +132,8 @@ func (t *translation) WriteHeader(status int) {
 	t.ResponseWriter.WriteHeader(status)
 }
 
-// name returns the address of the published name that has the request's host, or the URL without a
-// scheme at which a published name serves the request.
+// name returns the address of the published name that owns the request's host. Alternatively it
+// returns the URL, without a scheme, at which a published name serves the request.
 func (l locator) name(r *http.Request) (address, moved string) {
 	has := func(address string) bool {
 		_, ok := l.published(r.Context(), address)
@@ -168,8 +168,8 @@ func (l locator) name(r *http.Request) (address, moved string) {
 	return "", ""
 }
 
-// isReserved reports whether no published name may take a host. Otherwise the label "gateway" would
-// take the machine of that name.
+// isReserved reports whether a host is off limits to published names. Otherwise the label "gateway"
+// would take over the machine of that name.
 func (l locator) isReserved(host string) bool {
 	rule := l.hosts.named[host]
 	return rule != nil && len(rule.Paths) > 0 || !strings.Contains(host, ".") || isAddress(host) ||

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/gateway/limits"
 )
 
-// newRefusals returns the counters of refusals. They survive a change of options.
+// newRefusals returns the refusal counters. They survive a change of options.
 func newRefusals() *prometheus.CounterVec {
 	byKind := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "underlay_gateway_refusals_total",

@@ -44,7 +44,7 @@ func (r *readiness) answer(next http.Handler) http.Handler {
 	})
 }
 
-// notYet answers requests before the gateway has content.
+// notYet handles requests before the gateway has content.
 func notYet(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Retry-After", "1")
 	w.Header().Set("Cache-Control", "no-store")

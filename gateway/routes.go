@@ -13,11 +13,11 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 )
 
-// step is one layer between a request and the content. It answers the request or passes it on.
+// step is one layer between a request and the content. It handles the request or passes it on.
 type step func(next http.Handler) http.Handler
 
-// through puts steps before a handler. A request passes them in the order of the list, its answer
-// in reverse.
+// through puts steps before a handler. A request passes through them in list order, its response in
+// reverse.
 func through(last http.Handler, steps ...step) http.Handler {
 	for _, s := range slices.Backward(steps) {
 		last = s(last)
@@ -46,10 +46,10 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return through(http.HandlerFunc(serve),
-		headers(cfg.Gateway.HTTPHeaders), // pages of other origins can read every answer
+		headers(cfg.Gateway.HTTPHeaders), // cross-origin pages can read every response
 		identifyClient(o),                // client, host and scheme are right behind any proxy
 		onOneHost,                        // each host has one canonical name
-		g.ready.answer,                   // balancers get an answer however busy the gateway is
+		g.ready.answer,                   // health checks work however busy the gateway is
 		c.Pages.Errors,                   // errors have the client's format, and are not cached
 		limit.Clients,                    // each client has limits
 		o.Domains,                        // certificate challenges, domain checks, HTTPS
@@ -86,7 +86,7 @@ func identifyClient(o Options) step {
 	return func(next http.Handler) http.Handler { return forwarded.New(o.Trust, o.Logger, next) }
 }
 
-// onCleanPath redirects to the path without empty parts and dots.
+// onCleanPath redirects to the path without empty or dot segments.
 func onCleanPath(next http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", next)

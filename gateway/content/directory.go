@@ -29,7 +29,7 @@ func (v *visit) where(p place) pages.Place {
 		Host: v.origin.Own, Website: v.origin.Own != "" && !v.origin.Subdomain, Title: v.title}
 }
 
-// page sends a page of the gateway about content. build may change its header.
+// page sends one of the gateway's own pages about content. build may change its header.
 func (v *visit) page(p place, kind string, build func(http.Header) ([]byte, error)) error {
 	h := p.header()
 	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, v.o.Pages.DesignHash(v.title), p.cid()))
@@ -60,7 +60,7 @@ func (v *visit) list(dir place) error {
 		if err := v.firstEntries(dir, &l); err != nil {
 			return nil, fmt.Errorf("list directory %s: %w", dir.cid(), err)
 		}
-		if complete := v.describe(l.Entries); !complete || l.Sample { // the next one may be better
+		if complete := v.describe(l.Entries); !complete || l.Sample { // a retry may do better
 			if h.Del("Etag"); !v.path.Mutable() {
 				v.caching = "public, max-age=60"
 			}

@@ -78,8 +78,8 @@ func unreadable(err error) error {
 	return refuse(http.StatusBadGateway, "a part of this content could not be read: %w", err)
 }
 
-// send sends a file by the rules of RFC 9110 for conditions and ranges. With local, its first bytes
-// must be on this peer. After an error nothing is written.
+// send sends a file following RFC 9110 for conditional and range requests. With local, its first
+// bytes must be on this peer. If it returns an error, nothing has been written.
 func (v *visit) send(a *hot.Answer, local bool) error {
 	if done, err := v.conditions(a.Header); done {
 		return err
@@ -94,7 +94,7 @@ func (v *visit) send(a *hot.Answer, local bool) error {
 	case len(parts) == 1:
 		return v.sendPart(a, parts[0], http.StatusPartialContent, local)
 	case local:
-		return http.ErrNotSupported // several ranges need the limits on work
+		return http.ErrNotSupported // multiple ranges must pass the work limits
 	case len(parts) == 0:
 		v.w.Header().Set("Content-Range", "bytes */"+strconv.FormatInt(a.Size, 10))
 		return refuse(http.StatusRequestedRangeNotSatisfiable, "invalid range: failed to overlap")
@@ -113,8 +113,8 @@ func (v *visit) setHeader(of http.Header) http.Header {
 	return h
 }
 
-// sendPart sends one part of a file. The header waits for the first bytes. If later ones fail, the
-// server cuts the connection, because the declared length is not reached.
+// sendPart sends one part of a file. The header is held until the first bytes arrive. If a later
+// read fails, the server aborts the connection, because the declared length is not reached.
 func (v *visit) sendPart(a *hot.Answer, p part, status int, local bool) error {
 	begun := false
 	write := func(piece []byte) error {
@@ -176,14 +176,14 @@ func (v *visit) sendParts(a *hot.Answer, parts []part) {
 	}
 	for i, p := range parts {
 		if write(text[ends[i]:ends[i+1]]) != nil || v.read(a, p, false, write) != nil {
-			return // cut, as in sendPart
+			return // aborted, as in sendPart
 		}
 	}
 	_ = write(text[ends[len(parts)]:])
 }
 
-// conditions reports whether the request's conditions end it, for content with this header. It has
-// then sent a 304, or returns the error for a 412. net/http applies the rules.
+// conditions evaluates the request's preconditions against the content's header. If done, it has
+// sent a 304 or returns the error for a 412. net/http applies the rules.
 func (v *visit) conditions(content http.Header) (done bool, err error) {
 	if h := v.r.Header; h["If-None-Match"] == nil && h["If-Modified-Since"] == nil &&
 		h["If-Match"] == nil && h["If-Unmodified-Since"] == nil {
@@ -205,7 +205,7 @@ func (v *visit) conditions(content http.Header) (done bool, err error) {
 	return false, nil
 }
 
-// modified returns the time of the last change, or zero if it is uncertain. It is uncertain under a
+// modified returns the modification time, or zero if it is unreliable. It is unreliable under a
 // name, because a later version may have an older date.
 func (v *visit) modified(content http.Header) (at time.Time) {
 	if date := content.Get("Last-Modified"); date != "" && strings.HasPrefix(v.r.URL.Path, "/ipfs/") {
@@ -214,7 +214,7 @@ func (v *visit) modified(content http.Header) (at time.Time) {
 	return at
 }
 
-// probe is a response that keeps only its status.
+// probe is a ResponseWriter that records only the status.
 type probe struct {
 	header http.Header
 	status int

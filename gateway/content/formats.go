@@ -78,7 +78,7 @@ type formatted struct {
 	header http.Header
 	begun  bool
 	body   io.Writer     // nil: the client gets none
-	whole  *bytes.Buffer // a block of which ranges are requested
+	whole  *bytes.Buffer // buffers a block for a range request
 	err    error
 }
 
@@ -115,7 +115,7 @@ func (f *formatted) WriteHeader(status int) {
 	}
 }
 
-// largestBlock bounds the responses of boxo's handler that have ranges.
+// largestBlock is the largest response from boxo's handler that supports ranges.
 const largestBlock = 4 << 20
 
 // complete gives a successful response the same kind of header as a file has.
@@ -146,7 +146,7 @@ func (f *formatted) Write(b []byte) (int, error) {
 	return f.body.Write(b)
 }
 
-// resolved is the backend of boxo's handler, which gets the version that the request has found.
+// resolved is the backend of boxo's handler. It returns the version that the request resolved to.
 type resolved struct{ boxo.IPFSBackend }
 
 type targetKey struct{}

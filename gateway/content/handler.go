@@ -1,8 +1,8 @@
 // Package content handles requests for content paths. It serves files, directories and websites
 // itself, and leaves blocks, CARs, TARs, IPNS records and structured data to boxo's handler.
 //
-// A request resolves its name once, so all parts of a response are of one version. Every path and
-// block on the way is checked against the denylists. A response for a file is the same with and
+// A request resolves its name once, so all parts of a response come from one version. Every path
+// and block on the way is checked against the denylists. A response for a file is the same with and
 // without the cache, because one function sends both.
 //
 // Start reading at visit.serve.
@@ -44,7 +44,7 @@ type Options struct {
 	Policy  *policy.Policy
 	Pages   *pages.Pages
 
-	// Published returns the name at a label, a host name or a key.
+	// Published returns the name for a label, a host name or a key.
 	Published func(ctx context.Context, address string) (Name, bool)
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
 
@@ -52,12 +52,12 @@ type Options struct {
 	Fixed   http.Header // the operator's headers, which websites cannot replace
 }
 
-// Name is a name under which people have published content.
+// Name describes a published name.
 type Name struct {
 	Title     string            // not empty
-	Addresses []string          // its label, key and hosts; a denial of one applies to all
-	Files     map[string]string // names of the versions that are single files, by CID
-	Preview   bool              // the address is that of a preview
+	Addresses []string          // its label, key and hosts; denying one denies all
+	Files     map[string]string // file names of single-file versions, by CID
+	Preview   bool              // the address belongs to a preview
 }
 
 // Handler serves content. Any goroutine may call its methods.
@@ -127,7 +127,7 @@ func (v *visit) serve() error {
 		return fmt.Errorf("failed to resolve %s: %w", v.path, err)
 	}
 	if !v.wantsFile() {
-		// A CAR proves that a path is missing, so that is no error here.
+		// A CAR proves that a path is missing, so that is not an error here.
 		if _, err := v.walk(v.below); err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
@@ -147,7 +147,7 @@ func (v *visit) serve() error {
 	return v.site()
 }
 
-// canonical returns the usual address for a path with a repeated namespace or a key in an old form.
+// canonical returns the canonical address for a path with a repeated namespace or an old-style key.
 func (v *visit) canonical() (to string, status int) {
 	parts := strings.Split(v.r.URL.Path, "/")
 	switch {
@@ -163,7 +163,7 @@ func (v *visit) canonical() (to string, status int) {
 	return "", 0
 }
 
-// check parses the request, and refuses it if that needs no lookup.
+// check parses the request, and refuses it if it can do so without a lookup.
 func (v *visit) check() (err error) {
 	if v.path, err = path.NewPath(v.r.URL.Path); err != nil {
 		return refuse(http.StatusBadRequest, "%w", err)
@@ -205,7 +205,7 @@ func (v *visit) resolve() error {
 	case err != nil && v.ctx.Err() != nil:
 		return err
 	case errors.Is(err, namesys.ErrResolveFailed), errors.Is(err, routing.ErrNotFound),
-		inDNS && !strings.Contains(address, "."): // a label, which the DNS need not know
+		inDNS && !strings.Contains(address, "."): // a label, which need not exist in DNS
 		return pages.Unpublished(err)
 	case !denied && statusOf(err) == http.StatusGone:
 		return pages.TakenDown(err)
@@ -243,7 +243,7 @@ func refuse(status int, format string, args ...any) error {
 	return boxo.NewErrorStatusCode(fmt.Errorf(format, args...), status)
 }
 
-// statusOf returns the status of the response for an error.
+// statusOf returns the HTTP status for an error.
 func statusOf(err error) int {
 	if status := httperr.Status(err); status != 0 {
 		return status

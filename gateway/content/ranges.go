@@ -22,7 +22,7 @@ func (p part) contentRange(size int64) string {
 	return string(strconv.AppendInt(append(text, '/'), size, 10))
 }
 
-// ranges returns the requested parts of a file, or false if the request gets all of it.
+// ranges returns the requested parts of a file, or false if the whole file is to be sent.
 func (v *visit) ranges(a *hot.Answer) ([]part, bool) {
 	asked := v.r.Header["Range"]
 	if asked == nil || v.r.Method != http.MethodGet {

@@ -22,7 +22,7 @@ func (v *visit) hasRules() bool { return v.isPublished() || v.origin.Own != "" &
 func (v *visit) sitePath() string { return "/" + strings.Join(v.below, "/") }
 
 // site serves the path as a part of a website. The first match wins: a forced rule, the content at
-// the path, a page at its clean address, another rule, 404.html.
+// the path, a page at its clean URL, another rule, 404.html.
 func (v *visit) site() error {
 	var rule website.Redirect
 	var to string
@@ -63,8 +63,8 @@ func (v *visit) site() error {
 	return missing
 }
 
-// find is open with the clean addresses of published names: /about is about.html, unless there is a
-// file about or about/index.html. A single file is also found under its name.
+// find is open with clean URLs for published names: /about is about.html, unless there is a file
+// about or about/index.html. A single file is also found under its name.
 func (v *visit) find(below []string) (place, error) {
 	p, err := v.open(below...)
 	last := len(below) - 1
@@ -118,7 +118,7 @@ func (v *visit) show(p place) error {
 	return v.serveFile(index, p.header())
 }
 
-// rulesFile returns the text of a file with rules, or nothing if the website has none.
+// rulesFile returns the text of a rules file, or nil if the website has none.
 func (v *visit) rulesFile(name string) (text []byte, err error) {
 	p, err := v.open(name)
 	if _, denied := errors.AsType[*policy.Denied](err); denied || errors.Is(err, errNoLink) {
@@ -148,8 +148,8 @@ func (v *visit) readHeaders() error {
 	return err
 }
 
-// rule returns the first matching rule of _redirects with its target, which is empty without one.
-// Published names skip wrong lines. For other content the specification demands an error.
+// rule returns the first matching rule of _redirects and its target, which is empty if none
+// matches. Published names skip invalid lines. Otherwise the specification requires an error.
 func (v *visit) rule(forced bool) (none website.Redirect, to string, err error) {
 	text, err := v.rulesFile(website.RedirectsFile)
 	rules, mistakes := website.ParseRedirects(text)

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// The type of a file follows from its first block, within these numbers of bytes.
+	// A file's type is sniffed from its first block, within these bounds in bytes.
 	leastSniffed, mostSniffed = 512, 64 << 10
-	// sniffTimeout is how long a request for a range waits for the beginning of the file.
+	// sniffTimeout is how long a range request waits for the beginning of the file.
 	sniffTimeout = time.Second
 )
 
@@ -53,8 +53,8 @@ func typeByName(name string) string {
 // isText reports whether a type needs a charset. A page declares its own.
 func isText(kind string) bool { return strings.HasPrefix(kind, "text/") && kind != "text/html" }
 
-// typeOf returns the type of a file by its name, or else by its first bytes. It is uncertain if a
-// range is requested and those do not arrive soon.
+// typeOf returns the type of a file from its name or, failing that, its first bytes. It is
+// uncertain if a range is requested and those bytes do not arrive soon.
 func (v *visit) typeOf(p place, name string) (kind string, certain bool, err error) {
 	if p.Kind == hot.Symlink {
 		return "inode/symlink", true, nil
@@ -87,7 +87,7 @@ func (v *visit) typeOf(p place, name string) (kind string, certain bool, err err
 	return "", false, err
 }
 
-// detect completes a type, which may be empty, by the start of a file.
+// detect completes a type, which may be empty, using the start of the file.
 func detect(kind string, start []byte, more bool) string {
 	if kind == "" {
 		kind, _, _ = strings.Cut(mimetype.Detect(start).String(), ";")
@@ -103,7 +103,7 @@ func detect(kind string, start []byte, more bool) string {
 	return kind
 }
 
-// isSVG reports whether the first element of a text is an SVG picture.
+// isSVG reports whether the first element of a text is an SVG image.
 func isSVG(start []byte) bool {
 	d := xml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(start, []byte("\ufeff"))))
 	d.Strict = false

@@ -26,8 +26,8 @@ const (
 
 // Origin describes the host of a request.
 type Origin struct {
-	// Own is set if the host serves only this content. It is the host of the subdomain gateway, or
-	// that of the website.
+	// Own is set if the host serves only this content. It is the subdomain gateway's host or the
+	// website's.
 	Own       string
 	Subdomain bool
 	Trustless bool // the host serves only what clients can verify
@@ -44,7 +44,7 @@ type visit struct {
 	held       int64  // share of Handler.memory
 
 	query  url.Values
-	format string // as in ?format=; empty: the content's own
+	format string // as in ?format=; empty: the content's native format
 	accept string // the element of Accept that asks for format, with its parameters
 	path   path.Path
 	below  []string // the path after its CID or name
@@ -61,7 +61,7 @@ func reads(r *http.Request) bool {
 	return r.Method == http.MethodGet || r.Method == http.MethodHead
 }
 
-// formats are the values of ?format= with their media types. Other values may belong to a page.
+// formats are the values of ?format= with their media types. Other values may be meant for a page.
 var formats = [...][2]string{
 	{"raw", "application/vnd.ipld.raw"}, {"car", "application/vnd.ipld.car"},
 	{"tar", "application/x-tar"}, {"ipns-record", "application/vnd.ipfs.ipns-record"},
@@ -112,7 +112,7 @@ func (v *visit) wantsFile() bool {
 func (v *visit) isPublished() bool { return v.title != "" }
 func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/") }
 
-// key returns the key of the response in the cache.
+// key returns the response's cache key.
 func (v *visit) key() hot.Key {
 	k := hot.Key{Path: v.r.URL.Path, Filename: v.query.Get("filename"),
 		Download: v.query.Get("download"), Own: v.origin.Own != "", Subdomain: v.origin.Subdomain,
@@ -142,14 +142,14 @@ func (v *visit) redirect(to string, status int) error {
 		}
 		to = place + separator + query + to[len(place):]
 	}
-	if v.aliases != nil { // browsers would keep a 301 for ever
+	if v.aliases != nil { // browsers would cache a 301 forever
 		v.w.Header().Set("Cache-Control", v.caching)
 	}
 	http.Redirect(v.w, v.r, to, status)
 	return nil
 }
 
-// addSlash redirects to the path with a final slash, which relative links need.
+// addSlash redirects to the path with a trailing slash, which relative links need.
 func (v *visit) addSlash() error {
 	return v.redirect(pages.Escape(v.address(v.below)+"/"), http.StatusMovedPermanently)
 }

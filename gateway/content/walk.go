@@ -21,7 +21,7 @@ import (
 	"github.com/underlay/underlay/gateway/pages"
 )
 
-// errNoLink means that a path certainly does not exist. A missing block is another error.
+// errNoLink means that a path certainly does not exist. A missing block is a different error.
 var errNoLink = errors.New("no link")
 
 // place is the end of a path.
@@ -143,7 +143,7 @@ func (v *visit) field(from cid.Cid, within []string) (*ipld.Link, error) {
 const (
 	// atOnce is how many blocks of a directory are read concurrently.
 	atOnce = 16
-	// mostLinks bounds the entries and shards that a request reads of one directory.
+	// mostLinks bounds the entries and shards that a request reads from one directory.
 	mostLinks = 250_000
 	// entriesMemory bounds the memory for the entries that all requests hold, for a host of 4 GiB.
 	entriesMemory = 200 << 20
@@ -151,7 +151,7 @@ const (
 
 var errTooMany = errors.New("the directory has too many entries")
 
-// hold accounts for an entry that stays in memory until the end of the request.
+// hold reserves memory for an entry that is kept until the request finishes.
 func (v *visit) hold(name string) error { return v.reserve(int64(400 + 4*len(name))) }
 
 func (v *visit) reserve(size int64) error {
@@ -166,7 +166,7 @@ func (v *visit) reserve(size int64) error {
 func (v *visit) eachEntry(ctx context.Context, dir *hot.Node, f func(ipld.Link) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	prefix := 0 // of a link's name: its place in the shard
+	prefix := 0 // length of the shard index that precedes a link's name
 	if dir.Fanout > 0 {
 		prefix = len(fmt.Sprintf("%X", dir.Fanout-1))
 	}

@@ -48,8 +48,8 @@ func (v *visit) zip(dir place) error {
 	if err := v.reserve(packerMemory); err != nil {
 		return err
 	}
-	// Compression would cost much time. Some programs cannot read a stream of stored entries, so they
-	// are deflated at level 0.
+	// Compression would be slow. Some programs cannot read a stream of stored entries, so they are
+	// deflated at level 0.
 	packer, _ := flate.NewWriter(nil, flate.NoCompression) // the level is valid
 	z := zip.NewWriter(v.w)
 	z.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
@@ -108,7 +108,7 @@ func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix str
 	})
 }
 
-// safeName returns a name that cannot lead out of its directory on any system.
+// safeName returns a name that cannot escape its directory on any system.
 func safeName(name string) string {
 	if strings.Trim(name, ". ") == "" {
 		return "_" + name

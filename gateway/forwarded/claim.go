@@ -12,7 +12,7 @@ type claim struct {
 	host, proto string   // empty: missing or invalid
 }
 
-// read reads the headers that the proxies are trusted with. The standard header has precedence.
+// read reads the headers that the proxies are trusted to set. The standard header has precedence.
 func (l layer) read(h http.Header) claim {
 	var c claim
 	if l.trusts[For] {

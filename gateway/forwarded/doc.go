@@ -4,7 +4,7 @@
 // These headers count only on connections from configured proxies, and only those that the proxies
 // set themselves. All others are removed before any other handler sees the request.
 //
-// This fails if a proxy is trusted with a header that it only passes on.
+// This protection fails if a proxy is trusted to set a header that it merely passes through.
 //
 // Start reading at New.
 package forwarded

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// Headers that a proxy may be trusted with.
+// Headers that a proxy may be trusted to set.
 const (
 	For      = "X-Forwarded-For"
 	Host     = "X-Forwarded-Host"
@@ -20,7 +20,7 @@ const (
 // Options define the trusted proxies.
 type Options struct {
 	Proxies []netip.Prefix // addresses of the proxies
-	Headers []string       // of the constants above, those that the proxies set themselves
+	Headers []string       // which of the headers above the proxies set themselves
 }
 
 // Client is the sender of a request.
@@ -33,7 +33,7 @@ type Client struct {
 }
 
 // Key returns the address by which the client is counted. For IPv6 it is the /64 network, because
-// one client usually has all its addresses.
+// one client usually owns the whole network.
 func (c Client) Key() netip.Addr {
 	if !c.Addr.Is6() {
 		return c.Addr
@@ -52,7 +52,7 @@ func (o Options) Client(r *http.Request) Client {
 }
 
 // New sets the RemoteAddr of each request to its client. next sees only trustworthy forwarding
-// headers, with one value each. The first request that loses its Proto or Host is logged.
+// headers, with one value each. The first request whose Proto or Host header is dropped is logged.
 func New(o Options, log *slog.Logger, next http.Handler) http.Handler {
 	l := layer{Options: o, trusts: make(map[string]bool), log: log, warned: new([2]sync.Once),
 		next: next}
@@ -64,9 +64,9 @@ func New(o Options, log *slog.Logger, next http.Handler) http.Handler {
 
 type layer struct {
 	Options
-	trusts map[string]bool // by name of the header
+	trusts map[string]bool // by header name
 	log    *slog.Logger
-	warned *[2]sync.Once // about each of the two settings
+	warned *[2]sync.Once // one warning for each of the two settings
 	next   http.Handler
 }
 
@@ -131,7 +131,7 @@ func (o Options) IsProxy(a netip.Addr) bool {
 }
 
 // origin returns the first hop from the end that is not a proxy. The proxy at addr has added the
-// last hop itself; hops before the first foreign one cannot be trusted. At an invalid hop it
+// last hop itself; hops before the first non-proxy hop cannot be trusted. At an invalid hop it
 // returns the proxy that added that hop.
 func (l layer) origin(addr netip.Addr, hops []string) netip.Addr {
 	for _, hop := range slices.Backward(hops) {

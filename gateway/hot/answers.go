@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Key has everything on which the answer for a file depends.
+// Key holds everything that the response for a file depends on.
 type Key struct {
 	Path               string
 	Version            string // the current target of the path's name; empty under a CID
@@ -16,10 +16,10 @@ type Key struct {
 	Rules              bool   // _redirects applies
 }
 
-// Answer is the answer for a whole file. It is immutable once it is kept.
+// Answer is the response for a whole file. It is immutable once cached.
 type Answer struct {
 	Root   cid.Cid
-	Body   []byte // in place of Root, for answers that are not kept
+	Body   []byte // in place of Root, for uncached responses
 	Size   int64
 	Header http.Header
 }
@@ -32,7 +32,7 @@ func weighAnswer(k Key, a *Answer) uint32 {
 	return uint32(n)
 }
 
-// Answer returns a cached answer.
+// Answer returns a cached response.
 func (c *Cache) Answer(k Key) (*Answer, bool) {
 	c.Generation()
 	a, ok := c.answers.GetIfPresent(k)
@@ -44,12 +44,12 @@ func (c *Cache) Answer(k Key) (*Answer, bool) {
 	return a, ok
 }
 
-// Keep caches an answer, unless the generation has changed since its request began.
+// Keep caches a response, unless the generation has changed since its request began.
 func (c *Cache) Keep(k Key, a *Answer, generation uint64) {
 	if c.off || c.o.Generation() != generation {
 		return
 	}
-	// These are parts of the request's first line, which would stay in memory unweighed.
+	// These are substrings of the request line, which would otherwise stay in memory uncounted.
 	k.Path, k.Filename = strings.Clone(k.Path), strings.Clone(k.Filename)
 	k.Download = strings.Clone(k.Download)
 	c.answers.Set(k, a)

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// answersShare is the divisor for the part of the memory that answers may use. Nodes get the rest.
+	// answersShare is the divisor for the share of memory that responses may use. Nodes get the rest.
 	answersShare = 16
-	// fileShare is the divisor for the part of the memory that one file may use. The content of larger
+	// fileShare is the divisor for the share of memory that one file may use. The content of larger
 	// files is read from the disk.
 	fileShare = 2
 	// aheadShare is the divisor for the additional memory that all requests together may use for
@@ -29,12 +29,12 @@ const (
 
 // Options configure a cache.
 type Options struct {
-	Fetch getBlock // from the disk, or else from other peers
+	Fetch getBlock // from the disk, or failing that from other peers
 	Local getBlock // from the disk only
 
-	// Memory is the size of the cache in bytes; 0: defaultMemory; negative: nothing is kept.
+	// Memory is the size of the cache in bytes; 0: defaultMemory; negative: nothing is cached.
 	Memory int64
-	// Timeout bounds the wait for a block in the middle of an answer; 0: no limit of its own.
+	// Timeout bounds the wait for a block in the middle of a response; 0: no limit of its own.
 	Timeout time.Duration
 	// Generation changes whenever more content may be denied or removed.
 	Generation func() uint64
@@ -83,7 +83,7 @@ func defaultMemory() int64 {
 // Stats describe one part of a cache.
 type Stats struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }
 
-// Stats returns the figures of both parts, by name.
+// Stats returns the statistics of both parts, by name.
 func (c *Cache) Stats() map[string]Stats {
 	return map[string]Stats{"answers": c.answers.figures(), "nodes": c.nodes.figures()}
 }

@@ -1,11 +1,11 @@
 // Package hot reads files from blocks, and keeps popular ones in memory.
 //
 // A [Cache] has two parts. Nodes are decoded blocks of files and directories. Answers are the
-// headers for a file at one address, with the file's root. Bodies are built from nodes each time,
-// so an interrupted answer leaves nothing wrong behind.
+// response headers for a file at one address, with the file's root. Bodies are built from nodes
+// each time, so an interrupted response leaves no partial content in the cache.
 //
 // Memory is bounded, and content that is requested once does not displace popular content. Requests
-// share no lock. A change of the generation empties the memory.
+// share no lock. A new generation empties the cache.
 //
 // Start reading at read.go.
 package hot

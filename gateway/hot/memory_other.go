@@ -2,5 +2,5 @@
 
 package hot
 
-// physicalMemory returns a minimum for all machines.
+// physicalMemory returns a conservative guess that suits any machine.
 func physicalMemory() int64 { return 4 << 30 }

@@ -13,7 +13,7 @@ import (
 // errSizes: the sizes in a file's nodes contradict each other.
 var errSizes = errors.New("the sizes in the file's nodes are wrong")
 
-// nodeOverhead is the memory of a node besides its content.
+// nodeOverhead is the memory that a node uses in addition to its content.
 const nodeOverhead = 256
 
 // Kind is the kind of a node.
@@ -34,7 +34,7 @@ type Node struct {
 	Size    int64 // of all content of a file
 	ModTime time.Time
 	Links   *merkledag.ProtoNode // of a directory
-	Fanout  uint64               // of a sharded directory, else 0
+	Fanout  uint64               // of a sharded directory, otherwise 0
 
 	data     []byte
 	children []child

@@ -14,8 +14,8 @@ type Part struct {
 	Local              bool // fail unless the first bytes are on this peer
 }
 
-// Read passes a part of a file to a function, piece by piece, until that fails. The function must
-// not change the pieces. Read needs only the blocks of the part and their ancestors.
+// Read passes a part of a file to a function, piece by piece, until the function fails. The
+// function must not change the pieces. Read needs only the blocks of the part and their ancestors.
 func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 	if data, ok := c.inOneNode(p); ok {
 		return to(data)
@@ -110,7 +110,7 @@ func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) 
 	return nil, ctx.Err()
 }
 
-// load is a running read of a node.
+// load is an in-flight read of a node.
 type load struct {
 	done chan struct{}
 	node *Node

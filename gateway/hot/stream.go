@@ -56,7 +56,7 @@ type part struct {
 	err      error
 }
 
-// room returns the memory for reading the part ahead.
+// room returns the memory needed to read the part ahead.
 func (p *part) room() int64 {
 	if size := p.to - p.from; size <= largestBlock {
 		return size
@@ -64,8 +64,8 @@ func (p *part) room() int64 {
 	return innerSize
 }
 
-// open returns a stream that begins with a part. Reading ahead ends with the part; reading does
-// not. The caller must call close.
+// open returns a stream that begins with a part. Read-ahead stops at the end of the part; reading
+// may go on. The caller must call close.
 func (c *Cache) open(ctx context.Context, p Part) *stream {
 	get := c.Node
 	return &stream{

@@ -16,15 +16,15 @@ import (
 // heldBlocks bounds the CIDs that all CAR streams together have seen, at 40 bytes each.
 const heldBlocks = 4_000_000
 
-// Limits for DNS lookups. A request causes them by its Host header alone.
+// Limits for DNS lookups. A request's Host header alone can trigger one.
 const (
 	lookups       = 64
 	lookupTimeout = 5 * time.Second
 )
 
-// Backend returns next, which must read from blocks, with a bounded cost. Time and memory for
-// archives grow with the number of blocks, whatever the shape of the DAG. A TAR has at most depth
-// nested directories. Few DNS lookups run at once.
+// Backend wraps next, which must read from blocks, to bound its cost. Time and memory for archives
+// grow with the number of blocks, whatever the shape of the DAG. A TAR has at most depth nested
+// directories. Concurrent DNS lookups are limited.
 func Backend(next *boxo.BlocksBackend, blocks blockservice.BlockService,
 	depth int) boxo.IPFSBackend {
 	return &backend{next, blocks, depth, semaphore.NewWeighted(heldBlocks),

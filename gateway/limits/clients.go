@@ -12,7 +12,7 @@ import (
 const (
 	// bodyTimeout bounds the wait for a request body. No request to the gateway needs a large one.
 	bodyTimeout = 10 * time.Second
-	// unusedTimeout and unusedBytes bound the reading of a body that the response does not depend on.
+	// unusedTimeout and unusedBytes bound the reading of a request body that is not used.
 	unusedTimeout = 500 * time.Millisecond
 	unusedBytes   = 64 << 10
 )
@@ -48,7 +48,7 @@ func (o *Options) clients(tally *tally, next http.Handler) http.Handler {
 	})
 }
 
-// checkShape returns a refusal if the form of the request is not accepted, or nil.
+// checkShape returns a refusal if the request's URL is too long or too deep, or nil.
 func (o *Options) checkShape(r *http.Request) *refusal {
 	switch {
 	case len(r.RequestURI) > o.MaxPathLength:
@@ -65,8 +65,8 @@ func (o *Options) checkShape(r *http.Request) *refusal {
 
 // takeBody bounds the time for the body of a request. It reads and drops the body of a GET or HEAD:
 // some proxies send an empty one with each request, and the server notices that a client has gone
-// only after the end of the body. If that does not come soon, the request is answered anyway, as
-// the last one on its connection.
+// only after the end of the body. If that does not come soon, the request is served anyway, as the
+// last one on its connection.
 func takeBody(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 {
 		return

@@ -12,25 +12,25 @@ import (
 )
 
 // mostHeld bounds the part of a body that is held back. It is more than the server buffers, so a
-// response that is cut later has its status line. Load balancers consider a peer broken if it
-// closes a connection without one.
+// response aborted later has already sent its status line. Load balancers consider a peer broken if
+// it closes a connection without one.
 const mostHeld = 8 << 10
 
 // job is the response to a request that holds a slot. It holds back its header and the first bytes
-// of its body, so that a refusal can replace them. Output after the request's end is dropped.
+// of its body, so that a refusal can replace them. Output after cancellation is dropped.
 type job struct {
 	http.ResponseWriter
 	work  *work
 	ctx   context.Context
 	end   context.CancelCauseFunc
 	slot  *slot
-	timer *time.Timer // ends the request if nothing comes; nil: never
+	timer *time.Timer // cancels the request if no content arrives; nil: never
 
 	status  int    // 0: none was set
 	held    []byte // the part of the body that is held back
 	size    int64  // bytes of the body so far
 	begun   atomic.Bool
-	sending atomic.Bool // a Write waits for the reader
+	sending atomic.Bool // a Write is blocked on the reader
 
 	yields atomic.Int64
 	since  atomic.Int64 // time of the last yield, in nanoseconds since 1970
@@ -38,8 +38,8 @@ type job struct {
 
 type jobKey struct{}
 
-// Abort ends the request of ctx. If its response has not begun, the client gets the status.
-// Otherwise the response is cut, so that no client considers it complete.
+// Abort cancels the request of ctx. If its response has not begun, the client gets the status.
+// Otherwise the response is aborted, so that no client considers it complete.
 func Abort(ctx context.Context, status int, why error) {
 	kind := KindBroken
 	if status == http.StatusGone {
@@ -50,7 +50,7 @@ func Abort(ctx context.Context, status int, why error) {
 	}
 }
 
-// giveWay ends the request, even in a Write that waits for the reader.
+// giveWay cancels the request, even during a Write that is blocked on the reader.
 func (j *job) giveWay(cause error) {
 	j.end(cause)
 	if j.sending.Load() {
@@ -59,7 +59,7 @@ func (j *job) giveWay(cause error) {
 	}
 }
 
-// ended returns the reason why the request was ended here, or nil.
+// ended returns why this package cancelled the request, or nil.
 func (j *job) ended() *refusal {
 	if j.ctx.Err() == nil {
 		return nil
@@ -130,7 +130,7 @@ func (j *job) send(b []byte) (int, error) {
 	return j.ResponseWriter.Write(b)
 }
 
-// renewDeadline restarts the reader's time. The server counts from the arrival of the request. If
+// renewDeadline resets the write deadline. The server counts from the arrival of the request. If
 // the wait for content had used up that time, nothing could be sent, not even a status.
 func (j *job) renewDeadline() {
 	if j.work.Send > 0 {

@@ -4,7 +4,7 @@
 // bounded. A refused request costs very little, and no lasting memory. The client learns the reason
 // for a refusal and when to retry.
 //
-// There are two steps. Clients is the outer one. It checks the form of requests, counts them by
+// There are two steps. Clients is the outer one. It checks the shape of requests, counts them by
 // client, and requires a minimum read rate. Work directly wraps the expensive handler, behind any
 // cache. It bounds the number of concurrent requests and their wait for content. When all slots are
 // taken, a stuck request gives way to a new one, starting with the client with the most slots.
@@ -28,13 +28,13 @@ import (
 
 // Options configure both steps. All fields are required.
 type Options struct {
-	gatewayconf.Limits // with the node's settings in place of the zeros that stand for them
+	gatewayconf.Limits // with the node's settings filled in for unset limits
 
-	// Client returns the key by which a request is counted, and whether the limits per client apply.
+	// Client returns the key by which a request is counted, and whether per-client limits apply.
 	Client func(r *http.Request) (key netip.Addr, limited bool)
 	// Send bounds the time for sending the first bytes; 0: no limit.
 	Send time.Duration
-	// When Stop ends, requests that wait for content end with 503.
+	// When Stop is cancelled, requests waiting for content fail with 503.
 	Stop context.Context
 	// Refused is called for each refusal.
 	Refused func(Kind)
@@ -59,7 +59,7 @@ type Kind string
 
 // Kinds of refusals.
 const (
-	KindShape    Kind = "shape"    // the form of the request is not accepted
+	KindShape    Kind = "shape"    // the request's URL is too long or too deep
 	KindRate     Kind = "rate"     // a client sends too many requests a second
 	KindClient   Kind = "client"   // a client has too many running requests
 	KindFull     Kind = "full"     // no slot is free
@@ -77,7 +77,7 @@ func Kinds() []Kind {
 		KindSize, KindBroken, KindStopped}
 }
 
-// refusal is the reason why a request is refused or ended.
+// refusal is the reason why a request is refused or cancelled.
 type refusal struct {
 	kind   Kind
 	status int

@@ -9,7 +9,7 @@ import (
 const (
 	// piece is how many bytes are written under one deadline.
 	piece = 128 << 10
-	small = 16 << 10 // bytes of a response that is not paced
+	small = 16 << 10 // responses up to this size are not paced
 	// deadlineStep is the minimum change of a deadline before it is set again, because that takes a
 	// system lock.
 	deadlineStep = time.Second

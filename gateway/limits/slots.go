@@ -18,7 +18,7 @@ type slots struct {
 	mu      sync.Mutex
 	taken   list.List              // slots in use, the oldest first
 	clients map[netip.Addr]*holder // clients with slots
-	leaving int                    // requests that have given way and not ended yet
+	leaving int                    // requests that have given way but not returned yet
 	search  search
 }
 
@@ -39,10 +39,10 @@ const (
 )
 
 const (
-	// searchPause follows an unsuccessful search, which has checked all slots.
+	// searchPause is the delay after an unsuccessful search, which has checked all slots.
 	searchPause = 10 * time.Millisecond
-	// overSharePause follows a slot for a client that had its share. Otherwise many would change hands
-	// at once.
+	// overSharePause is the delay after giving a slot to a client that already had its share.
+	// Otherwise many slots would change hands at the same time.
 	overSharePause = 10 * time.Millisecond
 )
 
@@ -74,9 +74,9 @@ func (s *slots) heldBy(client netip.Addr) int {
 	return s.clients[client].count()
 }
 
-// take takes a slot for a client's request. If all are in use, it ends a stuck request with the
-// given cause. It prefers one of the client with the most slots, if that has far more than this
-// client would have. It returns nil if no request is stuck. The caller must call give.
+// take takes a slot for a client's request. If all are in use, it cancels a stuck request with the
+// given cause. It prefers one from the client with the most slots, if that client has far more than
+// this one would. It returns nil if no request is stuck. The caller must call give.
 func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error) *slot {
 	mine := &slot{client: client, end: end}
 	mine.touch()
@@ -132,8 +132,8 @@ func (s *slots) victim(share int) *slot {
 	return stuck
 }
 
-// longest returns the longest-stalled slot among the slots with the greatest weight. It must have
-// stalled since before. Slots with weight 0 do not count.
+// longest returns the longest-stalled slot among the slots with the greatest weight. Its last
+// progress must be no later than before. Slots with weight 0 do not count.
 func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
 	oldest, heaviest := before.UnixNano(), 0
 	for e := s.taken.Front(); e != nil; e = e.Next() {

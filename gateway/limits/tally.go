@@ -11,7 +11,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// remembered is how many clients without a running request are kept. Others start afresh.
+// remembered is how many idle clients are tracked. Others start afresh.
 const remembered = 1 << 16
 
 // tally counts requests by client.
@@ -19,7 +19,7 @@ type tally struct {
 	rate  rate.Limit // requests a second; 0: no limit
 	burst int
 	most  int // running requests; 0: no limit
-	keep  int // clients without a running request that are kept
+	keep  int // how many idle clients are tracked
 
 	mu    sync.Mutex
 	known map[netip.Addr]*visitor

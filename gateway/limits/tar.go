@@ -16,7 +16,7 @@ const maxArchivePath = 16 << 10
 // so a deep enough DAG would use up all memory.
 type shallow struct {
 	files.Directory
-	ctx    context.Context // context of the request, which is cut at the limit
+	ctx    context.Context // context of the request, which is aborted at the limit
 	levels int
 	length int
 }

@@ -16,16 +16,16 @@ import (
 const patience = 500 * time.Millisecond
 
 // A request waits for a slot for at most queueTime, and queuePerSlot longer for each slot that its
-// client holds, up to maxQueueTime. That is backpressure on clients that retry at once.
+// client holds, up to maxQueueTime. That is backpressure on clients that retry immediately.
 const (
 	queueTime    = 200 * time.Millisecond
 	queuePerSlot = 400 * time.Millisecond
 	maxQueueTime = 4 * time.Second
 )
 
-// Work passes a bounded number of concurrent requests to next, and ends those that take too long.
-// It returns 429 if all slots are taken, 503 to a request that had to give way, and 504 if no
-// content arrives. It cuts a response that has begun, so that no client considers it complete.
+// Work passes a bounded number of concurrent requests to next, and cancels those that take too
+// long. It returns 429 if all slots are taken, 503 to a request that had to give way, and 504 if no
+// content arrives. It aborts a response that has begun, so that no client considers it complete.
 func (o *Options) Work(next http.Handler) http.Handler { return newWork(o, patience, next) }
 
 func newWork(o *Options, patience time.Duration, next http.Handler) *work {
@@ -111,8 +111,8 @@ func (k *work) takeSlot(r *http.Request, j *job) *slot {
 	return k.slots.take(client, j.giveWay, k.yields)
 }
 
-// finish sends the rest of a response. If the request was ended here, the client gets the reason.
-// If the response has begun, it is cut instead.
+// finish sends the rest of a response. If this package cancelled the request, the client gets the
+// reason. If the response has begun, it is aborted instead.
 func (k *work) finish(j *job, r *http.Request) {
 	why := j.ended()
 	if why == nil && r.Context().Err() == nil && j.isIncomplete(r.Method) {
@@ -125,7 +125,7 @@ func (k *work) finish(j *job, r *http.Request) {
 		k.Refused(why.kind)
 		// Without the flush, a client may assume that the connection was closed before its request.
 		_ = http.NewResponseController(j.ResponseWriter).Flush()
-		panic(http.ErrAbortHandler) // makes the server cut the connection or its stream
+		panic(http.ErrAbortHandler) // makes the server abort the connection or its stream
 	default:
 		j.renewDeadline()
 		k.refuse(j.ResponseWriter, why)

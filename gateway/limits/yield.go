@@ -26,8 +26,8 @@ func newProcessors() *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(perSecond), int(longestWork.Microseconds()))
 }
 
-// Yield pauses until the request of ctx may use more processor time. Code with long work for a
-// request must call it from time to time, from any goroutine.
+// Yield pauses until the request of ctx may use more processor time. Long-running work for a
+// request must call it periodically, from any goroutine.
 func Yield(ctx context.Context) {
 	j, ok := ctx.Value(jobKey{}).(*job)
 	if !ok {

@@ -14,7 +14,7 @@ import (
 // mostMessage is the maximum length of a handler's error message; the rest is dropped.
 const mostMessage = 4 << 10
 
-// Errors replaces the errors of next by explanations, as HTML, JSON or plain text. An error is a
+// Errors replaces next's errors with explanations, as HTML, JSON or plain text. An error is a
 // response with a status of 400 or more, and with plain text or no body, as http.Error writes it.
 // Other responses pass unchanged, such as a website's own page for a 404. No cache may store an
 // error.
@@ -32,7 +32,7 @@ func (p *Pages) Errors(next http.Handler) http.Handler {
 type holdErrors struct {
 	http.ResponseWriter
 	begun   bool
-	status  int // of an error, else 0
+	status  int // of an error, otherwise 0
 	message strings.Builder
 	cause   *Cause
 }
@@ -121,7 +121,7 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 	_, _ = w.Write(body) // the client is gone if this fails
 }
 
-// retryAfter returns the default for the header Retry-After, as the gateway specification requires.
+// retryAfter returns the default Retry-After header, as the gateway specification requires.
 func retryAfter(status int) string {
 	switch status {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable:

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// MostEntries is the default limit for the entries of a page, because more cost much memory.
+	// MostEntries is the default limit on entries per page, because more would use a lot of memory.
 	MostEntries = 10_000
 	// largestPicture is the size up to which a folder's page shows a picture.
 	largestPicture = 16 << 20
@@ -24,7 +24,7 @@ const (
 // Place is the content that a page shows, and its address.
 type Place struct {
 	Path    string   // content path
-	Root    string   // the client's path to the CID or name, without a final slash
+	Root    string   // the client's path to the CID or name, without a trailing slash
 	Below   []string // the rest of the path
 	CID     cid.Cid
 	Host    string // of the subdomain gateway or website, if the content has a host of its own
@@ -94,13 +94,13 @@ type listingData struct {
 	Listing
 	Style              template.CSS
 	Breadcrumbs, Above []assets.Breadcrumb // in the content path, and in the published name
-	At                 string              // the client's path, with a final slash
+	At                 string              // the client's path, with a trailing slash
 	Heading, Summary   string
 	Last               string // name of the last entry
 }
 
-// Link returns the address of an entry. Tools that copy a site recognize a directory by its final
-// slash. On the subdomain of a CID, the conformance suite demands a link without one.
+// Link returns the address of an entry. Tools that copy a site recognize a directory by its
+// trailing slash. On the subdomain of a CID, the conformance suite requires a link without one.
 func (d *listingData) Link(e Entry) string {
 	to := Escape(gopath.Join(d.At, e.Name))
 	if e.Folder && (d.Host == "" || !strings.HasPrefix(d.Path, "/ipfs/")) {
@@ -117,7 +117,7 @@ func (d *listingData) Save(e Entry) link {
 	return link{URL: d.Link(e) + "?download=true", Name: e.Name}
 }
 
-// Pictures returns the pictures that all browsers support, or the other entries with folders first.
+// Pictures returns the images that all browsers support or, if !wanted, the rest, folders first.
 func (d *listingData) Pictures(wanted bool) []Entry {
 	var folders, files []Entry
 	for _, e := range d.Entries {

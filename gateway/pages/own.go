@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// favicon is the icon of content without one. Our pages contain their own.
+// favicon is the default icon for content that has none. Our pages embed their own.
 //
 //go:embed html/favicon.png
 var favicon []byte

@@ -96,7 +96,7 @@ func (p *Pages) render(ctx context.Context, name string, data any) ([]byte, erro
 	return out.Bytes(), nil
 }
 
-// yieldEvery is the number of bytes between two yields, a fraction of a millisecond.
+// yieldEvery is the number of bytes between yields: a fraction of a millisecond of work.
 const yieldEvery = 4 << 10
 
 // yieldingBuffer yields regularly while a long page is written.

@@ -28,7 +28,7 @@ type step struct {
 type link struct {
 	URL  string `json:"url"`
 	Name string `json:"name"`
-	Away bool   `json:"-"` // leads to another host
+	Away bool   `json:"-"` // points to another host
 }
 
 // StatusText returns the short name of the status.
@@ -68,7 +68,7 @@ func (c *Cause) Unwrap() error { return c.error }
 // HTTPStatus returns the status of the response.
 func (c *Cause) HTTPStatus() int { return c.status }
 
-// Missing explains that the directory at the path above has no entry with a name.
+// Missing explains that the directory at the path above has no entry with the given name.
 func Missing(err error, name, above string) error {
 	out := explained("There is no “"+name+"” here", above+"/ exists, but has no entry with this name.",
 		"Check the spelling. Upper and lower case are different.")
@@ -77,7 +77,7 @@ func Missing(err error, name, above string) error {
 	return &Cause{err, http.StatusNotFound, out}
 }
 
-// WebsiteMistake explains a wrong line in the rules of a website.
+// WebsiteMistake explains an invalid line in a website's rules.
 func WebsiteMistake(err error) error {
 	return &Cause{err, http.StatusInternalServerError, explained("This website has a mistake",
 		"The page does not exist, and the website's file _redirects is invalid.",
@@ -85,7 +85,7 @@ func WebsiteMistake(err error) error {
 		"Otherwise tell its owner. The gateway's operator cannot correct it.")}
 }
 
-// Unpublished explains that a name leads nowhere.
+// Unpublished explains that a name does not resolve.
 func Unpublished(err error) *Cause {
 	return &Cause{err, http.StatusNotFound, explained("Nothing is published at this address",
 		"The name does not exist, or was removed.", "Check the spelling.",

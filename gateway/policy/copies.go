@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/privatefile"
 )
 
-// savedCopy is the path of a list's copy, which a start uses if the list cannot be fetched or read.
-// If it is empty, no copy is kept.
+// savedCopy is the path of a list's copy, used at startup if the list cannot be fetched or read. If
+// it is empty, no copy is kept.
 type savedCopy string
 
 // copyOf returns the copy in dir of a list from a URL or file.
@@ -55,7 +55,7 @@ func has(name string, data []byte) bool {
 	}
 }
 
-// readFile returns the list in a file with its text.
+// readFile returns the parsed list in a file, and its raw text.
 func readFile(name, path string) (l *list, data []byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {

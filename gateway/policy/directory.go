@@ -21,7 +21,7 @@ const (
 	maxListBytes = 128 << 20
 )
 
-// directory has the operator's lists. Only one goroutine at a time may call scan.
+// directory holds the operator's lists. Only one goroutine at a time may call scan.
 type directory struct {
 	path     string
 	keep     string // directory for copies of the lists; empty: none
@@ -179,7 +179,7 @@ func (f *file) read() (*list, error) {
 	return l, nil
 }
 
-// logList logs a list read from a file or URL, and its faults.
+// logList logs a list read from a file or URL, and its invalid lines.
 func logList(log *slog.Logger, place string, l *list) {
 	log.Info("denylist read", "list", place, "rules", l.size, "faults", l.faults)
 	for _, f := range l.faulty {

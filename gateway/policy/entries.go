@@ -32,7 +32,7 @@ func readEntries(entries []Entry) (*list, error) {
 	return l, errors.Join(faults...)
 }
 
-// line returns the entry as a line of a denylist. Spaces, stars and escapes have a meaning there,
+// line returns the entry as a line of a denylist. Spaces, asterisks and escapes are special there,
 // so the parts are encoded.
 func (e Entry) line() string {
 	rule := e.Rule

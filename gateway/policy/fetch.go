@@ -44,7 +44,7 @@ type tag struct {
 	LastModified string `json:"last_modified,omitempty"`
 }
 
-// fetch fetches a list, unless the server still has the version of the tag; data is then nil. An
+// fetch fetches a list, unless the server still has the known version; data is then nil. An
 // incomplete response is an error.
 func fetch(ctx context.Context, client *http.Client, url string, known tag,
 	limit int64) (data []byte, now tag, err error) {

@@ -21,10 +21,10 @@ func (p *Policy) Wrap(next http.Handler) http.Handler {
 	})
 }
 
-// Check returns an error with [Denied] if a content path is denied. It does no lookups.
+// Check returns an error wrapping [Denied] if a content path is denied. It does no lookups.
 func (p *Policy) Check(path string) error { return p.refuse(path, p.request(path)) }
 
-// CheckBlock returns an error with [Denied] if a block is denied.
+// CheckBlock returns an error wrapping [Denied] if a block is denied.
 func (p *Policy) CheckBlock(c cid.Cid) error {
 	if v := p.Block(c); v.Denied {
 		return p.refuse(c.String(), v)
@@ -53,7 +53,7 @@ func (v Verdict) Message() string {
 	return "This content is not available from this gateway: its operators do not serve it."
 }
 
-// Denied is the error of denied content.
+// Denied is the error for denied content.
 type Denied struct {
 	What string // a path or a CID
 	Verdict
@@ -63,7 +63,7 @@ type Denied struct {
 // text, even if a wrapper has kept only the text.
 func (d *Denied) Error() string { return d.What + " is blocked and cannot be provided" }
 
-// refuse returns the error of a verdict, or nil if it denies nothing.
+// refuse returns the error for a verdict, or nil if it denies nothing.
 func (p *Policy) refuse(what string, v Verdict) error {
 	if !v.Denied {
 		return nil

@@ -27,7 +27,7 @@ func (h hashes) has(d digest) bool {
 }
 
 // digestsOf returns the two double hashes of a path below a CID, or below a domain if c is
-// undefined. For a CID, the older form has it in base32, and the newer one its multihash in base58.
+// undefined. The older form hashes the CID in base32, the newer one its multihash in base58.
 func digestsOf(c cid.Cid, domain, below string) []digest {
 	older, newer := domain, "/ipns/"+domain
 	if c.Defined() {

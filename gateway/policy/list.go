@@ -24,8 +24,8 @@ type list struct {
 	status int             // status of the list; 0: none
 	deep   bool            // a denied path includes everything below it
 	size   int             // number of rules
-	faults int             // number of faulty lines
-	faulty []fault         // the first faulty lines
+	faults int             // number of invalid lines
+	faulty []fault         // the first invalid lines
 }
 
 // content is the input of nopfs.
@@ -45,7 +45,7 @@ func exemptsHashes(body []byte) bool {
 	return false
 }
 
-// plainHash parses a double hash by SHA-256 without hints.
+// plainHash parses a SHA-256 double hash without hints.
 func plainHash(line []byte) (d digest, ok bool) {
 	text, ok := bytes.CutPrefix(line, []byte("//"))
 	if !ok {

@@ -12,10 +12,10 @@ import (
 	"github.com/ipfs/boxo/path"
 )
 
-// named has the rules for content and names. It keeps them as text with an index of 8 bytes for
-// each rule, and parses a rule when a request concerns it.
+// named holds the rules for content and names. It keeps them as text with an index of 8 bytes for
+// each rule, and parses a rule only when a request may match it.
 type named struct {
-	text  []byte // one rule in each line
+	text  []byte // one rule per line
 	seed  maphash.Seed
 	index []uint64 // upper half: hash of the target; lower half: position in the text
 	used  int      // bytes of rules in the text
@@ -108,7 +108,7 @@ func (n *named) finish() {
 	n.text = text
 }
 
-// line returns the rule of an entry of the index.
+// line returns the rule for an index entry.
 func (n *named) line(entry uint64) []byte {
 	line, _, _ := bytes.Cut(n.text[uint32(entry):], []byte("\n"))
 	return bytes.TrimSpace(line)

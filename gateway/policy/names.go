@@ -11,8 +11,8 @@ import (
 )
 
 // Names returns a name system that resolves neither denied names nor names with a denied target. It
-// resolves one name after the other, so that it checks every name on the way. The result has the
-// shortest TTL of them.
+// resolves one name at a time, so that it checks every name on the way. The result has the shortest
+// of their TTLs.
 func (p *Policy) Names(of namesys.NameSystem) namesys.NameSystem { return allowedNames{of, p} }
 
 type allowedNames struct {
@@ -52,7 +52,7 @@ func (n allowedNames) Resolve(ctx context.Context, p path.Path,
 func (n allowedNames) ResolveAsync(ctx context.Context, p path.Path,
 	options ...namesys.ResolveOption) <-chan namesys.AsyncResult {
 	out := make(chan namesys.AsyncResult, 1)
-	go func() { // ends with ctx at the latest
+	go func() { // exits when ctx ends, at the latest
 		defer close(out)
 		var r namesys.Result
 		err := request.Run(ctx, func() (err error) {

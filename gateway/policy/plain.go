@@ -7,11 +7,11 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// sumBytes is the length of a multihash of SHA-256.
+// sumBytes is the length of a SHA-256 multihash.
 const sumBytes = 34
 
-// plainCID returns the multihash of a rule that is only /ipfs/CID, for the usual CIDs: by SHA-256,
-// in base32 or as version 0. It allocates nothing, because lists have millions of them.
+// plainCID returns the multihash of a rule that is only /ipfs/CID, for the usual CIDs: SHA-256, in
+// base32 or as version 0. It allocates nothing, because lists have millions of them.
 func plainCID(line []byte) (sum [sumBytes]byte, ok bool) {
 	text, ok := bytes.CutPrefix(line, []byte("/ipfs/"))
 	switch {
@@ -37,7 +37,7 @@ func isSHA256(sum [sumBytes]byte) bool {
 	return sum[0] == multihash.SHA2_256 && sum[1] == sumBytes-2
 }
 
-// decodeBase32 fills raw from a text in lower case without padding.
+// decodeBase32 fills raw from unpadded lower-case text.
 func decodeBase32(raw, text []byte) bool {
 	bits, held, n := uint32(0), 0, 0
 	for _, c := range text {

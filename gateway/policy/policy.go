@@ -25,13 +25,13 @@ type Options struct {
 	// URLs are lists that are fetched every Interval; 0: an hour.
 	URLs     []weburl.URL
 	Interval time.Duration
-	// Keep is the directory for copies of the lists, which a start uses if a list cannot be fetched or
+	// Keep is the directory for copies of the lists, used at startup if a list cannot be fetched or
 	// read. It is created when needed.
 	Keep string
 	// Status is the status of denied content whose rule has none: 410 or 451; 0: 410.
 	Status int
 
-	Client *http.Client // fetches the lists; nil: one of its own
+	Client *http.Client // fetches the lists; nil: a default client
 	Logger *slog.Logger // nil discards
 }
 
@@ -66,8 +66,8 @@ func Open(o Options) *Policy {
 	return p
 }
 
-// Replace makes Serve use other sources and fetch their lists at once. Until the lists are read,
-// the previous rules stay in force. Only one goroutine at a time may call it.
+// Replace makes Serve use other sources and fetch their lists immediately. Until the lists are
+// read, the previous rules stay in force. Only one goroutine at a time may call it.
 func (p *Policy) Replace(o Options) {
 	select {
 	case <-p.next: // Serve has not read it yet
@@ -158,9 +158,9 @@ func (p *Policy) renew() {
 		next.generation)
 }
 
-// Generation changes whenever the active rules change. A cache of responses must read it before it
-// requests one and store it with the response. If the generation has changed, the response may
-// contain denied content and must not be used.
+// Generation changes whenever the active rules change. A response cache must read it before
+// requesting a response, and store it with that response. If the generation has changed, the
+// response may contain denied content and must not be used.
 func (p *Policy) Generation() uint64 { return p.rules.Load().generation }
 
 // Refusals returns how many paths, names and blocks were refused since Open. One request may count
@@ -191,12 +191,12 @@ func (p *Policy) Block(c cid.Cid) Verdict { return p.rules.Load().block(c) }
 // Entry is a rule of the cluster's own list.
 type Entry struct {
 	Rule   string // /ipfs/CID[/PATH], /ipns/NAME[/PATH] or //HASH
-	Status int    // 0: the status of the options
+	Status int    // 0: Options.Status
 }
 
 // SetEntries replaces the cluster's own list. It has precedence over all others: no other list can
 // exempt its content, and a denied path includes everything below it. The error names invalid
-// entries. The others are in force nevertheless.
+// entries. The others still take effect.
 func (p *Policy) SetEntries(entries []Entry) error {
 	var next []*list
 	l, err := readEntries(entries)

@@ -20,14 +20,14 @@ const (
 	maxHeaderBytes = 1 << 20
 	// maxLineBytes bounds a rule. nopfs refuses a whole list because of one line of 2 MiB.
 	maxLineBytes = 1 << 20
-	// maxFaulty bounds the faults of a list that are described.
+	// maxFaulty bounds how many of a list's invalid lines are reported in detail.
 	maxFaulty = 20
 )
 
 // errNoList: a text is not a denylist.
 var errNoList = errors.New("not a denylist")
 
-// fault is a faulty line of a list.
+// fault is an invalid line of a list.
 type fault struct {
 	line int
 	why  string
@@ -45,11 +45,11 @@ type reader struct {
 }
 
 // readList parses a denylist in the compact format. A rule that names content or a hash is in
-// force, whatever the lines around it are. Faulty lines are counted. The error means that the text
-// has no such rule, and more faults than other rules.
+// force, whatever the lines around it are. Invalid lines are counted. It fails if the text has no
+// such rule, and more invalid lines than other rules.
 func readList(name string, data []byte) (*list, error) {
 	data = textfile.Plain(data)
-	if bytes.Count(data, []byte("\r")) > bytes.Count(data, []byte("\r\n")) { // line ends of old Macs
+	if bytes.Count(data, []byte("\r")) > bytes.Count(data, []byte("\r\n")) { // old Mac newlines
 		data = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data)))
 	}
 	r := &reader{list: &list{name: name, named: named{text: data, seed: maphash.MakeSeed()}},
@@ -68,7 +68,7 @@ func readList(name string, data []byte) (*list, error) {
 	return r.list, nil
 }
 
-// read splits the text into headers and rules. A list that was joined from several has several
+// read splits the text into headers and rules. A concatenation of several lists has several
 // headers.
 func (r *reader) read(data []byte) {
 	number, place, end := 0, 0, headerEnd(data)
@@ -152,7 +152,7 @@ func (r *reader) noHeader() {
 	}
 }
 
-// header parses the lines above as a header. A faulty one is parsed field by field.
+// header parses the lines above as a header. An invalid one is parsed field by field.
 func (r *reader) header() {
 	if len(r.above) > maxHeaderBytes {
 		r.noHeader()
@@ -222,8 +222,8 @@ func isRule(line []byte) bool {
 	return len(line) > 1 && line[0] == '/'
 }
 
-// namesContent reports whether a rule is about content, names or hashes, not about any path, such
-// as /private/*.
+// namesContent reports whether a rule is about content, names or hashes, rather than a path under
+// any root, such as /private/*.
 func namesContent(line []byte) bool {
 	line = withoutSign(line)
 	for _, prefix := range []string{"//", "/ipfs/", "/ipns/", "/ipld/"} {

@@ -101,7 +101,7 @@ func (s *subscription) fetch(ctx context.Context) (changed bool, err error) {
 	return true, nil
 }
 
-// save stores the list, and then its tag. Without a tag, the list is only fetched once more.
+// save stores the list, and then its tag. A lost tag only causes one extra fetch.
 func (s *subscription) save(data []byte) error {
 	if s.file == "" {
 		return nil
