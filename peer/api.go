@@ -54,11 +54,11 @@ func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
 	return a.Unpin(ctx, c)
 }
 
-// PeerAdd makes a peer a member for an operator, even if it was removed before. An unreachable peer
-// becomes a member too, and takes part once it runs. Then the result has the reason in its field
-// Error.
+// PeerAdd adds a member at an operator's request, even if it was removed before. An unreachable
+// peer is added too, and takes part once it runs; the result's Error field then says why it could
+// not be reached.
 func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
-	// Raft's own entry for a new member cannot carry one for the audit log.
+	// Raft's membership entry cannot carry an audit entry, so a no-op carries it.
 	consensus.Describe(ctx, "add the member %s", id)
 	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
 		return nil, err

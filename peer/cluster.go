@@ -63,7 +63,7 @@ func askAll[Q, A any](ctx context.Context, p *Peer, q *ask.Question[Q, A],
 	return q.All(ctx, in)
 }
 
-// Peers calls f with the description of each member. For a member that fails, it has the error.
+// Peers calls f with the description of each member. Error is set if the member failed.
 func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 	answers, err := askAll(ctx, a.peer, a.peer.ask.id, struct{}{})
 	for _, answer := range answers {
@@ -93,7 +93,7 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 
 // Recover retries a failed pin on every member. Their errors appear in the returned status.
 func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) {
-	if pin, err := a.PinGet(ctx, c); err == nil { // else the status below has the error
+	if pin, err := a.PinGet(ctx, c); err == nil { // otherwise Status below reports the error
 		c = pin.Cid
 	}
 	if _, err := askAll(ctx, a.peer, a.peer.ask.recover, c); err != nil {

@@ -26,11 +26,11 @@ func (p *Peer) DropUnwanted(ctx context.Context) error {
 	return p.reconciler.DropUnwanted(ctx)
 }
 
-// Removals changes after a collection or a command has removed blocks from this peer. Caches that
-// have a copy of them must forget it.
+// Removals returns a counter that increases after a collection or a command has removed blocks from
+// this peer. Caches must then drop their copies of those blocks.
 func (p *Peer) Removals() uint64 { return p.collections.removals.Load() }
 
-// Removed notes that a command has removed a block.
+// Removed records that a command has removed a block.
 func (p *Peer) Removed() { p.collections.removals.Add(1) }
 
 // collections counts the garbage collections on this peer's node.

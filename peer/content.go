@@ -29,8 +29,8 @@ import (
 // other members.
 type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
 
-// Keep is Pinset.CommitUses for the content that store returns; nil: none. It returns when enough
-// peers hold that.
+// Keep is Pinset.CommitUses for the content that store returns. store may be nil if there is no
+// content. Keep returns when enough peers hold it.
 func (a API) Keep(ctx context.Context, owner string, store storing,
 	decide func(context.Context) ([]records.Use, []pinset.Op, error)) error {
 	await, err := a.exchange(ctx, owner, store, decide)
@@ -60,7 +60,7 @@ func (a API) exchange(ctx context.Context, owner string, store storing,
 	}, decide)
 }
 
-// Stage protects the one root that store returns from collections, until release is called.
+// Stage protects store's single root from garbage collection until release is called.
 func (a API) Stage(ctx context.Context, store storing) (release func(), err error) {
 	defer a.peer.node.Blockstore.PinLock(ctx).Unlock(ctx)
 	roots, err := store(ctx, a.peer.node.DAG)
@@ -116,8 +116,8 @@ func (a API) Uploads(ctx context.Context,
 // graftTimeout limits the wait for folders that only other members hold.
 const graftTimeout = 20 * time.Second
 
-// Graft stores a copy of the folder root that has child at a path such as /a/b. With cid.Undef the
-// copy has nothing there. Garbage collection spares the copy until the caller calls release.
+// Graft stores a copy of the folder root with child placed at a path such as /a/b; cid.Undef
+// removes that entry. The copy is safe from garbage collection until release is called.
 func (a API) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
 	defer a.peer.node.Blockstore.PinLock(ctx).Unlock(ctx)

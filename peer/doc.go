@@ -2,7 +2,7 @@
 // to the other members, the replicated pinset, and the reconciler that makes the node follow the
 // pinset.
 //
-// Promise: after [Open] the peer founds or rejoins its cluster by itself, and stays in it until
+// Promise: after [Open] the peer founds or rejoins its cluster automatically, and stays in it until
 // [Peer.Close]. It never founds a second cluster beside an existing one. The node fetches and pins
 // the content that the pinset allocates to this peer, and unpins the rest.
 //
@@ -16,7 +16,7 @@
 // peer.go runs them, parts.go hands them out, and api.go and cluster.go implement the REST API.
 //
 // Package members finds the other peers and founds the cluster, over the private network of package
-// link. Package pins changes pins, package placement chooses their holders, package holdings asks
-// these for their status, and package reconcile makes the node follow. Packages files, keys, names
-// and settings replicate kubo's per-node state. Package compat supports earlier releases.
+// link. Package pins changes pins, package placement chooses their holders, package holdings
+// queries the holders' status, and package reconcile makes the node follow. Packages files, keys,
+// names and settings replicate kubo's per-node state. Package compat supports earlier releases.
 package peer

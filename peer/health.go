@@ -75,8 +75,8 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	return v, nil
 }
 
-// memory returns the resident memory by the kernel's count, like the metrics and the system's
-// tools. Without that count it is the memory of the Go runtime.
+// memory returns the resident memory reported by the kernel, matching the metrics and system tools.
+// If that is unavailable, it uses the Go runtime's count.
 func memory() wire.MemoryVitals {
 	m := wire.MemoryVitals{Used: resident()}
 	if m.Used == 0 {
@@ -101,8 +101,8 @@ func resident() uint64 {
 	return 0
 }
 
-// Caution names the new members that still lack their vote or their pins, or is empty. Until then
-// no further disk may be replaced. Caution asks no other peer.
+// Caution returns a warning that names the new members still lacking a vote or their pins, or "".
+// No other disk may be replaced until it is empty. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.others.Names(ctx)
 	if err != nil {
@@ -164,7 +164,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 	return found, nil
 }
 
-// Stats are a peer's figures for monitoring.
+// Stats are a peer's metrics for monitoring.
 type Stats struct {
 	Consensus   consensus.Stats
 	Pins        reconcile.Stats
@@ -196,7 +196,7 @@ type CollectionCount struct {
 // statsTimeout bounds the calls of Stats to the node.
 const statsTimeout = 2 * time.Second
 
-// Stats may be called until Close. Unknown figures are 0.
+// Stats may be called until Close. Unknown values are 0.
 func (p *Peer) Stats() Stats {
 	ctx, cancel := context.WithTimeout(context.Background(), statsTimeout)
 	defer cancel()
@@ -217,7 +217,7 @@ func (p *Peer) Stats() Stats {
 	return s
 }
 
-// RepoStat returns the size of the node's repository without cached blocks, and its greatest size.
+// RepoStat returns the size of the node's repository without cached blocks, and its maximum size.
 func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	return p.connector.RepoStat(ctx)
 }

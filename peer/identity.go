@@ -58,7 +58,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	return nil
 }
 
-// endConsensus handles the end of this peer's part in the consensus.
+// endConsensus handles a fatal consensus error on this peer.
 func (p *Peer) endConsensus(err error) {
 	switch {
 	case errors.Is(err, consensus.ErrForeign):

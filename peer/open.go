@@ -36,8 +36,8 @@ import (
 	"github.com/underlay/underlay/peer/settings"
 )
 
-// Open starts a peer on its data directory. It locks the directory, and answers other peers. It
-// takes part in the cluster when Serve runs. A peer with damaged consensus data waits for the
+// Open starts a peer on its data directory. It locks the directory, and starts serving other peers.
+// It takes part in the cluster when Serve runs. A peer with damaged consensus data waits for the
 // others; cancelling ctx ends only that wait.
 func Open(ctx context.Context, o Options) (*Peer, error) {
 	p, err := open(ctx, o)
@@ -91,7 +91,7 @@ func (p *Peer) openDir(context.Context) (err error) {
 	return err
 }
 
-// openSecrets reads the cluster's secrets. A peer that is alone makes one if there is none.
+// openSecrets reads the cluster's secrets. A standalone peer generates one if there is none.
 func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 	secret, generated, err := dir.Secret(o.Secret, o.Places == nil)
 	if generated {
@@ -294,7 +294,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 	return nil
 }
 
-// openLeaving hands over leadership at Close, so that the others need no election.
+// openLeaving arranges to hand over leadership at Close, so that the others need no election.
 func (p *Peer) openLeaving(context.Context) error {
 	p.onClose("leadership", func() error {
 		if err := p.Yield(context.Background()); err != nil {

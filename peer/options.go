@@ -31,17 +31,17 @@ type Options struct {
 	Places members.Discovery // where other peers may be; nil: this one is a cluster of one
 	// Expect is the number of first members of a new cluster; 0: one at each address of Places.
 	Expect int
-	Record *genesis.Record // decides about the first members; nil: they vote
+	Record *genesis.Record // decides the first members; if nil, they vote
 
 	Tuning // the initial one, see Peer.Tune
 
-	ReplicationMin int               // least number of holders of a pin; -1: every peer
-	ReplicationMax int               // greatest number of holders of a pin; -1: every peer
+	ReplicationMin int               // minimum number of holders of a pin; -1: every peer
+	ReplicationMax int               // maximum number of holders of a pin; -1: every peer
 	Heartbeat      time.Duration     // raft heartbeat and election time-out
-	DeadAfter      time.Duration     // how long a member may be away before it is removed; 0: for ever
+	DeadAfter      time.Duration     // how long a member may be away before it is removed; 0: forever
 	PinWorkers     int               // pins that are fetched at the same time
 	Tags           map[string]string // for placing pins, for example the zone
-	// The place in the cluster that this peer fills; empty: none in particular.
+	// Slot is the place in the cluster that this peer fills; empty: none in particular.
 	Slot     string
 	Machines members.Machines // facts about the peers' machines; may be nil
 
@@ -51,7 +51,7 @@ type Options struct {
 	Sites  Sites      // how published names are reached
 	Public bool       // the node joins the public IPFS network
 	Dials  reach.Rule // which origins of pins the node connects to
-	// Applied to the node's default configuration at every start.
+	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
 	CloseTimeout  time.Duration // bound on closing the embedded node
 	Version       string        // of this program
@@ -60,16 +60,16 @@ type Options struct {
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe consensus.Observers
-	// NoteFailure, unless nil, receives errors of the cluster that kubo's code would lose, with the
-	// context of the request, and returns them.
+	// NoteFailure, unless nil, receives cluster errors that kubo's code would lose, with the context
+	// of the request, and returns them.
 	NoteFailure func(context.Context, error) error
-	// FilesReached lets tests end a change of the files at one of its steps, see files.Options.
+	// FilesReached lets tests abort a change to the files at one of its steps, see files.Options.
 	FilesReached func(context.Context, files.Step) error
-	// FoundingReached lets tests end a peer before it founds the cluster.
+	// FoundingReached lets tests stop a peer before it founds the cluster.
 	FoundingReached func(context.Context) error
 
-	// Fatal must end the process. It is called when this peer can no longer keep its promises, for
-	// example after a failed sync of its log.
+	// Fatal must terminate the process. It is called when this peer can no longer keep its promises,
+	// for example after a failed sync of its log.
 	Fatal func(error)
 }
 
@@ -84,9 +84,9 @@ type Sites struct {
 type Tuning struct {
 	AckReplicas int           // number of holders of an acknowledged pin
 	AckTimeout  time.Duration // how long a holder may make no progress before the request fails
-	// RepinAfter is how long a member may be away before its pins get other holders; 0: for ever.
+	// RepinAfter is how long a member may be away before its pins get other holders; 0: forever.
 	RepinAfter  time.Duration
-	Space       blocks.Limits // of the blocks
+	Space       blocks.Limits // limits on block storage
 	VerifyEvery time.Duration // time in which every block is checked once; 0: never
 }
 

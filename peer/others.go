@@ -63,7 +63,7 @@ func (p *Peer) openOthers(context.Context) error {
 	return nil
 }
 
-// answerOthers comes after the parts that the answers need.
+// answerOthers starts serving the other peers. It must run after the parts that it depends on.
 func (p *Peer) answerOthers(context.Context) error {
 	end, err := p.others.Answer()
 	p.onClose("peer service", end)
@@ -74,7 +74,7 @@ func (p *Peer) answerOthers(context.Context) error {
 // itself.
 func (p *Peer) Names(ctx context.Context) (map[peer.ID]string, error) { return p.others.Names(ctx) }
 
-// Now returns the time at which pins, credentials and names end, by the clocks of all members.
+// Now returns the cluster's time, by which pins, credentials and names expire.
 func (p *Peer) Now() time.Time { return p.others.Now() }
 
 // Leadership returns the state for the leader's duties. Several of them remove expired things, so a
@@ -98,12 +98,12 @@ func (p *Peer) whyOutside() error {
 	return *why
 }
 
-// capacity returns this peer's part of the greetings that decides how many pins it gets.
+// capacity returns the part of this peer's greeting that decides how many pins it gets.
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
 		Tags: p.opts.Tags}
 	if len(s.Tags) == 0 {
-		s.Tags = map[string]string{"group": "default"} // as IPFS Cluster has it
+		s.Tags = map[string]string{"group": "default"} // as in IPFS Cluster
 	}
 	if repo, err := p.connector.RepoStat(ctx); err == nil && repo.StorageMax > repo.RepoSize {
 		s.Room = repo.StorageMax - repo.RepoSize
@@ -112,7 +112,7 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 }
 
 // Calls returns the listener and the handler for HTTP requests of the members, this peer included.
-// Their server must end before Close.
+// Their server must stop before Close.
 func (p *Peer) Calls() (net.Listener, http.Handler) { return p.calls, link.FromMembers(&p.routes) }
 
 // Handle adds a route for the requests of members.
@@ -126,14 +126,14 @@ const handoverLimit = 3 * time.Second
 
 // Yield hands over leadership if this peer has it, so that the cluster keeps a leader when this
 // peer stops. The peer stays a member and may lead again. Yield blocks until another peer leads,
-// for some seconds at most.
+// for a few seconds at most.
 func (p *Peer) Yield(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
 	defer cancel()
 	return p.consensus.Handover(ctx)
 }
 
-// outageInterval is the interval of the checks for absent members.
+// outageInterval is how often to check for absent members.
 const outageInterval = time.Second
 
 func (p *Peer) openOutages(context.Context) (err error) {

@@ -45,8 +45,8 @@ func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 	return nodes
 }
 
-// AnswerDomains is the gateway's step for certificate challenges, domain checks and redirects to
-// HTTPS.
+// AnswerDomains is the gateway's middleware for certificate challenges, domain checks and redirects
+// to HTTPS.
 func (p *Peer) AnswerDomains(next http.Handler) http.Handler {
 	if next = p.domains.Wrap(next); p.certs != nil {
 		return p.certs.Wrap(next)
@@ -71,8 +71,8 @@ func (p *Peer) Published() *published.Published { return p.published }
 func (p *Peer) Node() *core.IpfsNode { return p.names.Node() }
 
 // Keys returns the keystore of the cluster and the key called self, for the request of ctx. They
-// have everything that was acknowledged before the call. With renames the keystore renames a key in
-// one step.
+// include every change acknowledged before the call. If renames is set, the keystore renames a key
+// atomically.
 func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypto.PrivKey, error) {
 	ring, err := p.keys.Open(ctx)
 	if err != nil {
@@ -124,13 +124,13 @@ func (p *Peer) Events() *events.Feed {
 	})
 }
 
-// UnfinishedPins lists the open work on this peer; see reconcile.Reconciler.
+// UnfinishedPins lists the outstanding work on this peer; see reconcile.Reconciler.
 func (p *Peer) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
 	limit int) (cids []api.Cid, scanning bool) {
 	return p.reconciler.UnfinishedPins(filter, from, backward, limit)
 }
 
-// NewMoves returns this peer's adoptions and exports. Its one caller serves them beside Serve.
+// NewMoves returns this peer's adoptions and exports. Its only caller runs them alongside Serve.
 func (p *Peer) NewMoves(buckets moves.Buckets) *moves.Moves {
 	return moves.New(moves.Options{
 		ID: p.ID(), Name: p.opts.Name, Dir: filepath.Join(p.opts.Dir, "moves"), Public: p.opts.Public,

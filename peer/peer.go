@@ -84,7 +84,7 @@ type Peer struct {
 	localSettings *settings.Local
 	settings      *settings.Settings
 
-	startedEmpty bool       // without the data of a cluster
+	startedEmpty bool       // started without cluster data
 	foreign      chan error // gets a consensus.ErrForeign
 
 	waiting atomic.Pointer[error] // why this peer is in no cluster yet
@@ -102,7 +102,7 @@ type closer struct {
 
 // Serve finds the other peers, founds or rejoins the cluster and follows its pinset until ctx ends.
 // It returns an error when the configuration makes that impossible. After consensus.ErrForeign, the
-// next Open makes this peer a new member. The peer keeps answering until Close.
+// next Open makes this peer a new member. The peer keeps serving other peers until Close.
 func (p *Peer) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.others.Serve(ctx) })
@@ -124,7 +124,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	return g.Wait()
 }
 
-// Duties returns the work that this peer does while it leads. The caller runs it beside Serve.
+// Duties returns the work that this peer does while it leads. The caller runs it alongside Serve.
 func (p *Peer) Duties() []duty.Duty {
 	duties := append(p.published.Duties(), p.names.Republishing(), p.pinset.Expiring(),
 		p.placement.Repinning(), p.secrets.Settling(), p.Audit().Trimming(),
@@ -156,7 +156,7 @@ func (p *Peer) ID() peer.ID { return p.host.ID() }
 // Consensus returns the status of this peer in the consensus.
 func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 
-// readyLag is the greatest time since the leader's last message with which this peer is ready.
+// readyLag is the longest time since the leader's last message for which this peer is still ready.
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
 // Ready returns nil when this peer is a caught-up member of a cluster with a leader, and otherwise

@@ -37,7 +37,7 @@ func (p *Peer) openFound(context.Context) error {
 func (p *Peer) selectAnnounced(ctx context.Context) error {
 	select {
 	case <-p.consensus.Ready(ctx):
-		_ = p.files.CatchUp(ctx) // then the rest of the files comes in the next round
+		_ = p.files.CatchUp(ctx) // on failure the next round announces the rest
 	case <-ctx.Done():
 	}
 	if ctx.Err() == nil {
@@ -75,7 +75,7 @@ func (p *Peer) servePublic(ctx context.Context) error {
 }
 
 // announces reports whether this member announces a pin or a block of the files. All members
-// compute the same result without a call.
+// compute the same result without communicating.
 func (p *Peer) announces(c cid.Cid) bool {
 	if c.Prefix().MhType == multihash.IDENTITY { // the CID contains the content
 		return false

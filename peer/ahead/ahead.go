@@ -1,12 +1,12 @@
 // Package ahead lets the peers that will hold an upload fetch its blocks while it is still running.
 // It pushes a small root to them while the pin is committed.
 //
-// Promise: an upload never waits for another peer, and pins nothing before its end. The blocks of a
-// cancelled upload belong to no pin, so every peer removes them when it needs their space.
+// Promise: an upload never waits for another peer, and pins nothing until it completes. The blocks
+// of a cancelled upload belong to no pin, so every peer removes them when it needs their space.
 //
-// Not promised: that a peer gets every block this way. It fetches the others once they are pinned.
+// Not promised: that a peer gets every block this way. It fetches the rest once they are pinned.
 //
-// Start reading at [Ahead.Begin]; fetch.go is the other peer's part.
+// Start reading at [Ahead.Begin]; fetch.go is the receiving side.
 package ahead
 
 import (
@@ -24,11 +24,11 @@ type Options struct {
 	Blocks  blockstore.Blockstore
 	Members exchange.SessionExchange      // gets blocks from other members only, and stores them
 	Offer   func(blocks.Block, []peer.ID) // see swap.Exchange.Offer
-	// Carries requests to the member whose ID is the host of the URL.
+	// Transport sends requests to the member whose ID is the host of the URL.
 	Transport http.RoundTripper
 	// Holders chooses the other peers that fetch an upload while it runs.
 	Holders func(context.Context) ([]peer.ID, error)
-	// NearlyFull reports whether pins and files have nearly filled the space of this peer.
+	// NearlyFull reports whether pins and files have nearly filled this peer's storage.
 	NearlyFull func() (bool, error)
 }
 

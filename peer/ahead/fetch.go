@@ -48,7 +48,7 @@ func readList(body io.Reader) (cids []cid.Cid, err error) {
 	return cids, nil
 }
 
-// fetch stores blocks as needed ones, since a pin will soon ask for them.
+// fetch stores the blocks as needed data, not as cache, since a pin will soon reference them.
 func (a *Ahead) fetch(ctx context.Context, cids []cid.Cid) error {
 	crowded, err := a.NearlyFull()
 	if err != nil {

@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// large is how many bytes an upload stores before announcements begin. Smaller ones end too soon.
+	// large is the upload size at which announcements begin. Smaller uploads finish too soon to gain.
 	large = 8 << 20
-	// backlog bounds the lists of blocks that wait for one peer. Further ones are dropped.
+	// backlog bounds the block lists queued for one peer. Excess lists are dropped.
 	backlog = 1024
 	// retryPause is the pause after a peer has failed or refused a list.
 	retryPause = time.Second
-	// lastBlocks is the number of small blocks that an upload remembers. Its root is one of the last.
+	// lastBlocks is the number of small blocks that an upload remembers. Its root is among the last.
 	lastBlocks = 4
 )
 
@@ -114,7 +114,7 @@ func (u *upload) start(f func() error) {
 	u.running.Go(func() { _ = request.Run(u.ctx, f) })
 }
 
-// choose begins to announce to the holders. If there are none, the pin finds some by itself.
+// choose picks the holders and starts announcing. If there are none, the pin picks its own later.
 func (u *upload) choose() error {
 	chosen, err := u.Holders(u.ctx)
 	if err != nil {
@@ -132,7 +132,7 @@ func (u *upload) choose() error {
 	return nil
 }
 
-// announce sends lists to one peer, each after it has fetched the previous one.
+// announce sends block lists to one peer, waiting until it has fetched one before sending the next.
 func (u *upload) announce(id peer.ID, lists <-chan []byte) error {
 	for {
 		select {

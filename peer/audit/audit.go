@@ -1,9 +1,9 @@
 // Package audit reads the cluster's audit log: each sign-in and change, with its account, its
 // client address and the peer that received it.
 //
-// Package consensus commits each entry together with its change (consensus.Action). Changes of pins
-// are frequent, so their entries are the events that every peer stores anyway. All others are
-// replicated values. Both are ordered by their place in the log, which no clock can disturb.
+// Package consensus commits each entry together with its change (consensus.Action). Pin changes are
+// frequent, so their entries reuse the events that every peer already stores. All other entries are
+// replicated values. Both kinds are ordered by log position, independent of clocks.
 package audit
 
 import (
@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// kept is the number of entries that stay. When there are slack more, the oldest are deleted.
+	// kept is the number of entries to retain. The oldest are deleted once the excess passes slack.
 	kept  = 10_000
 	slack = 500
 )
@@ -33,12 +33,12 @@ type Log struct {
 	table records.Table[wire.AuditEntry]
 }
 
-// New returns the log in a replicated state.
+// New returns the audit log stored in s.
 func New(s *consensus.Consensus) *Log {
 	return &Log{s, records.NewTable[wire.AuditEntry](s, consensus.AuditPrefix)}
 }
 
-// idForm is the start of an ID: a position in the log.
+// idForm is the format of an ID's prefix: a log position.
 const idForm = "%016x-%08x"
 
 // Entries returns the entries that a query selects, oldest first.
@@ -52,7 +52,7 @@ func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry
 	if err := l.state.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
-	// Both sources are cut at one entry. Otherwise a client that continues could skip some.
+	// Cut both sources off at the same log index, or a paging client could miss entries.
 	end := fmt.Sprintf(idForm, l.state.Applied()+1, 0)
 	stored, _, err := l.table.All(consensus.WithStale(ctx))
 	var all []wire.AuditEntry
@@ -76,7 +76,7 @@ func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry
 	return all[:min(len(all), q.Limit)], nil
 }
 
-// pins returns enough changes of pins for a query. It omits the cluster's own changes.
+// pins returns enough pin changes to satisfy a query. It omits the cluster's own changes.
 func (l *Log) pins(ctx context.Context, q wire.AuditQuery,
 	after pinset.Position) (found []wire.AuditEntry, err error) {
 	add := func(e pinset.Event) bool {

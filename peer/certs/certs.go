@@ -6,8 +6,8 @@
 //
 // Not promised: a new certificate without a leader. Existing ones are served.
 //
-// Start reading at [Certs.TLS], which records that a certificate is wanted, then order.go, where
-// the leader orders it.
+// Start reading at [Certs.TLS], which records a certificate request, then order.go, where the
+// leader orders it.
 package certs
 
 import (
@@ -36,7 +36,7 @@ import (
 )
 
 const (
-	// handshakeWait is the wait for a new certificate. The server ends a handshake after 10 s.
+	// handshakeWait bounds the wait for a new certificate. The server aborts a handshake after 10 s.
 	handshakeWait = 9 * time.Second
 	pollEvery     = 100 * time.Millisecond
 	// challengeProtocol is the protocol name of the TLS-ALPN challenge (RFC 8737).
@@ -65,12 +65,12 @@ type Options struct {
 type record struct {
 	PEM      string    `json:"pem,omitempty"` // the chain and the key
 	End      time.Time `json:"end,omitzero"`
-	Due      time.Time `json:"due,omitzero"` // of the next order
+	Due      time.Time `json:"due,omitzero"` // when to order next
 	Failures int       `json:"failures,omitempty"`
 	Error    string    `json:"error,omitempty"` // of the last order
 }
 
-// parsed is the certificate of a record with a revision.
+// parsed caches the parsed certificate for one revision of a record.
 type parsed struct {
 	revision uint64
 	cert     *tls.Certificate
@@ -115,7 +115,7 @@ func hostAndPort(address string) (string, int) {
 	return host, port
 }
 
-// Close waits for the orders, which end with the context of the duties.
+// Close waits for running orders, which stop when the duties' context is cancelled.
 func (c *Certs) Close() error {
 	c.orders.Wait()
 	c.cache.Stop()
@@ -163,7 +163,7 @@ func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 }
 
-// valid returns the certificate of a host by this peer's applied state, or nil.
+// valid returns a host's unexpired certificate from this peer's applied state, or nil.
 func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
 	ctx = consensus.WithStale(ctx)
 	stored, err := c.o.State.Value(ctx, c.hosts.Prefix+host)
@@ -193,7 +193,7 @@ func (c *Certs) Has(ctx context.Context, host string) bool { return c.valid(ctx,
 var errOrdered = errors.New("the certificate is ordered; it usually comes within a minute")
 
 // Order asks the leader for a certificate, and does not wait. It returns nil if the host has one,
-// and otherwise the state of the order.
+// and otherwise an error describing the state of the order.
 func (c *Certs) Order(ctx context.Context, host string) error {
 	if c.Has(ctx, host) {
 		return nil

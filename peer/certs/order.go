@@ -26,14 +26,14 @@ import (
 const (
 	maxOrders  = 4
 	orderLimit = 3 * time.Minute
-	// firstRetry is the pause after a failed order. Each further one is four times as long, up to
-	// about an hour, because authorities limit failures.
+	// firstRetry is the pause after a failed order. It quadruples with each failure, up to about an
+	// hour, because authorities rate-limit failed orders.
 	firstRetry = 15 * time.Second
-	// maxFailures ends the orders for a host without a valid certificate, until its next visitor.
+	// maxFailures stops ordering for a host without a valid certificate, until its next visitor.
 	maxFailures = 5
 )
 
-// Duties returns the leader's work: one duty reacts to new requests, the other to time.
+// Duties returns the leader's work: one duty reacts to new requests, the other runs on a timer.
 func (c *Certs) Duties() []duty.Duty {
 	return []duty.Duty{
 		{Name: "order certificates", Every: pollEvery, Space: space.Cert, Do: c.orderDue},
@@ -96,7 +96,7 @@ func (c *Certs) order(ctx context.Context, host string) error {
 	return records.Commit(ctx, c.o.State, c.hosts.Put(host, issued))
 }
 
-// issue gets a certificate for a new key. It is due for renewal after two thirds of its life.
+// issue gets a certificate for a new key. It is due for renewal after two thirds of its lifetime.
 func (c *Certs) issue(ctx context.Context, host string) (r record, err error) {
 	ctx, cancel := context.WithTimeout(ctx, orderLimit)
 	defer cancel()
@@ -137,7 +137,7 @@ func newRequest(host string) (request *x509.CertificateRequest, keyPEM []byte, e
 	return request, keyPEM, err
 }
 
-// Issuers returns the names of the certificate authority in CAA records, if it publishes them.
+// Issuers returns the certificate authority's CAA identities, if it publishes them.
 func (c *Certs) Issuers(ctx context.Context) ([]string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.o.Directory, nil)
 	if err != nil {

@@ -24,7 +24,7 @@ const lease = 20 * time.Second
 // linearizable, so a peer knows a challenge before the authority asks for it.
 type storage struct {
 	files records.Table[[]byte]
-	locks records.Table[time.Time] // the ends of the leases
+	locks records.Table[time.Time] // lease expiry times
 	now   func() time.Time
 }
 

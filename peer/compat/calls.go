@@ -29,7 +29,7 @@ type Service struct {
 	gate *link.Gate
 }
 
-// Serve answers the peers that isMember accepts. end stops that, and waits for running calls.
+// Serve answers the peers that isMember accepts. end stops serving, and waits for running calls.
 func Serve(h host.Host, self Self, isMember func(peer.ID) bool) (end func() error, err error) {
 	s := &Service{self, link.NewGate()}
 	server := rpc.NewServer(h, version.RPCProtocol,

@@ -1,7 +1,8 @@
 // Package compat has the code that only members and data of earlier releases need.
 //
-// Peers of two successive releases form one cluster, so code for members can go one release after
-// the commit that replaced it. Code for stored data can go when a release stops opening that data.
+// Peers of two successive releases form one cluster, so code for old members is obsolete one
+// release after the commit that replaced it. Code for stored data is obsolete once no release opens
+// that data.
 //
 //	part         needed for                                 of releases      can go
 //	calls.go     RPC calls in the form of IPFS Cluster      up to 9726211    after the next release

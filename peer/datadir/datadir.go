@@ -1,4 +1,4 @@
-// Package datadir has the files of a peer: its identity, the cluster's secret, and the directories
+// Package datadir manages a peer's files: its identity, the cluster's secret, and the directories
 // of its other parts.
 //
 // Promise: one process uses a data directory at a time. A crash at any moment leaves a usable
@@ -27,8 +27,7 @@ import (
 // ErrInUse reports that another process has the data directory open.
 var ErrInUse = errors.New("the data directory is in use by another process")
 
-// secretLen is the length of a private network's pre-shared key, by libp2p's specification of
-// private networks.
+// secretLen is the length of a private network's pre-shared key, as specified by libp2p.
 const secretLen = 32
 
 // Dir is the directory with all data of a peer. It stays locked while the peer is open, so that
@@ -125,12 +124,12 @@ func writeIdentity(file string, ident *clusterconfig.Identity) error {
 	return privatefile.Write(file, raw)
 }
 
-// errNoSecret reports a peer with addresses of others but without a cluster secret.
+// errNoSecret reports a peer that is configured with other peers but no cluster secret.
 var errNoSecret = errors.New("cluster.peers names other peers, but cluster.secret is empty; give " +
 	"all of them the same secret")
 
-// Secret returns the configured cluster secret, or the one from an earlier start. A peer that is
-// alone makes a new one if there is none.
+// Secret returns the configured cluster secret, or the one from an earlier start. A standalone peer
+// generates one if there is none.
 func (d *Dir) Secret(configured []byte,
 	alone bool) (secret []byte, generated bool, err error) {
 	if len(configured) > 0 {

@@ -20,23 +20,23 @@ import (
 var ErrDamaged = errors.New("the consensus data of this peer is damaged or outdated")
 
 const (
-	// damagedMark is part of the names of directories with damaged consensus data.
+	// damagedMark appears in the name of a directory with damaged consensus data.
 	damagedMark = ".damaged-"
-	// leftMark is part of the names of directories of empty clusters that this peer has left.
+	// leftMark appears in the directory name of an empty cluster that this peer has left.
 	leftMark = ".left-"
 )
 
 // MarkForeign marks the consensus data as having diverged from the cluster's history. The next
-// start replaces this peer by a new member.
+// start replaces this peer with a new member.
 func (d *Dir) MarkForeign(reason error) error {
 	return privatefile.Write(d.copied(), []byte(reason.Error()))
 }
 
-// MarkOriginal clears the mark of MarkForeign or of a copy.
+// MarkOriginal clears the marker left by MarkForeign or by a copy.
 func (d *Dir) MarkOriginal() error { return os.RemoveAll(d.copied()) }
 
-// copied is a file that marks the consensus data as a copy, for example on a volume from a
-// snapshot. If it is not empty, it has the reason of MarkForeign.
+// copied returns the path of the file that marks the consensus data as a copy, for example on a
+// volume restored from a snapshot. If not empty, it holds the reason given to MarkForeign.
 func (d *Dir) copied() string { return filepath.Join(d.Cluster(), "copied") }
 
 // CheckOriginal returns ErrDamaged for a copy: the original may have voted and acknowledged entries
@@ -54,7 +54,7 @@ func (d *Dir) CheckOriginal() error {
 	return fmt.Errorf("%w: %s says that it is a copy, which may be outdated", ErrDamaged, d.copied())
 }
 
-// next returns the directory of the next identity, until it replaces this one.
+// next returns the staging directory for the identity that will replace this one.
 func (d *Dir) next() *Dir { return &Dir{root: filepath.Join(d.root, "next")} }
 
 // prepareNext makes the next directory, with the secrets of this one.
@@ -83,7 +83,7 @@ func copyFile(from, to string) error {
 	return privatefile.Write(to, data)
 }
 
-// PrepareSuccession returns the next identity. The first call makes it.
+// PrepareSuccession returns the next identity. The first call creates it.
 func (d *Dir) PrepareSuccession(old peer.ID) (peer.ID, error) {
 	next, err := d.prepareNext()
 	if err != nil {
@@ -102,7 +102,7 @@ func (d *Dir) PrepareSuccession(old peer.ID) (peer.ID, error) {
 	return ident.ID, nil
 }
 
-// StartOver gives the same peer a directory without a cluster, and renames the old one to kept.
+// StartOver gives the same peer an empty cluster directory. The old one is renamed to kept.
 func (d *Dir) StartOver(ident *clusterconfig.Identity) (kept string, err error) {
 	if err := os.RemoveAll(d.next().root); err != nil {
 		return "", fmt.Errorf("leave the cluster: %w", err)
@@ -117,7 +117,7 @@ func (d *Dir) StartOver(ident *clusterconfig.Identity) (kept string, err error) 
 	return d.setAside(leftMark)
 }
 
-// SetAside replaces the consensus data by the next identity's, and renames it to kept.
+// SetAside renames the consensus data to kept, and replaces it with the next identity's.
 func (d *Dir) SetAside() (kept string, err error) {
 	if reason, err := os.ReadFile(d.copied()); err == nil && len(reason) > 0 {
 		return d.setAside(api.ForeignMark)
@@ -125,7 +125,7 @@ func (d *Dir) SetAside() (kept string, err error) {
 	return d.setAside(damagedMark)
 }
 
-// setAside renames the cluster's data to kept, and replaces it by the next identity's.
+// setAside renames the cluster's data to kept, and replaces it with the next identity's.
 func (d *Dir) setAside(mark string) (kept string, err error) {
 	kept = d.Cluster() + mark + time.Now().UTC().Format("20060102T150405.000Z")
 	if err := os.Rename(d.Cluster(), kept); err != nil {

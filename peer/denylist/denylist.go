@@ -31,7 +31,7 @@ type Options struct {
 	State records.State
 	// Apply replaces the rules that are in force.
 	Apply func([]wire.DenyRule) error
-	// Purge removes the content of the rules from a CDN; nil: there is no CDN.
+	// Purge removes the denied content from a CDN. It is nil if there is no CDN.
 	Purge  func(context.Context, []wire.DenyRule) error
 	Logger *slog.Logger
 }
@@ -48,7 +48,7 @@ func tableAt(s records.State, place string) records.Table[wire.DenyRule] {
 	return records.NewTable[wire.DenyRule](s, place)
 }
 
-// Open puts the rules that this peer knows into force.
+// Open loads and enforces the rules that this peer knows.
 func Open(o Options) (*Denylist, error) {
 	d := &Denylist{o: o, rules: tableAt(o.State, rulePlace), open: tableAt(o.State, purgePlace)}
 	if err := d.apply(consensus.WithStale(context.Background())); err != nil {
@@ -57,14 +57,14 @@ func Open(o Options) (*Denylist, error) {
 	return d, nil
 }
 
-// Serve puts the rules of other peers into force. It returns nil when ctx ends.
+// Serve enforces rule changes made through other peers. It returns nil when ctx ends.
 func (d *Denylist) Serve(ctx context.Context) error {
 	return records.Follow(ctx, d.o.State, space.Deny, d.o.Logger, func(ctx context.Context) error {
 		return d.apply(consensus.WithStale(ctx))
 	})
 }
 
-// apply puts the acknowledged rules into force, or this peer's cached ones if ctx is stale.
+// apply enforces the acknowledged rules, or this peer's cached ones if ctx is stale.
 func (d *Denylist) apply(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -72,7 +72,7 @@ func (d *Denylist) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := d.o.Apply(rules); err != nil { // errors of single rules; the others are in force
+	if err := d.o.Apply(rules); err != nil { // per-rule errors; the other rules are enforced
 		d.o.Logger.Error("some rules of the cluster's denylist are not in force", "error", err)
 	}
 	return nil
@@ -114,7 +114,7 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 	return r, d.applied(ctx)
 }
 
-// adding returns the operations that store a checked rule and its purge.
+// adding returns the operations that store a validated rule and its pending purge.
 func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []pinset.Op, err error) {
 	all, err := s.Values(ctx, rulePlace)
 	if err != nil {
@@ -138,7 +138,7 @@ func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []pinset
 	return ops, nil
 }
 
-// applied puts a change of this peer into force. The peer may not have applied it yet.
+// applied enforces a change made through this peer, which may not have applied its log entry yet.
 func (d *Denylist) applied(ctx context.Context) error {
 	if err := d.apply(ctx); err != nil {
 		return fmt.Errorf("committed, but not yet in force on this peer: %w", err)

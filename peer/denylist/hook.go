@@ -31,7 +31,7 @@ type Hook struct {
 // purge is the body of a call.
 type purge struct {
 	Paths []string        `json:"paths"`           // content paths, with everything below them
-	Hosts []string        `json:"hosts,omitempty"` // websites, with all their paths
+	Hosts []string        `json:"hosts,omitempty"` // websites, including all their paths
 	Rules []wire.DenyRule `json:"rules"`
 }
 

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// settle is the pause between the commit of a rule and its purge. After it the other peers no
-	// longer serve the content, so the CDN cannot fetch it again.
+	// settle is the delay between committing a rule and purging. By then the other peers no longer
+	// serve the content, so the CDN cannot fetch it again.
 	settle = time.Second
 	// purgeBatch is the number of rules in one purge.
 	purgeBatch = 100
 )
 
-// Purging returns the duty that purges the CDN of new rules. A purge is done only after the CDN's
-// response, so a new leader may repeat the last one.
+// Purging returns the duty that purges the CDN of new rules. A purge is marked done only after the
+// CDN's response, so a new leader may repeat the last one.
 func (d *Denylist) Purging() duty.Duty {
 	return duty.Duty{Name: "purge the CDN of denied content", Every: 100 * time.Millisecond,
 		Space: space.Deny, Do: d.purge}

@@ -27,7 +27,7 @@ const (
 	maxReasonBytes = 1 << 10
 )
 
-// Errors of changes.
+// Errors returned when changing the list.
 var (
 	ErrInvalid  = httperr.With(http.StatusBadRequest, errors.New("invalid rule"))
 	ErrNotFound = httperr.With(http.StatusNotFound, errors.New("there is no such rule"))
@@ -57,8 +57,8 @@ func check(r wire.DenyRule) (wire.DenyRule, error) {
 // webAddress matches an escape, a query or a fragment. Few file names look like that.
 var webAddress = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\?[^/]*=|\.\w+#`)
 
-// checkNames refuses a path that was copied from a web address. Rules contain names without
-// encoding, so such a rule would deny nothing.
+// checkNames refuses a path that was copied from a web address. Rules contain unescaped names, so
+// such a rule would deny nothing.
 func checkNames(rule string) error {
 	if strings.Contains(rule, " ") || !webAddress.MatchString(rule) {
 		return nil
@@ -88,7 +88,7 @@ func idOf(rule string) string {
 }
 
 // pathsOf returns the content paths that a rule denies, in the forms in which clients request them.
-// A hash has none.
+// A hashed rule has none.
 func pathsOf(rule string) []string {
 	p, err := path.NewPath(rule)
 	if err != nil || strings.HasPrefix(rule, "//") {

@@ -8,11 +8,11 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// takenDown is the reason of the rules that published names make and remove.
+// takenDown is the reason recorded in the rules that published names create and remove.
 const takenDown = "taken down with a published name"
 
 // TakeDown returns the operations that deny a version of a name. There are none if it is already
-// denied, or cannot be, like the empty folder.
+// denied, or cannot be denied (like the empty folder).
 func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.Op, error) {
 	r.Reason = takenDown
 	r, err := check(r)

@@ -20,7 +20,7 @@ import (
 const (
 	checkLimit = 5 * time.Second
 	probeLimit = 2 * time.Second
-	maxProbes  = 4 // addresses of one domain
+	maxProbes  = 4 // addresses probed per domain
 )
 
 // check is one check of a domain.
@@ -31,8 +31,8 @@ type check struct {
 	want   route  // of the gateway
 }
 
-// Check checks whether visitors of a host reach the name with an IPNS name. If only the certificate
-// is missing, it orders one.
+// Check tests whether visitors to host reach the given IPNS name. If only the certificate is
+// missing, it orders one.
 func (d *Domains) Check(ctx context.Context, host, name string) wire.Domain {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
@@ -80,7 +80,7 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 	return nil
 }
 
-// suggest lists the records that lead to the gateway. The top of a zone cannot have a CNAME.
+// suggest lists the records that lead to the gateway. A zone apex cannot have a CNAME.
 func (c *check) suggest(top bool) {
 	add := func(kind, value string) {
 		c.result.Records = append(c.result.Records,
@@ -118,7 +118,7 @@ func (c *check) isRight(r route) bool {
 		len(r.addrs) > 0 && len(c.foreignAddrs(r)) == 0
 }
 
-// checkGateway checks that the gateway answers behind a correct record.
+// checkGateway checks that the gateway responds when the DNS record is correct.
 func (c *check) checkGateway(ctx context.Context, seen route) {
 	host := c.result.Host
 	c.report(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
@@ -139,7 +139,7 @@ func (c *check) checkGateway(ctx context.Context, seen route) {
 	}
 }
 
-// checkForeignRoute checks a host that leads elsewhere. A CDN in front of the gateway is fine.
+// checkForeignRoute checks a host that leads elsewhere. A CDN in front the gateway's route is fine.
 func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 	host, others := c.result.Host, c.foreignAddrs(seen)
 	wrong := func(kind string, to any) {
@@ -168,13 +168,13 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 	}
 }
 
-// answer is the result of a probe. The zero answer is none.
+// answer is the result of a probe. The zero value means no response.
 type answer struct {
 	status                      int
 	ours, proxy, badCertificate bool
 }
 
-// probeOrigin returns the origin to probe. The gateway's own HTTPS cannot work before it succeeds.
+// probeOrigin returns the origin to probe. The gateway's own HTTPS works only after a probe passes.
 func (c *check) probeOrigin() string {
 	if c.o.Certs != nil {
 		return origin("http", c.result.Host, c.o.HTTPPort)

@@ -123,7 +123,7 @@ func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string)
 	return "", ""
 }
 
-// uncached asks the name server of a host's zone where it leads. A failure leads nowhere.
+// uncached asks the name server of a host's zone where it leads. On failure the route is empty.
 func (d *Domains) uncached(ctx context.Context, server, host string) (r route) {
 	if server == "" {
 		return r

@@ -2,7 +2,7 @@
 // names: whether they lead to the cluster, and why not.
 //
 // Promise: a check connects only to the resolver, to the gateway, and to addresses that
-// Options.Dials allows. Not promised: that every visitor's resolver answers like this peer's.
+// Options.Dials allows. Not promised: that every visitor's resolver agrees with this peer's.
 //
 // Start reading at [Domains.Check].
 package domains
@@ -28,7 +28,7 @@ import (
 // Settings describe how visitors reach the gateway.
 type Settings struct {
 	Gateway string // its URL
-	// Hosts returns its other host names, which may begin with "*."; nil: there are none.
+	// Hosts returns its other host names, which may begin with "*.". It may be nil.
 	Hosts    func() []string
 	Sites    string // domain whose subdomains are labels; empty: there is none
 	Resolver string // host:port; empty: the system's
@@ -112,7 +112,7 @@ func (d *Domains) own() []string {
 	return append(d.o.Hosts(), d.gateway.Hostname())
 }
 
-// Serves reports whether a domain belongs to the gateway or a name, or is a custom domain's twin.
+// Serves reports whether a domain belongs to the gateway or a name, or is its www counterpart.
 func (d *Domains) Serves(ctx context.Context, host string) bool {
 	if valid, ok := label.Host(host); !ok || valid != host {
 		return false
@@ -126,8 +126,8 @@ func (d *Domains) Serves(ctx context.Context, host string) bool {
 
 func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
 
-// Admit returns an error if the owner of ctx cannot give a domain to the name with an IPNS name. A
-// name must not capture the visitors of the gateway, of other names, or of a DNSLink website.
+// Admit returns an error if the owner of ctx may not assign host to the given IPNS name. A name
+// must not capture the visitors of the gateway, of other names, or of a DNSLink website.
 func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	if within(host, d.o.Sites) {
 		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
@@ -146,7 +146,7 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	links, _ := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT) // no answer means no website
+	links, _ := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT) // no record means no website
 	for _, txt := range only[*dns.TXT](links) {
 		to, ok := strings.CutPrefix(strings.Join(txt.Txt, ""), "dnslink=")
 		if ok && strings.TrimSuffix(to, "/") != "/ipns/"+name {
@@ -157,11 +157,11 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	return nil
 }
 
-// probePath returns the IPNS name of the host's name, by which a check recognizes the cluster.
+// probePath serves the IPNS name published at a host, which lets a check recognize the cluster.
 const probePath = "/.well-known/underlay-name"
 
-// Wrap answers the probes of checks. It redirects visitors of a name to HTTPS once the host has a
-// certificate.
+// Wrap responds to domain check probes. It redirects visitors of a name to HTTPS once the host has
+// a certificate.
 func (d *Domains) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		plain := d.o.Certs != nil && r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https"

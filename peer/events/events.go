@@ -1,10 +1,10 @@
-// Package events streams the events of a cluster: changes of the pinset, of the status of pins on
-// each member, and of the members and the leader.
+// Package events streams the events of a cluster: changes to the pinset, to each member's pin
+// status, and to membership and leadership.
 //
-// Promise: the changes of the pinset are complete and in the order of the log, from any position
-// that this peer still remembers. Tenants get only the events of their own pins.
+// Promise: pinset changes are complete and in log order, from any position that this peer still
+// remembers. Tenants get only the events of their own pins.
 //
-// Not promised: changes of status and membership may be missing.
+// Not promised: status and membership changes may be missed.
 //
 // Start reading at [Feed.FollowEvents].
 package events
@@ -34,7 +34,7 @@ const (
 	eventBatch = 256
 	// longName is the length from which the name of an event may be truncated.
 	longName = 250
-	// memberInterval is the interval of the checks for new members and leaders.
+	// memberInterval is how often to check for new members and leaders.
 	memberInterval = 250 * time.Millisecond
 	// retryInterval is the pause after the connection to a member has failed.
 	retryInterval = 500 * time.Millisecond
@@ -45,11 +45,11 @@ type Options struct {
 	Log *consensus.Consensus
 	// Names returns the names of the members.
 	Names func(context.Context) (map[peer.ID]string, error)
-	// Follow calls f with the status changes of a member until that fails.
+	// Follow calls f with the status changes of a member until an error occurs.
 	Follow func(ctx context.Context, member peer.ID, f func(reconcile.Change) error) error
 }
 
-// Feed has the events of a cluster. Its methods may be called from any goroutine.
+// Feed provides the events of a cluster. Its methods may be called from any goroutine.
 type Feed struct{ o Options }
 
 // New returns a Feed. It holds no resources.
@@ -58,11 +58,11 @@ func New(o Options) *Feed { return &Feed{o} }
 // FollowEvents calls emit with the events of the cluster, from several goroutines. It returns when
 // emit fails or ctx ends, with that error.
 //
-// Changes of the pinset start after the given position, or now if it is nil. They are complete,
-// unique and in the order of the log. The error is consensus.ErrForgotten if this peer no longer
-// has them, and consensus.ErrInvalid if the position is after the end of the log.
+// Pinset changes start after the given position, or now if it is nil. They are complete, unique and
+// in log order. The error is consensus.ErrForgotten if this peer no longer has them, and
+// consensus.ErrInvalid if the position is after the end of the log.
 //
-// Changes of status and membership start now. Some may be missing.
+// Status and membership changes start now. Some may be missed.
 func (f *Feed) FollowEvents(ctx context.Context, after *pinset.Position,
 	emit func(wire.Event) error) error {
 	after, err := f.eventsFrom(ctx, after)
@@ -151,7 +151,7 @@ func changeEvent(e pinset.Event) wire.Event {
 }
 
 // RecentEvents returns up to limit of the latest pinset changes that this peer remembers, oldest
-// first. FollowEvents continues after the event with the ID since.
+// first. since is the event ID from which FollowEvents can continue.
 func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 	// Read the position first. Later changes are then in the list.
 	since = eventID(pinset.EndOf(f.o.Log.Applied()))
@@ -180,8 +180,8 @@ func eventID(p pinset.Position) string {
 	return fmt.Sprintf("%d-%d", p.Index, p.Count)
 }
 
-// followMembers sends events about new, removed and leading members. It also follows the status
-// changes of each member, in goroutines that run starts.
+// followMembers sends events about added and removed members and new leaders. It also follows the
+// status changes of each member, in goroutines that run starts.
 func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 	send func(wire.Event) error) error {
 	following := make(map[peer.ID]context.CancelFunc) // all end with ctx

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// maxListBytes bounds a list. It is enough for some hundred thousand blocks.
+// maxListBytes bounds a list. It is enough for several hundred thousand blocks.
 const maxListBytes = 64 << 20
 
 // ServeHTTP stores the blocks of a list that a member sends to HoldPath. It reports success once
@@ -87,8 +87,8 @@ func verified(item holdItem) (blocks.Block, error) {
 	return blocks.NewBlockWithCid(item.data, item.cid)
 }
 
-// storeHeld stores blocks. No collection runs between that and the protection of all blocks of the
-// list.
+// storeHeld stores blocks. No collection can run between protecting the listed blocks and storing
+// them.
 func (s *system) storeHeld(ctx context.Context, base uint64, cids []cid.Cid,
 	inline []blocks.Block) error {
 	lock := s.blocks.PinLock(ctx)

@@ -22,17 +22,17 @@ const operationLimit = 20 * time.Second
 type writer struct {
 	base tree    // the last commit
 	next cid.Cid // the root after the last operation
-	// seq counts the changes of next. done is the number of the last committed one.
+	// seq counts the changes of next. done is the seq of the last committed change.
 	seq, done uint64
-	commit    *commit // the running one
+	commit    *commit // the commit in progress
 	failed    error   // set once it can no longer commit
 	tried     uint64  // the seq of the failed commit
 
-	root   *mfs.Root          // of next; nil: not open. The holder of the turn sets it
+	root   *mfs.Root          // opened on next, or nil; set by the holder of the turn
 	uses   int                // uploads that add to root
 	joined bool               // root may have nodes of uploads, which hold no pin lock
 	end    context.CancelFunc // cancels the context of root
-	lost   error              // the last failure of root to store a node
+	lost   error              // root's last error when storing a node
 }
 
 // commit is a running call of publish.
@@ -181,7 +181,7 @@ func (s *system) finish(ctx context.Context, w *writer) (commit func(context.Con
 	w.seq++
 	seq, used := w.seq, w.uses > 0
 	s.mu.Unlock()
-	if !used { // each path adds to its memory, and to the time for storing it
+	if !used { // an open root gets larger and slower to store with every path visited
 		s.closeRoot(w)
 	}
 	return func(ctx context.Context) error { return s.awaitCommit(ctx, w, seq) }

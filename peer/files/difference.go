@@ -17,8 +17,8 @@ const (
 	maxRemoved = 1 << 14
 )
 
-// linksOf returns the links of a block. The error is not-found when the block does not exist in its
-// scope.
+// linksOf returns the links of a block. It returns a not-found error if its source does not have
+// the block.
 type linksOf func(context.Context, cid.Cid) ([]cid.Cid, error)
 
 // difference finds the blocks of a new DAG that an old DAG lacks. It reads both from the top, level

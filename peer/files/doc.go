@@ -4,10 +4,11 @@
 // Promise: the root of the tree is a replicated value with compare-and-swap. A change is a whole
 // operation. Its blocks are on the disks of a majority before the new root is committed, and the
 // acknowledgement follows the commit. An acknowledged change survives the loss of any minority of
-// the peers. Every peer then fetches the tree from the others, and garbage collections spare it.
+// the peers. Every peer then fetches the tree from the others, and garbage collection keeps it.
 //
-// Not promised: the content of a link that files cp makes may be on no peer.
+// Not promised: content linked by files cp may not be stored on any peer.
 //
 // Start reading at files.go, then change.go (an operation) and publish.go (its commit). read.go is
-// for readers, held.go tracks the tree that a peer has, and protected.go keeps it from collections.
+// for readers, held.go tracks the tree that a peer has, and protected.go shields it from
+// collection.
 package files

@@ -32,7 +32,7 @@ type Options struct {
 	Connected func(peer.ID) bool // reports whether a member is connected
 	Logger    *slog.Logger
 
-	// Reached is called at each step of a change. An error ends the change there, as a crash would.
+	// Reached is called at each step of a change. An error aborts the change there, as a crash would.
 	// It is for tests, and nil elsewhere.
 	Reached func(context.Context, Step) error
 }
@@ -65,14 +65,14 @@ type Files struct {
 	opening sync.Mutex
 	systems map[string]*system // by ID
 
-	wake chan struct{} // has a token when a caller waits for the follower
+	wake chan struct{} // signalled when a caller waits for the follower
 	late chan struct{} // one token per replication that continues after a majority has the blocks
 }
 
 var (
 	// ErrClosed reports a call during Close.
 	ErrClosed = errors.New("the files are closing")
-	// errSlow ends an operation that waits too long for missing blocks.
+	// errSlow aborts an operation that waits too long for missing blocks.
 	errSlow = httperr.With(http.StatusGatewayTimeout,
 		errors.New("no peer sends the blocks that the operation needs"))
 )
@@ -124,9 +124,9 @@ const (
 	placeRound = 10 * time.Millisecond
 )
 
-// Place returns the peer that makes changes, which is the leader. Without a connected leader in
-// time, or outside a cluster, it is this peer. That is safe, because the commit decides whether a
-// change counts.
+// Place returns the peer that makes changes, which is the leader. If no leader connects in time, or
+// outside a cluster, it returns this peer. That is safe, because only the commit decides whether a
+// change takes effect.
 func (f *Files) Place(ctx context.Context) peer.ID {
 	ctx, cancel := context.WithTimeout(ctx, placeLimit)
 	defer cancel()

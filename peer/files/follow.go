@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// followPause collects several changes before the next run.
+	// followPause lets several changes accumulate before the next run.
 	followPause = 500 * time.Millisecond
 	// retryPause is the pause before another attempt to complete a tree.
 	retryPause = 2 * time.Second
@@ -78,7 +78,7 @@ func (s *system) follow(ctx context.Context, now tree) error {
 	if now.Revision == before.Revision {
 		return nil
 	}
-	// A collection waits for this call, so it must not wait for one.
+	// A collection waits for this call, so the call must not wait for a collection.
 	ctx = blocks.WithoutWaiting(swap.Bulk(ctx))
 	added, unsure, err := s.newBlocks(ctx, before.Root, now.Root)
 	if errors.Is(err, syscall.ENOSPC) && s.awaited.Load() {

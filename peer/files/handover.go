@@ -15,7 +15,7 @@ import (
 )
 
 // HandOver moves the entries of an account's own root into the root that another account uses, and
-// counts them. An entry whose name is taken gets a number. The shared tree is not handed over.
+// counts them. A name that is taken gets a numeric suffix. The shared tree is not handed over.
 func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
 	if from == "" {
 		return 0, nil

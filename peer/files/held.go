@@ -17,13 +17,13 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// expectLimit is how long blocks are protected for a change that may still be committed. It is
-// longer than a peer tries to commit.
+// expectLimit is how long blocks are protected for a change that may still be committed. It exceeds
+// the time that a peer spends trying to commit.
 const expectLimit = 2 * time.Minute
 
-// heldKey is where a node stores which tree it has. It differs from kubo's own key, because kubo
-// does not start without the root under that, and overwrites it when it stops.
-// The ID of a system follows.
+// heldKey, followed by a system's ID, is the key under which a node records the tree it has. It
+// differs from kubo's own key, because kubo does not start if the root stored there is missing, and
+// overwrites that key at shutdown.
 const heldKey = "/local/underlay-files"
 
 // held records the tree that this peer has completely, as far as any member has its blocks. It also
@@ -39,13 +39,13 @@ type held struct {
 	changed  wake.All // when tree or partial changes
 }
 
-// partial lists the further blocks of a later tree, for which a full peer has no room.
+// partial lists the local blocks of a later tree that does not fit on this peer.
 type partial struct {
 	revision uint64
 	cids     []cid.Cid
 }
 
-// expectation is the blocks for a tree that may replace the one of revision base.
+// expectation lists the blocks of a tree that may replace the tree at revision base.
 type expectation struct {
 	base  uint64
 	cids  []cid.Cid
@@ -107,7 +107,7 @@ func (h *held) set(ctx context.Context, t tree) error {
 	defer h.mu.Unlock()
 	h.tree, h.partial = t, partial{}
 	old := time.Now().Add(-expectLimit)
-	// Blocks for an earlier revision are part of this tree, or of none.
+	// Blocks expected for an earlier revision are either in this tree or no longer needed.
 	h.expected = slices.DeleteFunc(h.expected,
 		func(e expectation) bool { return e.base < t.Revision || !e.since.After(old) })
 	h.changed.Wake()
@@ -122,7 +122,7 @@ func (h *held) setPartial(p partial) {
 	h.changed.Wake()
 }
 
-// covers reports whether every local block of the tree of a revision is protected.
+// covers reports whether every local block of the tree at that revision is protected.
 func (h *held) covers(revision uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
 	"the leader changed during the upload, so its content is not in the files; try again"))
 
-// Join lets a long upload add nodes to root beside other changes of the tree. Each node is one
-// step. At the end the caller calls commit, which returns when all of them are acknowledged.
+// Join lets a long upload add nodes to root concurrently with other changes. Each node is added
+// atomically. At the end the caller calls commit, which returns when all of them are acknowledged.
 func (f *Files) Join(ctx context.Context) (
 	root *mfs.Root, commit func(context.Context) error, err error) {
 	s := f.of(ctx)

@@ -6,8 +6,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// prepareBlocks is the number of blocks from which content is replicated before its change. A
-// commit contains changes of many requests, and should not wait for a large one.
+// prepareBlocks is the minimum size, in blocks, of content that is replicated before its change. A
+// commit batches the changes of many requests, and should not wait for a large one.
 const prepareBlocks = 64
 
 // Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the

@@ -45,7 +45,7 @@ func (s *system) confirm(ctx context.Context, base tree) error {
 	return err
 }
 
-// reached calls the hook of the tests.
+// reached calls the test hook.
 func (s *system) reached(ctx context.Context, step Step) error {
 	if s.opts.Reached == nil {
 		return nil

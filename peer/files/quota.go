@@ -23,8 +23,8 @@ func checkMayGrow(ctx context.Context) error {
 	return nil
 }
 
-// checkGrowth refuses an operation that has made the files larger than its owner may. A tenant's
-// files must fit into its quota beside its pins.
+// checkGrowth refuses an operation that has made the files larger than its owner is allowed. A
+// tenant's files and pins together must fit its quota.
 func (s *system) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) error {
 	who := consensus.OwnerOf(ctx)
 	if who.MaxBytes == 0 {

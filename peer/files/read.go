@@ -29,8 +29,8 @@ func (f *Files) Sync(ctx context.Context) error {
 // Read returns the tree that this peer has applied. The caller must not change it, and calls
 // release at the end. It fetches no more blocks once ctx has ended.
 //
-// Readers share a tree in memory. Readers of all entries of directories share a second one, because
-// they would slow down the others.
+// Readers share a tree in memory. Those that read whole directories (whole is true) share a second
+// one, because they would slow down the others.
 func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release func(), err error) {
 	s := f.of(ctx)
 	now, err := s.applied()
@@ -60,7 +60,7 @@ func (f *Files) Root() (cid.Cid, error) {
 	return now.Root, err
 }
 
-// viewOf returns a view and counts one more reader.
+// viewOf returns the view of c and increments its reader count.
 func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, error) {
 	s.viewing.Lock()
 	defer s.viewing.Unlock()

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// inlineLimit bounds the content in the list of blocks for a peer. The peer fetches the other
+	// inlineLimit bounds the block content sent inline in a list. The receiver fetches the remaining
 	// blocks.
 	inlineLimit = 1 << 20
 	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
@@ -28,8 +28,8 @@ const (
 	reachRound = 100 * time.Millisecond
 	// replicateLimit bounds how long a peer may take to fetch the blocks.
 	replicateLimit = 10 * time.Minute
-	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is for
-	// how many changes at once. After that they fetch the blocks themselves.
+	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is how
+	// many changes may have late peers at a time. After that they fetch the blocks themselves.
 	lateLimit = 5 * time.Second
 	maxLate   = 16
 )
@@ -72,7 +72,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 }
 
 // newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
-// members. unsure reports whether a member that did not answer may have more.
+// members. unsure reports whether an unresponsive member may have more.
 func (s *system) newBlocks(ctx context.Context, base,
 	next cid.Cid) (found []cid.Cid, unsure bool, err error) {
 	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
@@ -110,7 +110,7 @@ func (s *system) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, nee
 	return nil
 }
 
-// cancelLater cancels after lateLimit, or at once if too many changes have late peers.
+// cancelLater cancels after lateLimit, or immediately if too many changes have late peers.
 func (s *system) cancelLater(cancel context.CancelFunc) {
 	select {
 	case s.late <- struct{}{}:

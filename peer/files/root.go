@@ -19,7 +19,7 @@ const rootLimit = 5 * time.Second
 
 // openRoot opens the directory as the root of a file system, as kubo does for its own. It fetches
 // missing blocks until ctx ends. A root that can be flushed needs publish, and must be closed.
-// noteFailure gets the errors of writes, because mfs does not return all of them.
+// noteFailure receives write errors, because mfs does not return all of them.
 func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 	noteFailure func(error)) (*mfs.Root, error) {
 	conf, err := f.opts.Node.Repo.Config()
@@ -59,8 +59,8 @@ func (f *Files) directory(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	return f.opts.Node.DAG.Get(ctx, c)
 }
 
-// publishNothing replaces kubo's publisher of roots, which would retry for ever without an error.
-// This package commits roots itself.
+// publishNothing replaces kubo's publisher of roots, which would silently retry forever. This
+// package commits roots itself.
 func publishNothing(context.Context, cid.Cid) error { return nil }
 
 // provider announces new parts of the tree, if the node's strategy includes them.
@@ -72,8 +72,8 @@ func (f *Files) provider(conf *kuboconfig.Config) provider.MultihashProvider {
 	return f.opts.Node.Provider
 }
 
-// detachedDAG also stores nodes after the end of a root's context, because closing a root stores
-// nodes.
+// detachedDAG keeps storing nodes after a root's context is cancelled, because closing a root
+// writes nodes.
 type detachedDAG struct {
 	ipld.DAGService
 	noteFailure func(error)

@@ -18,7 +18,7 @@ import (
 )
 
 // errUnsure reports a missing block that a peer may still have, because not all peers have
-// answered.
+// responded.
 var errUnsure = errors.New("not all peers could be asked for a block")
 
 // store reads the blocks of this peer, and then those of the members. It never asks other nodes.
@@ -62,7 +62,7 @@ func (s *store) linksAnywhere(ctx context.Context, source *swap.Source, quorum i
 	return s.links(ctx, c)
 }
 
-// forStoring returns the context for storing blocks. A full peer still takes directories, because
+// forStoring returns the context for storing blocks. A full peer still accepts directories, because
 // removing a file changes them.
 func forStoring(ctx context.Context, all ...blocks.Block) context.Context {
 	if slices.ContainsFunc(all, func(b blocks.Block) bool { return !isDirectory(b) }) {

@@ -16,12 +16,12 @@ import (
 // system is one file system: the shared one, or a tenant's. Systems change independently.
 type system struct {
 	*Files
-	id string // of its record; empty: the shared one
+	id string // ID of its record; empty for the shared system
 
 	turn chan struct{} // has a token while an operation runs
 
 	mu     sync.Mutex
-	writer *writer // this peer's changes; nil: none, or obsolete ones
+	writer *writer // this peer's changes; nil if there are none or they are obsolete
 
 	viewing sync.Mutex
 	views   map[bool]*view // the latest ones, for partial and for full reads

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// treeKeys is followed by the ID of a system.
+// treeKeys is the key prefix of trees. A system's ID follows.
 const treeKeys = space.Files + "/tree"
 
 // tree is the committed state of the files. A new cluster has kubo's empty directory, with revision
@@ -26,7 +26,7 @@ type treeRecord struct {
 	Root cid.Cid `json:"root"`
 }
 
-// tree returns the tree with everything that was acknowledged before, unless ctx is stale.
+// tree returns the tree including all previously acknowledged changes, unless ctx is stale.
 func (s *system) tree(ctx context.Context) (tree, error) {
 	r, err := s.trees.Get(ctx, s.id)
 	if err != nil {
@@ -38,7 +38,7 @@ func (s *system) tree(ctx context.Context) (tree, error) {
 	return tree{r.Value.Root, r.Revision}, nil
 }
 
-// applied returns the tree by this peer's applied state.
+// applied returns the tree from this peer's applied state.
 func (s *system) applied() (tree, error) {
 	return s.tree(consensus.WithStale(s.ctx))
 }

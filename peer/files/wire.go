@@ -18,7 +18,7 @@ import (
 //	uvarint length of the CID, CID, uvarint 0; or, with the content: uvarint length+1, content
 //
 // The parameter base is the revision of the tree, followed by the ID of its system. Earlier
-// releases refuse an ID, and so do not count as holders of blocks that they would not spare.
+// releases refuse an ID, and so do not count as holders of blocks that they would not protect.
 const HoldPath = "/files/hold"
 
 // maxCIDBytes bounds a CID. It may hold the content of a small block.
@@ -29,7 +29,7 @@ var errMalformed = errors.New("malformed list of blocks")
 // holdItem is a block that a peer must hold.
 type holdItem struct {
 	cid    cid.Cid
-	inline bool // with its content
+	inline bool // data holds its content
 	data   []byte
 }
 

@@ -170,7 +170,7 @@ func (s *probe) resolve(ctx context.Context) wire.CheckStep {
 func (s *probe) findProviders(ctx context.Context) wire.CheckStep {
 	all := make(map[peer.ID]peer.AddrInfo)
 	for provider := range s.dht.FindProvidersAsync(ctx, s.root, 0) {
-		all[provider.ID] = provider // it comes again if the first had no addresses
+		all[provider.ID] = provider // repeated if it first came without addresses
 	}
 	for id, provider := range all {
 		if s.isMember(id) {
@@ -190,7 +190,7 @@ func (s *probe) findProviders(ctx context.Context) wire.CheckStep {
 
 const setAddress = "open the node's port, and name the address in ipfs.Addresses.AppendAnnounce"
 
-// visit asks one provider for a block, with a node that knows no other.
+// visit asks one provider for a block, from a new node that knows no other peers.
 func visit(ctx context.Context, provider peer.AddrInfo, c cid.Cid) wire.CheckStep {
 	if len(provider.Addrs) == 0 {
 		return failed(wire.StepAddress, "it is announced without a public address; %s", setAddress)

@@ -1,8 +1,8 @@
 // Package found shows whether the public network finds the cluster's content.
 //
-// Promise: the time of an announcement is when a record was sent to a public node. Pins that kubo's
-// provider has missed are announced again. Not promised: that the receivers keep a record. Check
-// tests that.
+// Promise: the time of an announcement is when a record was sent to a public node. Pins missed by
+// kubo's provider are announced again. Not promised: that the receivers keep a record. Check tests
+// that.
 //
 // Start reading at found.go; check.go searches as an outside node would.
 package found
@@ -45,7 +45,7 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Found is one member's part. Any goroutine may use it.
+// Found tracks and checks one member's announcements. Any goroutine may use it.
 type Found struct {
 	o         Options
 	checks    chan struct{} // has a token for each running check
@@ -123,8 +123,8 @@ func (f *Found) Serve(ctx context.Context) error {
 	return nil
 }
 
-// review announces the late pins again, and returns them. They include pins of a burst, and pins
-// that a removed member used to announce.
+// review announces the late pins again, and returns them. They include pins added in a burst, and
+// pins that a removed member used to announce.
 func (f *Found) review(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
 	late, overdue := cid.NewSet(), int64(0)
 	err = f.o.Pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Ballot is a peer's vote for the first members, with the votes of the others that it knows. Its
+// Ballot is a peer's vote for the first members, together with the known votes of the others. Its
 // methods may be called from any goroutine.
 type Ballot struct {
 	self  peer.ID
@@ -62,7 +62,7 @@ func (b *Ballot) Vote() Set {
 	return b.own
 }
 
-// Cast votes for a set, unless this peer has voted already. It returns the set of its vote.
+// Cast votes for a set, unless this peer has voted already. It returns the set it voted for.
 func (b *Ballot) Cast(set Set) (Set, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

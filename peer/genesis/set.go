@@ -23,7 +23,7 @@ func (s Set) Has(id peer.ID) bool { return slices.Contains(s, id) }
 // Equal reports whether both sets have the same members.
 func (s Set) Equal(other Set) bool { return slices.Equal(s, other) }
 
-// before is the order of the sets. Any order works if all peers use the same.
+// before defines the order of the sets. Any order works if all peers use the same.
 func (s Set) before(other Set) bool { return slices.Compare(s, other) < 0 }
 
 func parse(texts []string) (Set, error) {

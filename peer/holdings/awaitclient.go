@@ -54,7 +54,7 @@ func (c *awaitClient) ask(ctx context.Context, id peer.ID,
 	case <-calls.out.ctx.Done():
 		return reconcile.AwaitReply{}, errStreamEnded
 	case <-late.C:
-		calls.out.end() // the next question takes a new stream
+		calls.out.end() // the next question opens a new stream
 		return reconcile.AwaitReply{}, errNoAnswer
 	case <-ctx.Done():
 		return reconcile.AwaitReply{}, ctx.Err()

@@ -13,7 +13,7 @@ import (
 const (
 	// maxAwait bounds how long one question stays open.
 	maxAwait = 10 * time.Second
-	// maxAwaits bounds the open questions of one stream. Further ones wait in the stream.
+	// maxAwaits bounds the open questions of one stream. Excess questions wait in the stream.
 	maxAwaits = 4096
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// awaitProtocol carries many questions at once, each asking whether the other peer holds a pin.
-// Answers come in any order. A wait costs two short messages, and many messages share one write.
+// awaitProtocol multiplexes many questions, each asking whether the other peer holds a pin. Answers
+// come in any order. A wait costs two short messages, and many messages share one write.
 //
 //	question: number, log index, time-out in ms (uvarints); CID, origin (each with a length)
 //	answer:   number, flags, blocks (uvarints); error (with a length)

@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// changesProtocol streams a peer's status changes, one JSON object a line. The other side first
+// changesProtocol streams a peer's status changes, one JSON object per line. The other side first
 // sends one line with the origin of its request, see request.Pack.
 const changesProtocol protocol.ID = "/underlay/changes/1"
 
@@ -53,7 +53,7 @@ func (h *Holdings) sendChanges(ctx context.Context, stream network.Stream) {
 	running.Go(func() {
 		defer cancel()
 		in := bufio.NewReaderSize(stream, maxOrigin)
-		origin, _, _ := in.ReadLine() // an error comes again below
+		origin, _, _ := in.ReadLine() // any error recurs below
 		asked, span := request.Receive(ctx, string(origin), h.o.Tracer, "tell changes")
 		h.o.Logger.DebugContext(asked, "asked for changes of pin status")
 		_, err := io.Copy(io.Discard, in) // returns when the stream ends

@@ -30,7 +30,7 @@ import (
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// Local has the status of pins on this peer, see [reconcile.Reconciler].
+// Local provides the status of pins on this peer, see [reconcile.Reconciler].
 type Local interface {
 	Self() api.PinInfoShort
 	Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error)
@@ -44,7 +44,7 @@ type Options struct {
 	Host   host.Host // of the private network
 	Pinset *consensus.Consensus
 	Local  Local
-	// LastKnown describes a member that does not answer.
+	// LastKnown describes an unresponsive member.
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
 	// Stalled is how long a holder may make no progress before a wait for it fails.
 	Stalled func() time.Duration
@@ -69,7 +69,7 @@ func Open(o Options) *Holdings {
 	return h
 }
 
-// Close ends all questions and answers, and waits for their goroutines.
+// Close cancels all questions and answers, and waits for their goroutines.
 func (h *Holdings) Close() error {
 	for _, id := range []protocol.ID{awaitProtocol, surveyProtocol, changesProtocol} {
 		h.o.Host.RemoveStreamHandler(id)
@@ -95,7 +95,7 @@ func behind(gate *link.Gate, serve func(context.Context, network.Stream)) networ
 }
 
 // Await asks a member, which may be this peer, once whether it holds a pin. The answer comes when
-// it does, or when the time of the request is over.
+// it does, or when the request times out.
 func (h *Holdings) Await(ctx context.Context, id peer.ID,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	r.Origin = request.Pack(ctx)

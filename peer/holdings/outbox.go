@@ -13,14 +13,14 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// sendLimit bounds a blocked write. Then the stream is reset.
+// sendLimit bounds a blocked write. After that the stream is reset.
 const sendLimit = 10 * time.Second
 
 // outbox sends messages on a stream. Messages that are posted during a write share the next one.
 type outbox struct {
 	stream network.Stream
 	wake   chan struct{}   // has a token while bytes is not empty
-	ctx    context.Context // its end resets the stream, so reads from it fail
+	ctx    context.Context // cancelling it resets the stream, so reads from it fail
 	end    context.CancelFunc
 
 	mu    sync.Mutex

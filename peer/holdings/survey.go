@@ -32,9 +32,9 @@ const (
 
 // StatusAll calls f with the status of every pin on every member, in the order of the CIDs' bytes.
 // It omits a pin if no member's status matches the filter. A member that fails has the status
-// cluster_error, and is listed only beside a member that matches.
+// cluster_error, and is listed only if another member matches.
 //
-// The members' answers have the same order and are merged, so one page of pins is in memory.
+// The members' answers have the same order and are merged, so only one page of pins is in memory.
 func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	f func(pinstatus.Status) error) error {
 	pins, err := h.o.Pinset.VisiblePins(ctx)
@@ -130,7 +130,7 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 }
 
 // surveyOf asks every member about some CIDs, at most maxSurveyed. It calls f once per CID, with
-// the CID's index and all reports, in the order that the reports need.
+// the CID's index and all reports, in the order in which the reports must be read.
 func (h *Holdings) surveyOf(ctx context.Context, cids []api.Cid,
 	f func(i int, reports []*report) error) error {
 	order := make([]int, len(cids))
@@ -209,7 +209,7 @@ type report struct {
 	in   *bufio.Reader
 
 	ahead surveyRecord // the latest record that was read
-	whole bool         // the last record was read
+	whole bool         // the final record was read
 	err   error        // why the report ended early
 }
 

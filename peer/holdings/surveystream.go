@@ -19,11 +19,11 @@ import (
 	"github.com/underlay/underlay/peer/reconcile"
 )
 
-// surveyTimeout bounds the wait for a member's next record. A member checks a thousand pins in some
-// milliseconds.
+// surveyTimeout bounds the wait for a member's next record. A member checks a thousand pins in a
+// few milliseconds.
 const surveyTimeout = 10 * time.Second
 
-// open sends a question to another member. The stream has its answer, and ends with ctx.
+// open sends a question to another member. The reply is read from the stream, which ends with ctx.
 func (h *Holdings) open(ctx context.Context, id peer.ID, over protocol.ID,
 	question []byte) (network.Stream, error) {
 	stream, err := h.o.Host.NewStream(network.WithNoDial(ctx, "members stay connected"), id, over)

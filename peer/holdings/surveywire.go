@@ -25,8 +25,8 @@ import (
 //	  3 end:     nothing; all pins are done
 //	  4 failed:  error; no more records follow
 //
-// Numbers are uvarints. CIDs, the description, errors and the origin (request.Pack) follow their
-// length.
+// Numbers are uvarints. CIDs, the description, errors and the origin (request.Pack) are prefixed
+// with their length.
 const surveyProtocol protocol.ID = "/underlay/survey/2"
 
 const (

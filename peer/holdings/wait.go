@@ -37,11 +37,11 @@ type Receipt struct {
 }
 
 // WaitAll waits until need of the pin's holders have it, or all if there are fewer. It also returns
-// nil when the pin is removed. The error is ErrTooFewHolders when a holder that is needed makes no
+// nil when the pin is removed. The error is ErrTooFewHolders when a required holder makes no
 // progress for too long, or when ctx ends.
 //
 // The caller must not hold the node's pin lock. Otherwise the holders may deadlock: they may need
-// their own, behind a collection that waits for this one.
+// their own pin locks, queued behind a collection that waits for this lock.
 func (h *Holdings) WaitAll(ctx context.Context, r Receipt, need int) (err error) {
 	ctx, span := request.Start(ctx, "wait for holders")
 	defer func() { span.Done(err) }()
@@ -130,7 +130,7 @@ func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, 
 		if err == nil && reply.Blocks != blocks {
 			blocks, since = reply.Blocks, time.Now()
 		}
-		// A full holder gets one more round, because its error may be that of an earlier attempt.
+		// A full holder gets one more round, because its error may be from an earlier attempt.
 		if idle := time.Since(since); idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {
 			return false, failure
 		}

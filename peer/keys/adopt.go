@@ -13,8 +13,8 @@ import (
 )
 
 // Adopt stores the key of another node, and returns its name here. If another key has the name, the
-// end of the key's ID is appended. A key called self replaces the cluster's own only if that was
-// neither published with nor adopted. A dry run stores nothing.
+// end of the key's ID is appended. A key called self replaces the cluster's own only if that one
+// has never been used to publish and was not itself adopted. A dry run stores nothing.
 func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
 	dry bool) (called string, known bool, err error) {
 	key, err := keyOf(name, private)

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Keys of the keystore among the values of the cluster.
+// Key prefixes of the keystore among the replicated values.
 const (
 	names     = space.Key + "/"     // followed by the name of a key
 	selfPlace = space.Self + "/key" // the key called self
@@ -27,7 +27,7 @@ type Keys struct {
 	owners records.Table[string] // by the ID of a key
 }
 
-// New returns the keys among values. sealer seals and opens them.
+// New returns the keys stored in values. sealer seals and opens them.
 func New(values records.State, sealer records.Sealer) *Keys {
 	codec := records.Codec[Key]{
 		Encode: func(key Key) ([]byte, error) { return crypto.MarshalPrivateKey(key.Private) },
@@ -48,8 +48,8 @@ type Keyring struct {
 	Self crypto.PrivKey
 }
 
-// Open returns the keys with everything that was acknowledged before the call, unless ctx is stale.
-// The keystore acts for the request of ctx, and is for one goroutine.
+// Open returns the keys, including every change acknowledged before the call, unless ctx is stale.
+// The keystore acts for the request of ctx, and is not safe for concurrent use.
 //
 // The errors are those of consensus.Barrier and consensus.Commit.
 func (k *Keys) Open(ctx context.Context) (Keyring, error) {
@@ -63,7 +63,7 @@ func (k *Keys) Open(ctx context.Context) (Keyring, error) {
 	return Keyring{Keystore: view{ctx, k}, Self: self}, nil
 }
 
-// self returns the key called self in a place. The first call makes it.
+// self returns the self key stored at place. The first call generates it.
 func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 	for {
 		r, err := k.get(ctx, place)
@@ -74,22 +74,22 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 			return nil, err
 		}
 		ops := []pinset.Op{k.places.Set(r)}
-		if place != selfPlace { // the cluster's belongs to its first publisher
+		if place != selfPlace { // the cluster's self belongs to its first publisher
 			ops = append(ops, k.own(ctx, r.Value.Name))
 		}
-		err = k.commit(consensus.WithAction(ctx, nil), ops...) // not the change that was asked for
-		if !errors.Is(err, consensus.ErrConflict) {            // on a conflict another peer has made it
+		err = k.commit(consensus.WithAction(ctx, nil), ops...) // not part of the audited action
+		if !errors.Is(err, consensus.ErrConflict) {            // on a conflict another peer created it
 			return r.Value.Private, err
 		}
 	}
 }
 
-// get returns the record in a place, by this peer's applied state.
+// get returns the record at place, from this peer's applied state.
 func (k *Keys) get(ctx context.Context, place string) (records.Record[Key], error) {
 	return k.places.Get(consensus.WithStale(ctx), place)
 }
 
-// create returns the operation that stores a key in a free place.
+// create returns the operation that stores a key at place, if that is unused.
 func (k *Keys) create(place string, key Key) pinset.Op {
 	return k.places.Put(place, key).IfRevision(0)
 }

@@ -21,7 +21,7 @@ var errNoName = errors.New("key name must be at least one character")
 // view is one request's view of the keystore. It reads the applied state of this peer. Kubo's
 // interface has no context, so the view keeps one.
 type view struct {
-	ctx  context.Context // of the request; the view lives as long
+	ctx  context.Context // the request's; the view does not outlive it
 	keys *Keys
 }
 
@@ -89,8 +89,8 @@ func (v view) Delete(name string) error {
 	}
 }
 
-// release checks that a key may lose a name. With its last name, forget removes the record of its
-// owner.
+// release checks that a key may lose a name. If that is its last name, forget removes its owner
+// record.
 func (v view) release(name string, key Key) (forget []pinset.Op, err error) {
 	if forget, err = v.keys.mayChange(v.ctx, key); err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// This file serves published names. It reads this peer's applied state, and checks no rights.
+// This file serves published names. It reads this peer's applied state, and checks no permissions.
 
 // Key is a private key of the cluster. The zero Key is none.
 type Key struct {

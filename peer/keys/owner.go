@@ -18,7 +18,7 @@ import (
 // owners is the prefix of the owners of names. Names of earlier releases have none.
 const owners = space.NameOwner + "/"
 
-// theCluster stands for the unnamed account, in stored values and in messages.
+// theCluster represents the unnamed account, in stored values and in messages.
 const theCluster = "the cluster"
 
 func ownersIn(values records.State) records.Table[string] {
@@ -44,7 +44,7 @@ func (e *NotOwnerError) Error() string {
 // HTTPStatus is the status of the response.
 func (*NotOwnerError) HTTPStatus() int { return http.StatusForbidden }
 
-// Owner returns the owner of a name, for [consensus.Owner.May], by this peer's applied state.
+// Owner returns the owner of a name, for [consensus.Owner.May], from this peer's applied state.
 func (k *Keys) Owner(ctx context.Context, name ipns.Name) (records.Record[string], error) {
 	owner, err := k.owners.Get(consensus.WithStale(ctx), name.Peer().String())
 	if err != nil {
@@ -86,8 +86,8 @@ func (k *Keys) own(ctx context.Context, name ipns.Name) pinset.Op {
 	return k.SetOwner(name, consensus.OwnerOf(ctx).Name)
 }
 
-// mayChange checks that the owner of ctx may remove or rename a key. forget removes the record of
-// the owner.
+// mayChange checks that the owner of ctx may remove or rename a key. forget removes its owner
+// record.
 func (k *Keys) mayChange(ctx context.Context, key Key) (forget []pinset.Op, err error) {
 	owner, err := k.Owner(ctx, key.Name)
 	if owner.Revision > 0 {

@@ -23,8 +23,8 @@ func (r Keyring) Renaming() Keyring {
 // renaming is a view that delays changes until the old name is removed.
 type renaming struct {
 	view
-	overwrites string // the name to take from another key; empty: none
-	to         string // the new name; empty: not stored yet
+	overwrites string // the name to take from another key, if any
+	to         string // the new name; empty before Put
 }
 
 // Delete implements keystore.Keystore. Before Put it marks the name that the key will take. After

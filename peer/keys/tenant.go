@@ -52,7 +52,7 @@ func (v view) sees(r records.Record[Key]) bool {
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
-// cluster's keeps that.
+// cluster's self keeps using it.
 func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 	who, v := consensus.OwnerOf(ctx), view{ctx, k}
 	own := names + prefixOf(who.Name) + selfName
@@ -63,14 +63,14 @@ func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 }
 
 // HandOverAll gives the keys of an account to another one, with the names that they publish, and
-// counts them. A key whose name the receiver uses already gets a number.
+// counts them. A key gets a numeric suffix if the receiver already uses its name.
 func (k *Keys) HandOverAll(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
 	values, err := k.values.Values(ctx, names)
 	if err != nil {
 		return 0, err
 	}
-	// First, because one key may have several names and has only one owner.
+	// Select them up front, because one key may have several names and has only one owner.
 	only := consensus.Owner{Name: from, Confined: true, Apart: true}
 	giver := view{consensus.WithOwner(ctx, only), k}
 	values = slices.DeleteFunc(append(values, pinset.Value{Key: selfPlace}),

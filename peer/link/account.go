@@ -54,8 +54,8 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.RoundTripper.RoundTrip(req)
 }
 
-// FromMembers serves requests of members, with the account and the mark that they carry. It must
-// not serve other clients, because it trusts these headers.
+// FromMembers serves requests of members, using the account, action and adding flag in their
+// headers. It must not serve other clients, because it trusts these headers.
 func FromMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if sent := r.Header.Get(accountHeader); sent != "" {

@@ -26,8 +26,8 @@ const callDialTimeout = 5 * time.Second
 // ErrClosed reports a request during Close.
 var ErrClosed = errors.New("the peer is closing")
 
-// Calls carries HTTP between members. It is the listener for the server of their requests, and has
-// the transport for requests to them. It belongs to one host.
+// Calls carries HTTP between members. It is the listener for incoming requests, and provides the
+// transport for outgoing ones. It belongs to one host.
 type Calls struct {
 	host    host.Host
 	members func(context.Context) ([]peer.ID, error)
@@ -104,7 +104,7 @@ func (c *Calls) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("call peer %s: %w", id, err)
 	}
-	// Reset ends the handler on the other peer, also when the client gives up early.
+	// Reset cancels the handler on the other peer, even when the client gives up early.
 	return &callConn{Stream: s, close: s.Reset}, nil
 }
 
@@ -118,8 +118,8 @@ func (c *Calls) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. It refuses new requests and ends those before Accept. It may be
-// called twice.
+// Close implements net.Listener. It refuses new requests and aborts those not yet accepted. It may
+// be called twice.
 func (c *Calls) Close() error {
 	c.host.RemoveStreamHandler(callProtocol)
 	c.gate.Close()

@@ -1,8 +1,8 @@
 // Package link connects the members over the private network: a libp2p host that only peers with
 // the cluster secret can reach, and HTTP requests between members.
 //
-// Promise: requests and answers stream in both directions, and end on both peers when the client
-// gives up. Only members get answers. Requests carry their account, their trace and their identity.
+// Promise: requests and responses stream in both directions, and end on both peers when the client
+// gives up. Only members are served. Requests carry their account, their trace and their identity.
 //
 // Not promised: retries. A member that is not connected counts as down.
 //

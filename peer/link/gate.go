@@ -20,7 +20,7 @@ func NewGate() *Gate {
 	return g
 }
 
-// Run runs a call, whose context also ends at Close. The error is ErrClosed after that.
+// Run runs a call, and cancels its context at Close. After Close it returns ErrClosed.
 func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 	if !g.running.Enter() {
 		return ErrClosed

@@ -20,7 +20,7 @@ import (
 // libp2p's own private networks have one pre-shared key for as long as the host runs. This file
 // protects connections in the same way, with secrets that can change.
 
-// transport returns libp2p's TCP transport behind the secrets.
+// transport returns libp2p's TCP transport, protected by the secrets.
 func (s *Secrets) transport(u transport.Upgrader, limits network.ResourceManager) (
 	transport.Transport, error) {
 	return tcp.NewTCPTransport(guard{u, s}, limits, nil, tcp.DisableReuseport())
@@ -92,8 +92,8 @@ func (c *guarded) Write(b []byte) (int, error) {
 // nonceLen is the length of the nonce with which each direction of a protected connection begins.
 const nonceLen = 24
 
-// recognise finds the secret that decrypts the greeting. Without one it takes the current secret,
-// so that the other side finds out too that the secrets differ.
+// recognise finds the secret that decrypts the greeting. If none does, it uses the current secret,
+// so that the other side also detects the mismatch.
 func (c *guarded) recognise() {
 	head := make([]byte, nonceLen+len(greeting))
 	if _, c.err = io.ReadFull(c.Conn, head); c.err != nil {
@@ -130,7 +130,7 @@ func (c *replayed) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// gater refuses strangers with an earlier secret, as soon as their identity is proven.
+// gater refuses non-members that use an earlier secret, as soon as their identity is proven.
 type gater struct{ secrets *Secrets }
 
 // InterceptSecured implements connmgr.ConnectionGater.

@@ -87,7 +87,7 @@ func (c *greetedConn) Read(b []byte) (int, error) {
 	return c.replayed.Read(b)
 }
 
-// selectNoise negotiates the security protocol. Any result except the expected answers and a lost
+// selectNoise negotiates the security protocol. Any result except the expected replies and a lost
 // connection means that the secrets differ.
 func selectNoise(conn net.Conn) error {
 	greeted := &greetedConn{replayed: replayed{Conn: conn}}

@@ -26,8 +26,8 @@ type HostOptions struct {
 	Bandwidth metrics.Reporter
 }
 
-// OpenHost starts the host of the private network. It speaks TCP behind the cluster secret, and
-// connects to no other peers.
+// OpenHost starts the host of the private network. It uses TCP, protected by the cluster secret,
+// and does not dial any peer itself.
 func OpenHost(o HostOptions) (host.Host, error) {
 	addrs, err := listenAddrs(o.Listen)
 	if err != nil {
@@ -79,7 +79,7 @@ func OpenCaller(identity libp2p.Option, secrets *Secrets) (host.Host, error) {
 }
 
 // listenAddrs converts host:port to multiaddrs for listening. An empty host and [::] mean all
-// addresses of IPv4 and IPv6. The host may lack IPv6, which is last.
+// addresses of IPv4 and IPv6. IPv6 comes last, because the machine may lack it.
 func listenAddrs(hostport string) ([]ma.Multiaddr, error) {
 	tcpAddr, err := net.ResolveTCPAddr("tcp", hostport)
 	if err != nil {

@@ -20,7 +20,7 @@ type over struct {
 	conn network.Conn
 }
 
-// NewStream implements host.Host. The deadline of ctx holds for the whole stream.
+// NewStream implements host.Host. The deadline of ctx applies to the whole stream.
 func (o over) NewStream(ctx context.Context, _ peer.ID,
 	protocols ...protocol.ID) (network.Stream, error) {
 	s, err := o.conn.NewStream(ctx)

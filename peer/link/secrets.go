@@ -31,7 +31,7 @@ func (s *Secrets) Use(current []byte, earlier ...[]byte) {
 	s.all.Store(&all)
 }
 
-// Mark returns a name by which members recognise a secret. It does not reveal the secret.
+// Mark returns a fingerprint by which members recognise a secret. It does not reveal the secret.
 func Mark(secret []byte) string {
 	mark, err := seal.Derive(secret, seal.Mark)
 	if err != nil {
@@ -43,7 +43,7 @@ func Mark(secret []byte) string {
 // Current returns the current secret.
 func (s *Secrets) Current() []byte { return (*s.all.Load())[0] }
 
-// Members sets the test for peers that may connect with an earlier secret. By default none may.
+// Members sets which peers may connect with an earlier secret. By default none may.
 func (s *Secrets) Members(is func(peer.ID) bool) { s.member.Store(&is) }
 
 func (s *Secrets) isMember(id peer.ID) bool {

@@ -9,8 +9,8 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// The replicated address book reaches a member through the leader. If both have new addresses, they
-// find each other by the greetings of a third member.
+// The replicated address book reaches a member through the leader. If both of them have new
+// addresses, they find each other through a third member's greetings.
 
 // knownAddrs returns the addresses of this host and of the peers that greeted it recently, each
 // with its ID.
@@ -36,7 +36,7 @@ func (r *roster) knownAddrs(h host.Host) []api.Multiaddr {
 	return addrs
 }
 
-// storeAddrs makes the addresses in a greeting known to later dials, until the next ones.
+// storeAddrs stores the addresses in a greeting for later dials, for greetingTTL.
 func storeAddrs(h host.Host, hello Hello) {
 	for _, a := range hello.Addrs {
 		if addr, id := peer.SplitAddr(a.Value()); addr != nil && id != "" && id != h.ID() {

@@ -16,7 +16,7 @@ import (
 
 // Peers that were started alone have each founded a cluster. If their settings name each other
 // later, they stay apart, because raft cannot merge clusters. A peer leaves an empty cluster and
-// joins the other one. All others report that they are apart, and how an operator joins them.
+// joins the other one. Any other peer reports the split, and how an operator can resolve it.
 
 // ErrMoves ends Serve when this peer leaves its empty cluster for another one. peer.Vacate then
 // prepares it to join that cluster at the next Open.
@@ -26,7 +26,7 @@ var ErrMoves = errors.New("this peer leaves its empty cluster and joins another 
 type apart struct {
 	texts        []string  // a sentence about each
 	misplaced    bool      // this peer is alone, and should join another cluster
-	refusedSince time.Time // start of the refusals of the secret; zero: none
+	refusedSince time.Time // since when the secret has been refused; zero if it is not
 }
 
 // refusalGrace is how long peers must refuse the secret before this peer reports it. It is
@@ -38,7 +38,7 @@ type clusterSize struct {
 	members int
 	vacant  bool
 	pins    uint64
-	first   peer.ID // of the members
+	first   peer.ID // lowest member ID
 }
 
 func sizeOf(h Hello) clusterSize {
@@ -49,8 +49,8 @@ func sizeOf(h Hello) clusterSize {
 	return s
 }
 
-// yields reports whether this cluster should be given up for the other. Both clusters decide the
-// same if they know each other's current size.
+// yields reports whether this cluster should be given up for the other. Both clusters reach the
+// same decision if they know each other's current size.
 func (s clusterSize) yields(other clusterSize) bool {
 	if s.vacant != other.vacant && s.members == other.members {
 		return s.vacant
@@ -127,7 +127,7 @@ func (p *Others) checkApart(ctx context.Context, members []peer.ID) error {
 	return nil
 }
 
-// explainApart describes how an operator joins the two clusters.
+// explainApart describes how an operator can merge the two clusters.
 func (p *Others) explainApart(other neighbour, yields bool) string {
 	text := fmt.Sprintf("%s at %s is in another cluster with the same secret.",
 		cmp.Or(other.hello.Name, other.id.String()), other.addr)

@@ -22,7 +22,7 @@ import (
 	"github.com/underlay/underlay/peer/secrets"
 )
 
-// The intervals at which a peer compares its record in the address book with its state, and
+// The intervals at which a peer compares its record in the address book with its actual state, and
 // reconnects to lost members.
 const (
 	announceInterval = 10 * time.Second
@@ -38,10 +38,10 @@ type member struct {
 	Version string  `json:"version"`
 	// Slot is the place in the cluster that the peer fills, see slot.go.
 	Slot    string `json:"slot,omitempty"`
-	Machine string `json:"machine,omitempty"` // on which it runs, if the name is known
+	Machine string `json:"machine,omitempty"` // name of its machine, if known
 	// Secret is the mark of the peer's cluster secret; earlier releases omit it.
 	Secret  string         `json:"secret,omitempty"`
-	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot join by itself
+	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot rejoin on its own
 	Addrs   []ma.Multiaddr `json:"addrs"`
 }
 
@@ -65,7 +65,7 @@ func decodeMember(r pinset.MemberRecord) (member, error) {
 	return m, nil
 }
 
-// addressBook returns the records of all peers, this one included, by this peer's applied state.
+// addressBook returns the records of all peers, this one included, from this peer's applied state.
 func (p *Others) addressBook(ctx context.Context) (map[peer.ID]member, error) {
 	stored, err := p.o.Consensus.Members(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func (p *Others) Count(ctx context.Context) (n Count) {
 	return n
 }
 
-// announce updates this peer's own record until ctx ends. Without a change it writes nothing.
+// announce keeps this peer's own record up to date until ctx ends. It writes only on a change.
 func (p *Others) announce(ctx context.Context) error {
 	select {
 	case <-p.o.Consensus.Ready(ctx):
@@ -148,10 +148,10 @@ func (p *Others) announce(ctx context.Context) error {
 	}
 }
 
-// Announce updates this peer's own record. Without a change it writes nothing.
+// Announce updates this peer's own record. It writes nothing if the record is unchanged.
 func (p *Others) Announce(ctx context.Context) error { return p.setMember(ctx, p.self(ctx)) }
 
-// SecretsOfMembers reports the cluster secret of each member, by this peer's applied state.
+// SecretsOfMembers reports the cluster secret of each member, from this peer's applied state.
 func (p *Others) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
 	ids, err := p.o.Consensus.Peers(ctx)
 	if err != nil {

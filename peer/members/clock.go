@@ -12,7 +12,7 @@ import (
 // clocks, or the earlier of two. One wrong clock therefore expires nothing early.
 //
 // A member's clock is the time in its latest greeting plus the time that has passed here since.
-// Setting this machine's clock does not change it, so a greeting counts as long as its sender is a
+// Setting this machine's clock does not change it, so a greeting is used as long as its sender is a
 // member. A peer that is alone, or has not been greeted since its start, has only its own clock.
 func (p *Others) Now() time.Time {
 	now := time.Now()
@@ -53,9 +53,9 @@ func median(clocks []time.Time) time.Time {
 	return clocks[(len(clocks)-1)/2].Round(0)
 }
 
-// recent reports whether less than d has passed since at, by both clocks of this machine. The
-// monotonic one stops while the machine is suspended. The clocks in earlier greetings are then
-// wrong.
+// recent reports whether less than d has passed since at, by both the wall clock and the monotonic
+// clock. The latter stops while the machine is suspended, which makes the times derived from
+// earlier greetings wrong.
 func recent(at time.Time, d time.Duration) bool {
 	now := time.Now()
 	shown := now.Round(0).Sub(at.Round(0))

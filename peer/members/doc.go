@@ -5,7 +5,7 @@
 // They found exactly one cluster, and a peer that lacks one joins it. Only an operator keeps a peer
 // out.
 //
-// Not promised: the choice of holders. Members report their room, and package placement chooses.
+// Not promised: the choice of holders. Members report free space; package placement chooses.
 //
 // Start reading at mesh.go, which finds and greets the peers. founding.go agrees on the first
 // members, join.go lets others in, and book.go is the replicated address book. service.go has the

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// secretGrace is how long all answering peers must refuse the secret before a first start
-	// fails. It is longer than a peer takes to start or stop.
+	// secretGrace is how long all responding peers must refuse the secret before a first start fails.
+	// It is longer than a peer takes to start or stop.
 	secretGrace = 3 * time.Second
-	// agreeInterval is the pause between steps towards the first members. With a record, which may be
-	// far away, it is longer.
+	// agreeInterval is the pause between steps towards the first members. It is longer with a genesis
+	// record, which may be remote.
 	agreeInterval       = 100 * time.Millisecond
 	agreeIntervalRecord = time.Second
 )
 
 // foundOrWait founds the cluster if there is none. A peer with state only waits for the others.
 // Peers without state wait until enough of them have met, and agree on the first members. Then each
-// of these may found the cluster of exactly them, and no other peer may.
+// of these may found a cluster with exactly those members, and no other peer may.
 func (p *Others) foundOrWait(ctx context.Context) error {
 	interval := agreeInterval
 	if p.o.Record != nil {
@@ -36,7 +36,7 @@ func (p *Others) foundOrWait(ctx context.Context) error {
 	}
 	var refusedSince time.Time
 	for {
-		// From an earlier run, or another peer has founded the cluster or let this one join.
+		// The state is from an earlier run, or another peer has founded the cluster or let this one join.
 		if p.o.Consensus.HasState() {
 			p.o.Waiting(nil)
 			return nil
@@ -95,7 +95,7 @@ func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 	return set, p.beforeFounding(ctx)
 }
 
-// agreeByRecord is agree with a record that decides.
+// agreeByRecord is agree for when a genesis record decides instead of votes.
 func (p *Others) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	set, err := p.o.Record.Read(ctx)
 	if err == nil && len(set) == 0 {
@@ -128,7 +128,7 @@ func (p *Others) proposeFounders() (genesis.Set, error) {
 	return set, nil
 }
 
-// beforeFounding calls the hook of the tests.
+// beforeFounding calls the test hook.
 func (p *Others) beforeFounding(ctx context.Context) error {
 	if p.o.FoundingReached == nil {
 		return nil

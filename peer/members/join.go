@@ -32,7 +32,7 @@ func removed(id peer.ID, refusal string) error {
 // peer is alone in an empty cluster and meets another one.
 func (p *Others) stayMember(ctx context.Context) error {
 	for {
-		known, _ := p.o.Consensus.Peers(ctx) // none yet: any cluster will do
+		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do
 		if err := p.checkApart(ctx, known); err != nil {
 			return err
 		}
@@ -120,7 +120,7 @@ func (p *Others) Forget(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// PeerRemove removes a member for an operator. The peer cannot join again by itself.
+// PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own.
 func (p *Others) PeerRemove(ctx context.Context, id peer.ID) error {
 	consensus.Describe(ctx, "remove the member %s", id)
 	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {

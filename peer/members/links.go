@@ -16,14 +16,14 @@ import (
 
 // links connect this peer's embedded node with those of the other peers.
 //
-// The first greeting of a process closes earlier connections to its node. There are two reasons.
-// QUIC notices a dead process only after half a minute, and bitswap would lose its one answer on
-// the old connection. And bitswap only asks some peers for rare blocks, those in its peering among
-// them. It does not ask a peer again that it passed over before the peering.
+// The first greeting from a process closes earlier connections to its node, for two reasons. First,
+// QUIC detects a dead process only after half a minute, and bitswap would lose its only reply on
+// the old connection. Second, bitswap asks only some peers for rare blocks, including those in its
+// peering list, and does not go back to a peer that it skipped before the peering.
 //
 // Only peers with the cluster secret can greet, and a greeting names their node. These nodes may
 // therefore use the cluster's own block exchange, see package swap. Between nodes that cannot reach
-// each other it uses the private network. An operator's removal bars a node, because a removed peer
+// each other it uses the private network. An operator's removal bans a node, because a removed peer
 // still knows the secret.
 type links struct {
 	node   *core.IpfsNode
@@ -32,11 +32,11 @@ type links struct {
 	mu           sync.Mutex
 	processes    map[peer.ID]string    // the last known process of each node
 	banned       map[peer.ID]bool      // nodes of removed peers
-	failingSince map[peer.ID]time.Time // start of the failures to connect to a node
+	failingSince map[peer.ID]time.Time // since when connecting to a node has failed
 }
 
-// unreachableAfter is how long a node must be out of reach before this peer reports it, and tries
-// to reach it less often. It is longer than a start.
+// unreachableAfter is how long a node must be unreachable before this peer reports it, and tries to
+// reach it less often. It is longer than a start.
 const unreachableAfter = 10 * time.Second
 
 // newLinks connects a node. h is the host of the private network.
@@ -106,7 +106,7 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 	return err
 }
 
-// unreachable reports whether the nodes have been out of reach of each other for long.
+// unreachable reports whether the nodes have been unable to connect for unreachableAfter.
 func (l *links) unreachable(other Hello) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -40,7 +40,7 @@ type Options struct {
 	Dir       string // of the consensus data
 
 	Ballot  *genesis.Ballot          // this peer's vote for the first members
-	Record  *genesis.Record          // decides about them; nil: the votes do
+	Record  *genesis.Record          // decides the first members; if nil, the votes do
 	Damaged func() ([]string, error) // lists damaged consensus data
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
@@ -64,12 +64,12 @@ type Others struct {
 	apart   atomic.Pointer[apart]
 
 	mu    sync.Mutex
-	asked bool               // o.Places has answered
-	addrs []string           // its latest answer
+	asked bool               // o.Places has returned addresses
+	addrs []string           // its latest result
 	peers map[string]contact // by address, or by the ID of a member
 }
 
-// New returns the peers, of which none is known yet.
+// New returns an Others that knows no peers yet.
 func New(o Options) (*Others, error) {
 	links, err := newLinks(o.Node, o.Host)
 	if err != nil {
@@ -85,7 +85,7 @@ func New(o Options) (*Others, error) {
 	return p, nil
 }
 
-// Answer begins to answer the other peers. end stops that, and waits for running calls.
+// Answer starts serving the other peers' calls. end stops serving, and waits for running calls.
 func (p *Others) Answer() (end func() error, err error) {
 	return func() error {
 		p.o.Host.RemoveStreamHandler(serviceProtocol)

@@ -27,7 +27,7 @@ const (
 // contact is the state of the connection to another peer.
 type contact struct {
 	id    peer.ID // empty before the first handshake
-	hello Hello   // the latest greeting; without a Node before the first
+	hello Hello   // the latest greeting; Node is empty until the first one
 	err   error   // of the latest attempt
 
 	greeted time.Time
@@ -63,7 +63,7 @@ func (p *Others) stayConnected(ctx context.Context, addr string) error {
 }
 
 // connected reports whether this peer and its node are connected to the other peer and its node. A
-// node that was out of reach for long does not count, and is tried again with the next greeting.
+// node that has long been unreachable is ignored here, and retried with the next greeting.
 func (p *Others) connected(a contact) bool {
 	return a.err == nil && a.id != "" && p.Connected(a.id) &&
 		(p.links.connected(a.hello) || p.links.unreachable(a.hello))
@@ -139,8 +139,8 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	return hello, nil
 }
 
-// connectNodes connects the nodes. A failure is only logged, because the peer is a member without
-// that, and the next greeting retries it.
+// connectNodes connects the nodes. A failure is only logged, because membership does not depend on
+// it, and the next greeting retries it.
 func (p *Others) connectNodes(ctx context.Context, a contact) {
 	if err := p.links.connect(ctx, a.id, a.hello); err != nil {
 		p.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
@@ -175,8 +175,8 @@ func (p *Others) setContact(addr string, a contact) {
 // errWaiting reports a peer that is not in a cluster yet.
 var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
 
-// clusterToJoin returns a peer whose cluster has a leader and lacks this peer. known are the
-// members of this peer's last cluster; a cluster without any of them is ignored. Among several
+// clusterToJoin returns a peer whose cluster has a leader and does not include this peer. known are
+// the members of this peer's last cluster; a cluster without any of them is ignored. Among several
 // clusters it chooses the one that the others should join.
 func (p *Others) clusterToJoin(known []peer.ID) (peer.ID, bool) {
 	p.mu.Lock()
@@ -204,7 +204,7 @@ func (p *Others) triedAll() bool {
 }
 
 // sameCluster reports whether members may be the current members of the cluster that had the known
-// ones. Without known members any cluster may be.
+// ones. With no known members, any cluster matches.
 func sameCluster(known, members []peer.ID) bool {
 	return len(known) == 0 || slices.ContainsFunc(known, func(id peer.ID) bool {
 		return slices.Contains(members, id)
@@ -223,7 +223,7 @@ func (p *Others) founders() ([]peer.ID, error) {
 	ids := []peer.ID{p.o.Host.ID()}
 	var silent []string
 	var refused error
-	counted := p.o.Expect > 0 // else the count is certain only if this peer is at one address
+	counted := p.o.Expect > 0 // otherwise certain only if this peer's own address is listed
 	for _, addr := range p.addrs {
 		switch a := p.peers[addr]; {
 		case a.id == p.o.Host.ID():

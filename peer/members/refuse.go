@@ -14,18 +14,18 @@ import (
 )
 
 // A copy of a running peer has its identity, and would vote in its name. Each member that is
-// connected to both refuses the process that started later, and notifies both. Both must answer,
-// each on its own connection, so a restarted peer is not taken for a copy.
+// connected to both refuses the process that started later, and notifies both. Both must respond,
+// each on its own connection, so a restarted peer is not mistaken for a copy.
 //
 // If the copy started first, the original is refused, because the copy has voted since.
 
 // lifeTimeout bounds the call that identifies the process behind a connection.
 const lifeTimeout = time.Second
 
-// Twin is another process with the identity of the peer that a greeting is for.
+// Twin is another process with the same identity as the receiver of a greeting.
 type Twin struct {
 	At    string // its IP address
-	First bool   // it started first, so the receiver must end
+	First bool   // it started first, so the receiver must stop
 }
 
 // errRefused reports a process with the identity of another one.
@@ -37,7 +37,7 @@ type refusal struct {
 	at   time.Time
 }
 
-// refuse records a refusal, and reports whether it is the first one for a while.
+// refuse records a refusal, and reports whether it is the first one in a while.
 func (r *roster) refuse(id peer.ID, from string) (first bool) {
 	first = r.refused(id) == nil
 	r.mu.Lock()
@@ -49,7 +49,7 @@ func (r *roster) refuse(id peer.ID, from string) (first bool) {
 	return first
 }
 
-// refused returns the twin of a peer that was refused lately, or nil.
+// refused returns the twin of a peer that was refused recently, or nil.
 func (r *roster) refused(id peer.ID) *Twin {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,8 +73,8 @@ func (p liveProcess) at() string {
 	return ip.String()
 }
 
-// findTwin returns the twin that started before a process that greets with this identity, or nil.
-// It closes connections to dead and to later processes. The latter are refused when they return.
+// findTwin returns a process with the same identity that started before the greeting one, or nil.
+// It closes connections to dead and to later processes; the latter are refused if they reconnect.
 func (p *Others) findTwin(ctx context.Context, id peer.ID, process string) *Twin {
 	conns := p.o.Host.Network().ConnsToPeer(id)
 	if last, _ := p.roster.latest(id); last.Process == process || len(conns) < 2 {
@@ -93,7 +93,7 @@ func (p *Others) findTwin(ctx context.Context, id peer.ID, process string) *Twin
 		return nil
 	}
 	for _, conn := range silent {
-		_ = conn.Close() // requests might take it
+		_ = conn.Close() // requests might otherwise use it
 	}
 	for _, there := range alive {
 		if there.Process == first.Process {
@@ -103,7 +103,7 @@ func (p *Others) findTwin(ctx context.Context, id peer.ID, process string) *Twin
 			p.o.Logger.Error("refused a second peer with the identity of a member; a data directory must "+
 				"not be used by two peers", "peer", id, "at", there.at(), "first", first.at())
 		}
-		if there.Process != process { // the caller gets an answer
+		if there.Process != process { // the caller still needs its reply
 			_ = there.conn.Close()
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Replaced reports whether a fresh member runs in the place of a silent one, whose disk is thus
-// empty or gone. If both records name their machine, that decides. Otherwise the fresh member has
-// an address or the name of the silent one, which none of the others has: addresses of loopback
-// and of container networks, and default names, can be the same on all hosts.
+// Replaced reports whether a fresh member has taken the place of a silent one, whose disk is thus
+// empty or gone. If both records name their machine, that decides. Otherwise the fresh member must
+// share an address or a name with the silent one that no other member has: loopback addresses,
+// container addresses and default names can be the same on all hosts.
 func Replaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool {
 	old, err := decodeMember(silent)
 	if err != nil || old.Removed {

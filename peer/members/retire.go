@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// onRetire replaces the caller by its successor, which gets its pins. It may be repeated.
+// onRetire replaces the caller with its successor, which gets its pins. It is idempotent.
 func (p *Others) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (RetireReply, error) {
 	book, err := p.currentBook(ctx)
@@ -36,8 +36,8 @@ func (p *Others) onRetire(ctx context.Context, caller peer.ID,
 	case !repeated:
 		return RetireReply{}, errors.New("the caller was never a member of this cluster")
 	}
-	// The successor is a member before it has pins. Otherwise they would count as lost, and go to
-	// others.
+	// The successor must be a member before it gets the pins. Otherwise they would count as lost, and
+	// go to others.
 	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
 		return RetireReply{}, err
 	}
@@ -52,8 +52,8 @@ func (p *Others) onRetire(ctx context.Context, caller peer.ID,
 	return RetireReply{}, records.Commit(ctx, p.o.Consensus, pinset.DelMemberOp(caller))
 }
 
-// Retire asks the other members, until one agrees, to replace the peer with this key. Of the
-// options it needs Places, Key, Secrets and Logger.
+// Retire asks the other members, until one agrees, to replace the peer with this key. It uses only
+// the options Places, Key, Secrets and Logger.
 func Retire(ctx context.Context, o Options, successor peer.ID) error {
 	h, err := link.OpenCaller(libp2p.Identity(o.Key), o.Secrets)
 	if err != nil {

@@ -111,7 +111,7 @@ func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 	return all
 }
 
-// Room returns the free bytes of each member, by its latest greeting.
+// Room returns the free bytes of each member, from its latest greeting.
 func (p *Others) Room(ctx context.Context) map[peer.ID]int64 {
 	free := make(map[peer.ID]int64)
 	ids, greetings := p.memberGreetings(ctx)
@@ -121,8 +121,8 @@ func (p *Others) Room(ctx context.Context) map[peer.ID]int64 {
 	return free
 }
 
-// LastKnown describes a member by its latest greeting, or by its name if there was none since this
-// peer started.
+// LastKnown describes a member from its latest greeting, or by name only if there was none since
+// this peer started.
 func (p *Others) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 	s, known := p.roster.latest(id)
 	if !known {
@@ -132,8 +132,8 @@ func (p *Others) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 	return api.PinInfoShort{PeerName: s.Name, IPFS: s.Node, IPFSAddresses: s.NodeAddrs}
 }
 
-// MetricNames lists the names of the members' metrics. These are their latest greetings in the form
-// of IPFS Cluster.
+// MetricNames lists the names of the members' metrics. These are their latest greetings in IPFS
+// Cluster's format.
 func (p *Others) MetricNames(ctx context.Context) []string {
 	var names []string
 	_, greetings := p.memberGreetings(ctx)

@@ -31,12 +31,12 @@ type Hello struct {
 	// Members of earlier releases may omit the following fields.
 
 	Capacity Capacity  `codec:"Standing"`
-	Time     time.Time // by the clock of its machine
-	Pins     uint64    // in that cluster
+	Time     time.Time // by the sender's clock
+	Pins     uint64    // number of pins in that cluster
 	Vacant   bool      // that cluster is empty, and has no other member
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
-	Twin  *Twin // of the receiver; nil: none is known
+	Twin  *Twin // a twin of the receiver, if one is known
 }
 
 // Life identifies a process among those with the same identity.
@@ -46,7 +46,7 @@ type Life struct {
 	Age     time.Duration // members of the first release leave it out
 }
 
-// startTime returns the start by the clock of this machine, if possible.
+// startTime returns the start time on this machine's clock, if possible.
 func (l Life) startTime() time.Time {
 	if l.Age == 0 {
 		return l.Started
@@ -141,7 +141,7 @@ func call[A any](ctx context.Context, h host.Host, id peer.ID, method string,
 	return *out, nil
 }
 
-// register serves the host's peers.
+// register registers the RPC service on h.
 func (s *service) register(h host.Host) error {
 	if err := rpc.NewServer(h, serviceProtocol).RegisterName("Peer", s); err != nil {
 		return fmt.Errorf("register peer service: %w", err)

@@ -18,7 +18,7 @@ const machineTimeout = time.Second
 type Machines interface {
 	// Machine returns the unique name of the machine that runs this process.
 	Machine(ctx context.Context) (string, error)
-	// Gone returns nil if a machine will never run again, and otherwise the reason for doubt.
+	// Gone returns nil if a machine will never run again, and otherwise why that is uncertain.
 	Gone(ctx context.Context, machine string) error
 }
 
@@ -35,7 +35,7 @@ func SlotOf(r pinset.MemberRecord) string {
 }
 
 // Gone returns the function that returns nil if the machine in a record is gone for good, and
-// otherwise the reason for doubt. machines may be nil.
+// otherwise why that is uncertain. machines may be nil.
 func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {
 	return func(ctx context.Context, r pinset.MemberRecord) error {
 		m, err := decodeMember(r)

@@ -16,7 +16,7 @@ var ErrTwin = errors.New("another peer with the identity of this one is running 
 	"a data directory must not be used by two peers: stop one of them, or start it on an empty " +
 	"directory")
 
-// checkTwin checks that this process, and no other, answers at an address with this peer's
+// checkTwin checks that this process, and no other, responds at an address with this peer's
 // identity. Of two processes the one that started later fails with ErrTwin. A libp2p host cannot
 // connect to its own identity, so a temporary host with a random one makes the call.
 func (p *Others) checkTwin(ctx context.Context, addr string) error {

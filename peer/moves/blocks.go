@@ -28,8 +28,8 @@ func walk(ctx context.Context, pin api.Pin, visit func(cid.Cid) ([]cid.Cid, erro
 
 func isInline(c cid.Cid) bool { return c.Prefix().MhType == multihash.IDENTITY }
 
-// block returns a block of this peer. A dry run also looks into the repository, which is not part
-// of the store.
+// block returns a block of this peer. A dry run also looks in the source repository, which is not
+// part of the store.
 func (r *run) block(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	if r.dry && r.repo != nil {
 		if data, err := r.repo.Get(c.Hash()); err == nil {

@@ -26,10 +26,10 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// listPattern matches the lists of exports. Each selection has its own, so they can share a folder.
+// listPattern matches export lists. Each selection has its own list, so exports can share a folder.
 const listPattern = "pins*.ndjson"
 
-// directSuffix follows the CID in the name of the file of a direct pin.
+// directSuffix follows the CID in a direct pin's file name.
 const directSuffix = ".block.car"
 
 func isList(name string) bool {
@@ -43,7 +43,7 @@ func isExported(name string) bool {
 	return isList(name) || err == nil && pinlist.IsCAR(name)
 }
 
-// export writes a CAR file for each root that has no whole one yet, and then the list.
+// export writes a CAR file for each root that has no complete file yet, and then the list.
 func (r *run) export(ctx context.Context) error {
 	to, err := r.openFolder(ctx, r.request.To)
 	if err != nil {
@@ -101,7 +101,7 @@ func listedWhole(ctx context.Context, in folder, sizes map[string]int64) map[str
 	whole := make(map[string]bool)
 	for name := range sizes {
 		if isList(name) && path.Dir(name) == "." {
-			_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // else the files are measured
+			_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, files are measured
 				whole[e.CAR] = whole[e.CAR] || e.CARBytes > 0 && e.CARBytes == sizes[e.CAR]
 				return nil
 			})
@@ -121,8 +121,8 @@ func (c *counter) Write(p []byte) (int, error) {
 	return c.Writer.Write(p)
 }
 
-// exportFile writes a CAR file, unless the existing one is known to be whole or has the right size.
-// If it is complete, the entries get its name.
+// exportFile writes a CAR file, unless the existing one is known to be complete or has the right
+// size. If it is complete, the entries get its name.
 func (r *run) exportFile(ctx context.Context, to folder, name string, size int64, known bool,
 	users []*pinlist.Entry) error {
 	c, err := cid.Decode(users[0].Cid)
@@ -163,7 +163,7 @@ func (r *run) exportFile(ctx context.Context, to folder, name string, size int64
 	return nil
 }
 
-// writeCAR fetches blocks that other members hold. This peer only caches them.
+// writeCAR writes a pin as a CAR. Blocks fetched from other members are only cached here.
 func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied func(int)) error {
 	if r.dry && r.checkComplete(ctx, pin) != nil { // a dry run does not search the network
 		s, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid})

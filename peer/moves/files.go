@@ -33,7 +33,7 @@ func (s withRepo) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return s.r.block(ctx, c)
 }
 
-// takeFiles links the entries of a repository's top folder into the cluster's.
+// takeFiles links the entries of a repository's top folder into the cluster's top folder.
 func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
 	dag := ipfs.LocalDAG(withRepo{r.o.Node.Blockstore, r})
 	entries, err := topFolder(ctx, dag, state)
@@ -93,7 +93,7 @@ func (r *run) topOfFiles(ctx context.Context) (map[cid.Cid]bool, error) {
 	})
 }
 
-// link makes one change of the files, and returns the result of linkOne for each entry.
+// link makes one change to the files, and returns the result of linkOne for each entry.
 func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
 	results []error, err error) {
 	root, end, err := r.o.Files.Begin(ctx)

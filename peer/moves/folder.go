@@ -29,7 +29,7 @@ type folder interface {
 	// list returns the files at any depth, with their sizes.
 	list(ctx context.Context) (map[string]int64, error)
 	open(ctx context.Context, name string) (io.ReadCloser, error)
-	// create makes a file that appears whole or not at all.
+	// create writes a file atomically.
 	create(ctx context.Context, name string, write func(io.Writer) error) error
 }
 
@@ -57,7 +57,7 @@ func (r *run) openFolder(ctx context.Context, place string) (folder, error) {
 	return &bucket{s3.New(o), &name, prefix}, nil
 }
 
-// directory is a local folder. It does not fill the disk that has the peer's data.
+// directory is a local folder. Writes to it never fill the peer's data disk.
 type directory struct{ path, data string }
 
 func (d directory) list(ctx context.Context) (map[string]int64, error) {
@@ -81,7 +81,7 @@ func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
 	return openRegular(filepath.Join(d.path, name))
 }
 
-// openRegular refuses pipes and devices, which may block for ever.
+// openRegular refuses pipes and devices, which may block forever.
 func openRegular(name string) (io.ReadCloser, error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", name)
@@ -190,7 +190,7 @@ func (b *bucket) create(ctx context.Context, name string, write func(io.Writer) 
 	return err
 }
 
-// partBytes is the size of the first parts. It doubles with every 1,000, because S3 allows 10,000.
+// partBytes is the size of the first parts. It doubles every 1,000 parts, because S3 allows 10,000.
 const partBytes = 8 << 20
 
 // upload writes an object of unknown size. The SDK's uploader needs the size to choose its parts.

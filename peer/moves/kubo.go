@@ -20,8 +20,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// adoptRepo serves the blocks of a kubo repository from where they are, and takes over its state.
-// A release imports no state, because that would restore pins that were removed since.
+// adoptRepo serves the blocks of a kubo repository in place, and takes over its state. A release
+// imports no state, because that would restore pins that were removed since.
 func (r *run) adoptRepo(ctx context.Context) (err error) {
 	tier, dir := r.o.Local.Adopted(), r.request.From
 	if tier == nil {
@@ -67,7 +67,7 @@ func (r *run) serveRepo() (owned bool, err error) {
 		return false, errors.New("the repository has a swarm.key, and this cluster would give its " +
 			"content to the public network; set public_network to false, or move the key away")
 	}
-	if !r.request.BlocksOnly && !r.request.Release { // nothing changes while kubo runs
+	if !r.request.BlocksOnly && !r.request.Release { // change nothing if kubo is still running
 		state, err := r.repo.State()
 		if err != nil {
 			return false, err
@@ -80,7 +80,7 @@ func (r *run) serveRepo() (owned bool, err error) {
 	return true, r.o.Local.Adopted().Add(r.repo)
 }
 
-// readRepo takes the settings last, because a policy among them may back up the files.
+// readRepo imports the settings last, because a policy among them may back up the files.
 func (r *run) readRepo(ctx context.Context) error {
 	state, err := r.repo.State()
 	if err != nil {
@@ -117,7 +117,7 @@ func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 	})
 }
 
-// takeKeys takes the keys and their names. The old node's identity becomes a key for names only.
+// takeKeys imports the keys and their names. The old node's identity is used only as an IPNS key.
 func (r *run) takeKeys(ctx context.Context, state *kuborepo.State) error {
 	all, err := state.Keys()
 	for _, k := range all {
@@ -183,7 +183,7 @@ func unset(value any) bool {
 	return value == nil
 }
 
-// takeSettings takes the portable settings that the cluster has not set.
+// takeSettings imports the portable settings that the cluster has not set.
 func (r *run) takeSettings(ctx context.Context, state *kuborepo.State) error {
 	if err := r.retry(ctx, func() error { return r.o.Settings.Sync(ctx) }); err != nil {
 		return err

@@ -205,8 +205,8 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 	return nil
 }
 
-// readFolder reads the lists of exports in a folder or bucket, then its other CAR files. For any
-// other object in a bucket, it pins the CID in the metadata.
+// readFolder reads the export lists in a folder or bucket, then its other CAR files. For any other
+// object in a bucket, it pins the CID in the metadata.
 func (r *run) readFolder(ctx context.Context) error {
 	from, err := r.openFolder(ctx, r.request.From)
 	if err != nil {
@@ -217,7 +217,7 @@ func (r *run) readFolder(ctx context.Context) error {
 		return fmt.Errorf("list %s: %w", r.request.From, err)
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(sizes)), func(name string) bool {
-		// macOS keeps the attributes of a file in one whose name begins so.
+		// macOS keeps the attributes of a file in a companion file with this prefix.
 		return r.request.Kind == wire.MoveFolder && strings.HasPrefix(path.Base(name), "._") &&
 			(pinlist.IsCAR(name) || !isBucket(r.request.From))
 	})
@@ -279,7 +279,7 @@ func readExport(ctx context.Context, from folder, list string, f func(pinlist.En
 		return err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(file) // a server would not wait while the files are read
+	text, err := io.ReadAll(file) // a server would time out while the files are read
 	if err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ type Options struct {
 	Logger    *slog.Logger
 	// Account returns the account with a name or ID; may be nil.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
-	// Recover makes the holders of a pin try again at once.
+	// Recover makes the holders of a pin retry immediately.
 	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
 	// Connected reports whether this peer reaches another member.
 	Connected func(peer.ID) bool
@@ -96,11 +96,11 @@ type Moves struct {
 // move is the replicated record of a move.
 type move struct {
 	wire.MoveStatus
-	Request  wire.MoveRequest `json:"request"` // without the list; empty after the end
+	Request  wire.MoveRequest `json:"request"` // without the list; cleared when done
 	Owner    consensus.Owner  `json:"owner"`
 	Anywhere bool             `json:"anywhere,omitempty"` // it may connect to any address
 	Nodes    []string         `json:"nodes,omitempty"`    // all members connect to them
-	Identity string           `json:"identity,omitempty"` // of the node whose repository it adopts
+	Identity string           `json:"identity,omitempty"` // ID of the node whose repository it adopts
 }
 
 // end sets a final state, and drops the credentials.
@@ -115,8 +115,8 @@ func New(o Options) *Moves {
 		Codec: records.JSON[move](1), Sealer: o.Sealer}}
 }
 
-// Start begins a move on this peer, for the owner of ctx. If the same request still runs, Start
-// returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
+// Start begins a move on this peer, for the owner of ctx. If the same request is still running,
+// Start returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
 func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	anywhere bool) (wire.MoveStatus, error) {
 	if err := m.o.Settings.Sync(ctx); err != nil {
@@ -148,7 +148,7 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	})
 }
 
-// digest returns a short name for some values.
+// digest returns a short hash of the values.
 func digest(values ...any) string {
 	sum := sha256.New()
 	_ = json.NewEncoder(sum).Encode(values) // plain data
@@ -192,7 +192,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	return list, err
 }
 
-// shown completes a status, because a peer cannot record that it is down.
+// shown sets PeerDown in a status, because a peer cannot record that it is down.
 func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
 	id, err := peer.Decode(s.Peer)
 	s.PeerDown = err == nil && !s.Ended() && id != m.o.ID && !m.o.Connected(id)
@@ -212,7 +212,7 @@ func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
 	return m.shown(r.Value.MoveStatus), err
 }
 
-// Stop ends a move of any member within seconds. Adopted items stay.
+// Stop cancels a move of any member within seconds. Adopted items stay.
 func (m *Moves) Stop(ctx context.Context, id string) (wire.MoveStatus, error) {
 	return m.change(ctx, id, func(old *move) error {
 		if old.ID == "" {

@@ -29,7 +29,7 @@ const (
 	askWorkers = 2 // concurrent requests
 )
 
-// pinLocal pins content whose blocks are on this peer, and makes it a holder.
+// pinLocal pins content whose blocks are on this peer, and makes this peer a holder.
 func (r *run) pinLocal(ctx context.Context, pin api.Pin) error {
 	pin.Allocations = []peer.ID{r.o.ID}
 	added, err := r.pin(ctx, pin)
@@ -151,7 +151,7 @@ func (r *run) awaitHolders(ctx context.Context) error {
 			r.update(func(m *move) { m.Pending = 0 })
 			return r.listUnsafe(ctx)
 		}
-		// Asking takes a quarter of the time at most. The next round asks only for the rest.
+		// Spend at most a quarter of the time polling. The next round polls only the remaining pins.
 		next := time.Since(began) / time.Duration(before) * time.Duration(len(r.pending))
 		if !pause.For(ctx, max(100*time.Millisecond, 3*next)) {
 			break

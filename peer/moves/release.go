@@ -28,7 +28,7 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 	dir := r.request.From
 	present := kuborepo.Is(dir)
 	switch {
-	case !adopted && r.resumed: // only the end was not saved
+	case !adopted && r.resumed: // finished, but the final state was not saved
 		return nil
 	case !adopted:
 		return fmt.Errorf("%s has released %s already, or has never adopted it; in that case adopt it "+

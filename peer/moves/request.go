@@ -34,8 +34,8 @@ func hasUser(place string) bool {
 	return err == nil && u.User != nil
 }
 
-// hasRawPassword reports whether the password in a URL has characters that end it early. Its rest
-// would be shown, and looked up as a host.
+// hasRawPassword reports whether the password in a URL has unescaped characters that end it early.
+// The remainder would be displayed, and looked up as a host.
 func hasRawPassword(place string) bool {
 	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
 		return false

@@ -24,7 +24,7 @@ import (
 
 const (
 	workers = 8 // files or requests at a time
-	// The record of a move has this many problems and notes, with texts of at most textBytes.
+	// The record of a move lists up to this many problems and notes, with texts of at most textBytes.
 	maxListed = 10
 	textBytes = 250
 )
@@ -46,7 +46,7 @@ type run struct {
 	mu       sync.Mutex
 	now      move
 	problems *json.Encoder
-	unlisted error                         // why problems are missing in the file
+	unlisted error                         // why problems are missing from the file
 	late     []func(context.Context) error // steps that need all files
 
 	pinning sync.Mutex
@@ -54,7 +54,7 @@ type run struct {
 	weight  int // of the batch, in bytes
 	flushed time.Time
 	expired int              // pins that were skipped
-	seen    map[api.Cid]bool // true: as a recursive pin
+	seen    map[api.Cid]bool // true if seen as a recursive pin
 	pending []api.Cid        // committed pins
 }
 
@@ -70,7 +70,7 @@ func newRun(m *Moves, of move) *run {
 	return r
 }
 
-// do runs the move. Problems with single items are no error.
+// do runs the move. Problems with individual items are not errors.
 func (r *run) do(ctx context.Context) (err error) {
 	ctx = consensus.WithOwner(ctx, r.now.Owner)
 	defer r.web.CloseIdleConnections()
@@ -106,7 +106,7 @@ func (r *run) do(ctx context.Context) (err error) {
 	return r.awaitHolders(ctx)
 }
 
-// advise notes the usual remedies for an error of a server.
+// advise notes the usual remedies for a server's error.
 func (r *run) advise(err error) {
 	switch status := httperr.Status(err); {
 	case status == 0 || transient(err) || !isWeb(r.request.From) || r.request.Token != "":
@@ -155,7 +155,7 @@ func (r *run) update(f func(*move)) {
 	f(&r.now)
 }
 
-// count counts an item in a field of r.now.
+// count increments a counter in r.now, and also Known if the item already existed.
 func (r *run) count(field *int, known bool) {
 	r.update(func(m *move) {
 		if *field++; known {
@@ -179,7 +179,7 @@ type missing struct{ error }
 
 var errUnheld = errors.New("no reachable peer has all its blocks")
 
-// fatal is an error that ends the move, because every further item would fail too.
+// fatal is an error that aborts the move, because every further item would fail too.
 type fatal struct{ error }
 
 // report lists an item if err is not nil. It returns an error if the move must end instead.

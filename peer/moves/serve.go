@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	saveEvery    = time.Second // the progress of a move
+	saveEvery    = time.Second // how often a move saves its progress
 	connectLimit = 10 * time.Second
 )
 
@@ -40,7 +40,7 @@ func (m *Moves) Serve(ctx context.Context) error {
 	return g.Wait()
 }
 
-// runNext runs one move. Its end is a change, which causes the next call.
+// runNext runs one move. Finishing it changes its record, which triggers the next call.
 func (m *Moves) runNext(ctx context.Context) error {
 	all, err := m.all(consensus.WithStale(ctx))
 	for _, r := range slices.Backward(all) {
@@ -72,7 +72,7 @@ func (m *Moves) supervise(ctx context.Context, r *run) error {
 	stop()
 	saving.Wait()
 	if ctx.Err() != nil {
-		return ctx.Err() // the next start continues
+		return ctx.Err() // it resumes at the next start
 	}
 	if r.now.end(wire.MoveDone); err != nil {
 		r.now.State, r.now.Error = wire.MoveFailed, cut(err.Error(), 1000)

@@ -28,7 +28,7 @@ func (r *run) ask(ctx context.Context, path string) (io.ReadCloser, error) {
 }
 
 // readCluster reads the pins of an IPFS Cluster. A member that has adopted the repository of an old
-// holder is preferred as a new one.
+// holder is preferred as a new holder.
 func (r *run) readCluster(ctx context.Context) error {
 	successors, err := r.connectCluster(ctx)
 	if err != nil {
@@ -117,7 +117,7 @@ type serviceRequest struct {
 	}
 }
 
-// serviceTime is a time that may lack its zone.
+// serviceTime is a time that may lack its time zone.
 type serviceTime struct{ time.Time }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -201,9 +201,9 @@ func (r *run) askPage(ctx context.Context, before time.Time,
 	return page, err
 }
 
-// eachRequest calls f once for each request of a service. Pages are selected by time alone, and
-// requests with one time may lie on both sides of an edge. Each page therefore repeats the last
-// time of the previous one. If requests with one time overflow a page, unseen counts the rest.
+// eachRequest calls f once for each request of a service. Paging is by time alone, and requests
+// with equal timestamps may straddle two pages, so each page repeats the previous page's last
+// timestamp. If requests with one timestamp overflow a page, unseen counts the rest.
 func eachRequest(ask func(before time.Time) (servicePage, error),
 	f func(serviceRequest) error) (unseen int, err error) {
 	seen, total := make(map[string]bool), 0

@@ -20,7 +20,7 @@ import (
 // maxNodes bounds the addresses of nodes in the record of a move.
 const maxNodes = 64
 
-// newClient returns a client that connects only to allowed addresses, also after a redirect. It
+// newClient returns a client that connects only to allowed addresses, even after a redirect. It
 // times out on idle connections.
 func (r *run) newClient() *http.Client {
 	dialer := &net.Dialer{Timeout: connectLimit}
@@ -77,8 +77,8 @@ func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadC
 	return body, err
 }
 
-// explanation returns the reason in an error of a pinning service or an IPFS Cluster, after a
-// colon.
+// explanation returns the reason in an error response from a pinning service or an IPFS Cluster,
+// prefixed with a colon.
 func explanation(body io.Reader) string {
 	var e struct {
 		Message string
@@ -91,7 +91,7 @@ func explanation(body io.Reader) string {
 	return ""
 }
 
-// checkedBody is a body that fails if IPFS Cluster reports an error after it.
+// checkedBody is a body that fails if IPFS Cluster reports an error in the trailer.
 type checkedBody struct {
 	io.ReadCloser
 	of *http.Response

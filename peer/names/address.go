@@ -20,7 +20,7 @@ import (
 // decodedNames is the number of published names that a peer keeps decoded.
 const decodedNames = 1024
 
-// Address leads from a label such as price-list, or from a host name, to a published name.
+// Address maps a label such as price-list, or a host name, to a published name.
 type Address struct {
 	Name string `json:"name"` // the IPNS name
 }
@@ -30,8 +30,8 @@ func Addresses(s records.State) records.Table[Address] {
 	return records.NewTable[Address](s, space.Address+"/")
 }
 
-// At returns the published name at a label, a host name or an IPNS name, by this peer's applied
-// state. At the label of a preview, that is the current version. It does not find plain names,
+// At returns the published name at a label, a host name or an IPNS name, from this peer's applied
+// state. At a preview's label, the preview is the current version. It does not find plain names,
 // which visitors see as in kubo. The caller must not change the slices of the result.
 func (n *Names) At(ctx context.Context, address string) (wire.Name, bool) {
 	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
@@ -71,7 +71,7 @@ func (n *Names) lookUp(ctx context.Context,
 	addresses := Addresses(n.o.Values)
 	found, err := addresses.Get(consensus.WithStale(ctx), segment)
 	if err == nil && found.Revision == 0 && !strings.Contains(segment, ".") {
-		// It is no domain, so the address may be too new for this peer.
+		// It is not a domain, so the address may be too new for this peer.
 		found, err = addresses.Get(ctx, segment)
 	}
 	if err != nil || found.Revision == 0 {
@@ -81,7 +81,7 @@ func (n *Names) lookUp(ctx context.Context,
 	return name, err == nil, err
 }
 
-// shownAt returns a published name as visitors of one of its addresses see it, by this peer's
+// shownAt returns a published name as visitors of one of its addresses see it, from this peer's
 // applied state. preview reports whether the address belongs to a preview.
 func (n *Names) shownAt(ctx context.Context, name ipns.Name,
 	address string) (shown wire.Name, preview bool, err error) {

@@ -37,11 +37,10 @@ type Options struct {
 
 	// Sites is the domain whose subdomains are labels of published names; empty: there is none.
 	Sites string
-	// Follow commits the operations that store a new record, together with the version that it adds
-	// to its name. nil: they are committed alone.
+	// Follow commits the operations that store a new record, together with the version that it adds to
+	// its name. If nil, they are committed alone.
 	Follow func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error
-	// Note gets every failure of the cluster during a request, with the request's context, and
-	// returns it.
+	// Note receives every cluster error during a request, with the request's context, and returns it.
 	Note func(context.Context, error) error
 }
 
@@ -58,7 +57,7 @@ type Names struct {
 	announcing sync.WaitGroup
 }
 
-// New opens the names. Records expire unless the duty Republishing runs. The caller must call Close
+// New opens the names. Records expire unless the Republishing duty runs. The caller must call Close
 // before the node closes.
 func New(o Options) (*Names, error) {
 	conf, err := o.Node.Repo.Config()
@@ -85,7 +84,7 @@ func New(o Options) (*Names, error) {
 	return n, nil
 }
 
-// override replaces a duration by one of kubo's settings, unless that is empty or not positive.
+// override replaces a duration with one of kubo's settings, unless that is empty or not positive.
 func override(d *time.Duration, setting, text string) error {
 	set, err := time.ParseDuration(cmp.Or(text, "0"))
 	if err != nil {
@@ -97,7 +96,7 @@ func override(d *time.Duration, setting, text string) error {
 	return nil
 }
 
-// Close ends the running announcements.
+// Close cancels the running announcements.
 func (n *Names) Close() error {
 	n.end()
 	n.announcing.Wait()
@@ -116,8 +115,8 @@ func (n *Names) PublicNode() *core.IpfsNode {
 	return public
 }
 
-// Over returns a name system that resolves the cluster's names by its records, and other names by
-// wider.
+// Over returns a name system that resolves the cluster's names from its records, and other names
+// with wider.
 func (n *Names) Over(wider namesys.NameSystem) namesys.NameSystem {
 	return &system{n, wider}
 }

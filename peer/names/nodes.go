@@ -16,7 +16,7 @@ import (
 // On a plain kubo, the ID that `ipfs id` shows is the name of the key self. Here each node has an
 // ID of its own, so all of them are aliases of the cluster's self.
 
-// knownNodes is followed by the ID of a node, as a name. The value is empty.
+// knownNodes is a key prefix, followed by a node's ID as an IPNS name. The value is empty.
 const knownNodes = space.Node + "/"
 
 // isNode reports whether a name is the ID of a current or former member's node.
@@ -35,8 +35,8 @@ func (n *Names) publishedSelf(ctx context.Context) (ipns.Name, bool) {
 	return self.Name, record.Data != nil
 }
 
-// MeansSelf reports whether the option key of a command is an alias of the cluster's self. An
-// imported key with the same ID takes precedence, and a tenant's self has no aliases.
+// MeansSelf reports whether a command's key option is an alias of the cluster's self. An imported
+// key with the same ID takes precedence, and a tenant's self has no aliases.
 func (n *Names) MeansSelf(ctx context.Context, key string) bool {
 	name, err := ipns.NameFromString(key)
 	if who := consensus.OwnerOf(ctx); err != nil || who.Apart && who.Name != "" ||

@@ -55,7 +55,7 @@ type slot struct {
 	datastore.Datastore // nil: the publisher calls no other method
 	names               *Names
 	name                ipns.Name
-	old                 pinset.Value // by this peer's applied state
+	old                 pinset.Value // from this peer's applied state
 	claim               []pinset.Op  // records the owner of the name, with its first record
 }
 

@@ -18,18 +18,18 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// Keys of the records among the values of the cluster. Each is followed by the name in base 36.
+// Key prefixes of the records among the replicated values. Each is followed by the name in base 36.
 const (
 	published = space.IPNS + "/"   // published with a key of the cluster; always current
 	stored    = space.Record + "/" // stored by a client; the network may have a newer one
 )
 
-// unknownNameTimeout bounds the wait for the leader when this peer does not know a name. Then the
-// name counts as foreign.
+// unknownNameTimeout bounds the wait for the leader when this peer does not know a name. After that
+// the name counts as foreign.
 const unknownNameTimeout = 2 * time.Second
 
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
-// it. The result has everything that was acknowledged before the call, unless ctx is stale.
+// it. The result includes every change acknowledged before the call, unless ctx is stale.
 func (n *Names) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
 	if err := n.catchUp(ctx, name); ctx.Err() != nil {
 		return nil, false, ctx.Err()
@@ -66,8 +66,8 @@ func (n *Names) validate(name ipns.Name, raw []byte) error {
 	return err
 }
 
-// catchUp waits until this peer has applied everything that was acknowledged. For names of other
-// publishers it may fail.
+// catchUp waits until this peer has applied everything that was acknowledged. For other publishers'
+// names the wait is best effort.
 func (n *Names) catchUp(ctx context.Context, name ipns.Name) error {
 	known, err := n.applied(ctx, published+name.String())
 	if err != nil {
@@ -84,7 +84,7 @@ func (n *Names) catchUp(ctx context.Context, name ipns.Name) error {
 	return nil
 }
 
-// applied returns a value by this peer's applied state. A missing value has no data.
+// applied returns a value from this peer's applied state. A missing value has no data.
 func (n *Names) applied(ctx context.Context, key string) (pinset.Value, error) {
 	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
 	if errors.Is(err, state.ErrNotFound) {
@@ -102,8 +102,8 @@ func (n *Names) set(ctx context.Context, key string, rec []byte, revision uint64
 	return n.commit(ctx, pinset.SetValueOp(key, rec).IfRevision(revision))
 }
 
-// publish is set for a record that may lead one of the cluster's names elsewhere. claim records the
-// owner of a new name.
+// publish is like set, for a record that may change the target of one of the cluster's names. claim
+// records the owner of a new name.
 func (n *Names) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
 	claim ...pinset.Op) error {
 	ops := append(claim, pinset.SetValueOp(published+name.String(), rec).IfRevision(revision))
@@ -117,7 +117,7 @@ func (n *Names) publish(ctx context.Context, name ipns.Name, rec []byte, revisio
 	return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
 }
 
-// Target returns where the cluster's record of a name leads, by this peer's applied state. The
+// Target returns the target of the cluster's record for a name, from this peer's applied state. The
 // revision is 0 if there is no record.
 func (n *Names) Target(ctx context.Context,
 	name ipns.Name) (to path.Path, revision uint64, err error) {
@@ -131,7 +131,7 @@ func (n *Names) Target(ctx context.Context,
 	return to, value.Revision, nil
 }
 
-// valueOf returns where a record leads.
+// valueOf returns the target of a record.
 func valueOf(raw []byte) (path.Path, error) {
 	rec, err := ipns.UnmarshalRecord(raw)
 	if err != nil {
@@ -165,8 +165,8 @@ func (n *Names) put(ctx context.Context, name ipns.Name, rec []byte) error {
 	return n.replace(ctx, stored, name, rec)
 }
 
-// replace stores a record in a place. Like the DHT it refuses invalid records, and records older
-// than the stored one.
+// replace stores a record under the prefix place. Like the DHT it refuses invalid records, and
+// records older than the stored one.
 func (n *Names) replace(ctx context.Context, place string, name ipns.Name, rec []byte) error {
 	if err := n.validate(name, rec); err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Republishing returns the duty that republishes the cluster's records once in every period. Period
-// and lifetime are kubo's settings. Records expire without it.
+// Republishing returns the duty that republishes the cluster's records once per period. Period and
+// lifetime are kubo's settings. Records expire without it.
 func (n *Names) Republishing() duty.Duty {
 	return duty.Duty{Name: "republish names", Every: n.period,
 		First: min(n.period, republisher.InitialRebroadcastDelay),
@@ -73,8 +73,8 @@ func (n *Names) renew(ctx context.Context, key crypto.PrivKey, value pinset.Valu
 	return n.send(ctx, key, raw)
 }
 
-// release removes an expired record without a key in the cluster. Until it expires, the record
-// moves to the space for clients, because others may have a newer one.
+// release removes an expired record whose key the cluster does not have. Until it expires, the
+// record moves to the space for clients, because others may have a newer one.
 func (n *Names) release(ctx context.Context, value pinset.Value) error {
 	name, ours := strings.CutPrefix(value.Key, published)
 	gone := pinset.DelValueOp(value.Key).IfRevision(value.Revision)

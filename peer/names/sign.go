@@ -17,7 +17,7 @@ import (
 
 const (
 	// siteTTL is how long others may cache a name that people publish. Peers of the cluster see a
-	// change at once.
+	// change immediately.
 	siteTTL = time.Minute
 	// announceLimit bounds the time to send a record to the network. The leader repeats it later.
 	announceLimit = time.Minute
@@ -68,7 +68,7 @@ func (n *Names) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey, o
 	return false, err
 }
 
-// extend is sign for a copy of a record that expires no earlier than one lifetime from now.
+// extend signs a copy of a record, valid for at least one lifetime from now.
 func (n *Names) extend(old *ipns.Record, key crypto.PrivKey) ([]byte, error) {
 	target, badTarget := old.Value()
 	sequence, err := old.Sequence()

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// system resolves names of the cluster by its records, and publishes them. It resolves other names
+// system resolves the cluster's names from its records, and publishes them. It resolves other names
 // with wider, one step at a time, because they may lead to a name of the cluster.
 type system struct {
 	*Names
@@ -92,7 +92,7 @@ func shorterTTL(a, b time.Duration) time.Duration {
 	return min(a, b)
 }
 
-// step resolves one name. For a result that is a name again, the error may be
+// step resolves one name. If the result is another name, the error may be
 // namesys.ErrResolveRecursion.
 func (s *system) step(ctx context.Context, p path.Path,
 	o namesys.ResolveOptions) <-chan namesys.AsyncResult {
@@ -148,7 +148,7 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 	return result, true
 }
 
-// target returns where a record leads p, and how long that may be cached.
+// target returns the path to which a record resolves p, and how long that may be cached.
 func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, error) {
 	rec, err := ipns.UnmarshalRecord(raw)
 	if err != nil {
@@ -169,7 +169,7 @@ func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, e
 	return joined, max(ttl, 0), err
 }
 
-// join replaces the name in p by base.
+// join replaces the name in p with base.
 func join(base, p path.Path) (path.Path, error) {
 	below := p.Segments()[2:]
 	if strings.HasSuffix(p.String(), "/") {

@@ -1,7 +1,7 @@
 // Package outages records when members were away, as seen by one peer.
 //
-// Promise: the log has a bounded size and outlives the process. After a start it also contains the
-// time in which this peer itself was down. Not promised: outages shorter than Grace.
+// Promise: the log has a bounded size and survives restarts. After a start it also contains the
+// period in which this peer itself was down. Not promised: outages shorter than Grace.
 //
 // Start reading at [Log.Note].
 package outages
@@ -25,7 +25,7 @@ const (
 	Grace = 5 * time.Second
 	// maxOutages bounds the number of outages in the log.
 	maxOutages = 500
-	// touchEvery is how often the file's time is updated while this peer runs.
+	// touchEvery is how often the file's modification time is updated while this peer runs.
 	touchEvery = 10 * time.Second
 )
 
@@ -37,11 +37,11 @@ type Log struct {
 	all     []wire.Outage        // oldest first
 	since   map[string]time.Time // start of each absence that is not an outage yet
 	touched time.Time
-	stale   bool // the file lacks changes
+	stale   bool // there are unsaved changes
 }
 
-// Open reads the log from a file, which may be absent. The file's time shows when this peer, called
-// self, last ran. Open writes nothing, so a peer also starts on a full disk.
+// Open reads the log from a file, which may be absent. Its modification time shows when this peer,
+// called self, last ran. Open writes nothing, so a peer also starts on a full disk.
 func Open(path, self string, now time.Time) (*Log, error) {
 	l := &Log{path: path, since: make(map[string]time.Time), touched: now}
 	info, err := os.Stat(path)
@@ -112,7 +112,7 @@ func (l *Log) Note(now time.Time, away []string) error {
 	return os.Chtimes(l.path, now, now)
 }
 
-// lasts reports whether an outage has not ended.
+// lasts reports whether who has an ongoing outage.
 func (l *Log) lasts(who string) bool {
 	return slices.ContainsFunc(l.all, func(o wire.Outage) bool {
 		return o.Peer == who && o.To.IsZero()

@@ -14,9 +14,9 @@ import (
 // ErrPinned reports a pin that its owner already has.
 var ErrPinned = errors.New("pinned already")
 
-// Adopt commits pins of different CIDs in one step, with their dates. Their allocations are the
-// preferred holders. It leaves out each pin that has an error in refused. Existing claims stay as
-// they are, with ErrPinned, unless they become recursive or end later. A dry run commits nothing.
+// Adopt commits pins of different CIDs in one step, with their timestamps. Their allocations are
+// the preferred holders. It leaves out each pin that has an error in refused. Existing claims are
+// kept, with ErrPinned, unless they become recursive or expire later. A dry run commits nothing.
 func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
 	who := consensus.OwnerOf(ctx).Name
 	decide := func(ctx context.Context) (ops []pinset.Op, _ error) {
@@ -35,7 +35,7 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 				pin = old
 			}
 			entry, refused[i] = p.Claim(ctx, entry, who, pin)
-			if errors.As(refused[i], new(tooFewPeers)) { // no fault of this pin
+			if errors.As(refused[i], new(tooFewPeers)) { // not specific to this pin
 				return nil, refused[i]
 			}
 			if refused[i] != nil {
@@ -59,8 +59,8 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 	return refused, err
 }
 
-// extends reports whether a pin has the mode of old, is not older, and ends later. Sources without
-// dates, such as kubo, have no ends either.
+// extends reports whether a pin has the mode of old, is not older, and expires later. Sources
+// without timestamps, such as kubo, have no expiry either.
 func extends(pin, old api.Pin) bool {
 	return pin.Mode == old.Mode && !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
 		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())

@@ -47,7 +47,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	return results
 }
 
-// prepare returns the operation for a change, on condition that the pin is as this peer knows it.
+// prepare returns the operation for a change, conditional on the pin revision that this peer knows.
 func (p *Pinset) prepare(ctx context.Context, change pinset.Op) (pinset.Op, error) {
 	c := change.Pin.Cid
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
@@ -61,7 +61,7 @@ func (p *Pinset) prepare(ctx context.Context, change pinset.Op) (pinset.Op, erro
 	return entry.Op(), err
 }
 
-// change makes one change by itself.
+// change commits a single change.
 func (p *Pinset) change(ctx context.Context, change pinset.Op) error {
 	c := change.Pin.Cid
 	if change.Removes() {

@@ -71,7 +71,7 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 }
 
 // mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
-// options that the add does not name. It never gets an earlier end or fewer holders than were
+// options that the add does not name. It never gets an earlier expiry or fewer holders than were
 // promised. held is the pin as all owners see it, if this owner may see it. An add in the console
 // keeps held's name.
 func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pin {
@@ -107,11 +107,11 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 		p.o.Candidates(ctx))
 }
 
-// isVersion reports whether a claim belongs to a published name. It ends only with the version.
+// isVersion reports whether a claim belongs to a published name. It lasts as long as the version.
 func isVersion(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForName) }
 
-// isObject reports whether a claim belongs to a bucket with objects. It ends only with them. A
-// restore may leave claims of buckets that have none.
+// isObject reports whether a claim belongs to a bucket with objects. It is removed only with them.
+// A restore may leave claims of buckets that have none.
 func (p *Pinset) isObject(ctx context.Context, c pinset.Claim) bool {
 	id, ok := strings.CutPrefix(c.Owner, consensus.ForBucket)
 	if !ok {
@@ -169,8 +169,7 @@ func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
 	return e
 }
 
-// endClaim commits the end of the claim of the owner of ctx. It returns the pin as that owner saw
-// it.
+// endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
 func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
 	done, err := p.update(ctx, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		pin = p.shown(ctx, e)

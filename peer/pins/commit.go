@@ -65,8 +65,8 @@ func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
 	return pinned{}, fmt.Errorf("commit %s of %s: %w", action, c, err)
 }
 
-// decide returns the entry with the decided claim of the owner of ctx. An add never weakens the
-// owner's earlier claim.
+// decide returns the entry with the claim that decide returns for the owner of ctx. An add never
+// weakens the owner's earlier claim.
 func (p *Pinset) decide(ctx context.Context, entry pinset.Entry,
 	decide decision) (pinset.Entry, error) {
 	who := consensus.OwnerOf(ctx)
@@ -97,7 +97,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 		return api.Pin{}, notYours(c)
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
-	default: // it must not count for the caller
+	default: // it must not count against the caller's quota
 		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
 	}
 	if entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, opts)); err != nil {

@@ -18,7 +18,7 @@ import (
 const (
 	// expiryInterval is how often the leader checks for expired claims.
 	expiryInterval = 5 * time.Second
-	// expiryBatch is the number of claims in one removal, and expiryPause follows each, so that
+	// expiryBatch is the number of claims in one removal, and expiryPause follows each batch, so that
 	// clients can write meanwhile.
 	expiryBatch = 256
 	expiryPause = 500 * time.Millisecond

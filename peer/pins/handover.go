@@ -10,12 +10,12 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// handOverPage is the number of pins read together, and the most that one entry changes.
+// handOverPage is the number of pins read together, and the most that one log entry changes.
 const handOverPage = 64
 
 // HandOver gives all claims of an account to another one, and returns the number of their pins.
-// They count for the receiver's quota, even beyond its limit. The owner of ctx must have no quota.
-// from may also name a bucket, as consensus.ForBucket and its ID.
+// They count toward the receiver's quota, even beyond its limit. The owner of ctx must have no
+// quota. from may also name a bucket, as consensus.ForBucket and its ID.
 func (p *Pinset) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
 	pins, err := p.o.Consensus.Pins(ctx)

@@ -25,7 +25,7 @@ type Here struct{ *Pinset }
 // Here returns the pinset for kubo's commands.
 func (p *Pinset) Here() Here { return Here{p} }
 
-// Now returns the time at which pins end, by the clocks of all members.
+// Now returns the cluster time (from all members' clocks) used to expire pins.
 func (p Here) Now() time.Time { return p.o.Now() }
 
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
@@ -115,12 +115,12 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 }
 
 // Hold protects the DAG below c from garbage collection on this peer's node until release is
-// called. All its blocks must be here. It is not a pin, and ends with the process. The caller holds
-// the node's pin lock.
+// called. All its blocks must be here. It is not a pin, and does not survive a restart. The caller
+// holds the node's pin lock.
 func (p Here) Hold(c cid.Cid) (release func()) { return p.o.Node.Hold(api.PinCid(api.NewCid(c))) }
 
-// Unpin ends the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there is
-// none. Without other claims the holders remove their local pins in the background.
+// Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there
+// is none. Without other claims the holders remove their local pins in the background.
 func (p Here) Unpin(ctx context.Context, c cid.Cid) error {
 	_, index, err := p.endClaim(ctx, api.NewCid(c))
 	if err != nil {
@@ -132,16 +132,16 @@ func (p Here) Unpin(ctx context.Context, c cid.Cid) error {
 	return nil
 }
 
-// Update pins to with all options of from. If unpin is set, it also unpins from, in the same step.
-// The error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict
-// when one of the pins has changed meanwhile. The locks, pause and await are as in PinAndCommit.
+// Update pins to, copying all options of from. If unpin is set, it atomically unpins from. The
+// error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict when
+// one of the pins has changed meanwhile. The locks, pause and await are as in PinAndCommit.
 func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
 	old, err := p.currentEntry(ctx, api.NewCid(from))
 	who := consensus.OwnerOf(ctx)
 	now := p.o.Now()
 	pin := who.Mask(old).As(who.Name, now)
-	if err == nil && (!who.Sees(old) || pin.ExpiredAt(now)) { // the new pin would expire at once
+	if err == nil && (!who.Sees(old) || pin.ExpiredAt(now)) { // the new pin would expire immediately
 		err = state.ErrNotFound
 	}
 	if err != nil {
@@ -183,7 +183,7 @@ func (p Here) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	return p.awaitHolders(entry.Pin, done.Index), nil
 }
 
-// keepOptions returns the decision for a pin by a command of kubo. It keeps the options of an
+// keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an
 // existing pin except name, mode and expiry. This peer becomes a holder, because it has the blocks.
 func (p Here) keepOptions(c api.Cid, mode api.PinMode, name string) decision {
 	return func(old api.Pin) (api.Pin, error) {

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// inDoubtFor is how long an operation with an unknown outcome may still reach a leader. It is
-	// longer than peers try to commit.
+	// inDoubtFor is how long an operation with an unknown outcome may still reach a leader. It exceeds
+	// the time that peers spend trying to commit.
 	inDoubtFor = time.Minute
-	// resolveInterval is the interval of the checks.
+	// resolveInterval is how often in-doubt pins are checked.
 	resolveInterval = time.Second
 )
 

@@ -77,7 +77,7 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 }
 
 // ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
-// change acknowledged before the call. Closing the peer waits for f, so f must end with ctx.
+// change acknowledged before the call. Closing the peer waits for f, so f must honour ctx.
 func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (next string, err error) {
 	pins, err := p.o.Consensus.VisiblePins(ctx)
@@ -87,8 +87,8 @@ func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	return pins.Scan(ctx, q, f)
 }
 
-// PinGet returns the pin of a CID in either version, because people copy bafy... from a browser for
-// content that add has pinned as Qm... The error is state.ErrNotFound when there is none.
+// PinGet returns the pin of a CID in either CID version, because people copy bafy... from a browser
+// for content that add has pinned as Qm... The error is state.ErrNotFound when there is none.
 func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
 	pin, _, err := p.PinRevision(ctx, c)
 	if other, ok := pasted.OtherVersion(c.Cid); ok && errors.Is(err, state.ErrNotFound) {
@@ -165,7 +165,7 @@ func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.P
 	return done.As(consensus.OwnerOf(ctx).Name, p.o.Now()), err
 }
 
-// Unpin ends the claim of the owner of ctx, and returns the pin as it was. The cluster holds the
+// Unpin removes the claim of the owner of ctx, and returns the pin as it was. The cluster holds the
 // content while there are other claims. The pin of the CID's other version stays, so that a
 // repeated request does no harm.
 func (p *Pinset) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {

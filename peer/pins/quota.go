@@ -26,7 +26,7 @@ const (
 	sizeBatch = 256
 )
 
-// checkQuota returns a QuotaError when so many bytes exceed the whole quota of the owner of ctx.
+// checkQuota returns a QuotaError if bytes exceeds the whole quota of the owner of ctx.
 func (p *Pinset) checkQuota(ctx context.Context, bytes uint64) error {
 	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && bytes > a.MaxBytes {
 		return p.o.Consensus.OverBytes(a, bytes)
@@ -34,7 +34,7 @@ func (p *Pinset) checkQuota(ctx context.Context, bytes uint64) error {
 	return nil
 }
 
-// settleSizes measures pins that count for an account but were committed with an unknown size,
+// settleSizes measures pins that count toward a quota but were committed with an unknown size,
 // until ctx ends. The next round retries failed measurements.
 func (p *Pinset) settleSizes(ctx context.Context) error {
 	for {

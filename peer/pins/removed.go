@@ -20,9 +20,9 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// Keys of removals among the values of the cluster. The title of a removal is under
-// removedSpace+ID, and each pin under removedSpace+ID/CID/REVISION, so that the removal can be
-// undone. IDs sort latest first.
+// Keys of removals among the replicated values. The title of a removal is under removedSpace+ID,
+// and each pin under removedSpace+ID/CID/REVISION, so that the removal can be undone. IDs sort
+// latest first.
 const (
 	removedSpace = "removed/"
 	// removedFor is how long a removal can be undone.
@@ -41,7 +41,7 @@ type removedPin struct {
 	Claims []pinset.Claim `json:"claims"`
 }
 
-// removalID returns the start of the IDs of removals at a time.
+// removalID returns the ID prefix of removals made at the given time.
 func removalID(at time.Time) string { return fmt.Sprintf("%012x", 1<<48-at.UnixMilli()) }
 
 // BeginRemoval starts a removal for Remove, and deletes old ones. It sets the ID and the time.
@@ -169,8 +169,8 @@ func countPins(gone []removedPin) int {
 }
 
 // UndoRemoval pins the content of a removal again with all options, and returns the removal. It
-// keeps pins that were made again since. Owners can undo only the removal of claims that they may
-// change. Restored claims of other owners no longer count for a quota.
+// keeps pins that have been re-created since. Owners can undo only the removal of claims that they
+// may change. Restored claims of other owners no longer count toward a quota.
 func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r removal.Removal, err error) {
 	if id == "" || strings.Contains(id, "/") {
 		return r, badPin("%q is not the ID of a removal", id)
@@ -222,7 +222,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 	}
 	if who := consensus.OwnerOf(ctx); consensus.AccountOf(claim) == who.Name {
 		claim.Account = who.ClaimOf(claim.Owner).Account
-	} else { // it must not count for the caller
+	} else { // it must not count against the caller's quota
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
 	_, err := p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {

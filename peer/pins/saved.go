@@ -60,11 +60,11 @@ func saved(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 }
 
 // CommitPins commits pins as stored in a backup, and removes others, in one log entry. Pins without
-// owners belong to the cluster, next to the claims of others. Removing a missing pin is not an
+// owners belong to the cluster, alongside the claims of others. Removing a missing pin is not an
 // error. Pins that no member holds get new holders. CommitPins does not wait for blocks.
 func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
 	who := consensus.OwnerOf(ctx)
-	who.MaxPins, who.MaxBytes = 0, 0 // they do not count for the caller
+	who.MaxPins, who.MaxBytes = 0, 0 // they do not count against the caller's quota
 	ctx = consensus.WithOwner(ctx, who)
 	members, err := p.o.Consensus.Peers(ctx)
 	if err != nil {

@@ -22,8 +22,8 @@ func (p *Pinset) releaseUnsharded(ctx context.Context, e pinset.Entry) (pinset.E
 	return rest, err
 }
 
-// unpinSharded removes the pins of content that an earlier version has added in shards: its root,
-// each shard, and the list of shards.
+// unpinSharded removes the pins of content that an earlier release added in shards: its root, each
+// shard, and the list of shards.
 func (p *Pinset) unpinSharded(ctx context.Context, pin api.Pin) error {
 	if pin.Type != api.MetaType || pin.Reference == nil {
 		return badPin("%s is a part of sharded content; unpin its root", pin.Cid)

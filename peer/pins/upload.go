@@ -37,10 +37,10 @@ func (p *Pinset) Whole(ctx context.Context, c api.Cid) (bool, error) {
 	return whole, err
 }
 
-// PinUploaded pins uploaded content, preferably on the holders that Place chose. After it the
-// caller calls release of Uploads, and then await, which waits for the holders that an
+// PinUploaded pins uploaded content, preferably on the holders that Place chose. The caller then
+// calls the release from Uploads, followed by await, which waits for the holders that an
 // acknowledgement needs. If the upload had only a part of the DAG, the rest is fetched in the
-// background, and await returns at once.
+// background, and await returns immediately.
 func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 	holders []peer.ID) (await func(context.Context) error, err error) {
 	wanted := api.PinWithOpts(c, o)

@@ -143,7 +143,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 	return changed, nil
 }
 
-// temporary selects the claim of an owner that ends within an hour.
+// temporary selects an owner's claim if it expires within an hour.
 func temporary(owner string, now time.Time) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool {
 		return c.Owner == owner && c.Pin.ExpiredAt(now.Add(time.Hour))

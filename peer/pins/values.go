@@ -14,7 +14,7 @@ import (
 // valuesPage is the number of values that are read together.
 const valuesPage = 512
 
-// EachValue calls f with every replicated value next to the pins, sorted by key.
+// EachValue calls f with every replicated value that belongs in a backup, sorted by key.
 func (p *Pinset) EachValue(ctx context.Context, f func(key string, data []byte) error) error {
 	for from := ""; ; {
 		page, err := p.o.Consensus.ValuesBetween(ctx, from, endOfKeys, valuesPage)

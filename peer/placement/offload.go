@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// offloadInterval is the interval of the check. It leaves time to measure the space after a move.
+	// offloadInterval is how often to check. It leaves time to measure the space after a move.
 	offloadInterval = time.Minute
 	// offloadBatch is the number of pins per move.
 	offloadBatch = 128

@@ -37,11 +37,11 @@ type Options struct {
 	Candidates func(context.Context) []Candidate
 	// Room returns the free bytes of each member.
 	Room func(context.Context) map[peer.ID]int64
-	// NearlyFull reports whether pins and files have nearly filled the space of this peer.
+	// NearlyFull reports whether pins and files have nearly filled this peer's storage.
 	NearlyFull func() (bool, error)
-	// RepinAfter is how long a member may be away before its pins get other holders; 0: for ever.
+	// RepinAfter is how long a member may be away before its pins get other holders; 0: forever.
 	RepinAfter func() time.Duration
-	// Await waits until a member holds a pin of the state at a log index. gone reports that the pinset
+	// Await waits until a member holds a pin as of the given log index. gone reports that the pinset
 	// no longer wants the pin there.
 	Await  func(ctx context.Context, holder peer.ID, pin api.Pin, index uint64) (gone bool, err error)
 	Logger *slog.Logger
@@ -53,7 +53,7 @@ type Placement struct{ o Options }
 // New returns a Placement. It holds no resources.
 func New(o Options) *Placement { return &Placement{o} }
 
-// Inherit replaces one holder by another in all pins.
+// Inherit replaces one holder with another in all pins.
 func (p *Placement) Inherit(ctx context.Context, from, to peer.ID) error {
 	holds := func(pin api.Pin) bool { return slices.Contains(pin.Allocations, from) }
 	return consensus.EachPage(ctx, p.o.Pinset.Local(), batch, holds, func(page []api.Pin) error {

@@ -24,7 +24,7 @@ type Candidate struct {
 // burst leaves, because members learn each other's queues only periodically.
 const longQueue = 1000
 
-// Share is the weight of a member with some bytes of room and some pins in its queue.
+// Share is the weight of a member with the given free bytes and queue length.
 func Share(room uint64, queue int) float64 { return float64(room) / (1 + float64(queue)/longQueue) }
 
 // Equal makes candidates of equal weight.
@@ -37,8 +37,8 @@ func Equal(ids []peer.ID) []Candidate {
 }
 
 // Rank orders the candidates for a pin. Candidates of different groups come first. Each candidate
-// is the first one for its share of all keys. A burst of pins thus spreads over the members,
-// although they learn each other's room only periodically.
+// ranks first for a fraction of all keys proportional to its share. A burst of pins thus spreads
+// over the members, although they learn each other's room only periodically.
 func Rank(key string, all []Candidate) []peer.ID {
 	scores := make(map[peer.ID]float64, len(all))
 	groups := make(map[string][]peer.ID)

@@ -39,7 +39,7 @@ type Options struct {
 	Values records.State
 	Logger *slog.Logger
 
-	Look     time.Duration // interval of the check whether the node knows public nodes
+	Look     time.Duration // how often to check whether the node knows public nodes
 	Remember time.Duration // interval at which the member stores public nodes
 }
 
@@ -65,7 +65,7 @@ func Serve(ctx context.Context, o Options) error {
 	return nil
 }
 
-// table has the addresses that each member has stored, by the member's ID.
+// table holds the addresses that each member has stored, by the member's ID.
 func (o Options) table() records.Table[[]string] {
 	return records.Table[[]string]{State: o.Values, Prefix: space.Public + "/",
 		Codec: records.JSON[[]string](0)}

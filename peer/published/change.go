@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/keys"
 )
 
-// Change makes all changes of a request in one step, and returns the name afterwards. With new
-// content it returns when enough peers hold it.
+// Change makes all changes of a request in one step, and returns the name afterwards. If it adds
+// content, it returns when enough peers hold that content.
 func (p *Published) Change(ctx context.Context, address string,
 	b wire.NameRequest) (wire.Name, error) {
 	r, err := parse(b)
@@ -89,7 +89,7 @@ func (p *Published) Follow(ctx context.Context, id ipns.Name, to path.Path,
 		return err
 	}
 	c := change{of: n, record: ops}
-	if c.account = n.Account; len(ops) > 1 { // they also make the caller the owner
+	if c.account = n.Account; len(ops) > 1 { // the extra ops make the caller the owner
 		c.account = consensus.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)

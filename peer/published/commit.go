@@ -25,7 +25,7 @@ type change struct {
 	request wire.NameRequest
 	newKey  bool        // the key is not stored yet
 	gained  []api.Cid   // content to fetch first
-	record  []pinset.Op // store an IPNS record that the caller has made
+	record  []pinset.Op // operations that store the caller's own IPNS record
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *wire.Name) error
 }
@@ -235,7 +235,7 @@ func contentOf(n wire.Name) map[api.Cid]bool {
 	return all
 }
 
-// moveAddresses makes exactly the addresses of a name lead to it.
+// moveAddresses updates the address table so that exactly the name's addresses point to it.
 func (p *Published) moveAddresses(ctx context.Context, s *step) error {
 	had, has := addressesOf(s.before.stored.Value), addressesOf(s.after)
 	for _, address := range slices.Concat(had, has) {
@@ -261,7 +261,7 @@ func (p *Published) moveAddresses(ctx context.Context, s *step) error {
 }
 
 // checkFree refuses a new address that another account uses without a record: as the name of a key,
-// or as the twin of a domain.
+// or as a domain's www counterpart.
 func (p *Published) checkFree(ctx context.Context, s *step, address string) error {
 	used := address
 	if slices.Contains(s.after.Hosts, address) {

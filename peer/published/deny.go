@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/peer/denylist"
 )
 
-// deny keeps the cluster's denylist in step with the denied versions. The rule of a version that is
+// deny keeps the cluster's denylist in sync with the denied versions. The rule of a version that is
 // no longer kept stays.
 //
 // It needs an administrator, because any account can make any CID a version.

@@ -1,7 +1,7 @@
 // Package published keeps the names under which people share files and folders. A name leads to its
 // current version, keeps earlier ones, and has any number of addresses.
 //
-// Promise: each change is one step for the whole cluster. It sets the versions, their pins, the
+// Promise: each change is atomic across the cluster. It sets the versions, their pins, the
 // addresses and the IPNS record together or not at all. A publisher cannot replace a current
 // version without having seen it. The kept versions are pinned for the account that owns the name.
 //

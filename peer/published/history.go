@@ -96,7 +96,7 @@ func (s *step) describe() wire.NameChange {
 	case !slices.Equal(was.Hosts, is.Hosts):
 		c.Did, c.Undo = wire.DidSet, &wire.NameRequest{Hosts: new(append([]string{}, was.Hosts...))}
 	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
-		c.Did = wire.DidSet // versions that it has ended do not come back
+		c.Did = wire.DidSet // no undo: expired versions cannot be restored
 	}
 	return c
 }

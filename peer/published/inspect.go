@@ -22,7 +22,7 @@ const (
 	maxWarnings = 20
 )
 
-// pinned reports whether some account has pinned a version, or it is another name.
+// pinned reports whether some account has pinned a version, or it points to another name.
 func (p *Published) pinned(ctx context.Context, v wire.Version) bool {
 	c, err := api.DecodeCid(v.Cid)
 	if err != nil {

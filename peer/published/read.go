@@ -24,7 +24,7 @@ const emptyFolder = "/ipfs/bafyaabakaieac"
 type name struct {
 	// Name has no versions if nothing is published with the key.
 	wire.Name
-	// key has no private key if that was removed.
+	// key.Private is nil if the key was removed.
 	key keys.Key
 	// stored lacks versions published by members of an earlier release, which write only IPNS records.
 	stored records.Record[wire.Name]
@@ -106,8 +106,8 @@ func (p *Published) Domains(ctx context.Context, address string) ([]wire.Domain,
 	return checked, err
 }
 
-// find returns the name at an address, or the name of the key with that name, with all acknowledged
-// changes. Without either it returns the zero name.
+// find returns the name at an address, or the one published with the key called address, including
+// all acknowledged changes. If neither exists it returns the zero name.
 func (p *Published) find(ctx context.Context, address string) (name, error) {
 	at, err := p.addresses.Get(ctx, address)
 	if err != nil {
@@ -143,10 +143,10 @@ func (p *Published) byID(ctx context.Context, id ipns.Name) (name, error) {
 	return p.load(ctx, key)
 }
 
-// load returns the name of a key, by this peer's applied state.
+// load returns the name of a key, from this peer's applied state.
 func (p *Published) load(ctx context.Context, key keys.Key) (n name, err error) {
 	ctx, n.key = consensus.WithStale(ctx), key
-	// The record comes first, so that it is not newer than the name unless it was written alone.
+	// Read the record first, so that it is newer than the name only if it was written on its own.
 	leads, revision, err := p.o.Names.Target(ctx, key.Name)
 	if err != nil {
 		return n, err

@@ -76,7 +76,7 @@ func parse(b wire.NameRequest) (r request, err error) {
 	return r, cmp.Or(err, checkText("title", b.Title), checkText("file", b.File))
 }
 
-// configures reports whether the request changes how a name is called, reached or kept.
+// configures reports whether the request changes a name's label, title, hosts or retention.
 func (r request) configures() bool {
 	return r.Label != "" || r.Title != "" || r.Hosts != nil || r.Keep != nil || r.KeepFor != nil
 }
@@ -112,7 +112,7 @@ func contentKey(text string) string {
 
 func sameCID(a, b string) bool { return contentKey(a) == contentKey(b) }
 
-// apply makes the changes of the request in a name. v is the result of version.
+// apply applies the request's changes to a name. v is the result of version.
 func (r request) apply(n *wire.Name, v wire.Version) {
 	if i := slices.Index(n.Versions, n.Current()); i >= 0 && r.Return == wire.ReturnPrevious {
 		n.Versions[i].Undone = true

@@ -34,7 +34,7 @@ var (
 	errAllParked = fmt.Errorf("%w, and %d others wait already", ipfs.ErrNoProgress, maxParked)
 )
 
-// dispatch starts an attempt for each queued CID, with one slot each.
+// dispatch starts an attempt for each queued CID, using one slot each.
 func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 	for {
 		select {

@@ -22,7 +22,7 @@ type AwaitRequest struct {
 	Origin  string        // the request that waits, see [request.Pack]
 }
 
-// AwaitReply is the result of a wait. Without Held, Gone and Error the peer is still fetching.
+// AwaitReply is the result of a wait. Unless Held, Gone or Error is set, the peer is fetching.
 type AwaitReply struct {
 	Held   bool   // the peer has the pin's blocks and pins them
 	Gone   bool   // the pinset no longer wants the pin on the peer
@@ -117,7 +117,7 @@ func (r *Reconciler) watch(ctx context.Context, c cid.Cid) (changed <-chan struc
 	}
 }
 
-// traceFetch adds an ended fetch of c to the trace of each request that waits for it.
+// traceFetch adds a finished fetch of c to the trace of one traced request that waits for it.
 func (r *Reconciler) traceFetch(c cid.Cid, began time.Time, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

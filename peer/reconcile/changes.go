@@ -38,8 +38,8 @@ func (c *changes) add(change Change) {
 	c.added.Wake()
 }
 
-// from returns the kept changes from number n on, and the number after them. The next change
-// closes more.
+// from returns the kept changes from number n on, and the number after them. The channel more is
+// closed at the next change.
 func (c *changes) from(n uint64) (found []Change, next uint64, more <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

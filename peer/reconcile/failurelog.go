@@ -7,12 +7,12 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// warnInterval is the minimum time between two warnings about failing pins. One fault, such as a
-// full disk, makes all of them fail.
+// warnInterval is the minimum time between two warnings about failing pins. One problem, such as a
+// full disk, can make all of them fail.
 const warnInterval = time.Minute
 
-// failureLog logs failing pins: the first one at once, further ones together after a pause. Each
-// one is also logged at level debug, and has its error in its status. The caller holds the
+// failureLog logs failing pins: the first one immediately, later ones in a summary after a pause.
+// Each one is also logged at level debug, and has its error in its status. The caller holds the
 // reconciler's lock.
 type failureLog struct {
 	log    *slog.Logger

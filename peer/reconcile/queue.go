@@ -134,7 +134,7 @@ func (q *queue) pop() (cid.Cid, bool) {
 			*list = (*list)[1:]
 			e, ok := q.entries[c]
 			if !ok || e.taken || (e.urgent && list != &q.urgent) {
-				continue // its entry in the urgent list counts
+				continue // a stale duplicate; the urgent list's entry is used
 			}
 			q.entries[c] = queueEntry{taken: true}
 			q.waiting--

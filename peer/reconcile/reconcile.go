@@ -50,12 +50,12 @@ type Options struct {
 	Node    *core.IpfsNode
 	Pins    *ipfs.Pins // local pins of that node
 	Feed    Feed
-	Workers int // number of concurrent fetches, without parked ones
+	Workers int // number of concurrent fetches, excluding parked ones
 	Logger  *slog.Logger
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
-// CID, and the reconciler decides by this peer's applied state. Lost, repeated and late hints are
+// CID, and the reconciler decides from this peer's applied state. Lost, repeated and late hints are
 // thus harmless.
 type Reconciler struct {
 	id     peer.ID

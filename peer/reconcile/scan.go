@@ -16,15 +16,15 @@ const (
 	// scanPage is how many pins are read from the pinset at a time, so that no view of the state stays
 	// open for long.
 	scanPage = 1024
-	// maxScanned and maxFresh bound the queue, so that memory does not grow with the open work. A
-	// scan waits for room in the queue. Changes wait in the state. If they become too many, the state
-	// asks for a scan instead.
+	// maxScanned and maxFresh bound the queue, so that memory does not grow with the backlog. A scan
+	// waits for room in the queue. Changes wait in the state. If too many accumulate, the state asks
+	// for a scan instead.
 	maxScanned = 4096
 	maxFresh   = 16384
 )
 
 // scanWhenAsked compares the pinset with the local pins, at the start and whenever any pin may have
-// changed. Single changes are followed meanwhile.
+// changed. Individual changes are followed meanwhile.
 func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 	for {
 		r.scanning.Store(true)
@@ -93,9 +93,9 @@ func (r *Reconciler) eachPin(ctx context.Context, f func(api.Pin) error) error {
 var ErrUnchecked = errors.New("local pins are still being compared with the pinset after the " +
 	"start; try again later")
 
-// Checked returns nil after the first scan, and an attempt at each difference that it found. By
-// then all complete pins are pinned again, whatever entries a power cut removed from the table of
-// local pins.
+// Checked returns nil once the first scan is done and each difference it found has been attempted.
+// By then all complete pins are pinned again, even if a power cut removed entries from the local
+// pin table.
 func (r *Reconciler) Checked() error { return r.check.err() }
 
 // Backfilling reports whether first attempts at the differences of the first scan are still

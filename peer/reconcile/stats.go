@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// Stats counts the open work on this peer.
+// Stats counts the outstanding work on this peer.
 type Stats struct {
 	// By is the number of unsettled CIDs by their status.
 	By map[api.TrackerStatus]int
@@ -19,7 +19,7 @@ type Stats struct {
 	Scanning bool
 }
 
-// Stats may be called at any time. Its cost does not depend on the open work.
+// Stats may be called at any time. Its cost does not depend on the backlog.
 func (r *Reconciler) Stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()

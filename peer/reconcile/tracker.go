@@ -15,8 +15,8 @@ import (
 
 var errUnexpectedlyUnpinned = errors.New("the node does not pin this, but the pinset wants it to")
 
-// StatusLocal returns the status of c from its operation, or else from the pinset and the local
-// pin.
+// StatusLocal returns the status of c from its operation, or otherwise from the pinset and the
+// local pin.
 func (r *Reconciler) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
 	pin, err := r.feed.Local().Get(ctx, c)
 	switch {

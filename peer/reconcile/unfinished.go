@@ -10,7 +10,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// Unfinished counts the open work on this peer. During a scan the count may be too low.
+// Unfinished counts the outstanding work on this peer. During a scan the count may be too low.
 func (r *Reconciler) Unfinished() wire.PinVitals {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -23,10 +23,10 @@ func (r *Reconciler) Unfinished() wire.PinVitals {
 	}
 }
 
-// UnfinishedPins lists CIDs with open work whose status matches the filter. It returns up to limit
-// of them, sorted by their bytes: the ones after from, or with backward the ones before it, in
-// reverse. An undefined from means the first or last ones. scanning reports that a scan is running
-// and may find more. The cost depends only on the open work.
+// UnfinishedPins lists CIDs with outstanding work whose status matches the filter. It returns up to
+// limit of them, sorted by their bytes: the ones after from, or with backward the ones before it,
+// in reverse. An undefined from means the first or last ones. scanning reports that a scan is
+// running and may find more. The cost depends only on the backlog.
 func (r *Reconciler) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
 	limit int) (cids []api.Cid, scanning bool) {
 	order := strings.Compare

@@ -13,7 +13,7 @@ import (
 type unsettled struct {
 	operations map[cid.Cid]operation
 	by         map[api.TrackerStatus]int // by the shown status
-	// order has the time.Time since which each CID is unsettled, oldest first.
+	// order holds the time.Time at which each CID became unsettled, oldest first.
 	order list.List
 }
 

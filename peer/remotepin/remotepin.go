@@ -26,11 +26,11 @@ const (
 	serviceLimit = 30 * time.Second
 	// confirmEvery is how often an unchanged root is looked up, in case its pin has failed.
 	confirmEvery = time.Hour
-	// retryAfter is the pause for a service that has failed. The others go on meanwhile.
+	// retryAfter is the pause for a service that has failed. The others continue meanwhile.
 	retryAfter = 30 * time.Second
 )
 
-// policies remembers the last pin at each service. A changed setting makes it another service.
+// policies remembers the last pin at each service. A service whose settings change counts as new.
 type policies struct {
 	node *core.IpfsNode
 	keys *keys.Keys
@@ -95,7 +95,7 @@ func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningS
 	return err
 }
 
-// pin makes the service's pin of a name lead to root.
+// pin points the service's pin with the given name at root.
 func (p *policies) pin(ctx context.Context, at kuboconfig.RemotePinningServiceAPI, name string,
 	root cid.Cid) error {
 	service := remote.NewClient(at.Endpoint, at.Key)

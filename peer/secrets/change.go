@@ -24,7 +24,7 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// The place of the ring among the values of the cluster.
+// The ring's key among the replicated values.
 const (
 	ringPrefix = space.Secret + "/"
 	ringID     = "ring"
@@ -131,13 +131,13 @@ func (s *Secrets) offer(ctx context.Context) error {
 	return nil
 }
 
-// RotateSecret gives the cluster a new secret; nil: a random one. It returns the secret, and the
-// names of the members that do not have it yet.
+// RotateSecret gives the cluster a new secret, a random one if secret is nil. It returns the
+// secret, and the names of the members that do not have it yet.
 func (s *Secrets) RotateSecret(ctx context.Context,
 	secret []byte) (_ []byte, late []string, err error) {
 	if secret == nil {
 		secret = make([]byte, 32)
-		_, _ = rand.Read(secret) // never fails: it ends the process instead
+		_, _ = rand.Read(secret) // never fails: it crashes the process instead
 	}
 	if err := s.change(ctx, secret); err != nil {
 		return nil, nil, err
@@ -153,7 +153,7 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 			}
 		}
 		if !waits || time.Now().After(end) || !pause.For(ctx, 100*time.Millisecond) {
-			return secret, late, nil // committed, whichever members have it
+			return secret, late, nil // committed, even if some members lack it
 		}
 	}
 }

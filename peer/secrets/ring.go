@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/internal/seal"
 )
 
-// ring has the secrets and data keys of a cluster. It is immutable.
+// ring holds the secrets and data keys of a cluster. It is immutable.
 type ring struct {
 	// Secrets are all secrets that the cluster has had, the current one first.
 	Secrets [][]byte `json:"secrets"`
@@ -34,7 +34,7 @@ func newRing(secret []byte) (ring, error) {
 func (r ring) changed(secret []byte) (ring, error) {
 	first, err := newRing(secret) // a new member seals with its key until it has the ring
 	key := make([]byte, seal.KeyLen)
-	_, _ = rand.Read(key) // never fails: it ends the process instead
+	_, _ = rand.Read(key) // never fails: it crashes the process instead
 	return ring{
 		Secrets: append(first.Secrets, r.Secrets...), Late: r.Late + 1,
 		Keys: append([][]byte{key, first.Keys[0]}, r.Keys...),

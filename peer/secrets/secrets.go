@@ -33,8 +33,8 @@ import (
 
 // Options configure Secrets. All are required.
 type Options struct {
-	File       string // has the secrets and data keys
-	SecretFile string // has the current secret, for people
+	File       string // holds the secrets and data keys
+	SecretFile string // holds the current secret, for operators to read
 	Logger     *slog.Logger
 }
 
@@ -96,7 +96,7 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 	return s, s.use(r)
 }
 
-// use saves a ring and puts it into force.
+// use saves a ring and starts using it.
 func (s *Secrets) use(r ring) error {
 	next := &opened{ring: r}
 	for _, key := range r.Keys {

@@ -10,8 +10,8 @@
 //
 // Only the differences are replicated, one value for each leaf of kubo's configuration file (see
 // [Diff]), so each peer keeps its own values elsewhere. A node's configuration has four layers,
-// each over the one before: the defaults, the replicated settings, the settings of each peer (see
-// [Layers]) and the operator's own configuration.
+// each overriding the one before: the defaults, the replicated settings, the settings of each peer
+// (see [Layers]) and the operator's own configuration.
 //
 // All replicated settings are sealed with the cluster secret, because some are secrets.
 //

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// perPeer lists the settings that each peer has for itself.
+// perPeer lists the settings that are specific to each peer.
 func perPeer() []Path {
 	return []Path{{"Identity"}, {"Addresses"}, {"Datastore", "Spec"}, {"Mounts"}}
 }
@@ -46,8 +46,8 @@ func (l layers) locked() []Path {
 }
 
 // effective returns the configuration of the node: the default, then the replicated settings, the
-// peer's own settings and the operator's own configuration, each over the one before. It fails if a
-// node could not start with the result.
+// peer's own settings and the operator's own configuration, each overriding the one before. It
+// fails if a node could not start with the result.
 func (l layers) effective(over overlay) (Tree, error) {
 	tree := Apply(l.base, over.changes)
 	tree = Apply(tree, carry(tree, l.base, l.locked()))

@@ -17,7 +17,7 @@ import (
 const msgConflict = "ignoring the settings made through the API: they conflict with this peer's " +
 	"configuration"
 
-// LocalOptions configure a peer's own part.
+// LocalOptions configure a Local.
 type LocalOptions struct {
 	// File is where the peer keeps the current settings, sealed.
 	File string

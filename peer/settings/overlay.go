@@ -75,7 +75,7 @@ func (o overlay) with(changes []Change) overlay {
 	return o
 }
 
-// ops returns the operations that commit these changes. They fail if another change came between.
+// ops returns the operations that commit these changes. They fail if another change came first.
 func (o overlay) ops(changes []Change, sealer records.Sealer) ([]pinset.Op, error) {
 	ops := []pinset.Op{pinset.SetValueOp(versionKey, nil).IfRevision(o.revision)}
 	for _, old := range o.changes {

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Path is the names of the members that lead to a place in a tree. It is never empty.
+// Path is the sequence of JSON field names that leads to a value in a tree. It is never empty.
 type Path []string
 
 // String returns the path as kubo writes it. Dots in names are ambiguous there.
@@ -29,8 +29,8 @@ const prefix = space.Setting + "/"
 // percent sign begins an escape.
 const versionKey = prefix + "%"
 
-// key returns the key of the value at the path. It is the names with slashes between them. Percent
-// signs, slashes and characters that URLs cannot contain are escaped.
+// key returns the key of the value at the path. It joins the names with slashes. Percent signs,
+// slashes and characters that URLs cannot contain are escaped.
 func (p Path) key() string {
 	names := make([]string, len(p))
 	for i, name := range p {

@@ -36,7 +36,7 @@ type Settings struct {
 	o     Options
 	local *Local
 	lock  *semaphore.Weighted // guards local
-	// revision is the last change that is in the configuration, with all before it.
+	// revision is that of the last change applied to the configuration, after all earlier ones.
 	revision atomic.Uint64
 }
 
@@ -48,7 +48,7 @@ func New(o Options) *Settings {
 }
 
 // Sync returns when the configuration of this peer's node has every change that was acknowledged
-// before the call. With a stale context it returns at once.
+// before the call. With a stale context it returns immediately.
 func (s *Settings) Sync(ctx context.Context) error {
 	if consensus.IsStale(ctx) {
 		return nil
@@ -104,7 +104,7 @@ func (s *Settings) Serve(ctx context.Context) error {
 }
 
 const (
-	// attempts bounds how often a change is tried after conflicts with others.
+	// attempts bounds the retries of a change that conflicts with others.
 	attempts = 64
 	// attemptPause is the longest pause before the next attempt.
 	attemptPause = 20 * time.Millisecond
@@ -115,7 +115,7 @@ var errBusy = fmt.Errorf("%w: the settings keep changing", consensus.ErrOverload
 
 // Change applies a change by kubo's own commands to the whole cluster. run gets the directory of a
 // scratch repository with the configuration of this peer's node, and calls the commands there.
-// Change commits the difference. If run fails, Change returns its error and changes nothing.
+// Change commits the difference. If run returns false, Change changes nothing and returns nil.
 //
 // run may be called several times, and the last call counts. changed reports whether there was a
 // difference. An error with a method HTTPStatus means that the change is refused. Other errors are

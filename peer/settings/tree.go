@@ -45,8 +45,8 @@ func diff(changes []Change, at Path, before, after Tree) []Change {
 	return changes
 }
 
-// Apply returns a copy of the tree with the changes, which must be sorted by path. A path replaces
-// values that are in its way by objects.
+// Apply returns a copy of the tree with the changes, which must be sorted by path. Non-object
+// values along a path are replaced with objects.
 func Apply(tree Tree, changes []Change) Tree {
 	tree = clone(tree)
 	for _, c := range changes {
@@ -77,7 +77,7 @@ func clone(tree Tree) Tree {
 	return copies
 }
 
-// copied returns a copy of a value that may be changed. Lists are never changed.
+// copied returns a copy of a value that is safe to modify. Lists are shared: they never change.
 func copied(value any) any {
 	if below, ok := value.(Tree); ok {
 		return clone(below)

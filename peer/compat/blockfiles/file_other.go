@@ -7,5 +7,5 @@ import (
 	"os"
 )
 
-// punchHole is not supported here. The space becomes free with the whole file.
+// punchHole is not supported here. The space is freed when the whole file is deleted.
 func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }

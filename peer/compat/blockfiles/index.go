@@ -16,11 +16,11 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// fileSuffix ends the names of the files of large blocks.
+// fileSuffix is the extension of the files that hold large blocks.
 const fileSuffix = ".blocks"
 
-// keyBlock begins the index's keys of blocks. The block's datastore key follows. Other keys are not
-// needed any more.
+// keyBlock is the prefix of block keys in the index. The block's datastore key follows. All other
+// keys are obsolete.
 const keyBlock = 'b'
 
 // The first byte of an entry is its kind.
@@ -62,7 +62,7 @@ func decodeEntry(raw []byte) (entry, error) {
 	return entry{}, errCorrupt
 }
 
-// openIndex opens the index. It makes an empty one only if there are no files that need one.
+// openIndex opens the index. It creates an empty one only if there are no block files.
 func openIndex(repo string) (*pebble.DB, error) {
 	dir := filepath.Join(repo, indexDir)
 	exists, err := database.Exists(dir)
@@ -74,8 +74,8 @@ func openIndex(repo string) (*pebble.DB, error) {
 	}
 	o := &pebble.Options{
 		FormatMajorVersion: pebble.FormatTableFormatV6,
-		// By default Pebble ends the process. Here one damaged block must not do that, because another
-		// member has it.
+		// By default Pebble exits the process on corruption. One damaged block does not warrant that,
+		// because another member has a copy.
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			slog.Error("an index of blocks is damaged; "+remedy(repo), "file", i.Path)
 		}},

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 )
 
-// leftSuffix marks a directory without blocks that is being removed.
+// leftSuffix marks an emptied directory that is being removed.
 const leftSuffix = ".moved"
 
-// dirs are the directories of a store in a repository. The index is last, because remaining files
-// without an index would be an error.
+// dirs returns a store's directories in a repository. The one with the index comes last, because
+// block files left without an index would be an error.
 func dirs(repo string) []string {
 	return []string{filepath.Join(repo, flatDir), filepath.Join(repo, fileDir)}
 }
@@ -30,8 +30,8 @@ func Exists(repo string) (bool, error) {
 	return false, nil
 }
 
-// Remove closes a store without blocks and removes its files. It first renames each directory,
-// because the next start would refuse one with missing files.
+// Remove closes an empty store and removes its files. It first renames each directory, because the
+// next start would refuse one with missing files.
 func (s *store) Remove() error {
 	err := s.Close()
 	for _, dir := range dirs(s.dir) {

@@ -21,7 +21,7 @@ import (
 // movePace bounds the bytes per second that move into packs.
 const movePace = 64 << 20
 
-// Mover holds the blocks of formats before packs, until all have moved. A nil *Mover has none.
+// Mover holds blocks in pre-pack formats until all have been migrated. A nil *Mover has none.
 type Mover struct {
 	from  *store
 	to    *packs.Store
@@ -29,7 +29,7 @@ type Mover struct {
 	stop  context.CancelFunc
 	moved sync.WaitGroup
 
-	// moving is held while one block moves or is deleted, so that the move restores no deleted one.
+	// moving is held while one block moves or is deleted, so that no deleted block is resurrected.
 	moving sync.Mutex
 
 	empty atomic.Bool // all blocks have moved
@@ -54,7 +54,7 @@ func Move(repo string, to *packs.Store, logger *slog.Logger) (*Mover, error) {
 	return s, nil
 }
 
-// Close stops the move. The next start continues it.
+// Close stops the move. It resumes at the next start.
 func (s *Mover) Close() error {
 	if s == nil {
 		return nil
@@ -97,7 +97,7 @@ func (s *Mover) Each(ctx context.Context, f func(key datastore.Key, size int) er
 	return s.from.Each(ctx, f)
 }
 
-// Usage returns the bytes on the disk.
+// Usage returns the disk usage in bytes.
 func (s *Mover) Usage(ctx context.Context) (uint64, error) {
 	if !s.Any() {
 		return 0, nil
@@ -140,7 +140,7 @@ func (s *Mover) pass(ctx context.Context, pace *rate.Limiter) (moved int, err er
 	return moved, errors.Join(err, s.moveSome(ctx, pace, some))
 }
 
-// moveSome removes blocks only after they are on the disk in a pack.
+// moveSome removes blocks only after they are synced to a pack.
 func (s *Mover) moveSome(ctx context.Context, pace *rate.Limiter, some []datastore.Key) error {
 	for _, key := range some {
 		if err := s.moveOne(ctx, pace, key); err != nil {
@@ -172,7 +172,7 @@ func (s *Mover) moveOne(ctx context.Context, pace *rate.Limiter, key datastore.K
 	return pace.WaitN(ctx, min(size, movePace))
 }
 
-// copyOne returns the size of the block.
+// copyOne copies a block into a pack and returns its size.
 func (s *Mover) copyOne(hash multihash.Multihash) (size int, err error) {
 	s.moving.Lock()
 	defer s.moving.Unlock()
@@ -190,7 +190,7 @@ func (s *Mover) copyOne(hash multihash.Multihash) (size int, err error) {
 	return len(data), s.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
 }
 
-// Check returns datastore.ErrNotFound if data does not have the hash.
+// Check returns datastore.ErrNotFound if data does not match the hash.
 func Check(hash multihash.Multihash, data []byte) error {
 	decoded, err := multihash.Decode(hash)
 	if err != nil {

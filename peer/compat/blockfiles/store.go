@@ -1,8 +1,7 @@
-// Package blockfiles reads the blocks that builds of format 1 have stored, and moves them into
-// packs in the background.
+// Package blockfiles reads blocks stored in format 1, and moves them into packs in the background.
 //
 // Large blocks are in a few long files, small ones in Pebble, which also knows where the large ones
-// are. Still earlier builds have stored blocks in flatfs.
+// are. Even earlier builds stored blocks in flatfs.
 //
 // Promise: a block that cannot be read counts as absent. Files that lack their index are left
 // alone.
@@ -38,7 +37,7 @@ const (
 
 var errClosed = errors.New("the store of earlier blocks is closed")
 
-// store has the blocks of an earlier build. Its methods may be called from any goroutine.
+// store holds the blocks of an earlier build. Its methods may be called from any goroutine.
 type store struct {
 	dir  string
 	flat *flatfs.Datastore
@@ -130,8 +129,8 @@ func (s *store) path(file uint32) string {
 	return filepath.Join(s.dir, fileDir, fmt.Sprintf("%08d%s", file, fileSuffix))
 }
 
-// Delete removes a block, if it is here, and frees its space. After a power cut it may be back
-// without content.
+// Delete removes a block, if it is here, and frees its space. After a power cut it may reappear
+// without its content.
 func (s *store) Delete(ctx context.Context, key datastore.Key) error {
 	return s.use(func() error {
 		e, err := s.find(key)
@@ -152,7 +151,7 @@ func (s *store) Delete(ctx context.Context, key datastore.Key) error {
 			return err
 		}
 		defer f.Close()
-		_ = punchHole(f, e.at.offset, int64(e.at.length)) // else the whole file frees it later
+		_ = punchHole(f, e.at.offset, int64(e.at.length)) // on failure, freed with the file
 		return nil
 	})
 }
