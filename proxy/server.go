@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
-// IdleTimeout is the time for which the private listeners keep an idle connection. A load balancer
-// must close it first, or its next request may fail. Those of AWS wait for at most 4000 s.
+// IdleTimeout is how long the private listeners keep an idle connection. A load balancer must close
+// it first, or its next request may fail. AWS load balancers wait at most 4000 s.
 const IdleTimeout = 70 * time.Minute
 
 // Limits of the private listeners.
@@ -21,7 +21,7 @@ const (
 )
 
 // NewServer makes a server for handler on l, and owns l from then on. It uses TLS unless conf is
-// nil. At shutdown, running requests have grace to finish.
+// nil. At shutdown, grace is how long running requests have to finish.
 func NewServer(l net.Listener, conf *tls.Config, handler http.Handler, grace time.Duration,
 	logger *slog.Logger) *httpserver.Server {
 	return httpserver.New(l, httpserver.Options{

@@ -18,8 +18,8 @@ import (
 // unusable credentials.
 const accountKeys = prefix + "account/"
 
-// newAccount is the prefix of the IDs of accounts that were made with a name of their own. Others
-// have the ID of their first credential: "token ID" or "user NAME".
+// newAccount is the ID prefix of accounts created with their own name. Other accounts have the ID
+// of their first credential: "token ID" or "user NAME".
 const newAccount = "account "
 
 // account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
@@ -29,12 +29,12 @@ type account struct {
 	limits
 	id       string // as in claims; [consensus.ByCluster] is the operator's
 	revision uint64 // of the limits
-	stored   bool   // it has a record; without one it is implied by a credential
+	stored   bool   // has a record; otherwise a credential implies it
 }
 
-// resolve completes the accounts with the implied ones of credentials without a record, and gives
-// each credential the quota of its account. The latest change counts, because members of an earlier
-// release change quotas only in the records of credentials.
+// resolve adds the accounts that credentials imply but that have no record, and gives each
+// credential its account's quota. The latest change wins, because members running an earlier
+// release change quotas only in credential records.
 func (b *snapshot) resolve() {
 	for _, c := range b.byKey {
 		if c.Parent != "" {
@@ -57,14 +57,14 @@ func (b *snapshot) resolve() {
 	}
 }
 
-// accountOf returns the account for a new credential. named is its name or ID in the request.
-// Without it a token continues the account of an earlier token with the same name, which has no
-// valid credential any more. A user does the same, unless that account was renamed.
+// accountOf returns the account for a new credential. named is the account name or ID in the
+// request. If it is empty, a token takes over the account of an earlier token with the same name,
+// provided that account has no valid credential. So does a user, unless the account was renamed.
 func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
 	if named != "" {
 		return b.accountNamed(named)
 	}
-	kind, id := KindToken+" ", c.String() // of an account to continue, and of a new one
+	kind, id := KindToken+" ", c.String() // ID prefix of reusable accounts; ID for a new one
 	switch a := b.accounts[cmp.Or(c.Account, id)]; {
 	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
 		kind, id = newAccount, newAccount+randomHex(idBytes)
@@ -105,8 +105,8 @@ func (b *snapshot) accountNamed(name string) (*account, error) {
 	return &account{Name: name, id: newAccount + randomHex(idBytes)}, nil
 }
 
-// knownAccount returns the account with a name or ID, or nil. Credentials that an earlier release
-// has revoked have left things without a record of their account; their IDs are valid too.
+// knownAccount returns the account with a name or ID, or nil. A credential revoked by an earlier
+// release may have left resources but no account record, so its ID is valid too.
 func (b *snapshot) knownAccount(name string) (*account, error) {
 	if a := b.accounts[name]; a != nil {
 		return a, nil
@@ -130,8 +130,8 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 		len(found), name, strings.Join(ids, ", "))
 }
 
-// store stores a credential and its account, with the quota of a request. It completes the
-// credential.
+// store stores a credential and its account, with the quota from the request. It fills in the
+// credential's account and limits.
 func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
 	if e.byKey[c.key] == nil && len(e.byKey) >= maxCredentials {
 		return refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
@@ -178,7 +178,7 @@ func (e *edit) remove(c *credential) {
 }
 
 // maxAccounts is the number of accounts above which the records of unused ones are removed. Their
-// things stay.
+// resources are kept.
 const maxAccounts = 20_000
 
 // sweep removes the oldest surplus records of accounts without a credential, and long expired
@@ -226,8 +226,8 @@ func (c *credential) owner() consensus.Owner {
 	return o
 }
 
-// quota returns the limits of a credential, and its usage if it has any. Without WithStale it asks
-// the leader.
+// quota returns the limits of a credential, and its usage if it is limited. Without WithStale it
+// queries the leader.
 func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error) {
 	q := wire.Quota{MaxPins: c.MaxPins, MaxBytes: c.MaxBytes}
 	owner := c.owner()

@@ -17,8 +17,8 @@ import (
 // Resource is a kind of resource that accounts own.
 type Resource struct {
 	Name string // in the plural
-	// HandOver gives all such things of an account to another one, and counts them. The operator's
-	// account is "". After an error a second call moves the rest.
+	// HandOver transfers an account's resources of this kind to another account and counts them. The
+	// operator's account is "". After an error, a second call moves the rest.
 	HandOver func(ctx context.Context, from string, to consensus.Owner) (moved int, err error)
 }
 
@@ -36,8 +36,8 @@ func noAccount(name string) error {
 		name)
 }
 
-// actors returns for each account a credential with the combined scopes of its valid ones, and
-// their names.
+// actors returns, for each account, a synthetic credential with the combined scopes of its valid
+// credentials, and the names of those credentials.
 func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]string) {
 	actors, names := make(map[string]*credential), make(map[string][]string)
 	for id, a := range b.accounts {
@@ -52,7 +52,7 @@ func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]s
 	return actors, names
 }
 
-// showAccounts describes the accounts that match, by name.
+// showAccounts describes the accounts that match, sorted by name.
 func (g *Guard) showAccounts(ctx context.Context,
 	matches func(*account) bool) (list []wire.Account, err error) {
 	b, err := g.registry.refresh(ctx)
@@ -123,7 +123,7 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 	return next, err
 }
 
-// give hands all things of an account to another one. Credentials stay where they are.
+// give transfers all of an account's resources to another account. Credentials do not move.
 func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	from, to, err := g.parties(r.Context(), r.PathValue("id"), w.To)
 	if err != nil {
@@ -132,7 +132,7 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
 		To: cmp.Or(to.Name, consensus.ByCluster), Moved: make(map[string]int)}
 	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
-	// Nothing counts for the caller's own quota.
+	// Nothing counts toward the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 		return nil, err
@@ -182,8 +182,8 @@ func (g *Guard) AccountName(id string) string {
 	return id
 }
 
-// OwnerNamed returns the account with a name or ID, with its quota. The error has an HTTP status if
-// there is none, or several.
+// OwnerNamed returns the account with a name or ID, with its quota. If none or several match, the
+// error has an HTTP status.
 func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Owner, error) {
 	values, err := s.Values(ctx, prefix)
 	if err != nil {
@@ -203,7 +203,7 @@ func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Ow
 // HasAccount reports whether an account has this ID.
 func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
 
-// Owner returns an account with its quota, confined to its own things.
+// Owner returns an account with its quota, confined to its own resources.
 func (r *Registry) Owner(id string) consensus.Owner {
 	o := consensus.Owner{Name: id, Confined: true, Apart: r.tenants()}
 	if a := r.cached().accounts[id]; a != nil {

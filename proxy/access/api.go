@@ -21,8 +21,8 @@ import (
 // maxBody is the limit of a request body, in bytes.
 const maxBody = 64 << 10
 
-// routes returns the handlers of the API of credentials, by pattern. The table of routes has the
-// scopes that they need.
+// routes returns the handlers of the credentials API, by pattern. routeTable lists the scopes they
+// require.
 func (g *Guard) routes() map[string]fault.Handler {
 	ok := func(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
 	routes := map[string]fault.Handler{
@@ -88,7 +88,7 @@ func newAPI(g *Guard) http.Handler {
 	})
 }
 
-// answer converts a handler. It sends each error as a refusal.
+// answer adapts handle to http.Handler, and sends its errors as refusals.
 func answer(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
@@ -97,7 +97,7 @@ func answer(handle fault.Handler) http.Handler {
 	})
 }
 
-// refusalOf converts an error.
+// refusalOf converts an error to a refusal.
 func refusalOf(err error) *refusal {
 	if f, ok := errors.AsType[*refusal](err); ok {
 		return f
@@ -108,7 +108,7 @@ func refusalOf(err error) *refusal {
 	return refuse(fault.Status(err), "%s", err)
 }
 
-// show describes a credential, with the usage that this peer has applied.
+// show describes a credential, with its usage according to this peer's local state.
 func (g *Guard) show(ctx context.Context, c *credential) (shown wire.Grant, err error) {
 	shown = wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
@@ -243,11 +243,11 @@ func (c *credential) applyEnd(w wire.GrantRequest, now time.Time) error {
 	return nil
 }
 
-// tokenNames are the characters besides letters and digits in names of tokens and accounts.
+// tokenNames lists the characters allowed in token and account names, besides letters and digits.
 const tokenNames = " ._-@:/+"
 
-// isName reports whether a name has letters, digits and some other characters, and can be an
-// element of a path.
+// isName reports whether name consists of letters, digits and characters in allowed, and is valid
+// as a path element.
 func isName(name, allowed string) bool {
 	forbidden := strings.ContainsFunc(name, func(c rune) bool {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'

@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// attemptBurst is the number of wrong credentials that a client may send at once.
+	// attemptBurst is the number of wrong credentials that a client may send in a burst.
 	attemptBurst = 20
-	// attemptPause is the pause after which it may send another one.
+	// attemptPause is how long it must then wait before each further attempt.
 	attemptPause = 3 * time.Second
 	// attemptClients is the largest number of clients with a bucket. The others share one.
 	attemptClients = 16384
 )
 
-// attempts limits the wrong credentials of each client with a leaky bucket. A bucket is the time at
-// which it will be empty, and each failure delays that by attemptPause.
+// attempts rate-limits each client's wrong credentials with a leaky bucket. A bucket is stored as
+// the time at which it will be empty; each failure adds attemptPause to it.
 type attempts struct {
 	now func() time.Time
 
@@ -28,12 +28,12 @@ type attempts struct {
 	others  time.Time
 }
 
-// client is an address and a kind of credential, with the group of the user's name. A program with
-// an old credential thus does not lock out others behind the same balancer.
+// client is an address, a credential kind and a group of user names, so that a program with an
+// outdated credential does not lock out others behind the same load balancer.
 type client struct {
 	addr netip.Addr
 	kind string // token or password
-	// name is one of 256 groups of names. Their number is limited, because a client can make up names.
+	// name is one of 256 groups. Grouping bounds the buckets, because a client can make up names.
 	name byte
 }
 
@@ -56,7 +56,7 @@ func (a *attempts) take(c client) (wait time.Duration, first bool) {
 	return 0, level == 0
 }
 
-// giveBack removes an attempt that was successful.
+// giveBack refunds a successful attempt.
 func (a *attempts) giveBack(c client) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// audited reports whether a request gets an entry of its own in the audit log. Changes of pins are
-// there anyway.
+// audited reports whether a request gets its own entry in the audit log. Pin changes are logged in
+// any case.
 func (r Row) audited() bool {
 	if r.Needs == Read {
 		return r.On == "the credential itself"
@@ -42,21 +42,21 @@ func (g *Guard) callerContext(r *http.Request, who Identity, audited bool) conte
 	return consensus.WithAction(consensus.WithOwner(ctx, owner), action)
 }
 
-// signingIn returns a request whose next commit is a sign-in for the audit log.
+// signingIn returns a request whose next commit is audited as a sign-in.
 func (g *Guard) signingIn(r *http.Request, who Identity) *http.Request {
 	ctx := g.callerContext(r, who, true)
 	consensus.Describe(ctx, "sign in")
 	return r.WithContext(ctx)
 }
 
-// describe returns the route or command of a request. Of a command's arguments it has only the
-// first, because others may be secret.
+// describe returns the route or command of a request. It includes only a command's first argument,
+// because the others may be secret.
 func describe(r *http.Request) string {
 	const longest = 500
 	what := r.Method + " " + r.URL.Path
 	if command, ok := strings.CutPrefix(r.URL.Path, apiPath); ok {
 		what = command
-		if !strings.HasPrefix(command, "config/") { // else the key is in the path, and this its value
+		if !strings.HasPrefix(command, "config/") { // there, arg is the value of the key in the path
 			what = strings.TrimSpace(command + " " + r.URL.Query().Get("arg"))
 		}
 	}

@@ -31,7 +31,7 @@ func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)
 // change commits the edit that decide makes to the current credentials. It calls decide again if
 // another change comes first. It returns when no peer trusts the old credentials any more.
 //
-// The errors are those of decide, of consensus.Barrier and of consensus.Commit.
+// The errors are those of decide, of Barrier and of CommitAtomic.
 func (r *Registry) change(ctx context.Context, decide func(*edit) error) error {
 	for {
 		b, err := r.refresh(ctx)

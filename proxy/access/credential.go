@@ -50,9 +50,9 @@ type credential struct {
 	Account string `json:"account,omitempty"`
 	// Publishes is the label of the scope publish:NAME.
 	Publishes string `json:"publishes,omitempty"`
-	// ParentHash is the parent's hash at that time. A new password makes the token invalid.
+	// ParentHash is the parent's hash at issue time, so a new password invalidates the token.
 	ParentHash []byte `json:"parent_hash,omitempty"`
-	// Sealed is the secret of an S3 key, and Bucket the only one that it may use.
+	// Sealed is the secret of an S3 key. Bucket, if set, is the only bucket the key may use.
 	Sealed []byte `json:"sealed,omitempty"`
 	Bucket string `json:"bucket,omitempty"`
 	limits
@@ -76,7 +76,7 @@ func (c *credential) expired(now time.Time) bool {
 	return !c.Expires.IsZero() && !now.Before(c.Expires)
 }
 
-// snapshot has all credentials of the cluster at one moment. It is immutable.
+// snapshot holds all credentials of the cluster at one moment. It is immutable.
 type snapshot struct {
 	byKey    map[string]*credential
 	accounts map[string]*account // by ID
@@ -108,7 +108,7 @@ func (b *snapshot) add(v pinset.Value) error {
 		b.revision = v.Revision
 	case v.Key == tenancyKey:
 		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
-			b.tenancy.Chosen = true // the safe side
+			b.tenancy.Chosen = true // fail safe
 			return err
 		}
 	case isAccount:
@@ -169,11 +169,11 @@ func (b *snapshot) hasOtherAdmin(now time.Time, without string) bool {
 	return false
 }
 
-// RestoreFilter returns a function that reports whether a restore writes a key's value. here has
-// the keys of all values of the cluster, and force means that it may be in use.
+// RestoreFilter returns a function that reports whether a restore should write a key. here lists
+// the keys the cluster already has, and force means that the cluster may be in use.
 //
-// A restore adds accounts and credentials, and replaces and removes none. A cluster in use that has
-// credentials gets no others, because they may have been revoked since the backup.
+// A restore adds accounts and credentials, but never replaces or removes one. A cluster in use that
+// has credentials gets no more, because they may have been revoked since the backup.
 func RestoreFilter(here []string, force bool) func(key string) bool {
 	isCredential := func(key string) bool {
 		return strings.HasPrefix(key, tokenKeys) || strings.HasPrefix(key, userKeys) ||
@@ -193,11 +193,11 @@ func RestoreFilter(here []string, force bool) func(key string) bool {
 }
 
 const (
-	// tokenPrefix makes tokens recognisable for people and for secret scanners.
+	// tokenPrefix makes tokens recognisable to people and secret scanners.
 	tokenPrefix = "ul_"
-	// tokenBytes is the random part of a token.
+	// tokenBytes is the length of the random part of a token.
 	tokenBytes = 32
-	// idBytes is the part of a token's hash that is its ID.
+	// idBytes is how many bytes of a token's hash form its ID.
 	idBytes = 8
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/proxy/origin"
 )
 
-// peerHeader has the ID of the responding peer, in every response to a command of kubo.
+// peerHeader carries the responding peer's ID in every response to a kubo command.
 const peerHeader = "X-Underlay-Peer"
 
 // Options configure a Guard. Registry is required.
@@ -26,19 +26,19 @@ type Options struct {
 	Kubo     map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
 	Terms
 	OIDC      OIDC
-	Resources []Resource // all kinds of things that accounts own
+	Resources []Resource // every kind of resource that accounts own
 	Logger    *slog.Logger
 }
 
-// Terms are the settings of this peer for access.
+// Terms are this peer's access settings.
 type Terms struct {
 	AdminToken string // allows everything on this peer; empty: none
 	// MetricsToken only allows reading this peer's metrics. Both tokens work without a quorum.
 	MetricsToken string
-	// Hosts are further host names of this machine, in lower case. While no credential is needed, only
-	// pages under its own names may use the APIs.
+	// Hosts are this machine's additional host names, in lower case. While no credential is required,
+	// only pages served under the machine's own names may use the APIs.
 	Hosts []string
-	// Tenants makes the whole cluster keep accounts apart, see tenancy.
+	// Tenants makes the whole cluster isolate accounts from each other; see tenancy.
 	Tenants bool
 	// Open allows everything to everybody while there is no credential.
 	Open bool
@@ -47,12 +47,12 @@ type Terms struct {
 // terms is the checked form of Terms.
 type terms struct {
 	admin   []byte // hash of the admin token; nil: none
-	metrics []byte // hash of the token for metrics; nil: none
+	metrics []byte // hash of the metrics token; nil: none
 	open    bool
 	hosts   []string
 }
 
-// Guard authorizes requests to the private APIs. Any goroutine may use it.
+// Guard authorizes requests to the private APIs. It is safe for concurrent use.
 type Guard struct {
 	registry  *Registry
 	s3        S3
@@ -80,7 +80,7 @@ func New(o Options) *Guard {
 	return g
 }
 
-// now returns the time at which credentials expire.
+// now returns the cluster time, against which credentials expire.
 func (g *Guard) now() time.Time { return g.registry.peers.Now() }
 
 // Use replaces the terms for new requests.
@@ -108,8 +108,8 @@ func (g *Guard) hasCredentials() bool { return len(g.kubo) > 0 || g.registry.exi
 // peer knows of none.
 func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !g.hasCredentials() }
 
-// Wrap passes authorized requests to next, without their credentials, and refuses others in the
-// dialect. It also serves the API of credentials.
+// Wrap passes authorized requests to next, without their credentials, and refuses the others in the
+// given dialect. It also serves the credentials API.
 func (g *Guard) Wrap(next http.Handler, dialect Dialect) http.Handler {
 	return g.wrap(next, dialect, g.Row)
 }
@@ -164,7 +164,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		case r.URL.Path == "/token" || strings.HasPrefix(r.URL.Path, "/access/"):
 			g.api.ServeHTTP(w, r)
 		case strings.HasPrefix(r.URL.Path, AccountPath):
-			next.ServeHTTP(w, r) // the end of a session must not cut the response to its own request
+			next.ServeHTTP(w, r) // ending a session must not abort that request's response
 		case who.credential != nil:
 			g.serve(next, w, r, who.credential, need)
 		default:
@@ -173,7 +173,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 	})
 }
 
-// API returns the API of credentials, for requests that are already authorized.
+// API returns the credentials API, for requests that are already authorized.
 func (g *Guard) API() http.Handler { return g.api }
 
 // allowHosts sets the host names that a page may use. Where credentials are needed, any name is
@@ -195,8 +195,8 @@ func withoutCredential(r *http.Request) *http.Request {
 	return r
 }
 
-// serve handles a request while its credential is valid. Then it breaks the connection, so that the
-// response does not look complete.
+// serve handles a request for as long as its credential is valid. If it becomes invalid, serve
+// aborts the connection, so that the response does not look complete.
 func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request, c *credential,
 	need Scopes) {
 	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.full(), endless(r))

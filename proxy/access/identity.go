@@ -20,7 +20,7 @@ type Identity struct {
 	Name   string
 	Scopes Scopes
 
-	Session bool // signed in at the page for that, and able to sign out
+	Session bool // signed in through the console, and can sign out
 	Stale   bool // admitted by the last known credentials, because there is no leader
 
 	credential *credential // the token or user
@@ -33,7 +33,7 @@ const (
 	KindUser        = "user"
 	KindOIDC        = "oidc"        // a person whom an OpenID Connect provider has signed in
 	KindSettings    = "settings"    // the admin token in the settings of this peer
-	KindMetrics     = "metrics"     // the token for metrics in the settings of this peer
+	KindMetrics     = "metrics"     // the metrics token in the settings of this peer
 	KindKubo        = "kubo"        // one of kubo's own authorizations
 	KindCertificate = "certificate" // a client certificate, while there are no credentials
 	KindAnybody     = "anybody"     // no credential, while there are none
@@ -75,7 +75,7 @@ func (i Identity) String() string {
 	return i.Kind
 }
 
-// May reports whether the caller may send a request to a path that needs these scopes.
+// May reports whether the caller may send a request to path, which requires the scopes in need.
 func (i Identity) May(path string, need Scopes) bool {
 	if i.kubo != nil {
 		return i.kubo.may(path)
@@ -103,7 +103,7 @@ const kuboRefusal = "Kubo RPC Access Denied: Please provide a valid authorizatio
 // kuboUser is one of kubo's API.Authorizations.
 type kuboUser struct {
 	name   string
-	header []byte   // its hash
+	header []byte   // hash of the Authorization header
 	paths  []string // prefixes of allowed paths
 }
 
@@ -117,7 +117,7 @@ func newKuboUsers(authorizations map[string]*kuboconfig.RPCAuthScope) []kuboUser
 	return users
 }
 
-// kuboUserOf returns the user with a header, or nil.
+// kuboUserOf returns the user with this Authorization header, or nil.
 func kuboUserOf(users []kuboUser, header string) *kuboUser {
 	hash := hashSecret(header)
 	for i := range users {

@@ -20,9 +20,9 @@ const (
 	maxIssued = 100
 	// maxCredentials is the largest number of credentials.
 	maxCredentials = 10_000
-	// keptFor is the time for which expired credentials stay listed. It covers wrong clocks.
+	// keptFor is how long expired credentials stay listed. It allows for clock skew.
 	keptFor = 24 * time.Hour
-	// sweptAtOnce is the largest number of further credentials that one change removes.
+	// sweptAtOnce limits how many records one change removes as cleanup.
 	sweptAtOnce = 100
 )
 
@@ -99,7 +99,7 @@ func (g *Guard) issue(r *http.Request) (any, error) {
 	return map[string]string{"token": secret}, err
 }
 
-// derive creates a token that acts for another credential and ends with it, or after a time.
+// derive creates a token that acts for parent. It is valid until lasts elapses or parent ends.
 func (g *Guard) derive(r *http.Request, parent *credential,
 	lasts time.Duration) (secret string, err error) {
 	for parent.Parent != "" {
@@ -207,7 +207,7 @@ func (k collection) remove(r *http.Request) (any, error) {
 	return nil, err
 }
 
-// refuseName returns an error with the IDs of the credentials that have a name, if there are any.
+// refuseName returns an error listing the IDs of the credentials with this name, if there are any.
 func (k collection) refuseName(b *snapshot, name string) error {
 	var ids []string
 	for key, c := range b.byKey {

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// loginCookie has the sealed state of a pending sign-in, for whichever peer finishes it.
+	// loginCookie holds the sealed state of a pending sign-in, so that any peer can finish it.
 	loginCookie = "underlay_login"
-	// loginFor is the time that people have to sign in at their provider.
+	// loginFor is how long people have to sign in at their provider.
 	loginFor = 10 * time.Minute
 	// providerTimeout limits each request to the provider.
 	providerTimeout = 10 * time.Second
@@ -145,7 +145,7 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 	return c, err
 }
 
-// config returns the settings for the protocol. It asks the provider once.
+// config returns the OAuth 2.0 configuration. It runs provider discovery only once.
 func (p *provider) config(r *http.Request) (*oauth2.Config, *oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -192,7 +192,7 @@ type person struct {
 	scopes        Scopes
 }
 
-// person exchanges the code of a request for the identity of the person.
+// person exchanges the request's authorization code for the person's identity.
 func (p *provider) person(r *http.Request, l login) (who person, err error) {
 	conf, found, err := p.config(r)
 	if err != nil {

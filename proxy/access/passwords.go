@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// passwordCost makes the check of a password take about 0.1 s.
+	// passwordCost makes a password check take about 0.1 s.
 	passwordCost = 11
-	// minPassword and maxPassword are the limits in bytes. bcrypt ignores further ones.
+	// minPassword and maxPassword are the limits in bytes. bcrypt ignores any further bytes.
 	minPassword, maxPassword = 12, 72
-	// rememberFor is the time for which a correct password is not checked again.
+	// rememberFor is how long a correct password is cached.
 	rememberFor = 5 * time.Minute
-	// unknownHash replaces the hash of an unknown user, so that the response takes as long. It has no
-	// known password.
+	// unknownHash is used for unknown users, so that the response takes just as long. No password is
+	// known to match it.
 	unknownHash = "$2a$11$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
 	// maxRemembered is the largest number of remembered passwords.
 	maxRemembered = 1024
@@ -45,7 +45,7 @@ func hashPassword(password string) ([]byte, error) {
 	return hash, nil
 }
 
-// passwords checks passwords. bcrypt is slow on purpose, so it remembers correct ones, as keyed
+// passwords checks passwords. bcrypt is slow on purpose, so correct passwords are cached, as keyed
 // hashes. The key never leaves the process.
 type passwords struct {
 	key    []byte
@@ -56,7 +56,7 @@ type passwords struct {
 
 func newPasswords() *passwords {
 	p := &passwords{key: make([]byte, 32), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
-	p.good, _ = lru.New[string, time.Time](maxRemembered) // fails only without a size
+	p.good, _ = lru.New[string, time.Time](maxRemembered) // fails only if the size is 0
 	_, _ = rand.Read(p.key)                               // never returns an error
 	return p
 }
@@ -72,7 +72,7 @@ func (p *passwords) mark(user string, hash []byte, password string) string {
 	return string(mac.Sum(nil))
 }
 
-// group returns the group of a name, for the limit of attempts. Clients cannot choose it.
+// group returns a user name's rate-limiting group. Clients cannot choose it.
 func (p *passwords) group(user string) byte { return p.mark(user, nil, "")[0] }
 
 // matches compares a password with a hash, which is nil for an unknown user.

@@ -55,7 +55,7 @@ func tooMany(wait time.Duration) *refusal {
 // Dialect writes an error in the form of an API.
 type Dialect func(w http.ResponseWriter, r *http.Request, status int, text string)
 
-// Private chooses the dialect by the path, for the listeners with several APIs.
+// Private chooses the dialect by the path, for listeners that serve several APIs.
 func Private(w http.ResponseWriter, r *http.Request, status int, text string) {
 	switch {
 	case strings.HasPrefix(r.URL.Path, apiPath):

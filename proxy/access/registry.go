@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// trust is the time for which a peer trusts its credentials. It starts before the query to the
-	// leader.
+	// trust is how long a peer trusts its cached credentials. The period starts just before it queries
+	// the leader.
 	trust = 2 * time.Second
-	// trustOver is the same time for a peer with a slower clock.
+	// trustOver is trust plus a margin for peers with slower clocks.
 	trustOver = trust + trust/10
 	// askTimeout is the timeout for the query to the leader.
 	askTimeout = 5 * time.Second
@@ -39,16 +39,16 @@ type Values interface {
 // Peers connects to the members of the cluster.
 type Peers interface {
 	ask.Members
-	// Now returns the time at which credentials expire, by the clocks of all members.
+	// Now returns the cluster time, derived from all members' clocks. Credentials expire by it.
 	Now() time.Time
 }
 
 // Registry caches the credentials of the cluster.
 //
-// A check sees every acknowledged revocation, and yet needs no round trip. Each peer queries the
-// leader from time to time, applies all earlier changes, and then trusts its credentials for a
-// fixed time. A change is acknowledged when all members have applied it, or when that time has
-// passed since its commit. Then no peer trusts the old credentials any more.
+// A check sees every acknowledged revocation without a round trip. Each peer periodically queries
+// the leader, applies all earlier changes, and then trusts its cache for a fixed lease. A change is
+// acknowledged once all members have applied it, or a full lease has passed since its commit. By
+// then no peer trusts the old credentials.
 type Registry struct {
 	values Values
 	peers  Peers
@@ -56,9 +56,9 @@ type Registry struct {
 	now    func() time.Time // of this machine
 
 	mu    sync.Mutex // held while known is replaced
-	seen  uint64     // the log entry of known
+	seen  uint64     // log index of known
 	known atomic.Pointer[known]
-	aged  chan struct{} // signals Serve to query the leader before the trust ends
+	aged  chan struct{} // signals Serve to query the leader before the lease expires
 
 	running running
 	applied *ask.Question[logIndex, struct{}]
@@ -67,7 +67,7 @@ type Registry struct {
 	compare chan struct{} // signals Serve to compare that with the cluster's record
 }
 
-// known is a snapshot with the start of its trust.
+// known is a snapshot and the start of its lease.
 type known struct {
 	snapshot *snapshot
 	since    time.Time // zero: not trusted yet
@@ -103,7 +103,7 @@ func (r *Registry) Serve(ctx context.Context) error {
 	return g.Wait()
 }
 
-// renew queries the leader when half of the trust is over.
+// renew queries the leader halfway through the lease.
 func (r *Registry) renew(ctx context.Context) error {
 	for {
 		select {
@@ -121,7 +121,7 @@ func (r *Registry) renew(ctx context.Context) error {
 func (r *Registry) cached() *snapshot { return r.known.Load().snapshot }
 
 // exist reports whether this peer has applied any credential. It does not wait for Serve, because
-// the first one must end the free access at once.
+// the first one must end open access immediately.
 func (r *Registry) exist() bool {
 	if r.cached().exists {
 		return true
@@ -163,7 +163,7 @@ func (r *Registry) refresh(ctx context.Context) (*snapshot, error) {
 	return r.read(ctx, since)
 }
 
-// read reads the applied credentials, and trusts them from since on, if that is later than before.
+// read loads the applied credentials. It restarts their lease at since, if that extends it.
 func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -195,7 +195,7 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 	return next.snapshot, nil
 }
 
-// lastChange returns the log entry of the latest applied change. It does not wait.
+// lastChange returns the log index of the latest applied change. It does not wait.
 func (r *Registry) lastChange() (uint64, error) {
 	past, cancel := context.WithCancel(context.Background())
 	cancel()

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// open is the need of public routes.
+// open is the empty set of scopes that public routes require.
 const open Scopes = 0
 
 // apiPath is the path of kubo's commands.
@@ -43,7 +43,7 @@ func endless(r *http.Request) bool {
 	return false
 }
 
-// needs finds the rows of requests.
+// needs looks up the table row for a request.
 type needs struct {
 	commands map[string]Row
 	known    *http.ServeMux
@@ -72,8 +72,8 @@ func newNeeds() *needs {
 // unlisted is the row of unknown requests.
 func unlisted() Row { return Row{Needs: Admin} }
 
-// of returns the row of a request. Paths with superfluous elements are unknown, because another
-// spelling of a route must not need less. Handlers redirect them.
+// of returns the row of a request. Non-canonical paths are unknown, because another spelling of a
+// route must not require fewer scopes. Handlers redirect them.
 func (n *needs) of(r *http.Request) (row Row, known bool) {
 	p := r.URL.Path
 	if clean := path.Clean("/" + p); clean != p && clean+"/" != p {
@@ -96,7 +96,7 @@ func (n *needs) of(r *http.Request) (row Row, known bool) {
 		return unlisted(), false
 	}
 	row.adds = row.Needs == Add
-	// The status of one peer is about the pins of all tenants.
+	// The status of one peer covers the pins of all tenants.
 	if pattern == "GET /pins" || pattern == "GET /pins/{hash}" {
 		local, err := strconv.ParseBool(r.URL.Query().Get("local"))
 		row.Shared = local || err != nil && r.URL.Query().Has("local")
@@ -163,7 +163,7 @@ func (g *Guard) Route(method, path string) string {
 	return route
 }
 
-// command finds the command with the longest name, like kubo. The rest of the path is an argument.
+// command finds the longest matching command, as kubo does. The rest of the path is an argument.
 func (n *needs) command(p string) (name string, known bool) {
 	p = strings.TrimSuffix(p, "/")
 	for {

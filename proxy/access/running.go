@@ -11,13 +11,13 @@ import (
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// errCut is the cause when a request is cancelled with its credential.
+// errCut is the cancellation cause of a request whose credential is no longer valid.
 var errCut = errors.New("the credential is no longer valid")
 
 // cutEvery is the interval at which running requests are checked for expired credentials.
 const cutEvery = time.Second
 
-// running has the running requests of tokens and users, which end with their credentials.
+// running tracks in-flight requests, so that they can be cancelled with their credentials.
 type running struct {
 	mu       sync.Mutex
 	requests map[*inFlight]struct{}
@@ -28,19 +28,19 @@ type inFlight struct {
 	hash    []byte
 	need    Scopes
 	endless bool
-	seesAll bool // the data of other accounts
+	seesAll bool // may see other accounts' data
 	cut     context.CancelCauseFunc
 }
 
-// mayContinue reports whether the request may continue. Expiry and tenancy end only endless ones.
+// mayContinue reports whether the request may continue. Expiry and tenancy stop only endless ones.
 func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
 	c := b.find(q.key)
 	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.allows(q.need) &&
 		!(q.endless && (c.expired(now) || q.seesAll && b.tenancy.on() && c.owner().Confined))
 }
 
-// begin returns a context for a request, which ends if its credential is revoked. The caller must
-// call end after the request. It reports whether the request was cancelled.
+// begin returns a request context that is cancelled if the credential is revoked. The caller must
+// call end after the request; end reports whether that happened.
 func (r *Registry) begin(ctx context.Context, c *credential, need Scopes,
 	endless bool) (_ context.Context, end func() (cut bool)) {
 	ctx, cancel := context.WithCancelCause(ctx)

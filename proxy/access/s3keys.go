@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// KindS3 is a key of the S3 API. It opens no other API, so it does not end the free access to them.
+// KindS3 is a key of the S3 API. It is valid for no other API, so those stay open if they were.
 const KindS3 = "s3"
 
 // s3Keys is followed by an access key.
@@ -28,11 +28,11 @@ type S3 struct {
 type S3Key struct {
 	ID, Secret      string
 	Owner           consensus.Owner
-	Bucket          string // the only one that it may use; empty: any
-	Writes, Creates bool   // it may change buckets; it may make new ones
+	Bucket          string // the only bucket it may use; empty: any
+	Writes, Creates bool   // may write to buckets; may create buckets
 }
 
-// S3Key returns the key with an ID. The status of the error is 403 if there is no valid one.
+// S3Key returns the key with an ID. If there is no valid one, the error has status 403.
 func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 	b, err := g.registry.current(ctx)
 	if err != nil {

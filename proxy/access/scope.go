@@ -30,7 +30,7 @@ func scopeNames() []string { return []string{"read", "pin", "add", "admin"} }
 // allows reports whether s includes all scopes of need.
 func (s Scopes) allows(need Scopes) bool { return need&^s.full() == 0 }
 
-// full adds the scopes that others include.
+// full returns s with all the scopes it implies.
 func (s Scopes) full() Scopes {
 	switch {
 	case s&Admin != 0:
@@ -109,8 +109,8 @@ func (c *credential) scopeNames() []string {
 	return c.Scopes.names()
 }
 
-// admitPublisher authorizes a request with the scope publish:NAME. It limits the pin of an upload
-// to an hour, so that only the name keeps content.
+// admitPublisher authorizes a request with the scope publish:NAME. It makes an upload's pin expire
+// after an hour, so that only the name retains content.
 func admitPublisher(r *http.Request, who Identity) *refusal {
 	name := who.credential.Publishes
 	switch r.Method + " " + r.URL.Path {

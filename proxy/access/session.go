@@ -21,23 +21,23 @@ const (
 	consolePath = "/ui/"
 	// SignInPath is where browsers sign in. It is open to everybody.
 	SignInPath = consolePath + "sign-in"
-	// AccountPath is the page of one's own account. Below it people sign out.
+	// AccountPath is the user's own account page. The sign-out route is below it.
 	AccountPath = consolePath + "account"
 	// tenantsPage is the first page for tenants, who cannot open the overview.
 	tenantsPage = consolePath + "buckets"
 )
 
 const (
-	// sessionFor is the longest time for which a browser stays signed in.
+	// sessionFor is the maximum lifetime of a browser session.
 	sessionFor = 12 * time.Hour
-	// sessionCookie has a token of the same kind as POST /token issues.
+	// sessionCookie holds a token like those that POST /token issues.
 	sessionCookie = "underlay_session"
-	// readTimeout is the time that a page of the console waits for a leader to confirm a credential.
+	// readTimeout is how long a console page waits for the leader to confirm a credential.
 	readTimeout = time.Second
 )
 
-// SignIn begins a session of a browser, for a user with a password or for a token in its place.
-// Wrong ones count as in other requests. The cookie is nil if nobody needs to sign in.
+// SignIn starts a browser session, given a user name and password, or a token as the password.
+// Failures are rate-limited as in other requests. The cookie is nil if no sign-in is required.
 func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, error) {
 	asked := r.Clone(r.Context())
 	asked.SetBasicAuth(name, secret)
@@ -71,8 +71,8 @@ func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error
 	return cookie(r, sessionCookie, secret, sessionFor), nil
 }
 
-// SignOut ends the session of a request that the guard has admitted. The cookie replaces the
-// browser's.
+// SignOut ends the session of a request that the guard has admitted. The returned cookie clears the
+// browser's session cookie.
 func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
 	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
 		consensus.Describe(r.Context(), "sign out")
@@ -112,8 +112,8 @@ func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Coo
 	return g.openSession(r, changed)
 }
 
-// session authenticates a browser by its cookie. Browsers send it with the requests of all pages,
-// so pages of other sites are refused here, for every API.
+// session authenticates a browser by its cookie. Browsers send it whichever page makes the request,
+// so cross-site requests are refused here, for every API.
 func (g *Guard) session(r *http.Request, secret string) (Identity, *refusal) {
 	if err := origin.Check(r); err != nil {
 		return Identity{}, refuse(http.StatusForbidden, "%s", err)
@@ -134,8 +134,8 @@ func (g *Guard) session(r *http.Request, secret string) (Identity, *refusal) {
 	return who, nil
 }
 
-// snapshot returns the credentials for a check. Without a leader the last known ones are enough to
-// read the console, which explains the outage. Then stale is true.
+// snapshot returns the credentials for a check. Without a leader, the last known ones are enough to
+// read the console, so that it can explain the outage. In that case stale is true.
 func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refusal) {
 	ctx, reads := r.Context(), readsConsole(r)
 	if reads {
@@ -157,20 +157,20 @@ func readsConsole(r *http.Request) bool {
 	return r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path+"/", consolePath)
 }
 
-// opensPage reports whether a browser opens a page of the console.
+// opensPage reports whether the request is a browser navigating to a console page.
 func opensPage(r *http.Request) bool {
 	return readsConsole(r) && strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 
-// fromScript reports whether the script of a page has sent a request. A challenge would make the
-// browser open a dialog in the middle of the page.
+// fromScript reports whether a page's script sent the request. An authentication challenge would
+// make the browser open a login dialog over the page.
 func fromScript(r *http.Request) bool {
 	_, err := r.Cookie(sessionCookie)
 	return !opensPage(r) && (err == nil || r.Header.Get("HX-Request") != "")
 }
 
 // signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader no
-// session can begin. Then the browser asks for the password itself.
+// session can start, so the browser prompts for the password itself.
 func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {
 		return ""
@@ -187,8 +187,8 @@ func cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cook
 		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: origin.Scheme(r) == "https"}
 }
 
-// ownSession returns the cookie for the admin token of the settings. That token is not replicated,
-// so its sessions are not either: they are valid wherever the token is, even without a leader.
+// ownSession returns the session cookie for the configured admin token. Neither the token nor its
+// sessions are replicated: they are valid wherever the token is, even without a leader.
 func ownSession(admin []byte, end time.Time) string {
 	at := strconv.FormatInt(end.Unix(), 10)
 	mac := hmac.New(sha256.New, admin)

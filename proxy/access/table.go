@@ -6,8 +6,8 @@ type Row struct {
 	On    string // the subject
 	Does  string // side effects on the network or machine; empty: none
 
-	// Shared rows return or change the data of all accounts, so tenants cannot use them. All others
-	// return no account's data, content that the caller has named, or pass consensus.Owner.May.
+	// Shared rows return or change the data of all accounts, so tenants cannot use them. Other rows
+	// return no account data, return only content that the caller names, or check consensus.Owner.May.
 	Shared bool
 
 	adds bool // the request adds content, which pins it
@@ -22,8 +22,8 @@ const (
 	writes = "writes settings"
 )
 
-// rows are commands or routes with the same Row. Commands are separated by blanks. Routes are on
-// lines of their own, in the form of http.ServeMux.
+// rows are commands or routes with the same Row. Commands are separated by spaces. Routes are
+// http.ServeMux patterns, one per line.
 type rows struct {
 	Row
 	names string

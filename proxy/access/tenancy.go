@@ -19,11 +19,11 @@ import (
 	"github.com/underlay/underlay/internal/wake"
 )
 
-// tenancyKey is in the space of the credentials, so peers learn of both alike. It lacks their
-// prefix, because earlier releases treat every value there as a credential.
+// tenancyKey is in the credentials' space, so peers learn of both the same way. It lacks their
+// prefix, because earlier releases treat every value under it as a credential.
 const tenancyKey = space.Access
 
-// tenancy has the reasons why the cluster keeps its accounts apart.
+// tenancy records who has asked the cluster to isolate its accounts.
 type tenancy struct {
 	Chosen bool      `json:"chosen,omitempty"` // by an administrator
 	Peers  []peer.ID `json:"peers,omitempty"`  // whose settings ask for it; they may have left since
@@ -31,10 +31,10 @@ type tenancy struct {
 
 func (t tenancy) on() bool { return t.Chosen || len(t.Peers) > 0 }
 
-// tenants reports whether accounts are kept apart. This peer's setting counts before it is shared.
+// tenants reports whether accounts are isolated. This peer's setting applies before it is shared.
 func (r *Registry) tenants() bool { return r.asks.Load() || r.cached().tenancy.on() }
 
-// askForTenants notes this peer's setting.
+// askForTenants records this peer's setting.
 func (r *Registry) askForTenants(asks bool) {
 	r.asks.Store(asks)
 	wake.One(r.compare)

@@ -39,7 +39,7 @@ func (c *change) use(content Content, u records.Use) {
 // maxPinName is the longest name of a pin that kubo's clients accept.
 const maxPinName = 255
 
-// claim uses content once more. The first use names the pin.
+// claim adds one use of content. The first use names the pin.
 func (c *change) claim(content Content, key string) {
 	name := "s3://" + c.Name + "/" + key
 	c.use(content, records.Use{Name: strings.ToValidUTF8(name[:min(len(name), maxPinName)], "")})
@@ -59,8 +59,8 @@ func (b *Bucket) exchange(ctx context.Context, store storing,
 		})
 }
 
-// commit is exchange for a bucket that must still exist afterwards. decide gets its latest
-// settings.
+// commit is like exchange, but the bucket must still exist afterwards. decide sees the bucket's
+// latest settings.
 func (b *Bucket) commit(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
 	var noted bool

@@ -5,8 +5,8 @@
 // one step. It returns when as many peers hold the content as for a pin. Files have the CIDs of
 // `ipfs add --cid-version=1`.
 //
-// Not promised: that a list shows a single moment, or that callers may use a bucket. Package s3
-// decides that for its clients, and [Store.OwnBucket] for all others.
+// Not promised: that a listing is a snapshot, or that the caller may use a bucket. Package s3
+// authorizes its clients, and [Store.OwnBucket] all others.
 //
 // Start reading at [Bucket.Put]. docs/design/s3.md has the layout of the records.
 package buckets

@@ -19,9 +19,9 @@ const (
 )
 
 const (
-	// quiet is the pause in writes after which a note is due, so that one sync makes one version.
+	// quiet is how long writes must pause before a note is due, so that one sync makes one version.
 	quiet = 2 * time.Second
-	// maxDelay is the time after which it is due without a pause.
+	// maxDelay is when a note becomes due even if writes never pause.
 	maxDelay = 5 * time.Minute
 	// The backoff after errNoRoom is minBackoff, plus backoffFactor times the attempt's duration.
 	minBackoff, backoffFactor = 5 * time.Second, 20
@@ -35,7 +35,7 @@ var (
 
 func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.Name, nil) }
 
-// Duties returns the work of the leader for the buckets.
+// Duties returns the leader's background work for buckets.
 func (s *Store) Duties() []duty.Duty {
 	return []duty.Duty{
 		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),

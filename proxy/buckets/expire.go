@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Rule lets objects expire. A zero field has no effect.
+// Rule is a lifecycle rule that expires objects. A zero field has no effect.
 type Rule struct {
 	ID     string            `json:"id,omitempty"`
 	Prefix string            `json:"prefix,omitempty"`
@@ -60,7 +60,7 @@ func (b *Bucket) Expiry(o Object) (earliest time.Time, rule string) {
 	return earliest, rule
 }
 
-// ExpireSoon makes the leader apply the rules now, and not at its next round.
+// ExpireSoon makes the leader apply the rules now instead of in its next round.
 func (b *Bucket) ExpireSoon(ctx context.Context) error {
 	return records.Commit(ctx, b.s.o.State, b.note(ruleNotes))
 }
@@ -105,7 +105,7 @@ func (b *Bucket) deleteExpired(ctx context.Context, due []*Deletion) error {
 	return b.Delete(ctx, due...)
 }
 
-// appendExpired appends the deletions for one key. Each needs its record to be unchanged.
+// appendExpired appends the deletions for one key. Each applies only if its record is unchanged.
 func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object,
 	now time.Time) ([]*Deletion, error) {
 	expires := func(o Object, version string, when func(Rule) bool) {

@@ -54,7 +54,7 @@ func (t *tree) add(ctx context.Context, level int, p piece) error {
 	return nil
 }
 
-// close gives the pieces of a level their parent.
+// close creates the parent node for the pieces of a level.
 func (t *tree) close(ctx context.Context, level int) error {
 	file, node := unixfs.NewFSNode(unixfs.TFile), new(merkledag.ProtoNode)
 	errs, below := node.SetCidBuilder(merkledag.V1CidPrefix()), uint64(0)
@@ -107,7 +107,7 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 	return n, s.err
 }
 
-// FromReader is the source of the bytes of r. Their MD5 is the ETag.
+// FromReader returns a Source that stores the bytes of r. Their MD5 is the ETag.
 func FromReader(r io.Reader) Source {
 	return func(ctx context.Context, to ipld.DAGService) (Content, error) {
 		in, sum, t := &stickyReader{Reader: r}, md5.New(), &tree{batch: ipld.NewBatch(ctx, to)}

@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// entry is a stored file as a folder needs it, without its blocks.
+// entry is a stub node for a stored file: enough for a folder to link to it, without its blocks.
 type entry struct {
 	ipld.Node
 	piece
@@ -30,7 +30,7 @@ func (e entry) Cid() cid.Cid { return e.cid }
 // Size implements ipld.Node.
 func (e entry) Size() (uint64, error) { return e.dagSize, nil }
 
-// folders builds nested folders of keys that come in order. It keeps only one path in memory.
+// folders builds nested folders from keys in sorted order. It keeps only one path in memory.
 type folders struct {
 	ipld.DAGService
 	path []string          // begins with the root, which has no name
@@ -59,7 +59,7 @@ func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
 	return node, err
 }
 
-// enter makes a path the open one.
+// enter makes path the current folder, storing and creating folders as needed.
 func (f *folders) enter(ctx context.Context, path ...string) error {
 	for len(f.path) > len(path) || !slices.Equal(f.path, path[:len(f.path)]) {
 		if _, err := f.leave(ctx); err != nil {
@@ -76,7 +76,7 @@ func (f *folders) enter(ctx context.Context, path ...string) error {
 	return nil
 }
 
-// put adds an object, unless no path can name it. A key that ends with a slash is only a folder.
+// put adds an object, unless its key is not a valid path. A key ending in a slash is only a folder.
 func (f *folders) put(ctx context.Context, o Object) error {
 	if slices.ContainsFunc(strings.Split(strings.TrimSuffix(o.Key, "/"), "/"), func(name string) bool {
 		return name == "" || name == "." || name == ".."

@@ -14,10 +14,10 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Keys of objects may be longer than keys of the replicated state, whose limit is part of the log
-// format. A long key is cut into stems and a rest. Each stem has an empty record, a link, in the
-// place where the key would be. The key continues in a range that is named by the hash of the link.
-// No short key begins with a stem, so a walk that follows the links visits all keys in order.
+// Object keys may exceed the key limit of the replicated state, which is part of the log format. A
+// long key is split into stems and a remainder. Each stem has an empty record, a link, where the
+// key would be. The key continues in a range named after the hash of the link. No short key begins
+// with a stem, so a walk that follows the links visits all keys in order.
 const (
 	// maxKey is the longest key of an object, in bytes.
 	maxKey = 1024
@@ -25,7 +25,7 @@ const (
 	stemBytes = 360
 )
 
-// Suffixes that make bounds of ranges. Keys are UTF-8.
+// Suffixes for building range bounds. Keys are UTF-8.
 const (
 	first = "\x00" // makes the smallest key after another
 	last  = "\xff" // makes a bound after all keys with a prefix
@@ -63,7 +63,7 @@ func (b *Bucket) place(key string) (at string, links []string) {
 	return at + key, links
 }
 
-// setHead stores the latest version of a key, if its record still has a revision.
+// setHead stores the latest version of a key, if its record is still at the given revision.
 func (c *change) setHead(o Object, revision uint64) {
 	at, links := c.place(o.Key)
 	for _, link := range links {
@@ -77,7 +77,7 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 	at, links := c.place(o.Key)
 	c.add(pinset.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
-		link, err := c.objects().Get(ctx, links[i]) // first: each new key behind it changes it
+		link, err := c.objects().Get(ctx, links[i]) // read first: any new key behind it changes it
 		if err != nil {
 			return err
 		}
@@ -90,8 +90,8 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 	return nil
 }
 
-// between yields the records with from <= key < to. It reads ahead only as much as was used,
-// because lists with a delimiter stop after one.
+// between yields the records with from <= key < to. Its batches start at one record and double,
+// because listings with a delimiter stop after the first.
 func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		ctx, objects := consensus.WithStale(ctx), b.objects()
@@ -115,7 +115,7 @@ func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object,
 	}
 }
 
-// heads yields the latest version of each key from one on, in order. That may be a delete marker.
+// heads yields the latest version of each key >= from, in order. It may be a delete marker.
 func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) { b.walk(ctx, b.below("o/"), "", from, yield) }
 }

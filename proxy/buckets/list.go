@@ -11,9 +11,9 @@ import (
 // Query selects a page of a list.
 type Query struct {
 	Prefix string
-	// Delimiter makes one folder of all keys that are equal up to its first occurrence after Prefix.
+	// Delimiter groups into one folder all keys that match up to its first occurrence after Prefix.
 	Delimiter string
-	// After and AfterVersion are Last and LastVersion of the page before.
+	// After and AfterVersion are Last and LastVersion of the previous page.
 	After, AfterVersion string
 	Limit               int
 	Versions            bool // also lists earlier versions and delete markers
@@ -67,7 +67,7 @@ func (b *Bucket) List(ctx context.Context, q Query) (p Page, err error) {
 	return p, nil
 }
 
-// selected yields the versions of a query from a key on, without regard to folders and the limit.
+// selected yields the versions that match q, starting at from. It ignores folders and the limit.
 func (b *Bucket) selected(ctx context.Context, q Query, from string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		for head, err := range b.heads(ctx, from) {

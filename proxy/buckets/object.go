@@ -18,7 +18,7 @@ import (
 type Content struct {
 	Cid      string   `json:"cid,omitempty"`
 	Size     int64    `json:"size,omitempty"`
-	DAGSize  uint64   `json:"dag,omitempty"` // with the inner nodes, for links of folders
+	DAGSize  uint64   `json:"dag,omitempty"` // including inner nodes; for folder links
 	ETag     string   `json:"etag,omitempty"`
 	Checksum Checksum `json:"sum,omitzero"`
 	// Imported is the root of the DAG in the file, if that was imported as a CAR file.
@@ -28,7 +28,7 @@ type Content struct {
 // Root returns the CID that is reported to clients.
 func (c Content) Root() string { return cmp.Or(c.Imported, c.Cid) }
 
-// Checksum is a checksum in the terms of S3.
+// Checksum is an S3 checksum.
 type Checksum struct {
 	Algorithm string `json:"by"`
 	Value     string `json:"is,omitempty"`
@@ -52,7 +52,7 @@ type Object struct {
 	Tags    map[string]string `json:"tags,omitempty"`
 	Lock    Lock              `json:"lock,omitzero"`
 	Upload  string            `json:"upload,omitempty"` // the multipart upload that made it
-	// NullStamp, in the latest version, is the stamp of an earlier one that is called Null.
+	// NullStamp, in the latest version, is the stamp of an earlier version whose ID is Null.
 	NullStamp int64 `json:"null,omitempty"`
 
 	at       string // the key of the record
@@ -158,7 +158,7 @@ func (b *Bucket) find(ctx context.Context, key, id string) (head, o Object, err 
 			return head, Object{}, ErrNoKey
 		case id == "" || id == head.Version():
 			return head, head, nil
-		case head.revision == seen: // so the version has not moved between the two reads
+		case head.revision == seen: // the version cannot have moved between the two reads
 			return head, Object{}, ErrNoVersion
 		}
 		o, err = b.read(ctx, key, b.earlierAt(key, head.stampOf(id)))

@@ -21,7 +21,7 @@ const (
 	fetchTimeout = time.Minute
 )
 
-// reader reads a range of files that follow each other. It fetches no block outside the range.
+// reader reads a byte range from a concatenation of files. It fetches no block outside the range.
 type reader struct {
 	ctx        context.Context
 	end        context.CancelFunc
@@ -74,7 +74,7 @@ func (r *reader) get(c cid.Cid) (ipld.Node, error) {
 	return r.dag.Get(ctx, c)
 }
 
-// next returns the next leaf, and its part that is in the range. It reads only inner nodes.
+// next returns the next leaf, and the part of it within the range. It reads only inner nodes.
 func (r *reader) next() (leaf piece, from, to int64, err error) {
 	for len(r.todo) > 0 {
 		p := r.todo[len(r.todo)-1]

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Recount claims content as often as records use it. A restore needs that, because its pins and the
-// records may be from different moments. It lowers no count, so writes may continue meanwhile.
+// Recount raises each claim's use count to the number of records that use it. A restore needs this,
+// as its pins and records may be out of step. No count is lowered, so writes may continue.
 func (s *Store) Recount(ctx context.Context) error {
 	all, err := s.List(ctx)
 	for _, b := range all {

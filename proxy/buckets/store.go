@@ -51,7 +51,7 @@ type Options struct {
 	ForReads func(context.Context) context.Context
 }
 
-// Store has the buckets of a cluster. Any goroutine may use it.
+// Store manages a cluster's buckets. It is safe for concurrent use.
 type Store struct {
 	o       Options
 	buckets records.Table[Settings]
@@ -70,7 +70,7 @@ const (
 
 // Settings is the record of a bucket.
 type Settings struct {
-	// ID is the name with a random suffix. A later bucket with the same name has another.
+	// ID is the name with a random suffix. A later bucket of the same name gets a new ID.
 	ID         string    `json:"id"`
 	Account    string    `json:"account,omitempty"` // empty: the operator's
 	Created    time.Time `json:"created"`
@@ -84,14 +84,14 @@ type Settings struct {
 	Closing bool `json:"closing,omitempty"`
 }
 
-// Retain is the retention of new objects that name none.
+// Retain is the default retention for new objects.
 type Retain struct {
 	Mode  string `json:"mode"`
 	Years int    `json:"years,omitempty"`
 	Days  int    `json:"days,omitempty"`
 }
 
-// Bucket is a bucket for one request. Its reads see every change that was acknowledged before it
+// Bucket is a handle for one request. Its reads see every change that was acknowledged before it
 // was looked up, and do not ask the leader again.
 type Bucket struct {
 	Settings
@@ -114,7 +114,7 @@ func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
 	return s.bucketOf(r), err
 }
 
-// OwnBucket is Bucket for the buckets that the owner of ctx may change. Others do not exist for it.
+// OwnBucket is like Bucket, but returns ErrNoBucket unless the owner of ctx may change the bucket.
 func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
 	b, err := s.Bucket(ctx, name)
 	if err == nil && !b.belongsTo(consensus.OwnerOf(ctx)) {
@@ -227,7 +227,7 @@ func (b *Bucket) Remove(ctx context.Context) error {
 }
 
 // Give hands the bucket and its website over to the account with a name or ID. The objects count
-// for its quota, even beyond the limit. The website must fit, or nothing changes.
+// toward its quota and may exceed it. The website must fit the quota, or nothing changes.
 func (b *Bucket) Give(ctx context.Context, account string) error {
 	to, err := access.OwnerNamed(ctx, b.s.o.State, account)
 	if err == nil && b.Site.On {
@@ -247,8 +247,8 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	return nil
 }
 
-// HandOver gives the buckets of an account to another. Their claims move with all others of that
-// account.
+// HandOver gives the buckets of an account to another. Their claims move along with the account's
+// other claims.
 func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
 	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
 	for i, b := range all {
@@ -264,10 +264,10 @@ func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }
 
-// below returns the prefix of the keys of one kind of the bucket's records.
+// below returns the key prefix for one kind of the bucket's records.
 func (b *Bucket) below(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
 
-// Shown returns the bucket for clients.
+// Shown returns the bucket as clients see it.
 func (b *Bucket) Shown() wire.Bucket {
 	shown := wire.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
 		Created: b.Created, Versioning: b.Versioning}

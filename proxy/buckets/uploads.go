@@ -107,7 +107,7 @@ func (b *Bucket) Parts(ctx context.Context, u Upload) ([]Part, error) {
 	return parts, err
 }
 
-// Extents returns the parts that make up an object; none if it was stored at once.
+// Extents returns the parts that make up an object; none for a single-part upload.
 func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error) {
 	pages, err := valuesOf(ctx, b.layouts(o.Upload))
 	for _, page := range pages {
@@ -116,7 +116,7 @@ func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error
 	return all, err
 }
 
-// PutPart stores a part in place of an earlier one with its number. It is as safe as an object.
+// PutPart stores a part, replacing any with the same number. It is as durable as an object.
 func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
 	p := Part{Number: number, Modified: b.s.o.Pins.Now().UTC()}
 	store := b.storing(from, &p.Content, false)
@@ -177,8 +177,9 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	})
 }
 
-// Completed returns the latest version of a key if an upload has made it, or else ErrNoUpload. It
-// waits for the holders, which the request that completed the upload may not have done.
+// Completed returns the latest version of a key if this upload created it, and otherwise
+// ErrNoUpload. It waits for the holders, which the request that completed the upload may not have
+// done.
 func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, error) {
 	o, err := b.head(ctx, key)
 	if err != nil || o.Upload != upload || upload == "" {
@@ -191,9 +192,8 @@ func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, err
 // maxRecut bounds the bytes that join reads while the client waits.
 const maxRecut = 1 << 30
 
-// join makes one file of several by linking their leaves. If a file ends within a leaf, that would
-// give a different CID from a single upload. join then rechunks the bytes, unless there are too
-// many.
+// join concatenates files by linking their leaves. If a file ends within a leaf, that would give a
+// different CID from a single upload. join then rechunks the bytes, unless there are too many.
 func (b *Bucket) join(ctx context.Context, to ipld.DAGService, files []Content) (Content, error) {
 	size, aligned := int64(0), true
 	for _, file := range files {

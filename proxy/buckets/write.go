@@ -15,7 +15,7 @@ import (
 // Source stores the content of an object or a part.
 type Source func(context.Context, ipld.DAGService) (Content, error)
 
-// Same is the source of content that the cluster already has.
+// Same returns a Source for content that the cluster already has.
 func Same(c Content) Source {
 	return func(context.Context, ipld.DAGService) (Content, error) { return c, nil }
 }
@@ -30,7 +30,7 @@ func (c Condition) check(o Object) error {
 	return c(o)
 }
 
-// Put stores content as the latest version of o.Key, if the condition holds for the present one.
+// Put stores content as the latest version of o.Key, if the condition holds for the current one.
 // The metadata import=car also imports the content as a CAR file.
 func (b *Bucket) Put(ctx context.Context, o Object, from Source, when Condition) (Object, error) {
 	return b.put(ctx, o, from, when, func(context.Context, *change) error { return nil })
@@ -156,7 +156,7 @@ type Deletion struct {
 	Refused error
 }
 
-// Delete makes deletions in order, and fills in their results. After an error some may be done.
+// Delete applies deletions in order and fills in their results. On error, some may have applied.
 func (b *Bucket) Delete(ctx context.Context, all ...*Deletion) error {
 	for len(all) > 0 {
 		n := 1 // a commit changes each key once

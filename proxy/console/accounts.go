@@ -10,7 +10,7 @@ import (
 // accountsRoot is the path of the page with all accounts.
 const accountsRoot = adminRoot + "/accounts"
 
-// The routes of the API for accounts.
+// Routes of the accounts API.
 const accountsRoute, tenantsRoute = "/access/accounts", "/access/tenants"
 
 func accountsPage(c *call) error { return c.showAccounts(noticeOf(c.r)) }

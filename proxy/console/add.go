@@ -28,7 +28,7 @@ import (
 const (
 	// maxShown is how many of the added files a page lists.
 	maxShown = 100
-	// resolveTimeout limits the search for the CID of a path or name.
+	// resolveTimeout limits the time to resolve a path or name to a CID.
 	resolveTimeout = 20 * time.Second
 )
 

@@ -88,7 +88,7 @@ func createUser(c *call) error {
 	if err != nil {
 		return err
 	}
-	if c.isAnonymous() { // the first user closes the cluster, and stays signed in
+	if c.isAnonymous() { // creating the first user ends open access, so sign them in
 		session, err := c.o.Sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
 		if err == nil && session != nil {
 			http.SetCookie(c.w, session)

@@ -54,10 +54,10 @@ func commandRequest(ctx context.Context, name string, options url.Values) *http.
 }
 
 // invoke calls a handler, and returns the error that its response reports. Unless out is nil, it
-// receives the body: a *[]byte as it is, and any other type as JSON.
+// receives the body: raw for a *[]byte, and otherwise decoded from JSON.
 func invoke(h http.Handler, r *http.Request, out any) (err error) {
 	defer func() {
-		if p := recover(); p == http.ErrAbortHandler { // as net/http compares it
+		if p := recover(); p == http.ErrAbortHandler { // compared with ==, as in net/http
 			err = fault.With(http.StatusServiceUnavailable,
 				fmt.Errorf("%s: lost the connection to the peer that ran it", r.URL.Path))
 		} else if p != nil {

@@ -15,8 +15,8 @@ import (
 // assetRoot is the path of the static files.
 const assetRoot = Root + "static/"
 
-// static has our own files and unmodified libraries with their licences: htmx 2.0.11, uPlot 1.6.32
-// and the htmx extension of idiomorph 0.7.4.
+// static holds our own files and unmodified libraries with their licences: htmx 2.0.11, uPlot
+// 1.6.32 and the htmx extension of idiomorph 0.7.4.
 //
 //go:embed static
 var static embed.FS

@@ -6,7 +6,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// auditShown is how many entries the page has.
+// auditShown is how many entries the page shows.
 const auditShown = 500
 
 // auditPage shows the audit log, with the latest entry first.

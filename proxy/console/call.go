@@ -95,8 +95,8 @@ func explain(status int) (title, advice string) {
 	return "Something went wrong", "Try again. If it still fails, check the log of this peer."
 }
 
-// withOverview loads the overview for a page that also works without a leader. Its reads then
-// return the last known state of this peer.
+// withOverview loads the overview for a page that also works without a leader. In that case the
+// page reads this peer's last known state.
 func withOverview(page handler) handler {
 	return func(c *call) (err error) {
 		if c.cluster, err = c.o.Overview(c.ctx); err != nil {
@@ -109,7 +109,7 @@ func withOverview(page handler) handler {
 	}
 }
 
-// withLeader loads the overview, and fails soon if the cluster has no leader. Without this check,
+// withLeader loads the overview, and fails fast if the cluster has no leader. Without this check,
 // handle would wait much longer for one.
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
@@ -170,7 +170,7 @@ func (c *call) send(status int, contentType, caching string, body []byte) error 
 	h := c.w.Header()
 	h.Set("Content-Type", contentType)
 	h.Set("Cache-Control", caching)
-	// With a length, the browser sees the end of a page while it still uploads.
+	// With Content-Length, the browser sees the end of a page even while it is still uploading.
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	c.w.WriteHeader(status)
 	_, _ = c.w.Write(body) // fails only if the browser has disconnected

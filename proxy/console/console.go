@@ -80,7 +80,7 @@ type Console struct {
 func New(o Options) *Console {
 	c := &Console{o: o, assets: loadAssets()}
 	c.pages = loadPages(c.assets)
-	c.pictures, _ = lru.New[string, []byte](maxCached) // fails only without a size
+	c.pictures, _ = lru.New[string, []byte](maxCached) // fails only if the size is 0
 	for _, r := range routes() {
 		if r.method == http.MethodPost && r.pattern != access.SignInPath { // changes need a leader
 			r.handle = withLeader(r.handle)
@@ -118,7 +118,7 @@ type route struct {
 	handle          handler
 }
 
-// routes lists all routes. Package access has the scopes that each one requires.
+// routes lists all routes. Package access defines the scopes that each one requires.
 func routes() []route {
 	pin, admin := withOverview(withPin(pinPage)), withLeader(adminPage)
 	unpinning := withOverview(withPin(unpinPage))

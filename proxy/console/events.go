@@ -13,8 +13,8 @@ const recentEvents = 50
 
 // Events reads the changes of the pinset that this peer has recorded.
 type Events interface {
-	// RecentEvents returns up to limit of the latest changes, the oldest first. GET
-	// /events?since=since continues after them.
+	// RecentEvents returns up to limit of the latest changes, the oldest first. Pass since to GET
+	// /events to continue after them.
 	RecentEvents(limit int) (recent []wire.Event, since string)
 	// EventsBefore calls f with the changes before a time, the latest first, until f returns false.
 	EventsBefore(ctx context.Context, until time.Time, f func(wire.Event) bool) error

@@ -22,7 +22,7 @@ const folderType = 1
 
 func (e entry) isFolder() bool { return e.Type == folderType }
 
-// listings caches the entries of folders by CID, so they never go out of date.
+// listings caches folder entries. The key is the CID, so they never go stale.
 type listings struct {
 	mu      sync.Mutex
 	folders map[string][]entry
@@ -71,8 +71,8 @@ func hashes(all []located) (cids []string) {
 	return cids
 }
 
-// findFiles returns up to a page of the entries below some folders whose names contain a text. It
-// searches breadth first. complete is false if it has reached a limit or an unreadable folder.
+// findFiles searches the queued folders breadth first for entries whose names contain text, and
+// returns up to a page. complete is false if it has reached a limit or an unreadable folder.
 func (c *Console) findFiles(ctx context.Context, queue []located,
 	text string) (found []located, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)

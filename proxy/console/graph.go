@@ -137,7 +137,7 @@ func peerHas(links member.Answers[wire.Links], i, other int) bool {
 		links.All[other].ID.String())
 }
 
-// nodeHas reports whether a peer says that its node is connected to that of another.
+// nodeHas reports whether a peer says that its node is connected to another peer's node.
 func nodeHas(links member.Answers[wire.Links], i, other int) bool {
 	node := links.All[other].Value.Node
 	return links.All[i].Err == nil && node != "" && slices.Contains(links.All[i].Value.Swarm, node)

@@ -131,7 +131,7 @@ func newHour(answers member.Answers[history.Hour]) hour {
 }
 
 // column returns the index of a metric in a peer's samples, and sets the unit of its chart. It
-// returns -1 if the peer runs another version, without this metric.
+// returns -1 if the peer runs a version that lacks this metric.
 func column(h history.Hour, f *figure) int {
 	i := slices.IndexFunc(h.Lines, func(l history.Line) bool { return l.Name == f.Name })
 	if i >= 0 {
@@ -176,7 +176,7 @@ func decimal(v float64) string {
 	return text
 }
 
-// fitUnit returns a readable unit for a value, and its size in the original unit.
+// fitUnit returns a readable unit for a value, and that unit's size in the original unit.
 func fitUnit(unit string, value float64) (name string, scale float64) {
 	type step struct {
 		name  string

@@ -96,7 +96,7 @@ func periods(now time.Time) []period {
 
 func periodPath(name string) string { return historyRoot + "?period=" + name }
 
-// zoneCookie has the browser's offset from UTC in minutes. console.js sets it.
+// zoneCookie holds the browser's offset from UTC in minutes. console.js sets it.
 const zoneCookie = "zone"
 
 // zoneOf returns the time zone of the browser, or UTC if it is unknown.

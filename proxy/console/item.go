@@ -52,7 +52,7 @@ func itemPage(c *call, pl place) error {
 		return err
 	}
 	e, err := pl.stat(p)
-	if err != nil && (pl.name == nil || p != "/") { // a name needs no content to be managed
+	if err != nil && (pl.name == nil || p != "/") { // names without content can be managed too
 		return err
 	}
 	at := located{e, pl, p}
@@ -71,7 +71,7 @@ func itemPage(c *call, pl place) error {
 	return c.show("item", marks.Show(d.Name), d)
 }
 
-// targets returns the folders above and beside a path. Without them, the user can type a path.
+// targets returns the ancestor and sibling folders of p. If that fails, the user can type a path.
 func (c *call) targets(pl place, p string) (folders []link) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
@@ -108,7 +108,7 @@ func (c *call) previewOf(at located, shown row, timeout time.Duration) (p previe
 		below := make([]located, len(entries))
 		for i, e := range entries {
 			below[i] = located{entry: e}
-			if checkName(e.Name) == nil { // no path leads to other names
+			if checkName(e.Name) == nil { // other names cannot appear in a path
 				below[i] = located{e, at.place, path.Join(at.path, e.Name)}
 			}
 		}
@@ -117,7 +117,7 @@ func (c *call) previewOf(at located, shown row, timeout time.Duration) (p previe
 	return p
 }
 
-// pager has the position in a long list. First and Last count from 1.
+// pager is the position in a long list. First and Last count from 1.
 type pager struct {
 	First, Last, Total int
 	Previous, Next     string

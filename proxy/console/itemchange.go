@@ -64,7 +64,7 @@ func moveItem(c *call, pl place, p string) (next string, err error) {
 }
 
 // moveTarget returns the new path of p for some user input: a name, or a relative or absolute path.
-// With a slash at its end, the input is the folder to move into.
+// With a trailing slash, the input is the folder to move into.
 func moveTarget(p, input string) (string, error) {
 	if p == "/" {
 		return "", errRoot()

@@ -29,7 +29,7 @@ type nameData struct {
 	KeptFor            string                    // in days
 	About              map[string]contents.About // of the versions, by CID
 	Changes            []*historyLine
-	Bucket             string // whose website it is
+	Bucket             string // the bucket published under this name
 	CanManage, CanDeny bool
 }
 
@@ -111,7 +111,7 @@ func changeName(c *call, pl place) error {
 func (c *call) checkLatest(pl place, undo string) error {
 	changes, err := c.o.Names.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || c.nameLines(changes, c.o.Pins.Now())[0].Undo != undo) &&
-		c.mayManage(pl.name.Account) { // or the change fails with a better reason
+		c.mayManage(pl.name.Account) { // otherwise the change fails with a clearer error
 		return outdated(pl.Title)
 	}
 	return err

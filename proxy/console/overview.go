@@ -90,7 +90,7 @@ func actions() []action {
 	}
 }
 
-// retryAll makes all peers retry their failed pins at once.
+// retryAll makes all peers retry their failed pins immediately.
 func retryAll(c *call) error {
 	if err := c.callAPI(http.MethodPost, "/pins/recover", nil, nil); err != nil {
 		return err

@@ -24,11 +24,11 @@ const (
 	maxPixels = 26_000_000
 	// maxCached is how many small pictures are cached. Each has a few kilobytes.
 	maxCached = 500
-	// samples is how many pixels of the original are averaged for a pixel, in each direction.
+	// samples is how many source pixels are averaged per output pixel, along each axis.
 	samples = 4
 )
 
-// picture serves an image in the size for the list or, with ?large, for its own page. The
+// picture serves a thumbnail for the list or, with ?large, a larger image for the item's page. The
 // response is always a JPEG that this peer has encoded, never the original file.
 func picture(c *call) error {
 	file, err := parseCID(c.r.PathValue("cid"))
@@ -143,7 +143,7 @@ func rotate(file []byte, decoded image.Image) image.Image {
 // Bounds implements image.Image.
 func (t rotated) Bounds() image.Rectangle {
 	size := t.Image.Bounds().Size()
-	if t.orientation >= 5 { // turned by a quarter
+	if t.orientation >= 5 { // rotated by 90 degrees
 		size.X, size.Y = size.Y, size.X
 	}
 	return image.Rectangle{Max: size}

@@ -27,10 +27,10 @@ func (p pinned) Path() string { return pinPath(p.Cid) }
 // Title returns the heading of the pin's page.
 func (p pinned) Title() string { return cmp.Or(p.Name, "Unnamed") }
 
-// Whole is false for one of several pins that share their content.
+// Whole reports whether the pin is an ordinary one, rather than part of sharded content.
 func (p pinned) Whole() bool { return p.Type == api.DataType }
 
-// withPin loads the pin in the path of the request before it calls handle.
+// withPin loads the pin named in the request path before it calls handle.
 func withPin(handle func(*call, pinned) error) handler {
 	return func(c *call) error {
 		named, err := parseCID(c.r.PathValue("cid"))
@@ -61,7 +61,7 @@ type pinData struct {
 	State      pinState
 	Owner      string
 	Preview    preview
-	Names      []place // that have it as a version
+	Names      []place // names that have it as a version
 	Holders    []string
 	Peers      []pinPeer
 

@@ -22,8 +22,8 @@ import (
 const (
 	// formTime is the format of a datetime-local input.
 	formTime = "2006-01-02T15:04:05"
-	// maxPinForm is the maximum size of the form of a pin. A pin can have 64 KiB of metadata, and the
-	// form encodes a byte as up to three.
+	// maxPinForm is the maximum size of the form of a pin. A pin can have 64 KiB of metadata, and form
+	// encoding can triple that.
 	maxPinForm = 256 << 10
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// errOldStays reports a replacement that has only added the new pin.
+// errOldStays means that a replacement added the new pin but did not remove the old one.
 var errOldStays = errors.New("the old pin was not removed")
 
 // replacePin replaces a pin with an upload, and keeps its name, labels and number of copies. If a
@@ -77,7 +77,7 @@ func formatOf(like api.Cid) url.Values {
 		"raw-leaves": {strconv.FormatBool(version > 0)}}
 }
 
-// recoverPin makes the peers retry a pin at once.
+// recoverPin makes the peers retry a pin immediately.
 func recoverPin(c *call, pin pinned) error { return c.retry(pin, "recovered") }
 
 // retry makes the peers retry a pin, and opens its page with the notice of an action.
@@ -97,7 +97,7 @@ func uploadMissing(c *call, pin pinned) error {
 	return c.retry(pin, "mended")
 }
 
-// storeMissing stores an upload that must have this CID: a file, a folder, or a CAR file with it.
+// storeMissing stores an upload that must have this CID: a file, a folder, or a CAR containing it.
 func (c *call) storeMissing(wanted api.Cid) error {
 	name := c.upload.first
 	if c.upload.onTop = onlyOne(); strings.HasSuffix(name, ".car") {

@@ -29,8 +29,8 @@ const (
 	maxSorted = 5000
 	// scanTimeout is how long a search may scan the pinset.
 	scanTimeout = 3 * time.Second
-	// maxScannable is how many pins a search can scan in that time. Larger pinsets are scanned from
-	// the newest pin on, which is slower.
+	// maxScannable is how many pins a search can scan in that time. Larger pinsets are scanned newest
+	// first, which is slower.
 	maxScannable = 300_000
 	// statusTimeout is how long a page waits for the peers to report the state of its pins.
 	statusTimeout = 1500 * time.Millisecond
@@ -212,7 +212,7 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 		if err == nil {
 			err = f(pin)
 		}
-		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) { // else it has just been removed
+		if err != nil && !errors.Is(err, clusterstate.ErrNotFound) { // not found: just removed
 			return "", err
 		}
 		ctx = consensus.WithStale(ctx) // the first read has brought this peer up to date

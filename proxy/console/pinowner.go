@@ -49,8 +49,8 @@ func (c *call) checkEditable(cid api.Cid) error {
 		strings.Join(slices.Compact(owners), " and "))
 }
 
-// mayRemove reports whether the user can remove a claim on a pin. Those of names and buckets end
-// only with their versions and objects.
+// mayRemove reports whether the user can remove a claim on a pin. Claims held by names and buckets
+// are removed only with their versions and objects.
 func (c *call) mayRemove(cid api.Cid) bool {
 	claims, _ := c.o.Pins.Owners(c.ctx, cid) // none if it has just been removed
 	return slices.ContainsFunc(claims, func(claim pinset.Claim) bool {

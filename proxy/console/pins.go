@@ -65,7 +65,7 @@ type pinsData struct {
 	CanPin   bool
 }
 
-// Live reports whether the list reloads itself. Searches do not, because they cost too much.
+// Live reports whether the list reloads itself. Searches are too expensive to reload.
 func (d pinsData) Live() bool { return d.Fault == "" && !d.needsSort() && d.Pager.First <= 1 }
 
 // pinsPage shows the list of content, or the page of a pin if the search text is its CID.

@@ -19,7 +19,7 @@ type pinSearch struct {
 	Project string
 	State   string // one of pinFilters
 	Sort    string // one of pinSorts
-	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) are in links of earlier releases.
+	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) appear in links from earlier releases.
 	CID, Name, Meta string
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
@@ -43,7 +43,7 @@ type pinFilter struct {
 	unfinished   api.TrackerStatus // of any peer; 0: the filter is not about unfinished pins
 }
 
-const storedFilter = "held" // also in links of earlier releases
+const storedFilter = "held" // also appears in links from earlier releases
 
 func pinFilters() []pinFilter {
 	const waiting, fetching, failed = api.TrackerStatusPinQueued, api.TrackerStatusPinning,
@@ -99,7 +99,7 @@ func (s pinSearch) query() (pinquery.Query, pinFilter, error) {
 	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
-// keeps reports whether a pin is visible, is in the project and has the texts of the search.
+// keeps reports whether a pin is visible, is in the project and matches the search text.
 func (s pinSearch) keeps(p api.Pin) bool {
 	return !s.hidden[p.Cid] && (s.Project == "" || p.Metadata[projectKey] == s.Project) &&
 		hasText(p, s.Text) && hasText(p, s.CID)

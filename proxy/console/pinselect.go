@@ -23,7 +23,7 @@ import (
 const (
 	// maxSelected is how many pins one form can change.
 	maxSelected = 250_000
-	// maxAttempts is how often a change is tried when other users change the pin at the same time.
+	// maxAttempts is how many times a change is tried when it conflicts with other users' changes.
 	maxAttempts = 5
 )
 
@@ -210,8 +210,8 @@ func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
 	}
 }
 
-// undo restores the pins of a removal. A pin that has replaced one stays, because a collection may
-// have removed the old blocks.
+// undo restores the pins of a removal. A replacement pin is kept too, because garbage collection
+// may have removed the old blocks.
 func undo(c *call) error {
 	r, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
 	if errors.Is(err, clusterstate.ErrNotFound) {

@@ -16,8 +16,8 @@ import (
 
 const filesRoot = Root + "files"
 
-// place is an entry of Content whose folders open in the console: a published name, a pin, or the
-// tree of `ipfs files`.
+// place is an entry on the Content page that can be browsed: a published name, a pin, or the tree
+// of `ipfs files`.
 type place struct {
 	Title, Base string     // Base is the path of its page, and the prefix of its actions
 	name        *wire.Name // nil unless it is a published name
@@ -36,8 +36,8 @@ func (c *call) pinTop(title string, cid api.Cid) located {
 	return located{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
 }
 
-// withPlace calls handle with the name in the path of the request, or else with the tree of
-// `ipfs files`.
+// withPlace calls handle with the name in the request path, or otherwise with the tree of `ipfs
+// files`.
 func withPlace(handle func(*call, place) error) handler {
 	return func(c *call) error {
 		if c.r.PathValue("name") == "" {

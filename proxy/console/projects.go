@@ -17,7 +17,7 @@ const (
 	projectsTimeout = 1500 * time.Millisecond
 	// projectsCached is how long the sums are cached, as a multiple of the time they took.
 	projectsCached = 20
-	// projectsShown is how many projects a page shows before the user unfolds the rest.
+	// projectsShown is how many projects a page shows before the user expands the rest.
 	projectsShown = 8
 	// sizesChunk is how many pins have their sizes looked up at a time.
 	sizesChunk = 1000
@@ -29,10 +29,10 @@ type projects struct {
 	More bool // the scan was incomplete: there may be more projects, or pins in the last one
 }
 
-// First returns the projects that a page shows at once.
+// First returns the projects that a page shows initially.
 func (p projects) First() []projectData { return p.All[:min(projectsShown, len(p.All))] }
 
-// Rest returns the projects that a page folds away.
+// Rest returns the projects that a page collapses.
 func (p projects) Rest() []projectData { return p.All[min(projectsShown, len(p.All)):] }
 
 // projectData is a project with its size.

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// temporaryPin returns the options of an add whose pin only lasts until a name has the content.
+// temporaryPin returns add options for a pin that only has to last until a name holds the content.
 func temporaryPin() url.Values {
 	return url.Values{"expire-in": {"1h"}, "cid-version": {"1"}, "raw-leaves": {"true"}}
 }
@@ -67,7 +67,7 @@ func (c *call) isOneFile() bool {
 // titleOf returns the name of a file without its extension.
 func titleOf(file string) string { return cmp.Or(strings.TrimSuffix(file, path.Ext(file)), file) }
 
-// publishUpload gives an upload a new name.
+// publishUpload publishes an upload under a new name.
 func publishUpload(c *call) error {
 	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
 	c.upload.public = true
@@ -78,7 +78,7 @@ func publishUpload(c *call) error {
 	return c.createName(req)
 }
 
-// publishPin gives pinned content a new name. The pin stays.
+// publishPin publishes pinned content under a new name. The pin is kept.
 func publishPin(c *call, pin pinned) error {
 	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
 	if c.describe(c.ctx, req.Cid)[req.Cid].Kind == "file" {

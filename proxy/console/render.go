@@ -97,7 +97,7 @@ type view struct {
 // form is the user's input, with the error of the request.
 type form struct {
 	url.Values
-	What  string // the action: the field "do", or else the end of the path
+	What  string // the action: the field "do", otherwise the last path element
 	Fault string
 }
 
@@ -134,7 +134,7 @@ func (c *call) show(name, title string, data any) error {
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.o.Version}
 	if name != "signin" {
-		tenant := consensus.OwnerOf(c.ctx).Apart // the other pages show the things of all accounts
+		tenant := consensus.OwnerOf(c.ctx).Apart // the other pages show all accounts' resources
 		v.Path, v.CanAdd = section(c.r.URL.Path), !tenant && c.can(Root+"add", access.Add)
 		v.User = access.IdentityOf(c.ctx)
 		v.Nav = slices.DeleteFunc(navigation(), func(l link) bool {
@@ -184,8 +184,8 @@ type notice struct {
 	Bad        bool
 }
 
-// noticeOf returns the notice for the action in the query of a URL. Anybody can write a link, so
-// no text comes from there.
+// noticeOf returns the notice for the action in the query of a URL. Anybody can craft a link, so
+// the text itself never comes from the URL.
 func noticeOf(r *http.Request) notice {
 	q := r.URL.Query()
 	n, err := strconv.Atoi(q.Get("n"))

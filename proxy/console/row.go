@@ -120,7 +120,7 @@ func kindOf(name, root string) string {
 
 func isFolder(kind string) bool { return kind == "folder" || kind == "website" }
 
-// sizeOf returns the size of content in words. It is empty if the root block does not have it.
+// sizeOf returns the size of content in words. It is empty if the root block does not record it.
 func sizeOf(about contents.About) string {
 	if about.Kind == "" || about.Kind == "data" {
 		return ""

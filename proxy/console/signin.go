@@ -14,7 +14,7 @@ func signInPage(c *call) error {
 		nextPage(cmp.Or(c.form.Get("next"), c.r.URL.Query().Get("next"))), c.o.Sessions.Provider()})
 }
 
-// nextPage returns the page to open after the sign-in. It is always one of the console.
+// nextPage returns the page to open after the sign-in. It is always a console page.
 func nextPage(wanted string) string {
 	if strings.HasPrefix(wanted, Root) {
 		return wanted

@@ -65,12 +65,12 @@ func (s *summary) add(e wire.Event) bool {
 	line := s.latest[key]
 	begins := line == nil || line.from.Sub(e.At) > groupWithin
 	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
-	if s.more = full && !e.At.Equal(s.oldest); s.more { // events of the same time stay on one page
+	if s.more = full && !e.At.Equal(s.oldest); s.more { // simultaneous events stay on one page
 		return false
 	}
 	if begins {
 		line = &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
-		if e.By != "" { // else it is unknown
+		if e.By != "" { // otherwise the author is unknown
 			line.Who = s.who(e.By)
 		}
 		switch {
@@ -87,8 +87,8 @@ func (s *summary) add(e wire.Event) bool {
 	return true
 }
 
-// name adds the pin of an event to a line. Events of unpinned pins have no name, so the earlier
-// event that pinned it provides the name.
+// name adds the pin of an event to a line. Unpin events have no name, so it is taken from the
+// earlier pin event.
 func (s *summary) name(line *historyLine, e wire.Event) {
 	if e.Name != "" {
 		for _, p := range s.nameless[e.Cid] {
@@ -125,7 +125,7 @@ func (s *summary) forget(e wire.Event) {
 	}
 }
 
-// addChanges adds the changes of names during the time of the page, until the page is full.
+// addChanges adds the name changes within the page's time span, until the page is full.
 func (s *summary) addChanges(lines []*historyLine) {
 	lines = slices.DeleteFunc(lines, func(l *historyLine) bool {
 		return l.to.Before(s.from) || !l.to.Before(s.until) || s.more && l.to.Before(s.oldest)
@@ -158,7 +158,7 @@ func (c *call) nameLines(changes []wire.NameChange, now time.Time) (lines []*his
 	return lines
 }
 
-// addOutages adds the outages during the time of the page.
+// addOutages adds the outages within the page's time span.
 func (s *summary) addOutages(outages []wire.Outage, o wire.Overview) {
 	for _, outage := range outages {
 		end := outage.To

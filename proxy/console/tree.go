@@ -101,7 +101,7 @@ func (c filesTree) swap(p string) error {
 		return err
 	}
 	err := c.addInto(temporary)
-	if err == nil { // an upload takes long
+	if err == nil { // p may have changed during the upload
 		err = c.checkUnchanged(c.filesPlace(), p)
 	}
 	if err == nil {
@@ -190,11 +190,11 @@ func (v version) upload(to func(top string) string) error {
 		return err
 	}
 	err := v.publish(edits)
-	_ = v.c.callAPI(http.MethodDelete, "/pins/"+root.String(), nil, nil) // or it expires
+	_ = v.c.callAPI(http.MethodDelete, "/pins/"+root.String(), nil, nil) // expires if this fails
 	return err
 }
 
-// publish publishes a version with other CIDs at some paths. An empty one removes its path.
+// publish publishes a version with new CIDs at the given paths. An empty CID removes its path.
 func (v version) publish(edits map[string]string) error {
 	if v.name.Gone != nil {
 		return takenDown()

@@ -149,7 +149,7 @@ func checkName(name string) error {
 var errUnwanted = errors.New("the consumer of the upload has returned")
 
 // feed passes the files to use as a multipart stream, with file names encoded as the APIs expect.
-// An error of the upload takes precedence over one of use.
+// An upload error takes precedence over an error from use.
 func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Reader) error) error {
 	u.begun = true
 	from, to := io.Pipe()

@@ -44,7 +44,7 @@ type Contents struct {
 // New returns Contents with an empty cache. It also serves the requests of other members.
 func New(describe Describer, peers ask.Members) *Contents {
 	s := &Contents{describe: describe}
-	s.cache, _ = lru.New[api.Cid, About](maxCached) // fails only without a size
+	s.cache, _ = lru.New[api.Cid, About](maxCached) // fails only if the size is 0
 	s.question = ask.New(peers, "/node/contents", timeout, s.answer)
 	return s
 }

@@ -21,13 +21,13 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// RetryAfter is the header Retry-After of every 503, in seconds. An election takes about that long.
+// RetryAfter is the Retry-After header of every 503, in seconds. An election takes about that long.
 const RetryAfter = "1"
 
 // StreamError is the trailer for an error after the first byte of a response.
 const StreamError = "X-Stream-Error"
 
-// StreamStatus is the trailer of the REST API with the status that such an error would have had.
+// StreamStatus is the REST API's trailer for the status that such an error would have had.
 const StreamStatus = "X-Stream-Status"
 
 // With attaches an HTTP status to err without changing its text.
@@ -38,9 +38,9 @@ func Errorf(status int, format string, args ...any) error {
 	return With(status, fmt.Errorf(format, args...))
 }
 
-// Status maps an error to an HTTP status; nothing else does. An error in the chain with a method
-// HTTPStatus() int decides first, then the sentinels of consensus and of the libraries. Any other
-// error is a 500.
+// Status maps an error to an HTTP status; nothing else does. An error in the chain with an
+// HTTPStatus() int method takes precedence, then the sentinels of consensus and of the libraries.
+// Any other error is a 500.
 func Status(err error) int {
 	if status := httperr.Status(err); status != 0 {
 		return status

@@ -101,7 +101,7 @@ func NotAllowed(w http.ResponseWriter, r *http.Request, allowed []string) error 
 	return Errorf(http.StatusMethodNotAllowed, "method %s not allowed", r.Method)
 }
 
-// Log logs the error of a request, and returns its status. Only faults of the server are warnings.
+// Log logs the error of a request, and returns its status. Only server errors are warnings.
 func Log(logger *slog.Logger, message string, r *http.Request, err error) (status int) {
 	status, level := Status(err), slog.LevelDebug
 	if status >= http.StatusInternalServerError && r.Context().Err() == nil {

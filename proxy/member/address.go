@@ -16,8 +16,8 @@ import (
 // own node only. In a response it names the sender.
 const Header = "X-Underlay-Peer"
 
-// Addressed routes a request to the peer that it names: to Alone for this peer, else to the other
-// one. Cluster serves requests that name none. Use [Address] to make one.
+// Addressed routes a request to the peer that it names: to Alone if that is this peer, and
+// otherwise over the network. Cluster serves requests that name no peer. Create it with [Address].
 type Addressed struct {
 	Peers
 	Alone   http.Handler // responds for this peer's own node
@@ -36,13 +36,13 @@ func Address(peers Peers, named func(*http.Request) string, alone, cluster http.
 		Alone: answering(peers.ID(), alone)}
 	a.forward = &httputil.ReverseProxy{
 		Transport:     peers.Transport(),
-		FlushInterval: -1, // at once
+		FlushInterval: -1, // immediately
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", r.In.Header.Get(Header)
-			// Unchanged even if it is invalid, because the other peer reports that.
+			// Pass the query on even if it is invalid, so that the other peer reports the error.
 			r.Out.URL.RawQuery = r.In.URL.RawQuery
 			r.Out.Host = r.In.Host
-			// Package upload looks for proxies.
+			// Package upload uses this header to detect proxies.
 			if through := r.In.Header["X-Forwarded-For"]; through != nil {
 				r.Out.Header["X-Forwarded-For"] = through
 			}

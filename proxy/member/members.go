@@ -4,7 +4,7 @@
 //
 // Members trust each other. The peer that a client connects to authorizes its requests.
 //
-// Start reading at [Address]. Package ask has the questions between members.
+// Start reading at [Address]. Package ask implements the queries between members.
 package member
 
 import (

@@ -16,7 +16,7 @@ import (
 // UnreachableHeader lists the peers that are missing from a response for the whole cluster.
 const UnreachableHeader = "X-Underlay-Unreachable"
 
-// report collects the gaps of a response while a kubo command makes it.
+// report records what is missing from a response while a kubo command produces it.
 type report struct {
 	mu      sync.Mutex
 	missing []string
@@ -47,8 +47,8 @@ func isMissing(ctx context.Context, id peer.ID) bool {
 	return slices.Contains(r.missing, id.String())
 }
 
-// ReportBroken records that the response to the request of ctx is incomplete. It may be partly
-// sent.
+// ReportBroken records that the response to the request of ctx is incomplete. Part of it may
+// already have been sent.
 func ReportBroken(ctx context.Context, err error) {
 	if r, ok := ctx.Value(reportKey{}).(*report); ok {
 		r.mu.Lock()

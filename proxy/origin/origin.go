@@ -77,7 +77,7 @@ func hostOf(r *http.Request) string {
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 }
 
-// Scheme returns the scheme by which a browser has reached this peer or the proxy before it.
+// Scheme returns the scheme by which a browser has reached this peer or the proxy in front of it.
 func Scheme(r *http.Request) string {
 	if r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https") {
 		return "https"
@@ -85,7 +85,7 @@ func Scheme(r *http.Request) string {
 	return "http"
 }
 
-// ThroughProxy reports whether a proxy has left its header in the request.
+// ThroughProxy reports whether a proxy has added one of its headers to the request.
 func ThroughProxy(r *http.Request) bool {
 	for _, added := range []string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"} {
 		if r.Header.Get(added) != "" {

@@ -57,8 +57,8 @@ func (o draft) alerts() []wire.Alert {
 	return all
 }
 
-// downAlert describes a peer that does not answer. After the loss of its disk, a new member has its
-// name.
+// downAlert describes a peer that does not answer. If it lost its disk, a new member may have taken
+// its name.
 func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
 	a := wire.Alert{Grave: true, Kind: wire.AlertDown, Peer: p.ID, Since: p.Seen,
 		Text: fmt.Sprintf("%s does not answer.", p.Label()),

@@ -1,9 +1,9 @@
 // Package overview describes the state of the whole cluster, as one peer sees it: its members, the
-// leader, and all problems with their repairs.
+// leader, and all problems with their remedies.
 //
 // An overview is at most a second old. It needs no leader, and waits only a few seconds for peers
-// that do not answer. Concurrent requests share one overview. Its parts may be of slightly
-// different times.
+// that do not answer. Concurrent requests share one overview. Its parts may date from slightly
+// different moments.
 //
 // Start reading at [Collector].
 package overview
@@ -109,7 +109,7 @@ func (o *draft) complete() {
 			continue
 		}
 		furthest = max(furthest, p.Consensus.Applied)
-		// An isolated peer may report a former leader. The latest term is right.
+		// An isolated peer may report a former leader. The highest term wins.
 		if p.Consensus.Term > o.Term || p.Consensus.Term == o.Term && o.Leader == "" {
 			o.Leader, o.Term = p.Consensus.Leader, p.Consensus.Term
 		}

@@ -17,8 +17,8 @@ import (
 const (
 	// countPause is the minimum pause between two counts.
 	countPause = 2 * time.Second
-	// countShare is the length of the pause as a multiple of the last count, which takes seconds for
-	// many pins.
+	// countShare is the pause as a multiple of the last count's duration, which can be seconds in a
+	// large pinset.
 	countShare = 20
 	// countTimeout is how long an overview waits for the first count after a peer has come or gone.
 	countTimeout = 500 * time.Millisecond
@@ -50,8 +50,8 @@ func NewCounter(pins Statuses, logger *slog.Logger) *Counter {
 		changed: make(chan struct{}, 1)}
 }
 
-// Copies returns a recent count with these peers reachable. Without one it waits a moment, and
-// returns nil if counting takes longer.
+// Copies returns a recent count taken while the peers in reach were reachable. If there is none, it
+// waits briefly, and returns nil if counting takes longer.
 func (c *Counter) Copies(ctx context.Context, reach string) *wire.Copies {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()

@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/proxy/member"
 )
 
-// Graph returns all connections in the format of IPFS Cluster, as seen by the peer asked. A peer
+// Graph returns all connections in the format of IPFS Cluster, as seen by the queried peer. A peer
 // that does not answer appears only as a member.
 func Graph(asked peer.ID, links member.Answers[wire.Links]) api.ConnectGraph {
 	g := api.ConnectGraph{

@@ -41,7 +41,7 @@ func (o draft) down() (names []string) {
 	return names
 }
 
-// noMarginText is the warning before the loss of the majority.
+// noMarginText is the warning that one more failure would lose the quorum.
 const noMarginText = "If one more peer fails, nothing can be changed."
 
 // next describes the effect of another failure.

@@ -18,14 +18,14 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Limits of a pin in bytes. Every peer loads it, and lists contain it.
+// Size limits of a pin, in bytes. Every peer loads each pin, and listings include it.
 const (
 	maxName     = 4 << 10
 	maxMetadata = 64 << 10
 )
 
-// Parse parses and checks the parameters for a pin, with the names of the REST API. now is the time
-// at which pins end. Its errors have the status 400.
+// Parse parses and checks a pin's parameters, named as in the REST API. now is the cluster time,
+// against which pins expire. Its errors have status 400.
 func Parse(q url.Values, now time.Time) (api.PinOptions, error) {
 	var o api.PinOptions
 	if err := PlainTimes(q, now); err != nil {
@@ -40,8 +40,8 @@ func Parse(q url.Values, now time.Time) (api.PinOptions, error) {
 	return o, nil
 }
 
-// PlainTimes converts the end of a pin to the form that IPFS Cluster parses. It refuses an end
-// before now.
+// PlainTimes rewrites a pin's expiry in q to the form that IPFS Cluster parses. It refuses an
+// expiry in the past.
 func PlainTimes(q url.Values, now time.Time) error {
 	if text := q.Get("expire-in"); text != "" {
 		d, err := human.ParseLifetime(text)
@@ -49,7 +49,7 @@ func PlainTimes(q url.Values, now time.Time) error {
 			return fault.Errorf(http.StatusBadRequest, "parameter expire-in invalid: %w", err)
 		}
 		q.Set("expire-in", d.String())
-		if d >= time.Second && q.Get("expire-at") == "" { // IPFS Cluster refuses a shorter time
+		if d >= time.Second && q.Get("expire-at") == "" { // IPFS Cluster refuses a shorter duration
 			q.Set("expire-at", now.Add(d).Format(time.RFC3339Nano))
 		}
 	}

@@ -1,7 +1,7 @@
 // Package pinquery selects pins page by page, for the lists of the REST API and the console.
 //
 // Promise: a cursor stays valid while the pinset changes, and memory does not grow with the size of
-// the pinset. Not promised: a view of one moment, because pins are read in several chunks.
+// the pinset. Not promised: a consistent snapshot, because pins are read in several chunks.
 //
 // Start reading at [Each].
 package pinquery
@@ -28,8 +28,8 @@ type Source interface {
 	ScanPins(ctx context.Context, q pinset.Query, f func(api.Pin) error) (next string, err error)
 }
 
-// Query selects the pins that meet all its conditions. They are ordered by the value of the first
-// metadata key, else by name if there is a prefix, else by ByName or ByDate, else by CID.
+// Query selects the pins that meet all its conditions. The order is the first that applies: by the
+// value of the first metadata key, by name if there is a prefix, ByName or ByDate, by CID.
 type Query struct {
 	NamePrefix     string
 	Meta           map[string]string  // an empty value matches any

@@ -29,7 +29,7 @@ func (s *Service) create(ctx context.Context, pin Pin) (request, error) {
 	return made, nil
 }
 
-// replace replaces a request in one step. An unknown one is an errNoRequest.
+// replace replaces a request atomically. It returns errNoRequest for an unknown ID.
 func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, error) {
 	var made request
 	err := s.change(ctx, func(d *draft) error {
@@ -49,7 +49,7 @@ func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, 
 	return made, nil
 }
 
-// remove ends a request and its claim. An unknown one is an errNoRequest.
+// remove deletes a request and its claim. It returns errNoRequest for an unknown ID.
 func (s *Service) remove(ctx context.Context, id requestID) error {
 	err := s.change(ctx, func(d *draft) error {
 		old, err := s.findOwn(d.ctx, id)
@@ -92,7 +92,7 @@ func (s *Service) find(ctx context.Context, id requestID) (record, error) {
 	}
 	r, err := decodeRecord(v)
 	if err == nil && r.id != id {
-		err = errNoRequest // another one with the same time
+		err = errNoRequest // another request with the same timestamp
 	}
 	if err != nil {
 		return record{}, err
@@ -100,8 +100,8 @@ func (s *Service) find(ctx context.Context, id requestID) (record, error) {
 	return s.owned(ctx, r)
 }
 
-// owned decodes the rest of a record. Earlier releases stored no account there, but did in the
-// claim if the account had a quota.
+// owned decodes the rest of a record. Earlier releases stored the account only in the claim, and
+// only if it had a quota.
 func (s *Service) owned(ctx context.Context, r record) (record, error) {
 	r, err := r.whole()
 	if err != nil || r.account != consensus.Anybody {
@@ -176,7 +176,7 @@ type draft struct {
 	cids []*cidDraft
 }
 
-// store stores a request, if the one with its time has this revision.
+// store stores a request, provided the record under its timestamp is at this revision.
 func (d *draft) store(r request, revision uint64) error {
 	data, err := r.encode()
 	if err != nil {

@@ -28,7 +28,7 @@ func (r request) wanted() api.Pin {
 // cidDraft is the part of a change for one CID.
 type cidDraft struct {
 	pinset.Entry         // after the change
-	before       api.Pin // undefined: there was none
+	before       api.Pin // undefined if there was no pin
 	held         bool    // it has earlier requests, so the holders are known
 	made, ended  []request
 	successor    api.Cid       // without other requests, the pin stays until this CID is held
@@ -56,7 +56,7 @@ func (d *draft) on(c api.Cid) (*cidDraft, error) {
 	return on, nil
 }
 
-// finish adds the operations on pins and returns all.
+// finish adds the pin operations and returns all operations.
 func (d *draft) finish() ([]pinset.Op, error) {
 	for _, on := range d.cids {
 		if err := d.finishOn(on); err != nil {
@@ -114,8 +114,8 @@ func (on *cidDraft) knownToBeHeld() bool {
 		on.Pin.Allocations)
 }
 
-// claim adds the claim of a request. It belongs to the account of the request, and counts only for
-// the caller's own quota.
+// claim adds the claim of a request. It belongs to the account of the request, and counts toward a
+// quota only if that account is the caller's.
 func (d *draft) claim(on *cidDraft, r request) (err error) {
 	ctx := d.ctx
 	if r.account != consensus.OwnerOf(ctx).Name {
@@ -127,7 +127,7 @@ func (d *draft) claim(on *cidDraft, r request) (err error) {
 
 // restore adds the missing claims of all requests for a CID. They are missing if the pin was
 // removed through another API, or if an earlier build made the requests. It also rewrites the
-// records, so that a concurrent end of a request is a conflict.
+// records, so that deleting a request concurrently causes a conflict.
 func (d *draft) restore(on *cidDraft) error {
 	err := d.eachRecord(d.ctx, query{cids: []api.Cid{on.Cid}}, each(func(r record) error {
 		r, err := r.whole()
@@ -146,7 +146,7 @@ func (d *draft) restore(on *cidDraft) error {
 	return nil
 }
 
-// sweep ends the claims of replaced requests. They stayed until the successor was held.
+// sweep removes the claims of replaced requests, which were kept until the successor was held.
 func (d *draft) sweep(on *cidDraft) error {
 	on.swept = true
 	for _, c := range on.Claims {

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// earlierCounts is a value of earlier builds, whose requests had no claims. It has the revision of
-// the pin, if the service created the pin. The next change of these requests deletes it.
+// earlierCounts is a value written by earlier builds, whose requests had no claims. It holds the
+// pin's revision if the service created the pin. The next change to these requests deletes it.
 type earlierCounts struct{ made, revision uint64 }
 
 func earlierKey(c api.Cid) string { return space.PSA + "/c/" + c.String() }

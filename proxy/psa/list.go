@@ -13,7 +13,7 @@ import (
 // listPage is the number of records in one read.
 const listPage = 1024
 
-// PinResults has the newest matching requests, and the number of all.
+// PinResults holds the newest matching requests and the total number of matches.
 type PinResults struct {
 	Count   int         `json:"count"`
 	Results []PinStatus `json:"results"`
@@ -82,8 +82,8 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	}), nil
 }
 
-// cut limits a list. Clients find the next page by the time of the last request, and times in
-// JavaScript have milliseconds. A page therefore ends between two milliseconds if it can.
+// cut truncates a list. Clients page by the time of the last request, and JavaScript times have
+// only millisecond precision, so a page avoids splitting a millisecond if it can.
 func cut(newest []record, limit int) []record {
 	if len(newest) <= limit {
 		return newest
@@ -116,7 +116,7 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 		prefix := indexKeys(c)
 		first, end := prefix+from[len(recordSpace):], prefix+to[len(recordSpace):]
 		err := eachValue(ctx, s.state, first, end, each(func(v pinset.Value) error {
-			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if it has just ended
+			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if just deleted
 			values = append(values, found...)
 			return err
 		}))

@@ -68,7 +68,7 @@ func readPin(r *http.Request) (Pin, error) {
 	return pin, err
 }
 
-// bodyFault converts an error of the decoder.
+// bodyFault converts a JSON decoding error to a client error.
 func bodyFault(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
 		return badField(wrong.Field, "must not be a JSON %s", wrong.Value)

@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/pasted"
 )
 
-// Limits of the specification.
+// Limits set by the specification.
 const (
 	maxName      = 255 // characters
 	maxOrigins   = 20
@@ -55,7 +55,7 @@ func parseQuery(q url.Values) (query, error) {
 	if out.statuses == 0 {
 		out.statuses = allStatuses
 		if len(out.cids) == 0 && out.name == nil && out.meta == nil {
-			// By the specification, a list without filters has only successful pins.
+			// According to the specification, a list without filters has only successful pins.
 			out.statuses = statusSet(0).with(statusPinned)
 		}
 	}

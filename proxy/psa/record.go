@@ -74,7 +74,7 @@ func parseTimeKey(s string) (micros int64, err error) {
 // request is one request to pin.
 type request struct {
 	id      requestID
-	account string // its owner; see consensus.Owner.May
+	account string // the request's owner; see consensus.Owner.May
 	pin     Pin
 }
 
@@ -114,7 +114,7 @@ func (r request) encode() ([]byte, error) {
 	return append(b, rest...), nil
 }
 
-// encodeJSON encodes JSON like a record.
+// encodeJSON encodes v the way records do, without HTML escaping.
 func encodeJSON(v any) ([]byte, error) {
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
@@ -123,7 +123,7 @@ func encodeJSON(v any) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// record is a stored request whose rest is not decoded yet.
+// record is a stored request whose JSON part is not decoded yet.
 type record struct {
 	request
 	rest     []byte
@@ -168,7 +168,7 @@ func splitRecord(v pinset.Value) (r record, err error) {
 	return r, nil
 }
 
-// whole decodes the rest.
+// whole returns the record with its JSON part decoded.
 func (r record) whole() (record, error) {
 	var rest recordRest
 	if err := json.Unmarshal(r.rest, &rest); err != nil {

@@ -1,15 +1,15 @@
 // Package psa serves the IPFS Pinning Service API, version 1.0.0, for a cluster.
 //
 // Requests are replicated values, so all peers have the same ones. Each request has a claim on the
-// pin of its CID (pinset.Claim), and is committed together with it, so the pin exists as long as
-// a request needs it. An administrator can end the claims through another API. The requests then
+// pin of its CID (pinset.Claim), and is committed together with it, so the pin exists as long as a
+// request needs it. An administrator can remove the claims through another API. The requests then
 // have the status failed, until the CID is requested again.
 //
-// The claim alone cannot be the request. Members of earlier releases find requests only by their
-// records, and may end a claim without one.
+// A claim cannot replace the request's record: members running earlier releases find requests only
+// by their records, and may remove a claim that has none.
 //
 // Start reading at the routes below. record.go has the stored form, change.go and claim.go create
-// and end requests, list.go lists them, and status.go finds their status.
+// and delete requests, list.go lists them, and status.go finds their status.
 package psa
 
 import (
@@ -51,11 +51,11 @@ type Options struct {
 	Cluster Cluster
 	Logger  *slog.Logger
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
-	// Without them no site is selected.
+	// Without them no site may.
 	HTTPHeaders map[string][]string
 }
 
-// Service is a pinning service. Any goroutine may use it, and any peer may change the same state.
+// Service is a pinning service. It is safe for concurrent use, and all peers may change its state.
 type Service struct {
 	state   *consensus.Consensus
 	cluster Cluster
@@ -122,13 +122,13 @@ func (s *Service) Handler() http.Handler {
 		}))
 }
 
-// answer converts a handler. It logs each error and sends it with its status.
+// answer adapts handle to http.Handler. It logs each error and sends it with its status.
 func (s *Service) answer(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
 			status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
 			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
-				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // by the specification
+				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // per the specification
 			}
 			fault.WritePinning(w, status, reason, err.Error())
 		}
@@ -161,8 +161,8 @@ func (s *Service) postReplacement(r *http.Request, id requestID) (any, error) {
 	})
 }
 
-// accept commits a request for the pin in the body. It reports the status queued, without a query
-// to other peers.
+// accept commits a request for the pin in the body. It reports the status queued, without querying
+// other peers.
 func (s *Service) accept(r *http.Request,
 	commit func(context.Context, Pin) (request, error)) (any, error) {
 	pin, err := readPin(r)

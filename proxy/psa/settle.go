@@ -57,11 +57,11 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	if len(ops) == 0 {
 		return settled, nil
 	}
-	_, err = s.state.Commit(ctx, ops...) // a changed note stays
+	_, err = s.state.Commit(ctx, ops...) // a note that has changed is kept
 	return settled + len(ops), err
 }
 
-// succeed ends the claims of replaced requests when the successor is held or gone.
+// succeed removes the claims of replaced requests once the successor is held or gone.
 func (s *Service) succeed(ctx context.Context, c api.Cid,
 	note pinset.Value) (done bool, err error) {
 	if next, err := s.notes.Get(ctx, string(note.Data)); err != nil || next.Revision != 0 {

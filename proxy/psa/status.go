@@ -168,7 +168,7 @@ type PinStatus struct {
 	Info      map[string]string `json:"info,omitempty"`
 }
 
-// maxDelegates is the limit of the specification.
+// maxDelegates is the specification's limit.
 const maxDelegates = 20
 
 // createdFormat has the full precision of a request.
@@ -237,7 +237,7 @@ func delegates(nodes map[peer.ID][]api.Multiaddr, holders []peer.ID) []api.Multi
 // checks the latest removals.
 type orphans struct {
 	mu   sync.Mutex
-	seen uint64 // the log entry of the cache
+	seen uint64 // log index that the cache reflects
 	cids map[api.Cid]bool
 }
 

@@ -99,7 +99,7 @@ type trackedBody struct {
 	ended bool
 }
 
-// classify marks errors of the body as errors of the client.
+// classify marks errors in the request body as client errors.
 func (b *trackedBody) classify(err error) error {
 	if _, ok := errors.AsType[textproto.ProtocolError](err); ok {
 		return badRequest("read the upload: %w", err)
@@ -160,7 +160,7 @@ func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 	return p, nil
 }
 
-// Adder adds files like POST /add, for code in the same process. Any goroutine may use it.
+// Adder adds files like POST /add, for code in the same process. It is safe for concurrent use.
 type Adder struct{ cluster Cluster }
 
 // NewAdder returns an adder. It only uses the option Cluster.
@@ -168,7 +168,7 @@ func NewAdder(o Options) *Adder { return &Adder{o.Cluster} }
 
 // Add adds the files of a form. The options are the parameters of POST /add, but an unnamed pin is
 // named after its file or folder. Add calls stored for each stored file and folder. They are pinned
-// only if Add returns nil. [fault.Status] knows the status of its errors.
+// only if Add returns nil. [fault.Status] maps its errors to a status.
 func (a *Adder) Add(ctx context.Context, options url.Values, form *multipart.Reader,
 	stored func(api.AddedOutput)) error {
 	u, err := newUpload(ctx, a.cluster, options)

@@ -56,8 +56,8 @@ func (a *handlers) backup(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// restore replaces the pinset and the shared values by a backup, or adds the pins of an export from
-// IPFS Cluster. It checks the whole file before the first change. With pins-only the values stay.
+// restore replaces the pinset and the shared values with a backup, or adds the pins of an export
+// from IPFS Cluster. It checks the whole file before the first change. pins-only skips the values.
 func (a *handlers) restore(r *http.Request) (any, error) {
 	force, err := boolParam(r, "force")
 	pinsOnly, onlyErr := boolParam(r, "pins-only")
@@ -205,7 +205,7 @@ func (j *restoreJob) flush(ctx context.Context) error {
 	return nil
 }
 
-// values replaces the shared values by those of the backup. Accounts and credentials are only
+// values replaces the shared values with those in the backup. Accounts and credentials are only
 // added; see access.RestoreFilter.
 func (j *restoreJob) values(ctx context.Context) error {
 	if ours, err := j.pinset.Accept(ctx, j.summary.Seal); err != nil {

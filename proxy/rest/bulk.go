@@ -74,7 +74,7 @@ func (a *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 	if _, err := a.Cluster.Members(r.Context()); err != nil { // outside a cluster all lines fail
 		return err
 	}
-	// The first result must not end the request.
+	// Writing the first result must not close the request body.
 	if err := http.NewResponseController(w).EnableFullDuplex(); err != nil &&
 		!errors.Is(err, http.ErrNotSupported) {
 		return fmt.Errorf("answer while reading: %w", err)
@@ -124,7 +124,7 @@ func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 	}
 }
 
-// bulkBatch has the changes of some lines.
+// bulkBatch holds the changes from a run of consecutive lines.
 type bulkBatch struct {
 	changes []pinset.Op
 	places  []int // the index of each change in results

@@ -21,7 +21,7 @@ import (
 const (
 	// heartbeatInterval is the interval of heartbeats. Proxies close silent streams.
 	heartbeatInterval = 15 * time.Second
-	// eventStall is the longest time that a client may block a write.
+	// eventStall is how long a client may block a write.
 	eventStall = 30 * time.Second
 )
 
@@ -33,8 +33,8 @@ type Events interface {
 }
 
 // events streams server-sent events (HTML standard, section 9.2). They start after the parameter
-// since, or after the header Last-Event-ID, which browsers send when they reconnect. It is the ID
-// of an event or the index of a log entry. The status is 410 if later events are no longer kept.
+// since, or after the header Last-Event-ID, which browsers send when they reconnect. Either is an
+// event ID or a log index. The status is 410 if later events are no longer kept.
 func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	after, err := position(r)
 	types, typesErr := eventTypes(r)

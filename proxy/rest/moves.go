@@ -15,12 +15,12 @@ import (
 
 // Moves are the cluster's adoptions and exports. Its errors have an HTTP status.
 type Moves interface {
-	// Start begins a move on this peer. With anywhere it may connect to any address.
+	// Start begins a move on this peer. If anywhere is set, it may connect to any address.
 	Start(ctx context.Context, r wire.MoveRequest, anywhere bool) (wire.MoveStatus, error)
 	List(ctx context.Context) ([]wire.MoveStatus, error)
 	Get(ctx context.Context, id string) (wire.MoveStatus, error)
 	Stop(ctx context.Context, id string) (wire.MoveStatus, error)
-	// Problems returns JSON lines, for a move of this peer.
+	// Problems returns the problems of one of this peer's moves, as JSON lines.
 	Problems(of wire.MoveStatus) (io.ReadCloser, error)
 }
 

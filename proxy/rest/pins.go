@@ -52,7 +52,7 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	if !all {
 		return writeSelected(a, w, r, q, pinquery.Pins)
 	}
-	// A single scan shows the pinset of one moment.
+	// A single scan returns a consistent snapshot of the pinset.
 	return writeStream(a, w, r, func(ctx context.Context, emit func(api.Pin) error) error {
 		_, err := a.Cluster.ScanPins(ctx, pinset.Query{}, only(q.Keep, emit))
 		return err

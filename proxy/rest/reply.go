@@ -18,7 +18,7 @@ const buffer = 1024
 // returns makes the handler of a route that returns one JSON value.
 func returns(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
 
-// withParam is returns for a route with one parameter, which read parses.
+// withParam is like returns, for a route with one parameter, which read parses.
 func withParam[T any](read func(*http.Request) (T, error),
 	call func(*http.Request, T) (any, error)) fault.Handler {
 	return returns(func(r *http.Request) (any, error) {
@@ -70,7 +70,7 @@ func emitAll[T any](items []T, emit func(T) error) (err error) {
 // stream has the items of a running producer.
 type stream[T any] struct {
 	items chan T // closed when the producer has returned
-	err   error  // of the producer; valid after that
+	err   error  // of the producer; valid once items is closed
 }
 
 // start runs a producer in a goroutine, at most size items ahead of the caller. The caller must
@@ -86,8 +86,8 @@ func start[T any](ctx context.Context, size int, produce producer[T]) *stream[T]
 	return s
 }
 
-// writeStream sends one JSON line per item of produce. It returns an error before the first line;
-// a later one is in the trailer X-Stream-Error. An empty stream is a 204.
+// writeStream sends one JSON line per item of produce. An error before the first line is returned;
+// a later one goes in the X-Stream-Error trailer. An empty stream is a 204.
 func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
 	produce producer[T]) error {
 	ctx, cancel := context.WithCancel(r.Context())

@@ -2,7 +2,7 @@
 // docs/reference/openapi.yaml describes.
 //
 // Promise: the command line tool and the client libraries of IPFS Cluster work unchanged. Not
-// promised: authorization, which package access adds, and limits of sizes and times, which the
+// promised: authorization, which package access adds, and size limits and timeouts, which the
 // server adds.
 //
 // Start reading at the table of routes below.
@@ -35,7 +35,7 @@ import (
 type Options struct {
 	Cluster  Cluster
 	Events   Events
-	Ending   context.Context // ends the streams of events
+	Ending   context.Context // ends all event streams
 	Overview *overview.Collector
 	Found    Found
 	Moves    Moves
@@ -56,16 +56,16 @@ type Options struct {
 	// call it often.
 	Caution func(context.Context) string
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
-	// Without them no site is selected.
+	// Without them no site may.
 	HTTPHeaders map[string][]string
 	UploadStall time.Duration // the longest pause within an upload; 0: upload.Stall
 	Logger      *slog.Logger
 }
 
-// New returns the REST API. It differs from IPFS Cluster's in a few ways: client errors get
-// a 4xx status, an invalid option pins nothing, /health fails while the peer is cut off, and
-// pages of other sites may neither read nor write. Except for the pauses of uploads, sizes and
-// times are limited by the server.
+// New returns the REST API. It differs from IPFS Cluster's in a few ways: client errors get a 4xx
+// status, an invalid option pins nothing, /health fails while the peer is cut off, and pages of
+// other sites may neither read nor write. The server enforces size limits and timeouts, except for
+// stalled uploads.
 func New(o Options) http.Handler {
 	if o.UploadStall == 0 {
 		o.UploadStall = upload.Stall
@@ -91,7 +91,7 @@ type route struct {
 	handle          fault.Handler
 }
 
-// answer converts a handler. It logs each error and sends it with its status.
+// answer adapts handle to http.Handler. It logs each error and sends it with its status.
 func (a *handlers) answer(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
@@ -171,7 +171,7 @@ func (a *handlers) routes() []route {
 	}
 }
 
-// unrouted handles requests without a route: 405 if the path has other methods, else 404. The
+// unrouted handles requests without a route: 405 if the path has other methods, otherwise 404. The
 // router itself recognises a wrong method only on some paths.
 func unrouted(router *mux.Router) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -206,8 +206,8 @@ func (a *handlers) check(next http.Handler) http.Handler {
 	})
 }
 
-// withoutSlash redirects from a path with a final slash to the one without it. The status 307 keeps
-// the method and the body.
+// withoutSlash redirects from a path with a trailing slash to the one without it. The status 307
+// keeps the method and the body.
 func withoutSlash(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p := r.URL.Path

@@ -72,7 +72,7 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 		})
 }
 
-// statusOf looks up several CIDs. An error of one does not affect the others.
+// statusOf looks up several CIDs. An error for one does not affect the others.
 func (a *handlers) statusOf(cids []api.Cid, local bool) producer[pinstatus.Status] {
 	return func(ctx context.Context, emit func(pinstatus.Status) error) error {
 		return errors.Join(request.Each(ctx, cids, func(c api.Cid) error {

@@ -17,7 +17,7 @@ import (
 // the peers, and is the same in all lines. The zero value is ready.
 type statusEncoder struct {
 	b      []byte
-	err    error                 // the first one of this line
+	err    error                 // first error in this line
 	selves map[string]statusSelf // by peer ID
 }
 
@@ -85,8 +85,8 @@ func (e *statusEncoder) self(id string, info api.PinInfoShort) {
 	e.selves[id] = statusSelf{info, slices.Clone(e.b[begin:])}
 }
 
-// fits reports whether the description is still correct. It compares addresses by their place in
-// memory.
+// fits reports whether the description is still correct. It compares the address slices by
+// identity, not by content.
 func (s statusSelf) fits(info api.PinInfoShort) bool {
 	same := len(s.of.IPFSAddresses) == len(info.IPFSAddresses) &&
 		(len(info.IPFSAddresses) == 0 || &s.of.IPFSAddresses[0] == &info.IPFSAddresses[0])
@@ -99,7 +99,7 @@ func (e *statusEncoder) value(prefix string, v any) {
 	e.b, e.err = append(append(e.b, prefix...), encoded...), cmp.Or(e.err, err)
 }
 
-// text is a faster value for strings.
+// text is a fast path of value for strings.
 func (e *statusEncoder) text(prefix, s string) {
 	for _, c := range []byte(s) {
 		if c < 0x20 || c >= 0x7f || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {
@@ -111,7 +111,7 @@ func (e *statusEncoder) text(prefix, s string) {
 	e.b = append(append(e.b, s...), '"')
 }
 
-// time is a faster value for times.
+// time is a fast path of value for times.
 func (e *statusEncoder) time(prefix string, t time.Time) {
 	b, err := t.AppendText(append(append(e.b, prefix...), '"'))
 	if e.err = cmp.Or(e.err, err); err == nil {

@@ -9,17 +9,17 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// acks collects the acknowledgements that the answer to a request waits for. The command itself
+// acks collects the acknowledgements that the response to a request waits for. The command itself
 // must not wait: it holds the node's pin lock, which other peers may need to fetch the pin.
 type acks struct {
 	mu     sync.Mutex
 	awaits []func(context.Context) error
 	atEnd  []func() // called when the request ends
-	refuse int      // status of the answer if the command fails; 0: the command's own
+	refuse int      // response status if the command fails; 0: the command's own
 	adds   bool     // the command is an add, which stores whole DAGs
 	pauses bool     // the add is about to release the pin lock for a garbage collection
 	stores bool     // the command is an upload
-	lock   *pinLock // the last one that the command has taken
+	lock   *pinLock // the last lock the command took
 }
 
 type acksKey struct{}
@@ -29,7 +29,7 @@ func acksOf(ctx context.Context) (*acks, bool) {
 	return a, ok
 }
 
-// awaitLater makes the answer to the request of ctx wait for await, until the deadline of ctx.
+// awaitLater makes the response to the request of ctx wait for await, until the deadline of ctx.
 // Outside a request it does nothing.
 func awaitLater(ctx context.Context, await func(context.Context) error) {
 	a, ok := acksOf(ctx)
@@ -49,7 +49,7 @@ func awaitLater(ctx context.Context, await func(context.Context) error) {
 	a.awaits = append(a.awaits, await)
 }
 
-// pending reports whether the answer has to wait.
+// pending reports whether the response has to wait.
 func (a *acks) pending() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -75,7 +75,7 @@ func atEnd(ctx context.Context, f func()) {
 	}
 }
 
-// end calls the functions of atEnd.
+// end calls the functions registered with atEnd.
 func (a *acks) end() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -84,8 +84,8 @@ func (a *acks) end() {
 	}
 }
 
-// NoteFailure records the status of a cluster error for the answer to the request of ctx, and
-// returns err. Kubo's commands would answer 500, although a retry may succeed.
+// NoteFailure records the status of a cluster error for the response to the request of ctx, and
+// returns err. Kubo's commands would return 500, although a retry may succeed.
 func NoteFailure(ctx context.Context, err error) error {
 	a, ok := acksOf(ctx)
 	if status := fault.Status(err); ok && err != nil && (status > http.StatusInternalServerError ||

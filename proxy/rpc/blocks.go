@@ -21,7 +21,7 @@ import (
 )
 
 // clusterBlocks is a blockstore with the blocks of all peers. It reads a missing block from all
-// other peers at once. Commands that write must not use it, because they would skip blocks that
+// other peers in parallel. Commands that write must not use it, because they would skip blocks that
 // only another peer has.
 //
 // It does not use the block exchange, which carries no blocks above 4 MiB and names no unreachable
@@ -29,11 +29,11 @@ import (
 type clusterBlocks struct {
 	blockstore.GCBlockstore // this node's
 	peers                   member.Peers
-	asking                  chan struct{} // has a token for every block that is asked for
+	asking                  chan struct{} // semaphore: one token per block being requested
 
 	get    *ask.Question[blockArg, []byte]
 	remove *ask.Question[blockArg, struct{ Error string }]
-	has    *ask.Question[[]byte, []byte] // a CID in each line; the answer has 1 or 0 for each
+	has    *ask.Question[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
 }
 
 // blockArg is the argument of a command about a block.
@@ -150,8 +150,8 @@ func (b *clusterBlocks) answerHas(ctx context.Context, lines []byte) (marks []by
 // errNoBlock means that a peer does not have a block.
 var errNoBlock = errors.New("the block is not on this peer")
 
-// askOthers calls f for all other peers at once and returns the first success. Without any it
-// returns absent, and reports unreachable peers as missing.
+// askOthers calls f for all other peers in parallel and returns the first success. If there is
+// none, it returns absent, and reports unreachable peers as missing.
 func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	f func(context.Context, peer.ID) (T, error)) (T, error) {
 	var none T

@@ -20,13 +20,13 @@ import (
 )
 
 const (
-	listBatch = 1024             // blocks that are looked up at once
+	listBatch = 1024             // blocks per lookup
 	listStall = 30 * time.Second // longest pause in another peer's list of blocks
 )
 
 // AllKeysChan lists the blocks of all peers without duplicates, in constant memory: from each
 // further peer it takes the blocks that the peers before it lack. It reports peers that are
-// unreachable at the start as missing. A list that breaks off later is an error of the response.
+// unreachable at the start as missing. If a list is cut off later, the response fails.
 func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error) {
 	own, err := b.GCBlockstore.AllKeysChan(ctx)
 	if err != nil {

@@ -102,7 +102,7 @@ func checkOptions(next http.Handler) http.Handler {
 // writeFailure sends a command's error in kubo's form.
 func writeFailure(w http.ResponseWriter, err error) {
 	status := fault.Status(err)
-	if status == http.StatusConflict { // with a change by another peer; a retry may succeed
+	if status == http.StatusConflict { // another peer's change won; a retry may succeed
 		status = http.StatusServiceUnavailable
 	}
 	fault.WriteKubo(w, status, err)

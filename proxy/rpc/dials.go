@@ -32,8 +32,8 @@ func checkDials(rule reach.Rule, resolver reach.Resolver, next http.Handler) htt
 	})
 }
 
-// resolveArguments replaces the names in addresses by allowed IP addresses, so that kubo cannot
-// resolve them to others. It leaves invalid arguments to kubo.
+// resolveArguments replaces the host names in addresses with allowed IP addresses, so that kubo
+// cannot resolve them to others. It leaves invalid arguments to kubo.
 func resolveArguments(rule reach.Rule, resolver reach.Resolver,
 	r *http.Request) (*http.Request, error) {
 	query := r.URL.Query()

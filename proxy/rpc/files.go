@@ -26,7 +26,7 @@ type Files interface {
 	Read(ctx context.Context, all bool) (root *mfs.Root, release func(), err error)
 	// Root returns the root of this peer's copy of the tree.
 	Root() (cid.Cid, error)
-	// EachProtected calls f for every local block that collections keep for the files.
+	// EachProtected calls f for every local block that garbage collection keeps for the files.
 	EachProtected(ctx context.Context, f func(cid.Cid) error) error
 	// Begin starts an operation and locks the files until end is called. The returned commit then
 	// waits for the acknowledgement; after consensus.ErrConflict the caller repeats the operation.

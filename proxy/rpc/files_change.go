@@ -111,9 +111,9 @@ func flushed(r *http.Request) *http.Request {
 	return r.Clone(r.Context())
 }
 
-// lockedStore is the blockstore of a command between Begin and its end, which hold the pin lock. If
-// the command took the lock again while a garbage collection waits for it, both would block
-// forever.
+// lockedStore is a command's blockstore between Begin and end, while the pin lock is already held.
+// If the command took the lock again while a garbage collection was waiting for it, the two would
+// deadlock.
 type lockedStore struct{ blockstore.GCBlockstore }
 
 // PinLock implements blockstore.GCLocker.

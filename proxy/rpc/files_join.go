@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/kubo/core"
 )
 
-// join runs an add with the option to-files. Its changes of the files are committed before the
+// join runs an add with the option to-files. Its changes to the files are committed before the
 // response ends, even if the add fails halfway.
 func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 	a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
@@ -47,7 +47,7 @@ type lockKeeper struct {
 
 // PinLock implements blockstore.GCLocker.
 func (l *lockKeeper) PinLock(ctx context.Context) blockstore.Unlocker {
-	l.release(ctx) // first: a waiting garbage collection would block the second lock
+	l.release(ctx) // release first: a waiting garbage collection would block the second lock
 	return keptLock{l, l.GCBlockstore.PinLock(ctx)}
 }
 

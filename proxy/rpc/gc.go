@@ -18,8 +18,8 @@ import (
 )
 
 // collectAll serves repo/gc for the cluster, through kubo's handler next. It collects garbage on
-// one peer after the other, so that only one is busy at a time, and merges their output. If a peer
-// fails, the others still collect, and the error comes at the end.
+// one peer at a time, so that only one is busy, and merges their output. If a peer fails, the
+// others still collect, and the error comes at the end.
 func collectAll(peers member.Peers, next http.Handler) http.Handler {
 	return withAcks(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()

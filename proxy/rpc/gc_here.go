@@ -29,8 +29,8 @@ type Collector interface {
 	Collecting() pin.Pinner
 }
 
-// uploadTimeout is the longest wait of a collection for running uploads and pins. It exceeds the
-// time after which a stalled upload fails.
+// uploadTimeout is how long a collection waits for running uploads and pins. It exceeds the time
+// after which a stalled upload fails.
 const uploadTimeout = upload.Stall + 10*time.Second
 
 // collectHere serves repo/gc for this peer's node.
@@ -83,7 +83,7 @@ func lockForGC(ctx context.Context, locker blockstore.GCLocker,
 	}
 }
 
-// gcStore is a blockstore that hands its lock, taken before, to the collection. If the lock were
+// gcStore is a blockstore that hands an already acquired lock to the collection. If the lock were
 // released in between, a paused upload could resume.
 type gcStore struct {
 	blockstore.GCBlockstore

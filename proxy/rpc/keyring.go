@@ -17,7 +17,7 @@ import (
 
 // Keys are the cluster's private keys for IPNS names.
 type Keys interface {
-	// Keys returns the keystore with every change acknowledged before, and the key called self. With
+	// Keys returns the keystore with every change acknowledged so far, and the key called self. With
 	// renames set, the store applies the steps of a rename as one change.
 	Keys(ctx context.Context, renames bool) (store keystore.Keystore, self crypto.PrivKey, err error)
 	// MeansSelf reports whether a key's name is an alias of self, such as the ID of a member's node.

@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/ask"
 )
 
-// Limits of one answer about links.
+// Limits on one response to a links query.
 const (
 	linksBlocks = 4096
 	linksBytes  = 16 << 20
@@ -82,7 +82,7 @@ func (k knownLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, erro
 	return parseLinks(first)
 }
 
-// parseLinks returns the links in a line of an answer.
+// parseLinks returns the links in one line of a response.
 func parseLinks(line string) (links []*ipld.Link, err error) {
 	block, rest, _ := strings.Cut(line, " ")
 	for text := range strings.FieldsSeq(rest) {

@@ -42,7 +42,7 @@ type Logs interface {
 	Follow(least string) (io.ReadCloser, error)
 }
 
-// withLogs makes the command log/tail read logs. With kubo's own, a client that stops reading
+// withLogs makes the command log/tail read logs. With kubo's version, a client that stops reading
 // blocks all logging.
 func withLogs(logs Logs, next http.Handler) http.Handler {
 	if logs == nil {

@@ -94,8 +94,8 @@ func mayLackBlocks(ctx context.Context) bool {
 	return !a.adds
 }
 
-// holdInPause handles the pin of a paused add: it protects the DAG below c until the request ends,
-// and returns true. For other pins it returns false.
+// holdInPause handles the pin made by a paused add: it protects the DAG below c until the request
+// ends, and returns true. For other pins it returns false.
 func holdInPause(ctx context.Context, pinset Pinset, c cid.Cid) bool {
 	a, ok := acksOf(ctx)
 	if !ok {

@@ -35,8 +35,8 @@ func newClusterPinner(pinset Pinset, dag ipld.DAGService) *clusterPinner {
 
 var _ pin.Pinner = (*clusterPinner)(nil)
 
-// CheckIfPinned implements pin.Pinner. Kubo's block rm asks it what to spare, so blocks of the
-// files count as pinned via the root of the tree, as for a collection.
+// CheckIfPinned implements pin.Pinner. Kubo's block rm asks it what to keep, so blocks of the files
+// count as pinned via the root of the tree, as for a collection.
 func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]pin.Pinned, error) {
 	all, err := p.View.CheckIfPinned(ctx, cids...)
 	loose := make(map[string][]int) // blocks without a pin, by hash
@@ -128,7 +128,7 @@ func (p *clusterPinner) Unpin(ctx context.Context, c cid.Cid, recursive bool) er
 	case err != nil:
 		return err
 	case mode == pin.NotPinned:
-		// As in kubo, the other version stays: scripts convert pins by adding one and removing the other.
+		// As in kubo, the other CID version is kept: scripts convert a pin by adding, then removing.
 		if other, ok := pasted.OtherVersion(c); ok {
 			if mode, _ := p.lookup(ctx, other); mode != pin.NotPinned {
 				return fmt.Errorf("the same content is pinned as %s; %s is %w", other, c, pin.ErrNotPinned)

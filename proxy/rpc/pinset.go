@@ -23,18 +23,18 @@ type Pinset interface {
 	// State returns the pinset with every change acknowledged before the call.
 	State(ctx context.Context) (state.ReadOnly, error)
 	// PinAndCommit commits a pin. If this node may lack some of its blocks, pause releases the pin
-	// lock until resume is called; else it is nil.
+	// lock until resume is called; otherwise pause is nil.
 	PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
 	// Update pins to with the options of from, and removes from if unpin is set, in one step. pause
 	// is as in PinAndCommit.
 	Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		pause func(context.Context) (resume func())) (await func(context.Context) error, err error)
-	// Unpin removes a pin. It returns state.ErrNotFound without one.
+	// Unpin removes a pin. It returns state.ErrNotFound if there is none.
 	Unpin(ctx context.Context, c cid.Cid) error
 	// Hold protects the DAG below c from this node's garbage collection until release is called.
 	Hold(c cid.Cid) (release func())
-	// Now returns the time at which pins end, by the clocks of all members.
+	// Now returns the cluster time, derived from all members' clocks. Pins expire by it.
 	Now() time.Time
 }
 
@@ -88,8 +88,8 @@ func toPinned(p api.Pin) pin.Pinned {
 	return pin.Pinned{Key: p.Cid.Cid, Mode: mode, Name: p.Name}
 }
 
-// requirePinset fails commands that report an error for each argument while the pinset is
-// unavailable, so that the client gets a 503 and can retry the request.
+// requirePinset rejects commands that report errors per argument if the pinset is unavailable, so
+// that the client gets a 503 and can retry the request.
 func requirePinset(pinset Pinset, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if traitsOf(commandOf(r)).items {

@@ -40,15 +40,15 @@ func withAcks(next http.Handler) http.Handler {
 	})
 }
 
-// heldResponse is the response to one command. It sends output at once, with two exceptions:
+// heldResponse is the response to one command. It sends output immediately, with two exceptions:
 //
 //   - during an upload through a proxy; see upload.Streams;
-//   - after the command has pinned something, because the client must not read of a pin that is not
+//   - after the command has pinned something, because the client must not see a pin that is not yet
 //     acknowledged. Uploads are exempt: a client may wait for the output of one file before it
 //     sends the next.
 //
-// If the cluster fails before the first byte, the answer is an error in kubo's form with a fitting
-// status. A later error goes into the trailer that kubo's clients read.
+// If the cluster fails before the first byte, the response is an error in kubo's form with a
+// matching status. A later error goes into the trailer that kubo's clients read.
 type heldResponse struct {
 	http.ResponseWriter
 	acks   *acks
@@ -57,9 +57,9 @@ type heldResponse struct {
 	status int  // set by the command; 0: none yet
 	sent   bool // the header is sent
 	kept   upload.Backlog
-	relay  *upload.Relay // of output during an upload, else nil
+	relay  *upload.Relay // relays output during an upload; otherwise nil
 
-	connection []string // the header Connection before the command; a server that drains sets it
+	connection []string // the original Connection header, which a draining server sets
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -103,12 +103,12 @@ func (a *heldResponse) keeps() bool {
 	return a.hold || a.kept.Size() > 0 || !a.upload && a.acks.pending()
 }
 
-// failed reports whether the command itself answered with an error.
+// failed reports whether the command itself responded with an error.
 func (a *heldResponse) failed() bool {
 	return a.status >= http.StatusBadRequest || a.Header().Get(fault.StreamError) != ""
 }
 
-// sendHeader replaces kubo's 500 by the status of the cluster's error, if there was one.
+// sendHeader replaces kubo's 500 with the status of the cluster's error, if there was one.
 func (a *heldResponse) sendHeader() {
 	if a.sent || a.status == 0 {
 		return
@@ -123,7 +123,7 @@ func (a *heldResponse) sendHeader() {
 	a.ResponseWriter.WriteHeader(a.status)
 }
 
-// finish sends the delayed output, or an error instead. unacknowledged is the error of the pins.
+// finish sends the delayed output, or an error instead. unacknowledged is the pins' error.
 func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	if a.relay != nil {
 		a.relay.Close()
@@ -143,7 +143,7 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	default:
 		a.Header().Del(fault.StreamError) // it is a trailer
 		if a.hold && !a.failed() && upload.Drain(body) {
-			// Kubo closes connections on which it answers before the end of the request.
+			// Kubo closes connections on which it responds before the end of the request.
 			a.Header()["Connection"] = a.connection
 		}
 		a.sendHeader()

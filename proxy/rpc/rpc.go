@@ -41,8 +41,8 @@ type Options struct {
 	ForReads func(context.Context) context.Context
 }
 
-// API is kubo's RPC API under /api/v0/, for the whole cluster. A request that names a peer gets the
-// answer of that peer alone. The API authorizes no request: package access does so on the peer that
+// API is kubo's RPC API under /api/v0/, for the whole cluster. A request that names a peer is
+// served by that peer alone. The API does no authorization: package access does so on the peer that
 // the client connects to.
 type API struct {
 	Clients http.Handler // for authorized clients
@@ -136,7 +136,7 @@ func (m commandMux) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.ServeHTTP(w, r)
 }
 
-// byBlocks serves commands that see the blocks of all peers by cluster, and the others by own.
+// byBlocks routes commands that see all peers' blocks to cluster, and the others to own.
 func byBlocks(own, cluster http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if seesCluster(r) {

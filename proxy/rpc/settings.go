@@ -20,7 +20,7 @@ import (
 
 // Settings is the configuration of this peer's node. Most of it is shared by all peers.
 type Settings interface {
-	// Sync waits until the configuration has every change acknowledged before.
+	// Sync waits until the configuration has every change acknowledged so far.
 	Sync(ctx context.Context) error
 	// Change calls run with a scratch repository and commits the changes that run makes there. It may
 	// call run several times. If it fails, nothing is changed.
@@ -28,7 +28,7 @@ type Settings interface {
 }
 
 const (
-	settingsTimeout = 2 * time.Second // longest wait of a change for the other peers
+	settingsTimeout = 2 * time.Second // how long a change waits for the other peers
 	maxSettings     = 4 << 20         // bytes in the body of a change
 )
 
@@ -108,7 +108,7 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 	done.Replay(w)
 }
 
-// copyFilters makes to deny the same addresses as from.
+// copyFilters copies the denied addresses of from into to, and removes all others.
 func copyFilters(to, from *ma.Filters) {
 	for _, filter := range to.FiltersForAction(ma.ActionDeny) {
 		if _, ok := from.ActionForFilter(filter); !ok {

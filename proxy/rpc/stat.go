@@ -98,7 +98,7 @@ func askSizes(ctx context.Context, size *ask.Question[struct{}, corerepo.SizeSta
 // clusterSize returns the sizes that one node would report for the content of all peers, if each
 // block has the given number of copies (on all peers if it is not positive). The used size is the
 // average per copy, but at least the size of the fullest peer. The limit is the content that fits
-// with each copy on another peer.
+// with each copy on a different peer.
 func clusterSize(peers []corerepo.SizeStat, copies int) corerepo.SizeStat {
 	if copies <= 0 || copies > len(peers) {
 		copies = len(peers)

@@ -24,7 +24,7 @@ type blocksUse int
 const (
 	ownBlocks     blocksUse = iota // this peer's
 	allBlocks                      // all peers'
-	offlineBlocks                  // all peers' if the request is offline, else this peer's
+	offlineBlocks                  // all peers' if the request is offline, otherwise this peer's
 )
 
 // filesUse describes how a command uses the cluster's files.
@@ -45,7 +45,7 @@ const (
 	settingsRead
 	settingsChanged
 	settingsSet   // reads with one argument, changes with two
-	settingsTried // reads with the option dry-run, else changes
+	settingsTried // reads with the option dry-run, otherwise changes
 )
 
 // traitsOf is the table of all commands that run differently than on a plain node. [New] lists the

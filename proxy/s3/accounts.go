@@ -41,8 +41,8 @@ type accounts struct {
 	keys Keys
 }
 
-// GetUserAccount returns the account of an access key. The key travels with it as the session
-// token.
+// GetUserAccount returns the account of an access key. The key's ID is passed along in the
+// SessionToken field.
 func (a accounts) GetUserAccount(id string) (auth.Account, error) {
 	key, err := a.keys.S3Key(context.Background(), id)
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/versity/versitygw/s3log"
 )
 
-// outcomes records the library's result of a request.
+// outcomes records the library's result for a request.
 type outcomes struct{ s3log.AuditLogger }
 
 // Log implements s3log.AuditLogger.

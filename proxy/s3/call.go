@@ -74,7 +74,7 @@ func (c *call) admit(bucket string) (err error) {
 	return nil
 }
 
-// bucket returns a bucket that the request's key may use. Only the first one asks the leader.
+// bucket returns a bucket that the request's key may use. Only the first call queries the leader.
 func (c *call) bucket(name string) (b *buckets.Bucket, err error) {
 	switch err = c.admit(name); {
 	case err != nil:

@@ -20,8 +20,8 @@ import (
 // defaultChecksum is computed when a client chooses none.
 const defaultChecksum = string(types.ChecksumAlgorithmCrc64nvme)
 
-// A dozen types of S3 have a field for each of ten algorithms. The next three functions take a
-// pointer to any of these types.
+// A dozen S3 types have a field for each of ten algorithms. The next three functions take a pointer
+// to any of these types.
 
 func checksumField(of any, algorithm string) reflect.Value {
 	return reflect.ValueOf(of).Elem().FieldByName("Checksum" + algorithm)
@@ -75,8 +75,8 @@ func sent(in any, content io.Reader) (summed, error) {
 	return summed{Reader: content}, nil
 }
 
-// source returns the content with a checksum by an algorithm. It must have size bytes, unless that
-// is negative.
+// source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
+// unless size is negative.
 func (s summed) source(algorithm string, size int64) buckets.Source {
 	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
 		if algorithm = cmp.Or(algorithm, defaultChecksum); algorithm != s.algorithm {

@@ -29,7 +29,7 @@ func errTooLarge() s3err.APIError {
 	return refusal(http.StatusBadRequest, "EntityTooLarge", "The body of the request is too large.")
 }
 
-// translate converts an error of the store to an error of S3.
+// translate converts a store error to an S3 error.
 func (c *call) translate(err error, bucket string) error {
 	if known, ok := errors.AsType[s3err.S3Error](err); ok {
 		return known

@@ -38,7 +38,7 @@ func (c *call) object(b *buckets.Bucket, key, version string) (buckets.Object, e
 	return o, buckets.ErrNoKey
 }
 
-// checkRead checks the conditions of a read. Clients know times in whole seconds.
+// checkRead checks the conditions of a read. Clients see times only in whole seconds.
 func checkRead(o buckets.Object, when backend.PreConditions) error {
 	if matches(text(when.IfMatch), o) { // the library does not support lists
 		when.IfMatch = &o.ETag
@@ -198,7 +198,7 @@ func (c *call) partsOf(b *buckets.Bucket, o buckets.Object,
 	all, err := b.Extents(c.ctx, o)
 	out := &countedParts{PartsCount: len(all)}
 	out.MaxParts = int(*cmp.Or(in.MaxParts, new(int32(maxPage))))
-	out.PartNumberMarker, _ = strconv.Atoi(text(in.PartNumberMarker)) // else from the first
+	out.PartNumberMarker, _ = strconv.Atoi(text(in.PartNumberMarker)) // 0 if invalid
 	for i := max(0, out.PartNumberMarker); i < len(all); i++ {
 		if out.IsTruncated = len(out.Parts) == out.MaxParts; out.IsTruncated {
 			break

@@ -31,11 +31,11 @@ import (
 )
 
 const (
-	maxRequests    = 4096    // at once; further ones get SlowDown
+	maxRequests    = 4096    // concurrent; further ones get SlowDown
 	maxHeaderBytes = 8 << 10 // as in S3
 	// maxDocument bounds XML and JSON bodies, which the library reads into memory.
 	maxDocument = 4 << 20
-	maxContent  = 5 << 30 // of an object that is stored at once, and of a part
+	maxContent  = 5 << 30 // of a single-part object, and of a part
 )
 
 // Options configure a Handler. All are required, except Domain.
@@ -186,7 +186,7 @@ func (c *call) convert() s3err.S3Error {
 	return c.unsupported()
 }
 
-// client is the part of a connection that the conditions of policies need.
+// client is the part of a connection that policy conditions need.
 type client struct {
 	net.Conn
 	from net.Addr
@@ -203,7 +203,7 @@ type secureClient struct {
 func (secureClient) Handshake() error                       { return nil }
 func (c secureClient) ConnectionState() tls.ConnectionState { return *c.state }
 
-// body is the body of a request. Its errors are those of S3, because the library would take
+// body is the body of a request. It returns S3 errors, because the library would mistake
 // io.ErrUnexpectedEOF for the end.
 type body struct {
 	from io.Reader

@@ -91,7 +91,7 @@ func (store) ListObjects(ctx context.Context, in *s3.ListObjectsInput) (
 	error) {
 	l, err := list(ctx, *in.Bucket, buckets.Query{Prefix: *in.Prefix, Delimiter: *in.Delimiter,
 		After: *in.Marker, Limit: int(*in.MaxKeys)})
-	// Clients do not decode the prefix of this version.
+	// Clients do not decode the prefix in this version of the API.
 	return s3response.ListObjectsResult{Name: in.Bucket, Prefix: in.Prefix, Delimiter: l.delimiter,
 		Marker: new(encode(l.encoding, *in.Marker)), NextMarker: l.key(l.Last), MaxKeys: in.MaxKeys,
 		IsTruncated: &l.More, Contents: l.entries(), CommonPrefixes: l.folders,

@@ -77,8 +77,8 @@ func (s store) DeleteObjectTagging(ctx context.Context, name, key, version strin
 	return s.PutObjectTagging(ctx, name, key, version, nil)
 }
 
-// PutObjectLockConfiguration stores no time with the default retention. With one the library would
-// count from the change of the settings, and not from the write of each version.
+// PutObjectLockConfiguration stores no time with the default retention. If it did, the library
+// would count from the settings change instead of from each version's write.
 func (store) PutObjectLockConfiguration(ctx context.Context, name string, document []byte) error {
 	return change(ctx, name, func(s *buckets.Settings) error {
 		if s.Versioning != buckets.Enabled {

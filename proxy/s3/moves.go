@@ -75,7 +75,7 @@ func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets
 }
 
 // AdoptObject stores an object that EachObject has described, in a bucket of the owner of ctx. It
-// creates a missing bucket, and never replaces an object. A dry run has no content.
+// creates a missing bucket, and never replaces an object. For a dry run, content is nil.
 func (m Mover) AdoptObject(ctx context.Context, as api.PinOptions,
 	content io.Reader) (known bool, err error) {
 	name, key, _ := strings.Cut(strings.TrimPrefix(as.Name, "s3://"), "/")

@@ -42,7 +42,7 @@ type objectFields struct {
 
 func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 	encodings := slices.DeleteFunc(strings.Split(text(d.encoding), ","),
-		func(e string) bool { return strings.TrimSpace(e) == "aws-chunked" }) // only of the upload
+		func(e string) bool { return strings.TrimSpace(e) == "aws-chunked" }) // only for the upload
 	o = buckets.Object{Key: *d.key, Meta: d.meta, Headers: map[string]string{
 		"content-encoding":    strings.TrimSpace(strings.Join(encodings, ",")),
 		"content-disposition": text(d.disposition), "content-language": text(d.language),
@@ -103,7 +103,7 @@ func (c *call) put(b *buckets.Bucket, o buckets.Object, from buckets.Source) (
 }
 
 func (c *call) stored(o buckets.Object) {
-	c.fast.Response.Header.Set("x-amz-meta-"+cidMeta, o.Root()) // there, so that CORS exposes it
+	c.fast.Response.Header.Set("x-amz-meta-"+cidMeta, o.Root()) // set here so CORS exposes it
 	c.set("x-amz-version-id", o.ID)
 	if at, rule := c.firstBucket.Expiry(o); !at.IsZero() {
 		c.set("x-amz-expiration", fmt.Sprintf("expiry-date=%q, rule-id=%q", at.Format(http.TimeFormat),
@@ -137,7 +137,7 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 // copySource returns the version that a copy reads, and its bucket.
 func (c *call) copySource(source, owner *string,
 	when backend.PreConditions) (b *buckets.Bucket, o buckets.Object, err error) {
-	// The cut comes first, because a decoded key may contain the separator.
+	// Split before decoding, because a decoded key may contain the separator.
 	path, version, versioned := strings.Cut(text(source), versionQuery)
 	if versioned && version == "" { // the library has authorized another key
 		return nil, o, buckets.ErrBadID
@@ -165,7 +165,7 @@ func (c *call) copySource(source, owner *string,
 	}
 	c.set("x-amz-copy-source-version-id", cmp.Or(version, o.ID))
 	if err = checkRead(o, when); errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) {
-		err = s3err.GetAPIError(s3err.ErrPreconditionFailed) // clients take 304 for a success
+		err = s3err.GetAPIError(s3err.ErrPreconditionFailed) // clients treat 304 as success
 	}
 	return b, o, err
 }

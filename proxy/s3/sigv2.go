@@ -21,11 +21,11 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// The library supports only signatures of version 4. Older clients use version 2, and boto3
-// presigns URLs with it by default. The peer verifies that signature and signs again.
+// The library supports only version 4 signatures. Older clients use version 2, and boto3 presigns
+// URLs with it by default. The peer verifies that signature and re-signs the request.
 
 const (
-	// signedParameters are covered by a signature of version 2, as is every response-* parameter.
+	// signedParameters are covered by a version 2 signature, as is every response-* parameter.
 	signedParameters = " acl cors delete lifecycle location partNumber policy tagging uploadId " +
 		"uploads versionId versioning versions website "
 	// pageParameters are not covered, but select no other operation.
@@ -35,8 +35,8 @@ const (
 	maxSkew = 15 * time.Minute
 )
 
-// upgradeSignature replaces a valid signature of version 2. The library refuses all others of that
-// version.
+// upgradeSignature replaces a valid version 2 signature with a version 4 one. The library refuses
+// any version 2 signature that remains.
 func (c *call) upgradeSignature() s3err.S3Error {
 	credential, inHeader := strings.CutPrefix(c.r.Header.Get("Authorization"), "AWS ")
 	if !inHeader &&
@@ -88,7 +88,7 @@ func (c *call) upgradeSignature() s3err.S3Error {
 	return nil
 }
 
-// unpackLink removes the signature from the query of a presigned URL, and moves its headers out.
+// unpackLink strips the signature from a presigned URL's query, and moves its headers to header.
 func unpackLink(query url.Values, header http.Header) {
 	for name, values := range query {
 		if strings.HasPrefix(name, "x-amz-") || name == "content-type" || name == "content-md5" {
@@ -130,7 +130,7 @@ func (h *Handler) resources(r *http.Request, query url.Values) []string {
 	return []string{path + signed}
 }
 
-// signature returns the signature of version 2.
+// signature computes a version 2 signature.
 func signature(secret string, r *http.Request, date, resource string) string {
 	mac := hmac.New(sha1.New, []byte(secret))
 	fmt.Fprintf(mac, "%s\n%s\n%s\n%s\n", r.Method, r.Header.Get("Content-Md5"),

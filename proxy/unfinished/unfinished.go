@@ -1,5 +1,5 @@
-// Package unfinished lists pins that some peer does not hold yet, or failed to fetch. Each peer has
-// a table of its own, so a page costs nothing for finished pins.
+// Package unfinished lists pins that some peer does not hold yet, or failed to fetch. Each peer
+// keeps its own table of them, so finished pins add nothing to the cost of a page.
 //
 // Not promised: a peer that has just started may not have found all its unfinished pins yet.
 //
@@ -63,7 +63,7 @@ type answer struct {
 	Scanning bool      `json:"scanning"`
 }
 
-// Lister queries all members. Any goroutine may use it.
+// Lister queries all members. It is safe for concurrent use.
 type Lister struct {
 	question *ask.Question[question, answer]
 }

@@ -39,7 +39,7 @@ func (r *Relay) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Flush implements http.Flusher. It sends the header; all output is sent at once anyway.
+// Flush implements http.Flusher. It sends the header; all output is sent immediately anyway.
 func (r *Relay) Flush() {
 	if !r.begun {
 		r.begun = true

@@ -23,7 +23,7 @@ const (
 	Stall = time.Minute
 	// drainLimit is the limit for Drain, in bytes.
 	drainLimit = 64 << 10
-	// largeRead is the size of reads from a large body. The parser of forms would read 4 KiB each.
+	// largeRead is the size of reads from a large body. The form parser would read 4 KiB at a time.
 	largeRead = 64 << 10
 )
 
@@ -72,7 +72,7 @@ func (u *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Drain reads a short rest of a body. It reports whether it reached the end.
+// Drain discards the rest of a body, up to drainLimit. It reports whether it reached the end.
 func Drain(body io.Reader) bool {
 	n, err := io.CopyN(io.Discard, body, drainLimit)
 	return n < drainLimit && errors.Is(err, io.EOF)

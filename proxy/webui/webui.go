@@ -27,7 +27,7 @@ const (
 	fileTimeout  = 2 * time.Minute // to fetch and send any other file
 )
 
-// Release returns the directory of the WebUI release that the embedded kubo names.
+// Release returns the directory of the WebUI release that the embedded kubo uses.
 func Release() cid.Cid { return cid.MustParse(path.Base(corehttp.WebUIPath)) }
 
 // Handler serves the files below root under [Path]. If blocks cannot provide the first page, it
