@@ -61,8 +61,8 @@ func newSecret() string {
 	return hex.EncodeToString(fresh)
 }
 
-// ownTokenFile returns the file with the admin token, for the command line of the peer's user; or
-// "".
+// ownTokenFile returns the admin token file that the peer's user can use from the command line, or
+// "" if there is none.
 func ownTokenFile(conf config.Config) string {
 	switch {
 	case conf.API.AdminTokenFile != "":
@@ -87,8 +87,8 @@ func (d *daemon) readSecrets() (err error) {
 	return err
 }
 
-// checkAccess returns the faults in the files with secrets and certificates. It only warns of
-// unreadable files and of missing credentials, because the peer may have them at its start.
+// checkAccess validates the secret and certificate files. It only warns about unreadable files and
+// missing credentials, because they may be available by the time the peer starts.
 func (e environment) checkAccess(conf config.Config) (faults error) {
 	check := func(_ any, err error) {
 		if errors.As(err, new(*fs.PathError)) {
@@ -185,7 +185,7 @@ func errNoCredentials(conf config.Config) error {
 // containerSecrets is the directory of secrets in containers. Other users cannot reach it.
 const containerSecrets = "/run/secrets/"
 
-// warnOfOpenSecrets warns of files with secrets that other users of the machine can read.
+// warnOfOpenSecrets warns about secret files that other users of the machine can read.
 func warnOfOpenSecrets(conf config.Config, logger *slog.Logger) {
 	for _, file := range append(conf.SecretFiles(), ownTokenFile(conf)) {
 		if file != "" && !strings.HasPrefix(file, containerSecrets) && othersRead(file) {

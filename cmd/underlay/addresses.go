@@ -51,7 +51,7 @@ func multiaddrOf(address string, secure bool) string {
 	return text
 }
 
-// gatewayLinks returns the gateway to which the console links: gateway.public_url, else the first
+// gatewayLinks returns the gateway for the console's links: gateway.public_url, or else the first
 // of gateway.hosts that serves content. Browsers may not reach this peer's own listener.
 func gatewayLinks(conf config.Gateway) console.Gateway {
 	_, port, _ := net.SplitHostPort(conf.Listen)
@@ -82,7 +82,7 @@ func listenerURL(scheme, address string) string {
 	return scheme + net.JoinHostPort(cmp.Or(host, "0.0.0.0"), port)
 }
 
-// apiScheme returns the beginning of the URLs of the private APIs.
+// apiScheme returns the URL scheme of the private APIs, including "://".
 func apiScheme(conf config.Config) string {
 	if conf.API.TLSCert != "" {
 		return "https://"

@@ -19,8 +19,8 @@ import (
 	"github.com/underlay/underlay/internal/runfile"
 )
 
-// announce writes a run file, by which the command line of the same user finds the peer. Without
-// such a file it returns nil, and users need --api.
+// announce writes a run file, which lets the same user's command line find the peer. It returns nil
+// if it writes none; users then need --api.
 func (d *daemon) announce() *runfile.Entry {
 	if d.lookup == nil || len(runfile.Dirs(d.lookup)) == 0 {
 		return nil
@@ -59,7 +59,7 @@ func (d *daemon) keepAnnounced(ctx context.Context) error {
 	return nil
 }
 
-// absolute returns the absolute form of a path, if it is not empty and has one.
+// absolute makes a path absolute. It returns the path unchanged if it is empty or on an error.
 func absolute(path string) string {
 	if whole, err := filepath.Abs(path); err == nil && path != "" {
 		return whole
@@ -67,7 +67,7 @@ func absolute(path string) string {
 	return path
 }
 
-// clusterID returns an identifier that is equal for all members, and survives a change of the
+// clusterID returns an identifier that is the same for all members, and survives a change of the
 // secret. Without a secret in the settings, the peer is a cluster of its own.
 func (d *daemon) clusterID() string {
 	of := []byte("data directory " + d.conf.DataDir)
@@ -95,8 +95,8 @@ func (d *daemon) greet(ctx context.Context) error {
 	return err
 }
 
-// greeting describes the peer, with its addresses and some commands to try. notReady is the reason
-// why the peer is not ready, or nil.
+// greeting describes the peer, with its addresses and some commands to try. notReady is why the
+// peer is not ready, or nil.
 func (d *daemon) greeting(notReady error) string {
 	conf, listeners := d.conf, d.listeners
 	api := apiScheme(conf) + reachable(listeners.api.Addr())

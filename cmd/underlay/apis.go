@@ -43,7 +43,7 @@ type apis struct {
 	buckets  *buckets.Store
 	expiry   *expiry
 	pinning  *psa.Service
-	ready    func() error // the reason why this peer wants no requests
+	ready    func() error // returns why this peer should get no requests, or nil
 	rpc      *rpc.API
 	rest     http.Handler
 	s3       http.Handler // nil: off
@@ -55,8 +55,8 @@ type apis struct {
 // errEnding makes load balancers stop sending requests while the peer still serves them.
 var errEnding = errors.New("this peer is about to stop")
 
-// openAPIs creates the private APIs. They are not ready after the end of ending, and their streams
-// end with ctx.
+// openAPIs creates the private APIs. They report not ready once ending is cancelled, and their
+// streams end with ctx.
 func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 	if err := access.Check(slices.Concat(rest.Routes(), console.Routes(),
 		psa.Routes(), rpc.Commands())); err != nil {
@@ -133,7 +133,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 	return o
 }
 
-// self completes the vitals of this peer with facts about its settings and certificates.
+// self adds settings and certificate details to this peer's vitals.
 type self struct {
 	*peer.Peer
 	gateway  string // URL
@@ -162,7 +162,7 @@ func (d *daemon) openS3() error {
 	counted := d.meter.S3(api.Target, api)
 	checked := health.Handler(d.ready, counted)
 	d.s3 = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// On the host of a bucket, /healthz is a key. PUT /healthz asks for a bucket.
+		// On a bucket's host name, /healthz is a key. PUT /healthz creates a bucket.
 		if api.Target(r) == "object" || r.Method == http.MethodPut {
 			counted.ServeHTTP(w, r)
 		} else {
@@ -172,8 +172,8 @@ func (d *daemon) openS3() error {
 	return nil
 }
 
-// webUI serves IPFS WebUI, or redirects to the console without its content. A private cluster asks
-// only its members, and redirects at once.
+// webUI serves IPFS WebUI, or redirects to the console if its content is unavailable. A private
+// cluster asks only its members, so it redirects immediately.
 func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	blocks := p.Node().Blocks
 	if !conf.PublicNetwork {
@@ -182,8 +182,8 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	return webui.Handler(blocks, webui.Release(), console.Root)
 }
 
-// servers returns a server for each listener, except the gateway's first one. The private APIs get
-// health checks for load balancers.
+// servers returns a server for each listener, except gateway.listen. The private APIs get health
+// checks for load balancers.
 func (d *daemon) servers() (servers []task) {
 	var secure *tls.Config
 	if d.certs != nil {

@@ -34,9 +34,9 @@ type devCluster struct {
 	peers     []*devPeer
 	drain     time.Duration // drain_delay of the peers
 	began     time.Time
-	ended     chan *devPeer // has each peer whose process has ended
+	ended     chan *devPeer // receives each peer whose process has exited
 	terminate func()        // asks all peers to stop
-	ready     bool          // all peers have been in the cluster
+	ready     bool          // all peers have joined the cluster
 }
 
 const (
@@ -132,8 +132,8 @@ func askToKeep(env environment) bool {
 	return false
 }
 
-// attend waits for the peers, describes them, and returns when ctx ends or none is left. ending
-// tells the user the effect of Ctrl-C.
+// attend waits for the peers, describes them, and returns when ctx ends or none is left. ending is
+// the message that explains what Ctrl-C does.
 func (c *devCluster) attend(ctx context.Context, ending string) error {
 	if err := c.awaitReady(ctx); err != nil {
 		if ctx.Err() != nil {
@@ -209,7 +209,7 @@ func (c *devCluster) writeFile() error {
 	if err != nil {
 		return fmt.Errorf("encode cluster.json: %w", err)
 	}
-	path := c.file() // renamed, so that readers never see a part of it
+	path := c.file() // renamed, so that readers never see a partial file
 	if err := os.WriteFile(path+".tmp", append(raw, '\n'), 0o644); err != nil {
 		return fmt.Errorf("write cluster.json: %w", err)
 	}
@@ -258,7 +258,7 @@ Data, settings and logs are in %[6]s.
 `, first.API, cli.Choice(c.env.lookup, first.API), last.PID, last.api, first.rest, c.dir, network)
 }
 
-// watch reports ended peers, until ctx ends or none is left.
+// watch reports peers that exit, until ctx ends or none is left.
 func (c *devCluster) watch(ctx context.Context) error {
 	for range c.peers {
 		select {

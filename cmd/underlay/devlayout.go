@@ -36,7 +36,7 @@ type devPeer struct {
 
 	cmd    *exec.Cmd
 	ended  chan struct{} // closed when the process has ended
-	killed bool          // it did not stop in time; valid after the end
+	killed bool          // it did not stop in time; valid once ended is closed
 }
 
 func (p *devPeer) dataDir() string { return filepath.Join(p.dir, "data") }
@@ -100,7 +100,7 @@ func (c *devCluster) prepare() error {
 	return c.removeFile() // left over from an earlier run
 }
 
-// givenSettings returns the settings of the user's file, which must be valid by itself. It sets
+// givenSettings returns the settings of the user's file, which must be valid on its own. It sets
 // c.drain.
 func (c *devCluster) givenSettings() (map[string]any, error) {
 	settings := make(map[string]any)
@@ -117,12 +117,12 @@ func (c *devCluster) givenSettings() (map[string]any, error) {
 	if err := cmp.Or(err, yaml.Unmarshal(raw, &doc)); err != nil {
 		return nil, fmt.Errorf("read %s: %w", c.config, err)
 	}
-	if len(doc.Content) > 0 { // else the file is empty
+	if len(doc.Content) > 0 { // otherwise the file is empty
 		if given, ok := plainTree(doc.Content[0]).(map[string]any); ok {
 			settings = given
 		}
 	}
-	for key, value := range settings { // a dotted key would collide with those of apply
+	for key, value := range settings { // a dotted key would collide with the keys that apply sets
 		if name, below, ok := strings.Cut(key, "."); ok {
 			section(settings, name)[below] = value
 			delete(settings, key)
@@ -224,7 +224,7 @@ func devSecret(dir string) (string, error) {
 	return secret, nil
 }
 
-// checkPorts returns an error with all ports that cannot be used.
+// checkPorts returns an error that lists all unusable ports.
 func (c *devCluster) checkPorts() error {
 	var ports []string
 	var reason error

@@ -17,7 +17,7 @@ import (
 )
 
 // start starts the peer, without the environment variables that would override its settings file.
-// When ctx ends the peer is asked to stop, and it is killed after the timeout. At its end it is
+// When ctx ends the peer is asked to stop, and it is killed after the timeout. When it exits, it is
 // sent to ended, which must have room.
 func (p *devPeer) start(ctx context.Context, exe string, timeout time.Duration,
 	ended chan<- *devPeer) error {
@@ -54,7 +54,7 @@ func (p *devPeer) start(ctx context.Context, exe string, timeout time.Duration,
 	return nil
 }
 
-// awaitReady polls the peer's health until it is in the cluster. An error has the last reason.
+// awaitReady polls the peer's health until it has joined. An error includes the last failure.
 func (p *devPeer) awaitReady(ctx context.Context) error {
 	// The peer is a child on loopback, so its certificate proves nothing.
 	client := &http.Client{

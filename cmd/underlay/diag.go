@@ -23,7 +23,7 @@ import (
 
 const (
 	diagPath = "/debug/diag"
-	maxCPU   = time.Minute // of a CPU profile in a report
+	maxCPU   = time.Minute // longest CPU profile in a report
 )
 
 // debugging serves profiles and diagnostic reports to administrators.
@@ -74,8 +74,8 @@ func (d *daemon) report(conf config.Config, cpu time.Duration) diag.Report {
 	}
 }
 
-// secrets returns the texts to remove from a report. They could appear anywhere, for example in the
-// log.
+// secrets returns the strings to redact from a report. They could appear anywhere, for example in
+// the log.
 func (d *daemon) secrets(conf config.Config) []string {
 	found := []string{string(d.tokens.admin), string(d.tokens.metrics)}
 	if secret, err := conf.Cluster.ReadSecret(); err == nil {

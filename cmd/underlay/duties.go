@@ -5,8 +5,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// duties lists everything that only the leader does for the cluster, besides what consensus does by
-// itself with its members.
+// duties lists everything that only the leader does for the cluster, apart from the membership
+// management inside package consensus.
 func (d *daemon) duties() []duty.Duty {
 	return append(append(d.peer.Duties(), d.buckets.Duties()...), d.denylist.Purging(),
 		d.pinning.Settling())

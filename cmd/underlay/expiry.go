@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	expiryWarning  = 14 * 24 * time.Hour // before the end; the alert rule has the same
+	expiryWarning  = 14 * 24 * time.Hour // before expiry; matches the alert rule
 	expiryInterval = 10 * time.Second
 	expiryReminder = 24 * time.Hour // between log lines about one certificate
 )
 
-// expiry watches the certificates that the peer does not renew by itself.
+// expiry watches the certificates that the peer does not renew automatically.
 type expiry struct {
 	files     *tlsfiles.Watched // nil: none
 	unrenewed func(context.Context) ([]wire.Certificate, error)
@@ -48,7 +48,7 @@ func (e *expiry) soon() []wire.Certificate {
 func (e *expiry) Serve(ctx context.Context) error {
 	logged := make(map[wire.Certificate]time.Time)
 	for ok := true; ok; ok = pause.For(ctx, expiryInterval) {
-		if late, err := e.unrenewed(ctx); err == nil { // else the leader logs the error
+		if late, err := e.unrenewed(ctx); err == nil { // the leader logs any error
 			e.mu.Lock()
 			e.gateway = late
 			e.mu.Unlock()

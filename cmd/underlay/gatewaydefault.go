@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/privatefile"
 )
 
-// The default of gateway.listen was publicGateway in earlier versions. Their data directories keep
-// it. Newer ones have the file localGatewayFile.
+// In earlier versions gateway.listen defaulted to publicGateway, and their data directories keep
+// that default. Newer directories are marked with localGatewayFile.
 const (
 	publicGateway    = "0.0.0.0:8080"
 	localGatewayFile = "gateway-is-local"
@@ -31,13 +31,13 @@ func hasPeer(dir string) bool {
 	return exists(filepath.Join(dir, "ipfs")) || exists(filepath.Join(dir, "cluster"))
 }
 
-// exists also returns true on errors; they prevent the start of the peer anyway.
+// exists also returns true on errors, which keep the peer from starting anyway.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// recordGatewayDefault marks a new data directory, or warns of a gateway that stays public.
+// recordGatewayDefault marks a new data directory, or warns that the gateway stays public.
 func recordGatewayDefault(conf config.Config, logger *slog.Logger) error {
 	if keepsPublicGateway(conf) {
 		logger.Warn("the gateway is open to the network, which was the default in earlier versions; set "+

@@ -1,7 +1,7 @@
 // Command underlay runs an IPFS cluster peer, and is the command line of the cluster.
 //
-// Start reading at run for the commands, process.go and serve.go for the life of a peer, and
-// dev.go for the local cluster.
+// Start reading at run for the commands, process.go and serve.go for a peer's lifecycle, and dev.go
+// for the local cluster.
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop) // a second signal kills the process immediately
 	os.Exit(run(ctx, os.Args[1:], environment{
 		lookup:  os.LookupEnv,
 		environ: os.Environ(),
@@ -33,8 +33,8 @@ func main() {
 	}))
 }
 
-// endAtOnce exits without a clean stop, for example after a failed sync of the log. Any further
-// response of the peer could be wrong.
+// endAtOnce exits without a clean shutdown, for example after a failed log sync. Any further
+// response from the peer could be wrong.
 func endAtOnce(err error) {
 	fmt.Fprintln(os.Stderr, "underlay: fatal error, exiting at once:", err)
 	os.Exit(3)
@@ -143,7 +143,7 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 	}
 }
 
-// warnOfVariables warns of environment variables that are probably misspelled settings.
+// warnOfVariables warns about environment variables that are probably misspelled settings.
 func (e environment) warnOfVariables() {
 	for _, warning := range config.UnknownVariables(e.environ, cli.Variables()...) {
 		e.warn(warning)

@@ -14,7 +14,7 @@ import (
 const (
 	// noticeInterval is the polling interval that EC2 recommends.
 	noticeInterval = 5 * time.Second
-	// stopLimit bounds the attempts to complete the lifecycle hook, from the beginning of the stop.
+	// stopLimit bounds the attempts to complete the lifecycle hook, from the start of the shutdown.
 	// systemd kills the peer after 90 s.
 	stopLimit = 75 * time.Second
 )
@@ -25,8 +25,8 @@ type machine interface {
 	CompleteTermination(ctx context.Context) error
 }
 
-// noticeWatcher stops the peer before EC2 ends its machine. It then completes the lifecycle hook of
-// the auto scaling group, so that the machine ends at once.
+// noticeWatcher stops the peer before EC2 terminates its machine. It then completes the auto
+// scaling group's lifecycle hook, so that termination proceeds immediately.
 type noticeWatcher struct {
 	machine machine
 	logger  *slog.Logger
@@ -51,7 +51,7 @@ func newNoticeWatcher(m machine, logger *slog.Logger) *noticeWatcher {
 	return &noticeWatcher{machine: m, logger: logger, seen: make(map[aws.Kind]bool)}
 }
 
-// Serve polls for notices until ctx ends, also while the peer stops. stop begins the stop, and may
+// Serve polls for notices until ctx ends, even during shutdown. stop begins the shutdown, and may
 // be called more than once. yield hands over leadership.
 func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
 	yield func(context.Context) error) error {
@@ -77,8 +77,8 @@ func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
 	}
 }
 
-// react stops the peer, or after a rebalance recommendation only hands over leadership. Such a
-// machine may run on for days. If all peers got one and stopped, nobody would start them again.
+// react stops the peer. On a rebalance recommendation it only hands over leadership: the machine
+// may run for days yet, and if all peers got one and stopped, nothing would restart them.
 func (w *noticeWatcher) react(ctx context.Context, n aws.Notice, stop func(),
 	yield func(context.Context) error) {
 	logger := w.logger.With("cause", n.Kind)
@@ -100,9 +100,9 @@ func (w *noticeWatcher) react(ctx context.Context, n aws.Notice, stop func(),
 }
 
 // Stopped completes the lifecycle hook of the machine's auto scaling group, if there is one. Call
-// it after the peer has stopped and Serve has returned. The group accepts only after the load
-// balancers have deregistered the machine, so Stopped retries until stopLimit. Then the group waits
-// for the timeout of the hook.
+// it after the peer has stopped and Serve has returned. The group accepts the call only after the
+// load balancers have deregistered the machine, so Stopped retries until stopLimit. After that, the
+// group waits for the hook to time out.
 func (w *noticeWatcher) Stopped(ctx context.Context) {
 	if !w.seen[aws.Termination] {
 		return

@@ -25,7 +25,7 @@ const (
 // Systemd thus restarts a peer that hangs, but not one under load or without a quorum.
 type notifier struct {
 	alive    string        // URL
-	ready    func() error  // the reason why the peer takes no part in the cluster
+	ready    func() error  // returns why the peer is not participating in the cluster, or nil
 	stopping func() string // the status during a stop
 	interval time.Duration
 	client   *http.Client
@@ -46,8 +46,8 @@ func newNotifier(addr net.Addr, ready func() error, logger *slog.Logger) *notifi
 	return n
 }
 
-// Serve runs until ctx or ending ends. After ending it reports that the peer stops. Without systemd
-// it returns at once.
+// Serve runs until ctx or ending ends. If ending does, it reports that the peer is stopping.
+// Without systemd it returns immediately.
 func (n *notifier) Serve(ctx, ending context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -66,7 +66,7 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 			state, wait = systemd.SdNotifyWatchdog, n.interval
 		}
 		if !pause.For(ctx, wait) {
-			// A peer that changes its cluster serves again. Systemd would kill it after this message.
+			// A peer that switches clusters will serve again; systemd would kill it after STOPPING.
 			if ending.Err() != nil {
 				n.send(systemd.SdNotifyStopping + "\nSTATUS=" + n.stopping())
 			}
@@ -75,7 +75,7 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 	}
 }
 
-// stopStatus says why a stop takes time, and how long.
+// stopStatus explains why shutdown takes time, and how long it can take.
 func stopStatus(drain, shutdown time.Duration) string {
 	last := fmt.Sprintf("shutting down takes up to %s (shutdown_timeout)", shutdown)
 	if drain == 0 {

@@ -37,7 +37,7 @@ import (
 
 func (d *daemon) openPeer(ctx context.Context) (err error) {
 	c := d.conf
-	secret, _ := c.Cluster.Secret.Bytes() // validated when loaded; none if empty
+	secret, _ := c.Cluster.Secret.Bytes() // validated when loaded; nil if empty
 	o := peer.Options{
 		Dir:            c.DataDir,
 		Name:           c.Name,
@@ -77,8 +77,8 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 	return nil
 }
 
-// addSources sets the options by which the peer finds the other members, and the first members of a
-// new cluster.
+// addSources sets the options for discovering the other members, and the founding members of a new
+// cluster.
 func addSources(ctx context.Context, conf config.Config, o *peer.Options) (err error) {
 	var cloud *aws.Cloud
 	c := conf.Cluster
@@ -206,7 +206,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	return o
 }
 
-// siteHosts returns a test for the subdomains of gateway.sites_domain, except the gateway's own.
+// siteHosts returns a matcher for subdomains of gateway.sites_domain, except the gateway's own.
 func siteHosts(g config.Gateway) func(host string) bool {
 	own, err := url.Parse(gatewayURL(g))
 	return func(host string) bool {

@@ -35,14 +35,14 @@ type process struct {
 	logger   *slog.Logger
 	logs     *logging.Stream  // nil in tests
 	tracer   trace.Tracer     // nil: no traces
-	hangups  <-chan os.Signal // reload the settings
-	watch    *noticeWatcher   // for the machine's end; may be nil
+	hangups  <-chan os.Signal // each triggers a settings reload
+	watch    *noticeWatcher   // watches for machine termination; may be nil
 	stop     func()           // begins a clean stop
-	stays    bool             // the peer may not leave its cluster, even if that is empty
+	stays    bool             // the peer may not leave its cluster, even an empty one
 }
 
-// runProcess runs a peer with a log stream, and with traces as the environment configures them.
-// load reloads the settings.
+// runProcess runs a peer with a log stream, and with tracing as configured in the environment. load
+// reloads the settings.
 func runProcess(ctx context.Context, conf config.Config, load func() (config.Config, error),
 	env environment) error {
 	// Some of kubo's commands find the repository only by this variable.

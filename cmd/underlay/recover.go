@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/peer"
 )
 
-// recoverWord confirms the command.
+// recoverWord is what the user must type to confirm the command.
 const recoverWord = "recover"
 
 func recoverCommand(env environment) *cobra.Command {
@@ -61,7 +61,7 @@ func recoverPeer(conf config.Config, yes bool, env environment) error {
 	if !yes {
 		fmt.Fprintf(env.stdout, "The peer in %s will become the only member of its cluster.\nType %q to "+
 			"confirm: ", conf.DataDir, recoverWord)
-		line, _ := bufio.NewReader(env.stdin).ReadString('\n') // an error is no confirmation
+		line, _ := bufio.NewReader(env.stdin).ReadString('\n') // an error counts as a refusal
 		if strings.TrimSpace(line) != recoverWord {
 			return cli.UsageError{Err: errors.New("not confirmed; nothing was changed")}
 		}

@@ -19,13 +19,12 @@ import (
 // settings are the settings of a running peer, and can be reloaded.
 type settings struct {
 	now    atomic.Pointer[config.Config]
-	latest atomic.Pointer[config.Config] // with the values that wait for a restart
+	latest atomic.Pointer[config.Config] // includes values that need a restart
 	read   func() (config.Config, error)
 	logger *slog.Logger
 }
 
-// preparer checks new settings and the files that they name. Nothing changes before the call of
-// use.
+// preparer checks new settings and the files that they name. Nothing changes until use is called.
 type preparer func(was, now config.Config) (use func(), err error)
 
 func newSettings(conf config.Config, read func() (config.Config, error),
@@ -36,7 +35,7 @@ func newSettings(conf config.Config, read func() (config.Config, error),
 	return s
 }
 
-// drainDelay returns the time between the start of a stop and the end of the listeners.
+// drainDelay returns how long the listeners stay open after shutdown begins.
 func (s *settings) drainDelay() time.Duration { return s.now.Load().DrainDelay }
 
 // secretDiffers reports whether the settings name a secret that is unreadable or not in use.
@@ -46,7 +45,7 @@ func (s *settings) secretDiffers(inUse []byte) bool {
 		return false // a pipe cannot be read again
 	}
 	secret, err := cluster.ReadSecret()
-	raw, _ := secret.Bytes() // none if it is empty
+	raw, _ := secret.Bytes() // nil if it is empty
 	return err != nil || secret != "" && !bytes.Equal(raw, inUse)
 }
 
@@ -82,7 +81,7 @@ func (s *settings) reload(prepare preparer) {
 	was := *s.now.Load()
 	now, changed, waiting := was.Reload(next)
 	use, err := prepare(was, now)
-	// Some new values wait for a restart, so the mix is checked too.
+	// Some new values need a restart, so the mix of old and new is validated too.
 	if err := errors.Join(now.Validate(), err); err != nil {
 		s.refuse(err)
 		return
@@ -122,7 +121,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 		}
 	}
 	return func() {
-		if !reflect.DeepEqual(was.Log, now.Log) { // else levels that were set through the API stay
+		if !reflect.DeepEqual(was.Log, now.Log) { // otherwise keep levels set through the API
 			_ = logging.SetLevels(now.Log.Level, now.Log.Levels) // already validated
 		}
 		d.peer.Tune(tuning(now))

@@ -29,14 +29,14 @@ import (
 // daemon is a running peer with its gateway and APIs. serve fills it from top to bottom.
 type daemon struct {
 	*process
-	conf      config.Config // at the start, with the cluster's secret
+	conf      config.Config // as of startup, with the cluster's secret
 	tokens    tokens
 	certs     *tlsfiles.Watched // nil: no TLS
 	listeners *listenerSet
 	meter     *meter.Meter
 	gateway   *gateway.Gateway
 	peer      *peer.Peer
-	node      *kuboconfig.Config // at the start
+	node      *kuboconfig.Config // as of startup
 	policy    *policy.Policy
 	denylist  *denylist.Denylist
 	apis
@@ -103,7 +103,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	return serveInStages(ctx, inside, clients)
 }
 
-// tasks returns everything that runs beside the servers for clients.
+// tasks returns everything that runs alongside the client-facing servers.
 func (d *daemon) tasks(ending context.Context) []task {
 	p := d.peer
 	calls, members := p.Calls()

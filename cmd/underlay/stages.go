@@ -28,7 +28,7 @@ func serveInStages(ctx context.Context, inside, clients []task) error {
 }
 
 // outlive returns a context that is cancelled delay() after ctx. It calls notify when ctx ends. The
-// returned function cancels the context at once.
+// returned function cancels the context immediately.
 func outlive(ctx context.Context, delay func() time.Duration,
 	notify func()) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))

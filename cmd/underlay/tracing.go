@@ -21,10 +21,10 @@ import (
 // tracesTimeout bounds the export of the last spans.
 const tracesTimeout = 2 * time.Second
 
-// startTracing starts the export of this process's traces, including the spans of kubo and its
-// libraries. Call it once, at the start, and stop at the end.
+// startTracing starts exporting this process's traces, including the spans of kubo and its
+// libraries. Call it once at startup, and call stop before exiting.
 //
-// The standard variables of OpenTelemetry configure it: OTEL_TRACES_EXPORTER (otlp; without it the
+// The standard OpenTelemetry variables configure it: OTEL_TRACES_EXPORTER (otlp; without it the
 // tracer is nil), OTEL_EXPORTER_OTLP_ENDPOINT, OTEL_EXPORTER_OTLP_PROTOCOL (http/protobuf or grpc),
 // OTEL_TRACES_SAMPLER and the others. They are read from the process's environment, like kubo's.
 func startTracing(ctx context.Context, name string,
@@ -36,7 +36,7 @@ func startTracing(ctx context.Context, name string,
 	if len(to) == 0 {
 		return nil, func() {}, nil
 	}
-	// The environment's attributes come last, so that they have precedence.
+	// The environment's attributes come last, so that they take precedence.
 	about, err := resource.Merge(resource.NewSchemaless(
 		attribute.String("service.name", "underlay"), attribute.String("service.version", version()),
 		attribute.String("service.instance.id", name),

@@ -22,7 +22,7 @@ import (
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// addOptions are the flags that the add command itself needs. The others only go to the peer.
+// addOptions are the flags that the add command itself needs. The rest are passed to the peer.
 type addOptions struct {
 	flags                                *pflag.FlagSet
 	pin                                  *pinOptions
@@ -249,8 +249,8 @@ func (o *addOptions) openPath(path string) (files.DirEntry, uint64, error) {
 	return files.FileEntry(filepath.Base(path), node), size, nil
 }
 
-// measure returns the total size of the files to add at or below a path. Unlike the Size method of
-// boxo, it does not open skipped directories, which may be unreadable.
+// measure returns the total size of the files to add at or below a path. Unlike boxo's Size method,
+// it does not open skipped directories, which may be unreadable.
 func (o *addOptions) measure(path string) (total uint64, err error) {
 	err = filepath.WalkDir(path, func(at string, d fs.DirEntry, err error) error {
 		if err != nil {

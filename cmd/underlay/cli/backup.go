@@ -48,8 +48,8 @@ func importCommand(g *globals) *cobra.Command {
 	})
 }
 
-// sendBackup restores a backup or imports a stock export. It refuses a file of the other kind,
-// because a restore replaces pins and an import adds some.
+// sendBackup restores a backup or imports an IPFS Cluster export. It refuses a file of the other
+// kind, because a restore replaces pins, whereas an import adds to them.
 func sendBackup(ctx context.Context, s *session, path string, how client.RestoreOptions,
 	stock bool) error {
 	file, err := os.Open(path)
@@ -170,9 +170,9 @@ func (s *session) saveBackup(ctx context.Context, path string) (pins int, err er
 	return pins, err
 }
 
-// warnOfSecret warns if the secret in the settings would not open a new backup.
+// warnOfSecret warns if the secret in the settings could not decrypt a new backup.
 func (s *session) warnOfSecret(ctx context.Context) {
-	seen, _ := s.api.Overview(ctx) // the backup is good without it
+	seen, _ := s.api.Overview(ctx) // the backup is valid even if this fails
 	for _, a := range seen.Alerts {
 		if a.Kind == wire.AlertSecret {
 			s.note("warning: %s %s", printable(a.Text), printable(a.Repair))

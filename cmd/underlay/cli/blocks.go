@@ -80,7 +80,7 @@ func verifyAll(ctx context.Context, s *session, names []string, repair bool) err
 	return errors.Join(faults...)
 }
 
-// verifyOne returns the last report of a peer's check.
+// verifyOne returns the final report after verifying a peer's blocks.
 func verifyOne(ctx context.Context, s *session, p api.ID,
 	repair bool) (last wire.BlockCheck, err error) {
 	last.Peer = p.ID.String()

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/client"
 )
 
-// Environment is the part of the process that the commands use.
+// Environment is the process environment and standard I/O that the commands use.
 type Environment struct {
 	Lookup func(string) (string, bool)
 	Stdin  io.Reader
@@ -86,7 +86,7 @@ func AddToGroup(root *cobra.Command, group string, commands ...*cobra.Command) {
 	}
 }
 
-// action is the work of a command that uses a peer.
+// action implements a command that talks to a peer.
 type action func(ctx context.Context, s *session, args []string) error
 
 // command makes cmd a command that changes the cluster. It refuses to guess between clusters.

@@ -83,7 +83,7 @@ func offerNames(ctx context.Context, s *session, _ string) (offers []cobra.Compl
 	return offers
 }
 
-// offerRules offers the rules of deny, with their reasons.
+// offerRules offers the deny rules, with their reasons.
 func offerRules(ctx context.Context, s *session, _ string) (offers []cobra.Completion) {
 	all, _ := s.api.Denied(ctx)
 	for _, r := range all {
@@ -92,7 +92,7 @@ func offerRules(ctx context.Context, s *session, _ string) (offers []cobra.Compl
 	return offers
 }
 
-// completeFlag sets the completion of a flag's values.
+// completeFlag registers the completion function for a flag's values.
 func completeFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
 	_ = cmd.RegisterFlagCompletionFunc(name, complete) // fails only for an unknown flag
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// reconnectPause is the time between a broken connection and the next attempt.
+// reconnectPause is the delay before reconnecting after a broken connection.
 const reconnectPause = time.Second
 
 func eventsCommand(g *globals) *cobra.Command {
@@ -54,9 +54,9 @@ func eventsCommand(g *globals) *cobra.Command {
 type follower struct {
 	client.EventOptions // for the next connection
 	s                   *session
-	left                int // events until the end; not positive: no limit
+	left                int // events still to print; 0 or less: no limit
 	started             bool
-	names               map[string]string // of the peers, by ID
+	names               map[string]string // peer names by ID
 	accountName         func(id string) string
 }
 
@@ -86,7 +86,7 @@ func (f *follower) print(e client.Event, raw []byte) error {
 		f.Since = e.ID
 	}
 	if again {
-		return nil // each connection begins with one
+		return nil // each connection begins with a start event
 	}
 	if err := f.line(e, raw); err != nil || e.Type == client.TypeStart {
 		return err

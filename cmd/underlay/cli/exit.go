@@ -25,7 +25,7 @@ const (
 	exitInterrupted  = 130 // as in shells
 )
 
-// UsageError reports a wrong command line or wrong settings.
+// UsageError reports an invalid command line or invalid settings.
 type UsageError struct{ Err error }
 
 // Error implements error.
@@ -42,7 +42,7 @@ type interruption struct{ text string }
 // Error implements error.
 func (i interruption) Error() string { return i.text }
 
-// ErrNotFound makes the exit code 3.
+// ErrNotFound maps to exit code 3.
 var ErrNotFound = errors.New("not found")
 
 // ExitCode maps the outcome of a command to the program's exit code.
@@ -82,7 +82,7 @@ func exitOfStatus(status int) int {
 }
 
 // checkUsage makes cmd and its subcommands check their arguments, by default against their usage
-// line. All faults are usage errors.
+// line. All failures are usage errors.
 func checkUsage(cmd *cobra.Command) {
 	check := cmd.Args
 	if check == nil {
@@ -128,8 +128,8 @@ func checkSlips(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// family makes cmd the parent of other commands. Alone it prints its help. An unknown subcommand is
-// a usage error.
+// family makes cmd the parent of other commands. Without arguments it prints its help. An unknown
+// subcommand is a usage error.
 func family(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(commands...)
 	cmd.Args = cobra.ArbitraryArgs // cobra's own check returns no usage error
@@ -146,7 +146,7 @@ func family(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// unknownFlag adds the most similar flag to the error.
+// unknownFlag adds the closest matching flag to the error as a suggestion.
 func unknownFlag(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok || unknown.GetSpecifiedShortnames() != "" {
@@ -198,7 +198,7 @@ func isStatus(err error, status int) bool {
 	return ok && answer.Status == status
 }
 
-// about adds the name of the object to an error.
+// about prefixes an error with the name of the object it concerns.
 func about(name string, err error) error {
 	if strings.HasPrefix(err.Error(), name+" ") {
 		return err

@@ -21,7 +21,7 @@ type grantFlags struct {
 	scopes            []string
 	expireIn          time.Duration
 	maxPins, maxBytes string
-	forever           bool // only for changes
+	forever           bool // only when updating a credential
 }
 
 func scopes() []string { return []string{"read", "pin", "add", "admin"} }

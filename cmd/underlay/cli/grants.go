@@ -17,8 +17,8 @@ type grants struct {
 	*globals
 	kind client.Credentials
 	noun string // singular
-	// heads are the first columns of the list, and cells their contents. The first one identifies the
-	// credential in commands.
+	// heads are the headings of the list's first columns, and cells returns their contents. The first
+	// column identifies the credential in commands.
 	heads []string
 	cells func(client.Grant) []string
 }

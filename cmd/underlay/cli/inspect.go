@@ -58,8 +58,8 @@ func showID(ctx context.Context, s *session, _ []string) error {
 	return nil
 }
 
-// versions returns this program's version on each reachable peer, by peer ID. [api.ID] has the
-// version of IPFS Cluster instead.
+// versions returns this program's version on each reachable peer, by peer ID. [api.ID] reports the
+// IPFS Cluster version instead.
 func versions(ctx context.Context, s *session) map[string]string {
 	known := make(map[string]string)
 	seen, _ := s.api.Overview(ctx) // empty on failure

@@ -55,8 +55,8 @@ func (s *session) gatewayURL(ctx context.Context) string {
 // gatewayOf returns the URL of the gateway for links to a name.
 func (s *session) gatewayOf(n wire.Name) string { return s.linkTo(cmp.Or(s.gateway, n.Gateway)) }
 
-// linkTo converts the URL that a peer reports for its gateway into one that the user's browser
-// reaches. That may be on another machine than this command.
+// linkTo converts the URL that a peer reports for its gateway into one that the user's browser can
+// reach. The browser may run on a different machine than this command.
 func (s *session) linkTo(gateway string) string {
 	if link, ok := s.links[gateway]; ok {
 		return link
@@ -76,8 +76,8 @@ func (s *session) linkTo(gateway string) string {
 	return there.String()
 }
 
-// reachedFrom returns the URL of a peer's listener for a client that uses its API at a URL, or nil.
-// everywhere reports whether the listener is on all addresses of its machine.
+// reachedFrom returns the URL of a peer's listener as seen by a client that uses the given API URL,
+// or nil. everywhere reports whether the listener is bound to all addresses of its machine.
 func reachedFrom(api, listener string) (there *url.URL, everywhere bool) {
 	there, err := url.Parse(strings.TrimSuffix(listener, "/"))
 	here, hereErr := url.Parse(api)

@@ -80,7 +80,7 @@ func absolute(place string) string {
 // serverAddress matches HOST:PORT and multiaddresses.
 var serverAddress = regexp.MustCompile(`^([^/]+:[0-9]+/?|/(ip[46]|dns[46]?)/[^/]+/tcp/.+)$`)
 
-// setSource fills in the source. It embeds a list, so that the peer need not have the file.
+// setSource fills in the source. It sends a list inline, so that the peer does not need the file.
 func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	if len(args) > 1 {
 		if slices.ContainsFunc(args, func(arg string) bool { return !pinlist.IsCAR(arg) }) {
@@ -138,7 +138,7 @@ func hasRelativePaths(list string) (found bool) {
 	return found
 }
 
-// moving makes cmd a command that starts the move r, after prepare has completed it.
+// moving makes cmd a command that starts the move r, after prepare has filled it in.
 func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 	prepare func(*session, []string) error) *cobra.Command {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would happen")

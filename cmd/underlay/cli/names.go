@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// operator is the account of changes without a credential.
+// operator is the account that changes made without a credential are attributed to.
 const operator = "cluster"
 
 func namesCommand(g *globals) *cobra.Command {
@@ -84,8 +84,8 @@ func namesLogCommand(g *globals) *cobra.Command {
 	})
 }
 
-// accountNames returns a lookup from account IDs to names. Without the right to list accounts, it
-// returns the ID.
+// accountNames returns a lookup from account IDs to names. If the caller may not list accounts, the
+// lookup returns the ID.
 func (s *session) accountNames(ctx context.Context) func(string) string {
 	all, _ := s.api.Accounts(ctx)
 	names := map[string]string{"": operator}

@@ -38,7 +38,7 @@ func (s *session) warn(format string, args ...any) {
 	fmt.Fprintln(s.Stderr, Pasteable(s.Program, fmt.Sprintf("underlay: "+format, args...)))
 }
 
-// sink keeps the first write error, so that a truncated result ends with an error.
+// sink keeps the first write error, so that truncated output makes the command fail.
 type sink struct {
 	w   io.Writer
 	err error
@@ -68,7 +68,7 @@ func (s *session) object(v any) error {
 	return json.NewEncoder(s.out).Encode(v)
 }
 
-// result prints v with --json, short with --quiet, and otherwise line. Empty texts print nothing.
+// result prints v with --json, short with --quiet, and otherwise line. Empty strings print nothing.
 func (s *session) result(v any, short, line string) error {
 	switch {
 	case s.json:
@@ -133,8 +133,8 @@ type removal struct {
 	Revoked bool   `json:"revoked,omitempty"`
 }
 
-// tableSample is the number of rows that set the column widths. Later rows are printed at once, so
-// a table can have any length.
+// tableSample is the number of rows that set the column widths. Later rows are printed immediately,
+// so a table can have any length.
 const tableSample = 200
 
 // table prints rows in aligned columns.
@@ -182,7 +182,7 @@ func printable(text string) string {
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 }
 
-// brief reduces a dial error of libp2p, which has a line for each address, to the last cause.
+// brief reduces a libp2p dial error, which has a line for each address, to the last cause.
 func brief(problem string) string {
 	if !strings.Contains(problem, "failed to dial") {
 		return problem
@@ -194,7 +194,7 @@ func brief(problem string) string {
 	return "cannot connect: " + strings.TrimSpace(cause)
 }
 
-// joined joins the words that are not empty.
+// joined joins the non-empty words.
 func joined(words ...string) string {
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
@@ -202,8 +202,8 @@ func joined(words ...string) string {
 // Name is the program's name in messages.
 const Name = "underlay"
 
-// Program returns the command that runs this program in a shell: its name if that is in PATH, else
-// its quoted path.
+// Program returns the command that runs this program in a shell: its name if that is in PATH,
+// otherwise its quoted path.
 func Program() string {
 	exe, err := os.Executable()
 	if err != nil {
@@ -226,8 +226,8 @@ func Program() string {
 
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// Pasteable replaces the program's name in the commands of a text, so that users can paste them.
-// Commands are in quotes or parentheses, after a pipe, or on a line of their own.
+// Pasteable replaces the program's name in the commands within a text, so that users can paste
+// them. Commands are recognized in quotes or parentheses, after a pipe, or on a line of their own.
 func Pasteable(program, text string) string {
 	if program == "" || program == Name {
 		return text

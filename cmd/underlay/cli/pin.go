@@ -95,7 +95,7 @@ func (s *session) changeEach(ctx context.Context, did string, args []string,
 	return cids, nil
 }
 
-// unpin removes the pin of each argument, in either version, and returns the CIDs.
+// unpin removes the pin of each argument, in either CID version, and returns the CIDs.
 func (s *session) unpin(ctx context.Context, args []string) ([]string, error) {
 	return s.changeEach(ctx, "unpinned", args, func(target string) (api.Pin, error) {
 		pin, err := s.api.Unpin(ctx, target)
@@ -153,7 +153,7 @@ func pinUpdateCommand(g *globals) *cobra.Command {
 		if err := s.cids(ctx, args[:1]); err != nil {
 			return err
 		}
-		if old, err := s.api.Allocation(ctx, args[0]); err == nil { // else Pin reports the error
+		if old, err := s.api.Allocation(ctx, args[0]); err == nil { // otherwise Pin reports the error
 			args[0] = old.Cid.String()
 		}
 		query := url.Values{"pin-update": {args[0]}}

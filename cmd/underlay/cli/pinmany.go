@@ -78,7 +78,7 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 }
 
 // writeChanges writes a change for each entry of a list, on the line with the entry's number. It
-// returns the entries that it cannot read in faults.
+// returns the invalid entries in faults.
 func writeChanges(w io.Writer, in io.Reader,
 	template change) (faults []client.BulkResult, err error) {
 	buffered, written := bufio.NewWriter(w), 0
@@ -89,7 +89,7 @@ func writeChanges(w io.Writer, in io.Reader,
 				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})
 			return nil
 		}
-		if c, err := pasted.CID(e.Cid); err == nil { // else the peer reports the error
+		if c, err := pasted.CID(e.Cid); err == nil { // otherwise the peer reports the error
 			e.Cid = c.String()
 		}
 		for written++; written < e.Number; written++ {

@@ -27,7 +27,7 @@ type progress struct {
 	drawn time.Time
 }
 
-// show updates the line. A total of 0 is unknown and shows no bar.
+// show updates the line. A total of 0 means unknown, and shows no bar.
 func (p *progress) show(what string, done, total uint64, text string) {
 	if !p.on {
 		return

@@ -60,7 +60,7 @@ func (o *publishOptions) publish(ctx context.Context, s *session, args []string)
 	case missing != nil:
 		change.Cid = c.String()
 	case info.IsDir():
-		abs, _ := filepath.Abs(what) // without it --name is needed
+		abs, _ := filepath.Abs(what) // on failure --name is required
 		name = cmp.Or(name, label.Of(filepath.Base(abs)))
 	default:
 		change.File = info.Name()
@@ -115,7 +115,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name s
 func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) (string, error) {
 	if self, err := s.api.Self(ctx); err == nil && slices.Contains(self.Scopes, "add") &&
 		!slices.Contains(self.Scopes, "pin") && !slices.Contains(self.Scopes, "admin") {
-		// The upload would succeed, and could not be removed when the name is refused.
+		// The upload would succeed, but could not be removed once the name is refused.
 		return "", &client.Error{Status: http.StatusForbidden, Message: fmt.Sprintf("nothing was "+
 			"uploaded: publishing needs the scopes add and pin, or publish:%s", name)}
 	}
@@ -130,7 +130,7 @@ func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) 
 	return roots[len(roots)-1].Cid.String(), err
 }
 
-// dropUpload removes the temporary pin from uploadFor, but never a permanent one.
+// dropUpload removes the temporary pin made by uploadFor, but never a permanent one.
 func dropUpload(ctx context.Context, s *session, name string, change wire.NameRequest) {
 	pin, err := s.api.Allocation(ctx, change.Cid)
 	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() {

@@ -177,7 +177,7 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	return nil
 }
 
-// noteLimits warns of a key that can do less than its flags suggest.
+// noteLimits warns if a key can do less than its flags suggest.
 func noteLimits(ctx context.Context, s *session, key wire.S3Key, bucketOwner string) {
 	if slices.Contains(key.Scopes, "admin") {
 		return

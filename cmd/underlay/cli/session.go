@@ -51,16 +51,16 @@ func (s *session) finish(err error) error {
 		err = nil
 	}
 	if err != nil && s.table != nil && s.table.widths == nil && len(s.table.rows) == 1 {
-		s.table = nil // only the heads
+		s.table = nil // do not print headings without rows
 	}
 	s.endTable()
 	return s.explain(cmp.Or(err, s.out.err))
 }
 
-// Messages for a wrong address.
+// Error messages that indicate a wrong address.
 const (
-	noRoute     = "not found"          // of the API
-	otherServer = "404 page not found" // of the gateway, and of other servers in Go
+	noRoute     = "not found"          // from the API
+	otherServer = "404 page not found" // from the gateway, and from other Go servers
 	needsTLS    = "Client sent an HTTP request to an HTTPS server."
 )
 

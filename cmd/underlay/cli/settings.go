@@ -41,8 +41,8 @@ const standardAPI = "http://127.0.0.1:9095"
 type settings struct {
 	client  client.Options
 	timeout time.Duration
-	source  string // of the address
-	guessed bool   // no peer is known at the address
+	source  string // where the address came from
+	guessed bool   // the default address; no running peer was found
 	note    string // for the user; may be empty
 	gateway string // URL; empty: unknown
 }
@@ -124,7 +124,7 @@ func (g *globals) credentials(file settingsFile, tokenFile, url string,
 	if (file.API == "" || file.API == url) && file.Token+file.Auth != "" {
 		return file.Token, file.Auth, nil
 	}
-	return running.Token(), "", nil // without one the peer asks for a credential
+	return running.Token(), "", nil // if it is empty, the peer asks for a credential
 }
 
 func (g *globals) findAPI(s *settings, file settingsFile, running []runfile.Peer,

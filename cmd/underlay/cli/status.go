@@ -86,7 +86,7 @@ type overview struct {
 	Term   uint64         `json:"term"`
 	Pins   pinCount       `json:"pins"`
 	Peers  []peerOverview `json:"peers"`
-	// Buckets has the names of the buckets of the S3 API.
+	// Buckets has the names of the S3 buckets.
 	Buckets []string `json:"buckets,omitempty"`
 	// Alerts are sorted by severity.
 	Alerts []client.Alert `json:"alerts"`
@@ -199,7 +199,7 @@ func (c *pinCount) add(info client.PinStatus) {
 	}
 }
 
-// availability says whether all content is available, in the words of the console.
+// availability says whether all content is available, in the console's wording.
 func (o overview) availability() string {
 	var down []string
 	for _, p := range o.Peers {

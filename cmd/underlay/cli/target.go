@@ -35,8 +35,8 @@ func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
 	return "/ipfs/" + root, err
 }
 
-// checkNotName refuses a change if an argument such as "before CID" is both a pasted line with a
-// path and the name of another pin.
+// checkNotName refuses a change if an argument such as "before CID" is both a pasted line that
+// contains a path and the name of another pin.
 func (s *session) checkNotName(ctx context.Context, arg, path string) error {
 	if !s.changes || len(strings.Fields(arg)) < 2 {
 		return nil
@@ -52,8 +52,8 @@ func (s *session) checkNotName(ctx context.Context, arg, path string) error {
 	return err
 }
 
-// pinNamed returns the CID of the pin with a name, or "" if there is none. Of several pins, a
-// command that only reads takes the current version of the published name; others refuse to choose.
+// pinNamed returns the CID of the pin with a name, or "" if there is none. If several match, a
+// read-only command takes the published name's current version; others refuse to choose.
 func (s *session) pinNamed(ctx context.Context, name string) (string, error) {
 	if name == "" { // it would match all unnamed pins
 		return "", nil

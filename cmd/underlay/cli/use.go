@@ -63,7 +63,7 @@ func useCommand(g *globals) *cobra.Command {
 // cluster has the peers of one cluster that run on this machine, at least one.
 type cluster []runfile.Peer
 
-// names returns the names of the peers as a list.
+// names returns the names of the peers as a comma-separated list.
 func (c cluster) names() string {
 	names := make([]string, len(c))
 	for i, p := range c {

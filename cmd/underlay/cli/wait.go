@@ -128,11 +128,11 @@ func awaitNoneFailed(ctx context.Context, s *session) error {
 	})
 }
 
-// round has the unfinished pins that one poll has found.
+// round holds the unfinished pins found by one poll.
 type round struct {
 	unfinished    []string
 	last          client.PinStatus
-	wire.Progress // of all peers
+	wire.Progress // summed over all peers
 }
 
 func (r *round) add(info client.PinStatus) {
@@ -159,7 +159,7 @@ func poll(ctx context.Context, ask func(*round) error) error {
 	}
 }
 
-// fetched returns the end of a progress line. It is empty before the first block.
+// fetched returns the suffix of a progress line. It is empty before the first block.
 func (r *round) fetched() string {
 	if r.Nodes == 0 {
 		return ""
@@ -190,7 +190,7 @@ func (r *round) String() string {
 	return text
 }
 
-// gaveUp returns the error of a wait that has ended early. Its text has only the progress.
+// gaveUp returns the error for an aborted wait. Its message shows only the progress.
 func gaveUp(cause error, progress string) error {
 	if errors.Is(cause, context.Canceled) {
 		return interruption{"interrupted while waiting; the peers continue: " + progress}

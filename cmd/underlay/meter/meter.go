@@ -33,7 +33,7 @@ import (
 type Meter struct {
 	Registry  *prometheus.Registry // for components with their own metrics
 	Boxo      *prometheus.Registry // for boxo's gateway handler
-	Consensus consensus.Observers  // receive the durations of the consensus
+	Consensus consensus.Observers  // record consensus timings
 	// History keeps some metrics for an hour, for the console. Its Serve must run.
 	History *history.History
 
@@ -66,7 +66,7 @@ func New(version string) *Meter {
 	return m
 }
 
-// observers returns the histograms of the consensus, which must be updated at each event.
+// observers returns the consensus histograms, which must be updated on each event.
 func observers(to prometheus.Registerer) consensus.Observers {
 	histogram := func(name, help string, buckets ...float64) func(float64) {
 		h := prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
@@ -108,7 +108,7 @@ func (m *Meter) WatchReady(gateway, api func() bool) {
 	}))
 }
 
-// WatchCertificates adds the time that certificates have left. It may be called once.
+// WatchCertificates adds the remaining lifetime of certificates. It may be called once.
 func (m *Meter) WatchCertificates(all func() []wire.Certificate) {
 	m.Registry.MustRegister(collector(func(to sink) {
 		never := math.Inf(1)
@@ -150,7 +150,7 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 	})
 }
 
-// remembered returns the metrics with a history of an hour.
+// remembered returns the metrics that History keeps for an hour.
 func remembered() []history.Line {
 	line := func(name string, kind history.Kind, unit, metric string, labels ...string) history.Line {
 		return history.Line{Name: name, Kind: kind, Unit: unit, Metric: metric, Labels: pairs(labels)}
@@ -213,7 +213,7 @@ func (m *Meter) Pinning(tables *access.Guard, next http.Handler) http.Handler {
 	}, next)
 }
 
-// S3 counts the requests of the S3 API by their kind of target.
+// S3 counts the requests of the S3 API by target kind.
 func (m *Meter) S3(target func(*http.Request) string, next http.Handler) http.Handler {
 	return m.requests.Wrap(func(r *http.Request) (api, handler string) {
 		return apiS3, target(r)

@@ -48,7 +48,7 @@ func (collector) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (c collector) Collect(to chan<- prometheus.Metric) { c(to) }
 
-// raft sends this peer's part in the consensus.
+// raft sends this peer's raft metrics.
 func (to sink) raft(s consensus.Stats) {
 	const members = "Members of the cluster, by whether they have a vote."
 	to.gauge("underlay_raft_term", float64(s.Term),
@@ -70,7 +70,7 @@ func (to sink) raft(s consensus.Stats) {
 		"Size of the latest snapshot since the start; 0 without any.")
 }
 
-// operations sends the changes of the replicated state through this peer.
+// operations sends the counts of replicated state changes made through this peer.
 func (to sink) operations(s consensus.Stats) {
 	const help = "Operations on the replicated state through this peer, by outcome: committed, " +
 		"refused because of the state, or failed. Failed includes an unknown outcome."
