@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/internal/discover"
 )
 
-// listener is a valid address of a listener.
+// listener is a validated listen address.
 type listener struct {
 	path, host string
 	port       uint16
@@ -47,7 +47,7 @@ func (c Config) checkListeners(fs *faults) {
 	}
 }
 
-// Exposed lists the private listeners that are reachable from other hosts, by their settings.
+// Exposed returns the setting names of the private listeners that other hosts can reach.
 func (c Config) Exposed() (settings []string) {
 	for _, l := range []struct{ setting, addr string }{
 		{"api.listen", c.API.Listen}, {"api.rest_listen", c.API.RESTListen}, {"psa.listen", c.PSA.Listen},
@@ -62,7 +62,7 @@ func (c Config) Exposed() (settings []string) {
 	return settings
 }
 
-// checkPeers checks the places of other peers.
+// checkPeers checks the peer discovery sources.
 func checkPeers(fs *faults, path string, places []string) {
 	checkRemotes(fs, path, places)
 	for i, place := range places {
@@ -158,7 +158,7 @@ func covers(a, b string) bool {
 	return first.Is6() || err2 != nil || second.Is4()
 }
 
-// Prefixes parses a list of addresses and prefixes that has been validated.
+// Prefixes parses an already validated list of addresses and prefixes.
 func Prefixes(list []string) []netip.Prefix {
 	found := make([]netip.Prefix, 0, len(list))
 	for _, text := range list {
@@ -169,7 +169,7 @@ func Prefixes(list []string) []netip.Prefix {
 	return found
 }
 
-// parsePrefix parses a prefix, or an address as the prefix of that address alone.
+// parsePrefix parses a prefix, or an address as a single-address prefix.
 func parsePrefix(text string) (netip.Prefix, error) {
 	if strings.Contains(text, "/") {
 		return netip.ParsePrefix(text)

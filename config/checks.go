@@ -20,11 +20,11 @@ import (
 const (
 	// minHeartbeat is the minimum that raft accepts.
 	minHeartbeat = 5 * time.Millisecond
-	// balancerTimeout is the usual timeout of load balancers. They then return 504 without a reason.
+	// balancerTimeout is the usual load balancer timeout, after which clients get a bare 504.
 	balancerTimeout = time.Minute
 )
 
-// check adds the faults of one setting's value. A row of the table may have one.
+// check validates one setting's value and adds any faults. Each table row may have one.
 type check[T any] func(fs *faults, path string, value T)
 
 // optional returns a check that accepts an empty value. problemOf returns "" for a valid one.
@@ -36,7 +36,7 @@ func optional[T ~string](problemOf func(T) string) check[T] {
 	}
 }
 
-// each returns a check of all elements of a list.
+// each returns a check that validates each element of a list.
 func each(problemOf func(string) string) check[[]string] {
 	return func(fs *faults, path string, list []string) {
 		for i, element := range list {
@@ -194,7 +194,7 @@ func urlProblem(given weburl.URL) string {
 	return unless(err == nil && isWeb(u), "must be a URL that begins with https:// or http://")
 }
 
-// redirectProblem accepts valid values of a Location header.
+// redirectProblem returns why a value is not a valid redirect target, or "".
 func redirectProblem(to string) string {
 	switch u, err := url.Parse(to); {
 	case err != nil || !printable(to):

@@ -29,7 +29,7 @@ type Config struct {
 	// IPFS has nested settings. See [MergeIPFS].
 	IPFS KuboSettings
 
-	// sources has the source of each value by path; a missing one is the default. At fileItself it has
+	// sources maps each setting's path to its source; defaults have no entry. The key fileItself holds
 	// the path of the settings file. Copies share it, and it is never written after Load.
 	sources map[string]string
 }
@@ -95,7 +95,7 @@ type OIDC struct {
 	ClientID         string
 	ClientSecretFile string
 	GroupsClaim      string
-	// Groups has the scopes of each group, separated by blanks.
+	// Groups maps each group to its space-separated scopes.
 	Groups map[string]string
 }
 
@@ -117,7 +117,7 @@ type Cluster struct {
 	Listen     string
 	Secret     Secret
 	SecretFile string
-	// Peers are places as in [discover.Parse]. This peer may be among them.
+	// Peers are discovery sources as in [discover.Parse]. This peer may be among them.
 	Peers           []string
 	BootstrapExpect int
 	Genesis         string
@@ -143,7 +143,7 @@ type Log struct {
 }
 
 // Default returns the default settings. It reads only HOME from getenv; nil is an empty
-// environment. Without a host name the name stays empty, without HOME the data directory.
+// environment. Name stays empty if there is no host name, and DataDir if HOME is not set.
 // [Config.Validate] reports both.
 func Default(getenv func(string) (string, bool)) Config {
 	var c Config

@@ -9,8 +9,8 @@
 // name of the setting and the source of its value. Secrets print redacted, and no error message
 // contains one.
 //
-// The block ipfs has kubo's own settings by kubo's own names. [MergeIPFS] merges them into a kubo
-// configuration.
+// The ipfs section holds kubo's own settings under kubo's names. [MergeIPFS] merges them into a
+// kubo configuration.
 //
 // The package reads the settings file, the files with secrets and the host's name, but not the data
 // directory. Start reading at table.go and [Load].

@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/suggest"
 )
 
-// Fault is one thing wrong with the settings. Get it from an error of this package with errors.As.
-// The error's text has one line per fault.
+// Fault is one problem with the settings. Extract it from this package's errors with errors.As. The
+// error's text has one line per fault.
 type Fault struct {
 	Setting string // path of the setting, as in the file: cluster.secret
 	Problem string // the problem, if possible with the remedy; never a secret
@@ -54,7 +54,7 @@ func (fs faults) err() error {
 	return errors.Join(errs...)
 }
 
-// locate sets the source of each fault.
+// locate fills in the source of each fault.
 func (fs faults) locate(sources map[string]string) {
 	for _, f := range fs {
 		if f.Source == "" {
@@ -84,11 +84,11 @@ func (c Config) Source(path string) string {
 	return "default"
 }
 
-// nameShape matches names of settings. Messages do not repeat other keys: a secret may become part
-// of a key, as in "secret:0123", where a space is missing.
+// nameShape matches setting names. Messages do not echo other keys, because a missing space can
+// make a secret part of a key, as in "secret:0123".
 var nameShape = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,40}$`)
 
-// shownKey returns a key for messages.
+// shownKey returns the key if it is safe to show in messages, or a placeholder.
 func shownKey(key string) string {
 	if nameShape.MatchString(key) {
 		return key
@@ -107,7 +107,7 @@ func didYouMean(prefix, suggestion string) string {
 var linkShape = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_[0-9]+_.*)?)$`)
 
 // UnknownVariables returns a warning for each variable of environ that looks like a setting but is
-// not one. environ has the form of [os.Environ]. others are further variables of this program.
+// not one. environ has the form of [os.Environ]. others are the program's other valid variables.
 func UnknownVariables(environ []string, others ...string) (warnings []string) {
 	known := append(slices.Clone(others), EnvFile)
 	for _, s := range Settings() {

@@ -19,19 +19,18 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-// quotedInYAMLError matches quotations from the file in messages of the YAML parser. They may be
-// part of a secret.
+// quotedInYAMLError matches file content quoted in YAML parser errors. It may be part of a secret.
 var quotedInYAMLError = regexp.MustCompile(`'[^']{2,}'|"[^"]{2,}"`)
 
 // parse reads the content of a settings file. It returns an error only if the content is not one
-// YAML document, or has mistakes of typing or pasting. Other problems become faults.
+// YAML document, or has typing or pasting mistakes. Other problems become faults.
 func (l *loader) parse(path string, data []byte) error {
 	err := l.decode(path, data)
 	misread := slices.ContainsFunc(l.faults, func(f *Fault) bool {
 		return f.Problem == notMapping || strings.HasSuffix(f.Setting, notName)
 	})
 	if slips := textfile.YAMLMistakes(data, err != nil || misread); slips != nil {
-		l.faults = nil // they follow from the slips
+		l.faults = nil // they are only consequences of those mistakes
 		return fmt.Errorf("read settings file %s:\n%w", path, slips)
 	}
 	return err
@@ -65,7 +64,7 @@ func (l *loader) decode(path string, data []byte) error {
 }
 
 // yamlError keeps the parser's reason and line, but no content of the file. It does not wrap the
-// error, because its text would show again.
+// error, because that would expose its text again.
 func yamlError(path string, err error) error {
 	reason := strings.TrimPrefix(err.Error(), "yaml: ")
 	return fmt.Errorf("read settings file %s: %s; check the indentation and the quotes there", path,
@@ -77,7 +76,7 @@ type fileReader struct {
 	*loader
 	file  string
 	table []Setting
-	lines map[string]int // of the settings read so far, by path
+	lines map[string]int // line numbers of the settings read so far, by path
 }
 
 func (f *fileReader) at(n *yaml.Node) string { return fmt.Sprintf("%s line %d", f.file, n.Line) }
@@ -110,8 +109,8 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 	}
 }
 
-// meant guesses the path of an unknown key: a neighbour with a similar name, or else the settings
-// of that name in other sections.
+// meant guesses which setting an unknown key stands for: a sibling with a similar name, or else the
+// settings of that name in other sections.
 func (f *fileReader) meant(prefix, key string) string {
 	var siblings, elsewhere []string
 	for _, s := range f.table {
@@ -131,7 +130,7 @@ func (f *fileReader) meant(prefix, key string) string {
 
 type pair struct{ key, value *yaml.Node }
 
-// pairs returns the entries of a mapping. A repeated key is a fault. prefix begins the paths of
+// pairs returns the entries of a mapping. A repeated key is a fault. prefix is the path prefix of
 // its keys.
 func (f *fileReader) pairs(n *yaml.Node, prefix string) []pair {
 	shown := cmp.Or(strings.TrimSuffix(prefix, "."), "(the whole file)")
@@ -184,7 +183,7 @@ func (f *fileReader) setting(s Setting, n *yaml.Node) {
 	}
 }
 
-// scalar returns a value as it is written in the file, and adds a fault unless it is a single one.
+// scalar returns a value as it is written in the file, and adds a fault unless it is a scalar.
 func (f *fileReader) scalar(n *yaml.Node, path string) string {
 	switch {
 	case n.Kind == yaml.AliasNode:
@@ -197,7 +196,7 @@ func (f *fileReader) scalar(n *yaml.Node, path string) string {
 	return n.Value
 }
 
-// entries reads a mapping whose names the user chooses. shown returns a name for messages.
+// entries reads a mapping whose names the user chooses. shown formats a name for messages.
 func entries[V any](f *fileReader, n *yaml.Node, path string, shown func(string) string,
 	read func(*yaml.Node, string) V) (m map[string]V) {
 	for _, p := range f.pairs(n, path+".") {
@@ -252,7 +251,7 @@ func (f *fileReader) any(n *yaml.Node, path string, lines map[string]string) any
 	return f.plainScalar(n, path)
 }
 
-// plainScalar returns a number, a boolean, nil or else text. Kubo has no use for YAML's dates and
+// plainScalar returns a number, a boolean, nil or a string. Kubo has no use for YAML's dates and
 // binary data.
 func (f *fileReader) plainScalar(n *yaml.Node, path string) any {
 	switch n.ShortTag() {
@@ -273,5 +272,5 @@ func (f *fileReader) plainScalar(n *yaml.Node, path string) any {
 	return n.Value
 }
 
-// isNull distinguishes a missing value from an empty text.
+// isNull distinguishes a missing value from an empty string.
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }

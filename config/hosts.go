@@ -50,7 +50,7 @@ func (f *fileReader) host(n *yaml.Node, path string) (h Host) {
 	return h
 }
 
-// checkHosts reports invalid names and kinds, and combinations without effect.
+// checkHosts reports invalid names and kinds, and combinations that would have no effect.
 func checkHosts(fs *faults, setting string, hosts map[string]Host) {
 	for _, name := range sortedKeys(hosts) {
 		h, path := hosts[name], setting+"."+shownHost(name)

@@ -19,9 +19,9 @@ import (
 // such as Datastore.Spec, are replaced. Null empties lists and maps, and resets settings that have
 // a default in kubo.
 //
-// The error joins a *[Fault] for each unknown name, each value of a wrong kind, each setting that
+// The error joins a *[Fault] for each unknown name, each value of the wrong type, each setting that
 // underlay manages itself, and each combination with which kubo would exit or panic at its start.
-// base is then unchanged. The faults have no source, which Load adds.
+// base is then unchanged. The faults have no source yet; Load adds it.
 func MergeIPFS(base *kubo.Config, settings map[string]any) error {
 	return mergeIPFS(base, settings).err()
 }
@@ -45,7 +45,7 @@ func mergeIPFS(base *kubo.Config, settings map[string]any) faults {
 	return nil
 }
 
-// refusedIPFS returns the reason why a setting of kubo is refused, with the alternative, or "".
+// refusedIPFS returns why a kubo setting is refused and what to use instead, or "".
 func refusedIPFS(path string) string {
 	switch path {
 	case "ipfs.Identity":
@@ -243,8 +243,8 @@ func kindOf(value any) string {
 	return "a number"
 }
 
-// jsonKind translates a type name of encoding/json into the terms of kindOf. It omits the value of
-// a number, which may follow.
+// jsonKind translates an encoding/json type name into the wording of kindOf. It drops the numeric
+// value that may follow the name.
 func jsonKind(description string) string {
 	word, _, _ := strings.Cut(description, " ")
 	return cmp.Or(map[string]string{"string": "text", "array": "a list", "object": "a mapping",

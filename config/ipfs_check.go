@@ -7,7 +7,7 @@ import (
 	kubo "github.com/ipfs/kubo/config"
 )
 
-// checkKubo refuses settings with which kubo would end the process, through log.Fatal or a panic,
+// checkKubo refuses settings with which kubo would exit the process, through log.Fatal or a panic,
 // or would fail when the peer is half started. It checks the whole configuration, because
 // combinations matter.
 func checkKubo(c *kubo.Config) faults {
@@ -24,7 +24,7 @@ func checkKubo(c *kubo.Config) faults {
 	return fs
 }
 
-// checkRelay has the conditions on which core/node/groups.go and core/node/libp2p/relay.go exit.
+// checkRelay refuses settings that make core/node/groups.go and core/node/libp2p/relay.go exit.
 func checkRelay(c *kubo.Config, fs *faults) {
 	transport := c.Swarm.Transports.Network.Relay.WithDefault(true)
 	service := c.Swarm.RelayService.Enabled.WithDefault(transport)
@@ -44,8 +44,8 @@ func checkRelay(c *kubo.Config, fs *faults) {
 	}
 }
 
-// checkRemoved refuses settings that kubo parses only to refuse them, and those that its daemon
-// refuses while the library ignores them.
+// checkRemoved refuses settings that kubo parses only to reject them, and those that its daemon
+// rejects but its library ignores.
 func checkRemoved(c *kubo.Config, fs *faults) {
 	if c.Experimental.ShardingEnabled {
 		fs.add("ipfs.Experimental.ShardingEnabled",
@@ -93,7 +93,7 @@ func checkProvide(c *kubo.Config, fs *faults) {
 	}
 }
 
-// checkBitswap has the numbers on which the constructors of boxo and the DHT panic.
+// checkBitswap refuses values that make the boxo and DHT constructors panic.
 func checkBitswap(c *kubo.Config, fs *faults) {
 	if c.Experimental.OptimisticProvideJobsPoolSize < 0 {
 		fs.add("ipfs.Experimental.OptimisticProvideJobsPoolSize", "must not be negative")

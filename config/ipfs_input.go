@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// KuboSettings are nested settings of kubo by kubo's names. Keys and tokens among them print
+// KuboSettings are nested kubo settings under kubo's names. Keys and tokens among them print
 // redacted. Convert it to map[string]any to read the values.
 type KuboSettings map[string]any
 
@@ -59,8 +59,8 @@ func redactValue(key string, value any) any {
 	return value
 }
 
-// holdsSecret reports whether a key may hold a secret. It compares names in any casing, so that
-// mistyped settings are redacted too.
+// holdsSecret reports whether a key may hold a secret. It ignores case, so that mistyped settings
+// are redacted too.
 func holdsSecret(key string) bool {
 	name := strings.ToLower(key[strings.LastIndexByte(key, '.')+1:])
 	return name == "key" || name == "privkey" || strings.Contains(name, "secret") ||
@@ -82,7 +82,7 @@ func (l *loader) setIPFSJSON(text, source string) {
 	l.mergeIPFS(settings, func(string) string { return source })
 }
 
-// setIPFSFlags sets kubo settings from name=value. The value is JSON, or else text.
+// setIPFSFlags sets kubo settings from name=value. The value is JSON, or else a plain string.
 func (l *loader) setIPFSFlags(given []string, source string) {
 	for _, text := range given {
 		name, raw, ok := strings.Cut(text, "=")
@@ -156,7 +156,7 @@ func expandDotted(settings map[string]any) (map[string]any, faults) {
 	return nested, fs
 }
 
-// overlay merges over into base. It merges maps, without sharing any of over, and replaces all
+// overlay merges over into base. It merges maps, without aliasing those in over, and replaces all
 // other values. It returns the paths of the replaced ones.
 func overlay(base, over map[string]any, path string) (replaced []string) {
 	for _, key := range sortedKeys(over) {
@@ -179,8 +179,8 @@ func overlay(base, over map[string]any, path string) (replaced []string) {
 	return replaced
 }
 
-// splitPath splits a dotted key along kubo's structs. The rest after the name of a map is one key
-// of that map, because host names have dots.
+// splitPath splits a dotted key along kubo's structs. Everything after a map's name is a single key
+// in that map, because host names have dots.
 func splitPath(key string) []string {
 	var path []string
 	t := reflect.TypeFor[kubo.Config]()

@@ -24,7 +24,7 @@ type LoadOptions struct {
 	// Getenv reads the environment like os.LookupEnv. nil is an empty environment. A variable with an
 	// empty value counts as set.
 	Getenv func(string) (string, bool)
-	// Flags is the parsed flag set of BindFlags, or nil. Only flags on the command line count.
+	// Flags is the parsed flag set given to BindFlags, or nil. Only flags on the command line count.
 	Flags *pflag.FlagSet
 }
 
@@ -155,10 +155,10 @@ func noteSources(sources map[string]string, path string, value any, source func(
 	}
 }
 
-// secretShape matches secrets and tokens, but hardly any name of a file.
+// secretShape matches secrets and tokens, but hardly any file name.
 var secretShape = regexp.MustCompile(`^[A-Za-z0-9+=_-]{32,}$`)
 
-// hidePastedSecrets refuses a secret in the place of its file's name, before a message repeats it.
+// hidePastedSecrets refuses a secret given instead of a file name, before any message can echo it.
 func (l *loader) hidePastedSecrets() {
 	for _, s := range l.config.table() {
 		name, _ := s.field.(*string)
@@ -174,8 +174,8 @@ func (l *loader) hidePastedSecrets() {
 	}
 }
 
-// expandPaths replaces a leading ~ or $HOME in all texts, as a shell does in paths, and makes the
-// data directory absolute.
+// expandPaths replaces a leading ~ or $HOME in all string settings, as a shell does in paths, and
+// makes the data directory absolute.
 func (c *Config) expandPaths(getenv func(string) (string, bool)) {
 	home, _ := lookup(getenv, "HOME")
 	for _, s := range c.table() {
@@ -192,7 +192,7 @@ func (c *Config) expandPaths(getenv func(string) (string, bool)) {
 }
 
 // BindFlags registers a flag for every setting. [Load] checks the values together with those of
-// other sources, so parsing the command line never fails because of one.
+// other sources, so parsing the command line never fails because of an invalid value.
 func BindFlags(fs *pflag.FlagSet) {
 	for _, s := range Settings() {
 		v, usage := &flagValue{def: s.Default, kind: "string"}, s.Doc
@@ -250,7 +250,7 @@ func (v *flagValue) String() string {
 // Type returns the kind of value for the help text.
 func (v *flagValue) Type() string { return v.kind }
 
-// text joins the occurrences of a given flag. Lists and maps accumulate; of other values the last
+// text joins the occurrences of a given flag. Lists and maps accumulate; for other values the last
 // one wins.
 func (v *flagValue) text() string {
 	if strings.Contains(v.kind, ",") {

@@ -19,7 +19,7 @@ import (
 // that is loaded again is refused.
 const redacted = weburl.Redacted
 
-// secretBytes is the length of the cluster secret in bytes. Settings have two digits for each.
+// secretBytes is the length of the cluster secret in bytes. Its hex form is twice as long.
 const secretBytes = 32
 
 // Secret is a setting that fmt, slog, JSON and YAML print as a placeholder. It is still visible
@@ -48,7 +48,7 @@ func (s Secret) problem() string {
 	return ""
 }
 
-// isPlaceholder reports whether a value was printed instead of a secret, or without one.
+// isPlaceholder reports whether a value contains the placeholder printed for redacted secrets.
 func isPlaceholder(value any) bool {
 	text, _ := value.(string)
 	return strings.Contains(text, redacted)
@@ -102,14 +102,14 @@ func (a API) ReadMetricsToken() (Secret, error) {
 	return readSecret("", "api.metrics_token_file", a.MetricsTokenFile, "the token ", tokenProblem)
 }
 
-// ReadClientSecret returns the secret for the provider from its file, or "" if there is none.
+// ReadClientSecret returns the OIDC client secret from its file, or "" if there is none.
 func (o OIDC) ReadClientSecret() (Secret, error) {
 	return readSecret("", "access.oidc.client_secret_file", o.ClientSecretFile, "the file ",
 		func(s Secret) string { return unless(s != "", "is empty") })
 }
 
 // readSecret returns the secret in the file of a setting, or inline if there is no file. The error
-// does not contain the secret. subject begins the sentence about a problem.
+// does not contain the secret. subject is prepended to the problem in the error message.
 func readSecret(inline Secret, setting, file, subject string,
 	problemOf func(Secret) string) (Secret, error) {
 	if file == "" {
@@ -127,7 +127,7 @@ func readSecret(inline Secret, setting, file, subject string,
 }
 
 // SecretFiles lists the files from which the settings take secrets. It includes the settings file
-// if that has secrets itself.
+// if it contains secrets.
 func (c Config) SecretFiles() []string {
 	files := []string{c.API.AdminTokenFile, c.API.MetricsTokenFile, c.API.TLSKey, c.Cluster.SecretFile,
 		c.Gateway.PurgeTokenFile, c.Access.OIDC.ClientSecretFile}

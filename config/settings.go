@@ -10,7 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// EnvFile is the environment variable with the path of the settings file. The command line has
+// EnvFile is the environment variable with the path of the settings file. The command line takes
 // precedence.
 const EnvFile = "UNDERLAY_CONFIG"
 
@@ -31,7 +31,7 @@ type Setting struct {
 	Live    bool   // takes effect without a restart, see [Config.Reload]
 
 	field any           // pointer into a Config
-	check func(*faults) // of the field's value
+	check func(*faults) // validates the field's value
 }
 
 // Settings lists every setting in the order of the file.
@@ -64,9 +64,9 @@ func (s Setting) in(section string) bool { return strings.HasPrefix(s.Path, sect
 // value returns the field, for reading and setting.
 func (s Setting) value() reflect.Value { return reflect.ValueOf(s.field).Elem() }
 
-// Reload returns the settings of a peer that runs with c after it has read next: c with the live
-// settings of next. changed has the paths of the live settings that differ, and waiting those of
-// the others, which need a restart.
+// Reload returns c with the live settings of next, which is what a peer running with c uses after a
+// reload. changed has the paths of the live settings that differ. waiting has the paths of the
+// other settings that differ, which need a restart.
 func (c Config) Reload(next Config) (now Config, changed, waiting []string) {
 	now = c
 	now.sources = next.sources
@@ -94,9 +94,9 @@ func same(a, b reflect.Value) bool {
 	return reflect.DeepEqual(a.Interface(), b.Interface())
 }
 
-// WriteYAML writes every setting with its current value and a comment, in the order of the struct.
-// Secrets are redacted. Once those lines are removed or filled in, Load reads the same settings
-// from the output.
+// WriteYAML writes every setting with its current value and a comment, in table order. Secrets are
+// redacted. Once those lines are removed or filled in, Load reads the same settings from the
+// output.
 func (c Config) WriteYAML(w io.Writer) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	sections := make(map[string]*yaml.Node)

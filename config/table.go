@@ -3,8 +3,8 @@ package config
 import "slices"
 
 // table lists every setting with its field in c, in the order of the file. A row has the field, the
-// path, the default as text, the check of the value, and the description. A live setting takes
-// effect in a running peer; a fixed one needs a restart.
+// path, the default as text, the value's check, and the description. A live setting takes effect in
+// a running peer; a fixed one needs a restart.
 func (c *Config) table() []Setting {
 	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
 		c.Gateway.contentRows(), c.apiRows(), c.clusterRows(), c.localRows())

@@ -58,7 +58,7 @@ func (s Setting) setText(text string) (problem string) {
 		}
 		*p = hosts
 	default:
-		// A string or a Secret. A test of the table finds fields of any other kind.
+		// A string or a Secret. A test catches table fields of any other kind.
 		if s.value().Kind() != reflect.String {
 			return "cannot be given as text"
 		}

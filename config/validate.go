@@ -11,7 +11,7 @@ import (
 // fault. If Load filled the Config, a line includes the source of the value.
 func (c Config) Validate() error { return c.check().err() }
 
-// check checks each value by the table, and then their combinations.
+// check runs each value's check from the table, and then their combinations.
 func (c Config) check() faults {
 	var fs faults
 	for _, s := range c.table() {
