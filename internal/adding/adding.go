@@ -15,7 +15,7 @@ func With(ctx context.Context) context.Context { return context.WithValue(ctx, k
 // Of reports whether the request of ctx adds content.
 func Of(ctx context.Context) bool { return ctx.Value(key{}) != nil }
 
-// Call returns a context in which a pin without a name gets this one.
+// Call returns a context in which unnamed pins get the given name.
 func Call(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, calledKey{}, name)
 }

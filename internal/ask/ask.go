@@ -32,7 +32,7 @@ import (
 // Timeout is the usual time limit for a short answer.
 const Timeout = 5 * time.Second
 
-// maxQuestion bounds the bytes of a question.
+// maxQuestion bounds the size of a question in bytes.
 const maxQuestion = 1 << 20
 
 // Members gives access to the members of the cluster.
@@ -52,7 +52,7 @@ type Members interface {
 // Both travel as JSON, with three exceptions. A []byte is sent unchanged. A struct Q becomes the
 // parameters of the URL, so its fields must be strings in JSON. An A of struct{} is the status 204.
 type Question[Q, A any] struct {
-	// Fallback, unless nil, asks a member whose release does not serve the path.
+	// Fallback, unless nil, asks members whose release does not serve the path.
 	Fallback func(context.Context, peer.ID, Q) (A, error)
 
 	members Members
@@ -115,8 +115,8 @@ type Answer[A any] struct {
 // Label returns the member's name, or its ID without one.
 func (a Answer[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
 
-// All asks all members at once, and sorts their answers by name. It fails only if this peer cannot
-// list the members.
+// All asks all members concurrently, and sorts their answers by name. It fails only if this peer
+// cannot list the members.
 func (q *Question[Q, A]) All(ctx context.Context, in Q) ([]Answer[A], error) {
 	return q.allBut(ctx, "", in)
 }
@@ -141,8 +141,8 @@ func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answ
 	}), nil
 }
 
-// Each calls f for all peers at once and returns the results in their order. It panics if a call
-// does, so that the server of the request recovers.
+// Each calls f for all peers concurrently and returns the results in order. If a call panics, Each
+// panics in the caller's goroutine, where the request's server can recover.
 func Each[ID, T any](ids []ID, f func(ID) T) []T {
 	results, panics := make([]T, len(ids)), make(chan string, len(ids))
 	var running sync.WaitGroup
@@ -191,7 +191,7 @@ func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// inURL reports whether Q is a struct without a JSON form of its own, as CIDs have.
+// inURL reports whether Q is a struct without custom JSON marshalling (CIDs have it).
 func inURL[Q any]() bool {
 	t := reflect.TypeFor[Q]()
 	return t.Kind() == reflect.Struct && !t.Implements(reflect.TypeFor[json.Marshaler]())

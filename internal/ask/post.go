@@ -33,7 +33,7 @@ func Post(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
 	return answer, nil
 }
 
-// Open is Post for a long answer. The caller closes its body.
+// Open is like Post, but streams the response. The caller closes its body.
 func Open(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
 	body []byte) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+id.String()+target,
@@ -54,6 +54,6 @@ func Open(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
 	}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10)) // as much as has arrived
 	failure := struct{ Message string }{string(bytes.TrimSpace(text))}
-	_ = json.Unmarshal(text, &failure) // kubo's commands fail in JSON, all others in plain text
+	_ = json.Unmarshal(text, &failure) // kubo's errors are JSON, all others plain text
 	return nil, fmt.Errorf("ask peer %s: %s", id, failure.Message)
 }

@@ -1,6 +1,6 @@
 // Package aws uses Amazon Web Services for a cluster on EC2. It finds the cluster's machines, and
 // reads and writes parameters of Systems Manager. When a machine boots, it attaches its volume and
-// signals its stack. It also watches for EC2's notices of a machine's end, and stores backups.
+// signals its stack. It also watches for EC2 termination notices, and stores backups.
 //
 // Credentials and region come from the environment, the shared AWS files or the instance, as with
 // every AWS tool. AWS_ENDPOINT_URL sets one endpoint for all services, which the tests use.
@@ -39,7 +39,7 @@ type Cloud struct {
 	at          string        // one endpoint for all services; empty: each has its own
 	interval    time.Duration // pause between two checks while waiting
 
-	domain atomic.Pointer[string] // of the partition, cached from the metadata
+	domain atomic.Pointer[string] // the partition's domain, cached from the metadata
 }
 
 // Open determines the credentials and the region like the AWS command line: from the environment,
@@ -65,7 +65,7 @@ func Open(ctx context.Context) (*Cloud, error) {
 	return c, nil
 }
 
-// Account returns the credentials and the region, for clients of the SDK.
+// Account returns the credentials and the region, for SDK clients.
 func (c *Cloud) Account() (aws.CredentialsProvider, string) { return c.credentials, c.region }
 
 // Parameter is a parameter of Systems Manager that is written only once.
@@ -143,7 +143,7 @@ func (c *Cloud) Put(ctx context.Context, file, object string) error {
 	return nil
 }
 
-// objects returns a client of S3. At a configured endpoint the bucket is part of the path.
+// objects returns an S3 client. With a custom endpoint the bucket is part of the path.
 func (c *Cloud) objects(ctx context.Context) (*s3.Client, error) {
 	endpoint, err := c.endpoint(ctx, "s3")
 	return s3.New(s3.Options{Region: c.region, Credentials: c.credentials, BaseEndpoint: &endpoint,

@@ -24,12 +24,12 @@ import (
 	"github.com/underlay/underlay/internal/pause"
 )
 
-// This package builds its few requests itself, except for S3, and the SDK signs them. The SDK's
-// clients of EC2 and CloudFormation would double the size of the program.
+// This package builds its few requests itself, except for S3, and the SDK signs them. The SDK's EC2
+// and CloudFormation clients would double the size of the program.
 
 const maxAnswer = 16 << 20
 
-// Fault is an error response of AWS.
+// Fault is an AWS error response.
 type Fault struct {
 	Status  int
 	Code    string
@@ -57,7 +57,7 @@ func (c *Cloud) query(ctx context.Context, service, version, action string, para
 	return xml.Unmarshal(answer, into)
 }
 
-// parameter sends a request to the API of Systems Manager.
+// parameter sends a request to the Systems Manager API.
 func (c *Cloud) parameter(ctx context.Context, action string, in, into any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
@@ -72,8 +72,7 @@ func (c *Cloud) parameter(ctx context.Context, action string, in, into any) erro
 	return json.Unmarshal(answer, into)
 }
 
-// call sends a request with the retries and pauses of the SDK, and returns the body of the
-// response.
+// call sends a request with the SDK's retries and backoff, and returns the response body.
 func (c *Cloud) call(ctx context.Context, service string, header http.Header,
 	body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -131,8 +130,8 @@ func (c *Cloud) endpoint(ctx context.Context, service string) (string, error) {
 	return "https://" + service + "." + c.region + "." + domain, err
 }
 
-// partitionDomain returns the domain of the region's partition, such as amazonaws.eu. With the role
-// of an instance, the metadata has it even for partitions that are newer than this program.
+// partitionDomain returns the domain of the region's partition, such as amazonaws.eu. With an
+// instance role, the metadata has it even for partitions that are newer than this program.
 // Otherwise it comes from the SDK's list of partitions.
 func (c *Cloud) partitionDomain(ctx context.Context) (string, error) {
 	if domain := c.domain.Load(); domain != nil {
@@ -153,7 +152,7 @@ func (c *Cloud) partitionDomain(ctx context.Context) (string, error) {
 	return strings.TrimPrefix(at.URI.Host, "s3."+c.region+"."), nil
 }
 
-// faultOf reads an error response: JSON of Systems Manager, or one of the two forms of XML.
+// faultOf reads an error response: Systems Manager's JSON, or one of two XML formats.
 func faultOf(status int, answer []byte) *Fault {
 	var refusal struct {
 		Type    string  `json:"__type"`

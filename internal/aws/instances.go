@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// ErrExists reports a machine that EC2 still has. It may come back.
+// ErrExists reports a machine that still exists in EC2, and so may come back.
 var ErrExists = errors.New("EC2 still has the machine")
 
 // Machine returns the globally unique name of this machine: ACCOUNT/REGION/INSTANCE.
@@ -30,10 +30,10 @@ func (c *Cloud) Machine(ctx context.Context) (string, error) {
 
 // Gone returns nil if a machine, named as by Machine, will certainly never run again: EC2 has
 // terminated it, or no longer knows it. The error is ErrExists if the machine is in any other
-// state, including stopped. Any other error is the reason why the state is unknown.
+// state, including stopped. Any other error means that the state is unknown.
 //
-// An unknown machine proves nothing if the request went to another account or region. This
-// machine must therefore be in the same ones, and appear in the response. Gone needs
+// An unknown machine proves nothing if the request went to another account or region. This machine
+// must therefore be in the same account and region, and appear in the response. Gone needs
 // ec2:DescribeInstances.
 func (c *Cloud) Gone(ctx context.Context, machine string) error {
 	me, err := c.Machine(ctx)
@@ -46,7 +46,7 @@ func (c *Cloud) Gone(ctx context.Context, machine string) error {
 		return fmt.Errorf("look up machine %q: only those of %s can be looked up from here",
 			machine, home)
 	}
-	// A filter, because EC2 would refuse a list with unknown IDs.
+	// Use a filter, because EC2 would refuse a list with unknown IDs.
 	found, err := c.instances(ctx, map[string][]string{"instance-id": {instance, self}})
 	states := make(map[string]string)
 	for _, i := range found {

@@ -41,7 +41,7 @@ func (c *Cloud) Metadata(ctx context.Context, name string) (string, error) {
 	return strings.TrimSpace(string(value)), nil
 }
 
-// ErrNotAwaited reports a stack that does not wait for a resource, or has none of that name.
+// ErrNotAwaited reports a stack that is not waiting for a resource, or has none of that name.
 var ErrNotAwaited = errors.New("the stack does not wait for it")
 
 // Signal reports success to a CloudFormation stack that waits for this machine in one of its
@@ -82,10 +82,10 @@ const (
 	Rebalance Kind = "rebalance recommendation"
 )
 
-// Notice is EC2's announcement of a machine's end.
+// Notice is EC2's announcement that a machine will or may be terminated.
 type Notice struct {
 	Kind Kind
-	At   time.Time // time of the end, or of a recommendation; zero: unknown
+	At   time.Time // time of the interruption or recommendation; zero: unknown
 }
 
 // Notices returns EC2's current notices for this machine, the most urgent first. There may be none.
@@ -95,7 +95,7 @@ func (c *Cloud) Notices(ctx context.Context) (notices []Notice, err error) {
 		kind Kind
 		key  string
 	}{
-		{SpotInterruption, "spot/instance-action"}, // whether the machine ends, hibernates or stops
+		{SpotInterruption, "spot/instance-action"}, // covers terminate, hibernate and stop
 		{Termination, "autoscaling/target-lifecycle-state"},
 		{Rebalance, "events/recommendations/rebalance"},
 	} {

@@ -101,7 +101,7 @@ func deviceOf(root fs.FS, volume string) string {
 	if _, err := fs.Stat(root, link); err == nil {
 		return "/" + link
 	}
-	files, _ := fs.Glob(root, "sys/block/*/device/serial") // the pattern is right
+	files, _ := fs.Glob(root, "sys/block/*/device/serial") // the pattern is well formed
 	for _, file := range files {
 		if got, err := fs.ReadFile(root, file); err == nil && strings.TrimSpace(string(got)) == serial {
 			return "/dev/" + path.Base(path.Dir(path.Dir(file)))

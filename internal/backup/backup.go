@@ -47,7 +47,7 @@ const magic = `{"underlay_backup":`
 
 // HasHeader reports whether r begins like a backup of any version. The rest may be damaged.
 func HasHeader(r io.Reader) bool {
-	start, _ := io.ReadAll(io.LimitReader(r, 64)) // enough for UTF-16; unreadable data is no backup
+	start, _ := io.ReadAll(io.LimitReader(r, 64)) // enough for UTF-16; unreadable data is not a backup
 	return bytes.HasPrefix(textfile.Plain(start), []byte(magic))
 }
 
@@ -74,7 +74,7 @@ type footer struct {
 // Summary describes the content of a file.
 type Summary struct {
 	Values int
-	Seal   []byte // shows whether a cluster's secret opens the values
+	Seal   []byte // shows whether a cluster's secret can decrypt the values
 	Pins   int
 	Stock  bool      // written by stock IPFS Cluster, so it may be incomplete
 	Sorted bool      // by the bytes of the CIDs
@@ -118,7 +118,7 @@ func Write(w io.Writer, s Source) error {
 	return nil
 }
 
-// Visitor receives the content of a file in its order. nil functions skip items.
+// Visitor receives the content of a file in file order. Items whose function is nil are skipped.
 type Visitor struct {
 	Value func(Value) error
 	Pin   func(Pin) error

@@ -11,7 +11,7 @@ type Pin struct {
 	Counted []Counted `json:"counted,omitempty"`
 }
 
-// Claim is the claim of an owner on a pin. Owner is empty for the cluster's own.
+// Claim is one owner's claim on a pin. Owner is empty for the cluster's own claim.
 type Claim struct {
 	Owner   string   `json:"owner,omitempty"`
 	Account string   `json:"account,omitempty"`

@@ -12,7 +12,7 @@ import (
 // interval is the interval at which the same cause is logged.
 const interval = time.Minute
 
-// Complaint is about one operation that may fail. Only one goroutine at a time may use it.
+// Complaint tracks one operation that may fail. Only one goroutine at a time may use it.
 type Complaint struct {
 	Logger *slog.Logger
 	Fails  string // message when it fails

@@ -18,7 +18,7 @@ var (
 	ErrVersion = errors.New("written by another version of this program")
 )
 
-// Of marks an error of opening or reading files as damage if it is one.
+// Of wraps a file open or read error in Err if it indicates damage.
 func Of(err error) error {
 	var refused syscall.Errno
 	switch {

@@ -1,6 +1,6 @@
-// Package database protects Pebble databases from faults of the disk.
+// Package database protects Pebble databases from disk failures.
 //
-// Promise: a full disk neither ends the process nor keeps a database from being opened, see
+// Promise: a full disk neither kills the process nor keeps a database from being opened, see
 // [Guard]. A database without its list of tables is reported, see [Exists]; Pebble itself would
 // create an empty one and delete the tables. [Renew] replaces a damaged one.
 package database

@@ -12,28 +12,28 @@ import (
 )
 
 const (
-	// retryEvery is the pause after a change that found no room.
+	// retryEvery is the retry delay after a change fails on a full disk.
 	retryEvery = time.Second
-	// maxHeld bounds the tables in memory, in bytes. A start needs as much as the last process's logs
-	// hold.
+	// maxHeld bounds the tables in memory, in bytes. Opening a database needs as much as the previous
+	// process's logs hold.
 	maxHeld = 64 << 20
 )
 
-// disk is the file system below one database. For Pebble a failed write of its log or its list of
-// tables is fatal, and it cannot open a database without writing.
+// disk is the file system under one database. Pebble treats a failed write to its log or manifest
+// as fatal, and cannot open a database without writing.
 //
-// When a change finds no room, that one and all later ones wait in memory, and reach the disk in
-// the same order when there is room. A process that ends earlier loses them all. Then the database
-// is as it was at one earlier moment. Compactions fail meanwhile, so memory stays bounded: Pebble
-// stops accepting writes when it cannot flush.
+// When a change fails on a full disk, it and all later ones are queued in memory, and written in
+// order once there is space. If the process exits first, they are all lost, and the database
+// reverts to a consistent earlier state. Compactions fail meanwhile, so memory stays bounded:
+// Pebble stops accepting writes when it cannot flush.
 type disk struct {
 	vfs.FS
 	log logger
 
-	mu     sync.RWMutex // held by changes; exclusive for changes of the fields below
+	mu     sync.RWMutex // held by changes; exclusive to modify the fields below
 	late   []func() error
-	tables map[string]*file // the late tables by path, because Pebble reads them
-	held   int              // bytes of these
+	tables map[string]*file // tables with queued writes, by path, because Pebble reads them
+	held   int              // total bytes of these tables
 
 	closing chan struct{}
 	retries sync.WaitGroup // the goroutine that retries
@@ -43,8 +43,8 @@ func newDisk(below vfs.FS, log logger) *disk {
 	return &disk{FS: below, log: log, tables: make(map[string]*file), closing: make(chan struct{})}
 }
 
-// do makes a change, now or when there is room. Before a change waits, do calls keep, which copies
-// any data that the caller may reuse.
+// do makes a change, now or when there is room. Before a change is queued, do calls keep, which
+// copies any data that the caller may reuse.
 func (d *disk) do(change func() error, keep func()) error {
 	d.mu.RLock()
 	if len(d.late) == 0 {
@@ -66,7 +66,7 @@ func (d *disk) do(change func() error, keep func()) error {
 	return nil
 }
 
-// retry runs until no change waits, or the database is closed.
+// retry runs until the queue is empty, or the database is closed.
 func (d *disk) retry() {
 	tick := time.NewTicker(retryEvery)
 	defer tick.Stop()
@@ -86,7 +86,7 @@ func (d *disk) retry() {
 	}
 }
 
-// catchUp makes the waiting changes, and reports whether none is left.
+// catchUp applies the queued changes, and reports whether none is left.
 func (d *disk) catchUp() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -106,7 +106,7 @@ func (d *disk) catchUp() bool {
 	return true
 }
 
-// Lock implements vfs.FS. The database has ended when the lock is closed.
+// Lock implements vfs.FS. Closing the lock signals that the database is closed.
 func (d *disk) Lock(name string) (io.Closer, error) {
 	lock, err := d.FS.Lock(name)
 	if err != nil {
@@ -123,7 +123,7 @@ type closer func() error
 
 func (c closer) Close() error { return c() }
 
-// Names that Pebble gives to its writes.
+// Pebble's write categories.
 const (
 	flushes     = "pebble-memtable-flush"
 	compactions = "pebble-compaction"

@@ -8,15 +8,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// file is a file or directory whose changes may wait for room. One goroutine at a time changes it,
-// and it is never read.
+// file is a file or directory whose changes may be queued while the disk is full. One goroutine at
+// a time changes it, and it is never read.
 type file struct {
 	vfs.File // nil until it is created; guarded by disk.mu
 	disk     *disk
 	name     string
 	table    bool
 	size     int64
-	content  []byte // of a late table
+	content  []byte // only for a table with queued writes
 }
 
 // Write implements vfs.File.
@@ -39,7 +39,7 @@ func (f *file) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// hold keeps the content of a late table, of which b is the next part. The caller holds disk.mu.
+// hold appends b to the in-memory copy of a table with queued writes. The caller holds disk.mu.
 func (f *file) hold(b []byte) {
 	d := f.disk
 	if d.tables[f.name] != f {
@@ -57,7 +57,7 @@ func (f *file) hold(b []byte) {
 // Sync implements vfs.File. While the disk is full it promises nothing.
 func (f *file) Sync() error { return f.sync(vfs.File.Sync) }
 
-// SyncData implements vfs.File, with the same limit.
+// SyncData implements vfs.File, with the same caveat.
 func (f *file) SyncData() error { return f.sync(vfs.File.SyncData) }
 
 func (f *file) sync(how func(vfs.File) error) error {
@@ -122,7 +122,7 @@ func (f compactionFile) Write(b []byte) (int, error) {
 	return n, pause(err)
 }
 
-// pause delays an error for lack of space, because Pebble retries at once.
+// pause delays an out-of-space error, because Pebble retries immediately.
 func pause(err error) error {
 	if full(err) {
 		time.Sleep(retryEvery)

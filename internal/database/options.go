@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Guard completes the options of a database, so that it survives a full disk, see disk. name is for
-// log lines. fatal is called when the database cannot continue, and should end the process; nil
-// ends it at once. Guard keeps o.FS, which may be nil, as the file system below.
+// Guard sets up a database's options so that it survives a full disk; see disk. name is for log
+// lines. fatal is called when the database cannot continue, and should exit the process; if it is
+// nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file system.
 func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error)) {
 	if o.FS == nil {
 		o.FS = vfs.Default

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/corrupt"
 )
 
-// Renew reads a whole database and moves it away if it is damaged, so that its owner creates a new
+// Renew reads a whole database and moves it aside if it is damaged, so that its owner creates a new
 // one. Use it only for content that can be rebuilt. The last damaged database is kept as
 // DIR.damaged.
 func Renew(dir string, log *slog.Logger) error {

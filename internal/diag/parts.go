@@ -143,8 +143,8 @@ func Disk(dir string) Part {
 // requests never return.
 const askTimeout = 5 * time.Second
 
-// Ask returns a part with a handler's response to a request line, such as "GET /health". The
-// headers are pairs.
+// Ask returns a part with a handler's response to a request line, such as "GET /health". headers
+// are name and value pairs.
 func Ask(name string, h http.Handler, line string, headers ...string) Part {
 	method, url, _ := strings.Cut(line, " ")
 	return Part{name, func(ctx context.Context, w io.Writer) error {

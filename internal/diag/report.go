@@ -38,11 +38,10 @@ type Part struct {
 type Report struct {
 	Name    string // name of the directory in the archive
 	Parts   []Part
-	Secrets []string // texts to remove
+	Secrets []string // strings to redact
 }
 
-// WriteTo creates all parts in parallel. Then it writes them in order, as a tar archive compressed
-// with gzip.
+// WriteTo creates all parts in parallel. Then it writes them in order, as a gzipped tar archive.
 func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 	contents, faults := make([]bytes.Buffer, len(r.Parts)), make([]error, len(r.Parts))
 	var making sync.WaitGroup
@@ -94,8 +93,7 @@ func (r Report) hider() *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-// Check reads an archive to its end and returns the number of its files. A truncated archive is an
-// error.
+// Check reads an archive to its end and returns its file count. A truncated archive is an error.
 func Check(r io.Reader) (files int, err error) {
 	zipped, err := gzip.NewReader(r)
 	if err != nil {

@@ -80,7 +80,7 @@ func KindOf(place string) string {
 	return name
 }
 
-// kinds returns the parser of the text after the colon for each kind of place.
+// kinds maps each kind of place to a parser for the text after the colon.
 func (p *Places) kinds() map[string]func(string) (source, error) {
 	return map[string]func(string) (source, error){
 		"dns": p.hosts, "srv": p.services, "file": file, "ec2": p.tagged,
@@ -96,7 +96,7 @@ func (p *Places) parse(text string) (source, error) {
 }
 
 // Addrs returns the addresses of all places. For a place that fails, it returns the error and the
-// last known addresses: during the outage of a zone, EC2 fails all searches by tags.
+// last known addresses: during a zone outage, EC2 fails all tag searches.
 func (p *Places) Addrs(ctx context.Context) (addrs []string, err error) {
 	for i := range p.all {
 		s := &p.all[i]
@@ -146,7 +146,7 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// tagged returns the machines with some tags, each with one peer on the same port.
+// tagged returns the machines with the given tags, each with one peer on the same port.
 func (p *Places) tagged(text string) (source, error) {
 	at := strings.LastIndex(text, ":")
 	if at < 0 {

@@ -7,5 +7,5 @@ import (
 )
 
 // unit returns the size in which a file system counts its blocks. On Linux, Bsize is only the
-// preferred size of a transfer, which is much larger on FUSE and virtiofs.
+// preferred transfer size, which is much larger on FUSE and virtiofs.
 func unit(s *unix.Statfs_t) int64 { return cmp.Or(int64(s.Frsize), int64(s.Bsize)) }

@@ -20,7 +20,7 @@ func (g *Gate) Enter() bool {
 	return !g.shut
 }
 
-// Leave ends the work of an Enter.
+// Leave marks the work admitted by Enter as done.
 func (g *Gate) Leave() { g.inside.Done() }
 
 // Go runs f in a goroutine that Close waits for. It reports whether the gate was open.

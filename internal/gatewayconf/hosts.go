@@ -19,7 +19,7 @@ const OtherHosts = "*"
 type Host struct {
 	// Kind is one of the constants above.
 	Kind string `yaml:"kind"`
-	// DNSLink serves the host's own DNSLink as a website, or does not. nil: see [Host.ServesDNSLink].
+	// DNSLink is whether to serve the host's own DNSLink as a website. nil: see [Host.ServesDNSLink].
 	DNSLink *bool `yaml:"dnslink,omitempty"`
 	// Paths are the path prefixes that are served; none: all.
 	Paths []string `yaml:"paths,omitempty,flow"`

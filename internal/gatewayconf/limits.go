@@ -13,19 +13,19 @@ type Limits struct {
 	ClientConnections int
 	MaxConnections    int // connections of all clients
 
-	MaxConcurrentRequests int           // that wait for content or send it; 0: node
+	MaxConcurrentRequests int           // requests waiting for or sending content; 0: node
 	RetrievalTimeout      time.Duration // for the first byte and for more content to send; 0: node
-	MaxRequestDuration    time.Duration // for a whole answer; 0: node
+	MaxRequestDuration    time.Duration // for a whole response; 0: node
 
 	MinSendRate  int           // bytes a second that a client must read on average
 	MaxReadPause time.Duration // how long a client may stop reading; required
 
-	MaxPathLength  int // bytes of a request's address; required
-	MaxPathDepth   int // parts of its path; required
+	MaxPathLength  int // bytes of a request's URL; required
+	MaxPathDepth   int // segments of its path; required
 	MaxHeaderBytes int // bytes of its header; required
 
 	MaxFileSize         int // bytes of a file or page
 	MaxResponseSize     int // bytes of content in any format
-	MaxRangeFileSize    int // bytes of a file of which ranges are served; 0: node
+	MaxRangeFileSize    int // bytes of a file, for range requests; 0: node
 	MaxDirectoryEntries int // entries in the listing of a directory
 }

@@ -9,9 +9,8 @@ import (
 	"net/http"
 )
 
-// Handler serves /healthz and /readyz, and passes other requests to next. ready returns the reason
-// why requests are not accepted, or nil. Many goroutines may call it at once and often, so it
-// should not block.
+// Handler serves /healthz and /readyz, and passes other requests to next. ready returns why
+// requests are not accepted, or nil. It is called often and concurrently, so it should not block.
 func Handler(ready func() error, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

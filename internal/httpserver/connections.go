@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// linger is how long a connection without a request stays open while the server drains. It is
-// longer than the transmission of a request that the client has just sent.
+// linger is how long a connection without a request stays open while the server drains. It is long
+// enough for a request that the client has just sent to arrive.
 const linger = 250 * time.Millisecond
 
 // connections maps each open connection to the time when it became idle. Zero means that a request

@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// gatherLimit is the size up to which an answer is sent in one piece.
+// gatherLimit is the largest response that is sent in a single write.
 const gatherLimit = 16 << 10
 
-// Gather sends the answer to a request in one piece if it is small. The server would send the
-// header and the end separately, and a system call costs more than the rest of a small answer. Use
-// it only in handlers that have the whole answer ready, because no part of it is sent early. It
-// only works for plain HTTP/1.
+// Gather buffers a small response and sends it in a single write. The server would send the header
+// and the end separately, and a system call costs more than the rest of a small response. Use it
+// only in handlers that have the whole response ready, because no part of it is sent early. It only
+// works for plain HTTP/1.
 func Gather(r *http.Request) {
 	if c := plainConn(r); c != nil {
 		c.mu.Lock()
@@ -35,7 +35,7 @@ func plainConn(r *http.Request) *conn {
 	return nil
 }
 
-// route is the way by which a request has come.
+// route describes the connection that a request arrived on.
 type route struct {
 	conn    *conn // nil: not TCP
 	wrapped bool  // TLS, a tunnel or HTTP/2 lies between the connection and the request
@@ -71,8 +71,7 @@ type tcpConn interface {
 	CloseWrite() error
 }
 
-// conn is a TCP connection that can collect writes. It counts towards the limits until it is
-// closed.
+// conn is a TCP connection that can buffer writes. It counts towards the limits until it is closed.
 type conn struct {
 	tcpConn
 	seat    *seat      // nil: not counted
@@ -127,7 +126,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	return c.tcpConn.Write(p)
 }
 
-// ReadFrom implements io.ReaderFrom, with which the server lets the kernel copy.
+// ReadFrom implements io.ReaderFrom, which the server uses for in-kernel copies.
 func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	if err := c.release(); err != nil {
 		return 0, err
@@ -135,8 +134,8 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	return c.tcpConn.ReadFrom(r)
 }
 
-// hold keeps written bytes while an answer is gathered. If they no longer fit, it sends all.
-// If no answer is gathered, it returns false, and the caller must write them.
+// hold buffers p while a response is being gathered. If p does not fit, it sends everything. If no
+// response is being gathered, it returns false, and the caller must write p.
 func (c *conn) hold(p []byte) (held bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -146,7 +145,7 @@ func (c *conn) hold(p []byte) (held bool, err error) {
 	if c.buffer == nil {
 		c.buffer = c.buffers.Get().(*[gatherLimit]byte)
 	}
-	if len(c.fields) > 0 { // p is the beginning of the answer
+	if len(c.fields) > 0 { // p is the start of the response
 		status := bytes.IndexByte(p, '\n') + 1
 		c.held += copy(c.buffer[c.held:], p[:status])
 		c.held += copy(c.buffer[c.held:], c.fields)
@@ -159,9 +158,9 @@ func (c *conn) hold(p []byte) (held bool, err error) {
 	return true, nil
 }
 
-// SetWriteDeadline implements net.Conn. The server calls it at the end of an answer, so the held
-// bytes are sent with the old deadline first. A deadline that is set before any write applies to
-// the next answer.
+// SetWriteDeadline implements net.Conn. The server calls it at the end of a response, so the held
+// bytes are first sent under the old deadline. A deadline set before any write applies to the next
+// response.
 func (c *conn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

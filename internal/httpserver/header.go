@@ -8,10 +8,10 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// GatherHeader adds fields to the header of an answer, which it gathers. The answer must follow at
-// once, and no wrapper may replace it.
+// GatherHeader adds header fields to a response and gathers it, like [Gather]. The response must
+// follow immediately, and no wrapper may replace it.
 //
-// net/http clones and sorts each header, which is a large part of a small answer's cost. Fields
+// net/http clones and sorts each header, which is a large part of a small response's cost. Fields
 // that mean nothing to the server are therefore removed from h, and the connection inserts them
 // itself.
 func GatherHeader(r *http.Request, h, more http.Header) {

@@ -12,10 +12,10 @@ type Bounds struct {
 	// Total bounds all connections. At the limit, the connection that has waited longest for its next
 	// request is closed.
 	Total int
-	Each  int // connections of one address; further ones are closed
+	Each  int // connections per address; further ones are closed
 
-	// Key returns the address by which a connection counts for Each, whether it does, and whether it
-	// is counted at all. nil counts all connections by their own address.
+	// Key returns the address under which a connection counts toward Each, whether Each applies, and
+	// whether it is counted at all. If Key is nil, all connections count by their own address.
 	Key func(netip.Addr) (key netip.Addr, each, total bool)
 }
 
@@ -28,10 +28,10 @@ type limiter struct {
 	mu      sync.Mutex
 	open    int
 	by      map[netip.Addr]int
-	waiting list.List // of the seats without a running handler, the longest waiting first
+	waiting list.List // seats without a running handler, longest waiting first
 }
 
-// seat is the share of one connection in the limits. The limiter's mutex guards it.
+// seat is one connection's slot in the limiter. The limiter's mutex guards it.
 type seat struct {
 	limiter *limiter
 	conn    *conn

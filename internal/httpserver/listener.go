@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// queueWait is how long an ending listener waits for connections in progress. It is longer than a
+// queueWait is how long a closing listener waits for connections in progress. It is longer than a
 // round trip to a load balancer.
 const queueWait = 5 * time.Millisecond
 
-// Listen opens a TCP address for a server that can end without losing a connection.
+// Listen opens a TCP address for a server that can shut down without losing a connection.
 func Listen(address string) (net.Listener, error) {
 	var config net.ListenConfig
 	config.SetMultipathTCP(false) // it does not support the filter of ignoreNew
 	return config.Listen(context.Background(), "tcp", address)
 }
 
-// listener can end without resetting connections that the kernel has established and that are not
-// accepted yet.
+// listener can close without resetting connections that the kernel has established but the server
+// has not accepted yet.
 type listener struct{ net.Listener }
 
 // queued is a listener with a kernel queue of established connections.
@@ -32,7 +32,7 @@ type queued interface {
 }
 
 // end makes Accept continue until the queue is empty and then close the listener. It does not
-// block. A listener without a queue is closed at once.
+// block. A listener without a queue is closed immediately.
 func (l listener) end() error {
 	queue, ok := l.Listener.(queued)
 	if !ok {
@@ -50,7 +50,7 @@ func (l listener) Accept() (net.Conn, error) {
 		if !ok || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return conn, err
 		}
-		// The listener is ending. The time may have passed before the queue was checked.
+		// The listener is closing. The deadline may have expired before the queue was checked.
 		if !waiting(queue) {
 			return nil, errors.Join(net.ErrClosed, l.Close())
 		}

@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// restBytes and restTime limit the reading of a refused request.
+	// restBytes and restTime limit how much of a refused request is read, and for how long.
 	restBytes = 1 << 30
 	restTime  = 30 * time.Second
-	// restPause is the longest pause of the client during it.
+	// restPause is how long the client may pause meanwhile.
 	restPause = 2 * time.Second
 )
 
-// readRest reads the rest of a refused request. Most clients read the answer only after they have
+// readRest reads the rest of a refused request. Most clients read the response only after they have
 // sent everything, and lose it if the server closes the connection earlier.
 func readRest(from io.Reader, setDeadline func(time.Time) error) {
 	part, end := make([]byte, 32<<10), time.Now().Add(restTime)
@@ -24,15 +24,15 @@ func readRest(from io.Reader, setDeadline func(time.Time) error) {
 			return
 		}
 		n, err := from.Read(part)
-		if err != nil { // the client has read the answer, or gone
+		if err != nil { // the client has read the response, or disconnected
 			return
 		}
 		left -= n
 	}
 }
 
-// readBeforeClose reads the rest of requests after which the client wants its connection closed.
-// net/http closes it at once then, without the step in which [conn.CloseWrite] reads the rest.
+// readBeforeClose drains the body of a request that asks to close the connection. net/http closes
+// such a connection immediately, skipping the step in which [conn.CloseWrite] drains it.
 func readBeforeClose(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !r.Close || r.ContentLength == 0 || r.ProtoMajor != 1 {

@@ -47,7 +47,7 @@ type Options struct {
 	ReadHeaderTimeout time.Duration
 	IdleTimeout       time.Duration // longest wait of a connection for its next request
 	MaxHeaderBytes    int
-	WriteTimeout      time.Duration // for an answer whose handler sets no deadline; 0: none
+	WriteTimeout      time.Duration // for a response whose handler sets no deadline; 0: none
 	Connections       Bounds
 	Grace             time.Duration // time for running requests after Serve's context has ended
 	Logger            *slog.Logger
@@ -113,7 +113,7 @@ func (s *Server) configure(o Options, handler http.Handler) *http.Server {
 	}
 }
 
-// count counts next while it runs, so that halt can wait for it.
+// count tracks running calls of next, so that halt can wait for them.
 func (s *Server) count(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.running.Add(1)
@@ -126,7 +126,7 @@ func (s *Server) count(next http.Handler) http.Handler {
 	})
 }
 
-// changed records a connection's state, as http.Server.ConnState. At the end of an answer it sends
+// changed records a connection's state, as http.Server.ConnState. At the end of a response it sends
 // the held bytes.
 func (s *Server) changed(c net.Conn, state http.ConnState) {
 	if held, ok := c.(*conn); ok && state == http.StateIdle {
@@ -233,8 +233,8 @@ func (s *Server) halt() error {
 	return nil
 }
 
-// Close stops serving at once, frees the port and waits until Serve has returned. For a drain, end
-// Serve's context first. Close may be called more than once.
+// Close stops serving immediately, frees the port and waits until Serve has returned. For a drain,
+// end Serve's context first. Close may be called more than once.
 func (s *Server) Close() error {
 	s.close()
 	err := s.listener.Close()

@@ -12,10 +12,10 @@ import (
 // preface is the start of an HTTP/2 connection, as an HTTP/1 server reads it.
 const preface = "PRI * HTTP/2.0\r\n\r\n"
 
-// taken are the connections whose first request changes the protocol: HTTP/2 without TLS, and
-// tunnels of clients that use this server as their HTTP proxy. A tunnel ends here. Its requests are
-// served like all others, for any host. Every such connection gets its own http.Server, so that
-// each can be shut down by the rules of this package.
+// taken tracks the hijacked connections whose first request changes the protocol: HTTP/2 without
+// TLS, and tunnels of clients that use this server as their HTTP proxy. A tunnel terminates here.
+// Its requests are served like all others, for any host. Every such connection gets its own
+// http.Server, so that each can be shut down by the rules of this package.
 type taken struct {
 	configure func() *http.Server // how to serve a connection
 	conns     *connections

@@ -52,7 +52,7 @@ func Within(t, now time.Time) string {
 	return "in " + Span(t.Sub(now))
 }
 
-// Plural formats a number of things.
+// Plural formats a count with its noun, such as "1 pin" or "2 pins".
 func Plural(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing

@@ -9,7 +9,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// Move formats the numbers of a move.
+// Move formats the counters of a move.
 func Move(m wire.MoveStatus) string {
 	var parts []string
 	add := func(n int, text string) {

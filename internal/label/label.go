@@ -1,4 +1,4 @@
-// Package label makes DNS labels of titles, for readable addresses.
+// Package label derives DNS labels from titles, for readable addresses.
 package label
 
 import (
@@ -9,13 +9,13 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Max is the length of a label in DNS.
+// Max is the maximum length of a DNS label.
 const Max = 63
 
-// Of makes a label of a title: "Price list 2027" becomes price-list-2027. It is empty if the title
-// has no letter or digit that a label can have.
+// Of turns a title into a label: "Price list 2027" becomes price-list-2027. It is empty if the
+// title has no letter or digit that is valid in a label.
 func Of(title string) string {
-	// These letters are not made of a plain letter and an accent.
+	// These letters do not decompose into a base letter and an accent.
 	spelled := strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d",
 		"ł", "l", "þ", "th", "ı", "i")
 	var b strings.Builder
@@ -23,7 +23,7 @@ func Of(title string) string {
 		switch {
 		case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
 			b.WriteRune(r)
-		case unicode.Is(unicode.Mn, r): // the accent of the letter before
+		case unicode.Is(unicode.Mn, r): // a combining accent on the previous letter
 		case !strings.HasSuffix(b.String(), "-"):
 			b.WriteByte('-')
 		}
@@ -32,8 +32,8 @@ func Of(title string) string {
 	return strings.TrimRight(text[:min(len(text), Max)], "-")
 }
 
-// Host returns a domain as DNS has it: "https://Bücher.example/" becomes xn--bcher-kva.example. ok
-// is false for IP addresses, single labels and other text.
+// Host returns a domain in its ASCII form: "https://Bücher.example/" becomes xn--bcher-kva.example.
+// ok is false for IP addresses, single labels and other text.
 func Host(text string) (host string, ok bool) {
 	text = strings.TrimPrefix(strings.TrimPrefix(strings.TrimSpace(text), "https://"), "http://")
 	host, err := idna.New(idna.MapForLookup(), idna.BidiRule(), idna.VerifyDNSLength(true)).

@@ -22,7 +22,7 @@ type follower struct {
 	format slog.Handler // writes to the follower
 	lines  chan []byte
 	lost   int
-	rest   []byte // of a line that was read in part
+	rest   []byte // remainder of a partially read line
 	end    func()
 	ended  chan struct{}
 }

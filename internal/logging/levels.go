@@ -13,7 +13,7 @@ const (
 	Main      = "underlay"           // the process and its parts
 	Peer      = "underlay/peer"      // the member of the cluster
 	Consensus = "underlay/consensus" // the replicated pinset
-	Raft      = "underlay/raft"      // the library below it
+	Raft      = "underlay/raft"      // the underlying raft library
 	Blocks    = "underlay/blocks"    // the content on the disk
 	Gateway   = "underlay/gateway"
 	API       = "underlay/api"      // the private APIs
@@ -33,9 +33,9 @@ func ours() []string {
 // twice.
 func silent() []string { return []string{"cluster", "config", "p2p-config", "core"} }
 
-// SetLevels sets the level of this program's loggers, and the level error for those of the
-// libraries. byName has exceptions for single loggers of either kind. It undoes earlier changes,
-// including those of kubo's command "log level". If a level is invalid, nothing changes.
+// SetLevels sets the level of this program's loggers, and sets the libraries' loggers to error.
+// byName has exceptions for single loggers of either kind. It undoes earlier changes, including
+// those of kubo's command "log level". If a level is invalid, nothing changes.
 func SetLevels(level string, byName map[string]string) error {
 	for _, l := range append(slices.Collect(maps.Values(byName)), level) {
 		if _, err := golog.Parse(l); err != nil {

@@ -17,7 +17,7 @@ const Name = "logger"
 // Options configure a Stream.
 type Options struct {
 	Writer io.Writer
-	JSON   bool // one object a line; else text
+	JSON   bool // one object per line; otherwise text
 	Keep   int  // bytes of the latest lines that Recent returns
 }
 
@@ -25,7 +25,7 @@ type Options struct {
 type Stream struct {
 	out    slog.Handler // formats and writes; knows no levels
 	recent *recent
-	names  sync.Map // of the members, by ID
+	names  sync.Map // member names by ID
 
 	mu        sync.RWMutex
 	followers map[*follower]struct{}
@@ -35,19 +35,19 @@ type Stream struct {
 func New(o Options) *Stream {
 	s := &Stream{recent: &recent{most: o.Keep}, followers: make(map[*follower]struct{})}
 	w := io.MultiWriter(s.recent, o.Writer)
-	all := &slog.HandlerOptions{Level: slog.Level(-128)} // handler checks levels before
+	all := &slog.HandlerOptions{Level: slog.Level(-128)} // handler has already checked the level
 	if s.out = slog.NewTextHandler(w, all); o.JSON {
 		s.out = slog.NewJSONHandler(w, all)
 	}
 	return s
 }
 
-// Logger returns the logger of a name that writes to the stream.
+// Logger returns a named logger that writes to the stream.
 func (s *Stream) Logger(name string) *slog.Logger { return slog.New(newHandler(s, name)) }
 
-// Capture redirects all libraries of this process to the stream: those that use go-log or zap below
-// it, libp2p, and the defaults of log/slog and log. Call it at the start, before any of them logs.
-// Only one stream of a process may do so.
+// Capture redirects all libraries of this process to the stream: those that use go-log or the
+// underlying zap, libp2p, and the defaults of log/slog and log. Call it at the start, before any of
+// them logs. Only one stream of a process may do so.
 func (s *Stream) Capture() {
 	golog.SetPrimaryCore(&core{stream: s})
 	gologshim.SetDefaultHandler(s.Logger(Standard).Handler())
@@ -60,7 +60,7 @@ func (s *Stream) Recent() []byte { return s.recent.bytes() }
 // Named returns a logger with a name. If it writes to a Stream, the levels of that name apply.
 func Named(l *slog.Logger, name string) *slog.Logger { return l.With(slog.String(Name, name)) }
 
-// recent keeps the latest lines, up to most bytes. It does not keep a longer line.
+// recent keeps the latest lines, up to most bytes. It drops any line longer than that.
 type recent struct {
 	most int
 

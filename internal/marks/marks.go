@@ -42,7 +42,7 @@ func hidden(r rune) bool {
 	return unicode.In(r, unicode.Cc, unicode.Cf)
 }
 
-// joins reports whether an invisible character belongs to the text after last.
+// joins reports whether an invisible character is legitimate after the character last.
 func joins(last, r rune) bool {
 	switch {
 	case r == joiner || r == nonJoiner:

@@ -32,21 +32,21 @@ func Of(root fs.FS) int64 {
 			least = min(least, upwards(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
 		}
 	}
-	// The first version has a number near the maximum if there is no limit.
+	// Version 1 reports a number near the maximum if there is no limit.
 	if least >= math.MaxInt64/2 {
 		return 0
 	}
 	return least
 }
 
-// upwards returns the lowest number in files of these names, in a group and all groups around it.
+// upwards returns the lowest number in the named files of a group and all its ancestors.
 func upwards(root fs.FS, mount, group string, names ...string) int64 {
 	least := int64(math.MaxInt64)
 	for {
 		for _, name := range names {
 			text, err := fs.ReadFile(root, path.Join(mount, group, name))
 			if err != nil {
-				continue // the outermost group has none
+				continue // the root group has none
 			}
 			// Other values are "max".
 			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {

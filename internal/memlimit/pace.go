@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// maxGarbage bounds the garbage that Pace allows beside a small heap.
+	// maxGarbage bounds the garbage that Pace allows on top of a small heap.
 	maxGarbage = 96 << 20
-	// gatherSeconds is the time between two collections that Pace aims at.
+	// gatherSeconds is the target interval between two collections.
 	gatherSeconds = 4
-	// limitShare bounds it on small hosts: it is at most this fraction of the memory limit.
+	// limitShare bounds the garbage on small hosts to the memory limit divided by this number.
 	limitShare = 32
 	// defaultPercent is Go's default, which lets the heap double between two collections.
 	defaultPercent = 100
@@ -21,8 +21,8 @@ const (
 // Pace adjusts the garbage collector until ctx ends. limit is the result of [Of].
 //
 // By default a busy process with a small heap collects many times a second, and requests wait for
-// that. Pace lets the garbage of a few seconds gather, within a bound. An idle process, and one
-// with a large heap, keeps the default.
+// that. Pace lets a few seconds' worth of garbage accumulate, within a bound. An idle process, and
+// one with a large heap, keeps the default.
 func Pace(ctx context.Context, limit int64) {
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/stack:bytes"},
 		{Name: "/gc/heap/live:bytes"}}
@@ -46,8 +46,8 @@ func Pace(ctx context.Context, limit int64) {
 	}
 }
 
-// percent returns the value of GOGC for the bytes allocated in a second and the live ones. It
-// changes in steps, because each change stops the world.
+// percent returns the GOGC value for the bytes allocated per second and the live bytes. It changes
+// in steps, because each change stops the world.
 func percent(allocated, live uint64, limit int64) int {
 	garbage := min(allocated*gatherSeconds, maxGarbage)
 	if limit > 0 {

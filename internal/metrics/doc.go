@@ -1,6 +1,6 @@
 // Package metrics has common parts for Prometheus metrics: a view of a library's registry, and a
 // handler that counts HTTP requests.
 //
-// The values of labels come from tables of this program, never from a client or another peer, so
-// the number of series is bounded.
+// Label values come from fixed tables in this program, never from a client or another peer, so the
+// number of series is bounded.
 package metrics

@@ -10,12 +10,12 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// hostLabel is the label with the library that a series comes from.
+// hostLabel is the label that names the library that a series comes from.
 const hostLabel = "host"
 
-// Host is the registry of a library that runs in this process as if it were alone. Its
-// metrics get the label host and conventional names. Those of the whole process are omitted,
-// because the program's own registry has them.
+// Host is the registry of a library that runs in this process as if it were alone. Its metrics get
+// the label host and conventional names. Process-wide metrics are omitted, because the program's
+// own registry has them.
 type Host struct {
 	Name string
 	From prometheus.Gatherer
@@ -48,7 +48,7 @@ func ofProcess(name string) bool {
 		strings.HasPrefix(name, "promhttp_")
 }
 
-// label adds the label host, ordered by name. It reports whether there already was one.
+// label adds the host label, keeping the labels sorted. It reports whether there already was one.
 func label(m *dto.Metric, host string) (clash bool) {
 	at, clash := slices.BinarySearchFunc(m.Label, hostLabel, func(l *dto.LabelPair, name string) int {
 		return strings.Compare(l.GetName(), name)

@@ -79,7 +79,7 @@ func (q *Requests) Wrap(route Route, next http.Handler) http.Handler {
 type labels struct{ api, handler, method string }
 
 // series are the metrics of one kind of request. They are cached, because each lookup by labels
-// hashes these and takes a lock.
+// hashes them and takes a lock.
 type series struct {
 	inFlight  prometheus.Gauge
 	bytes     prometheus.Counter

@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs/kubo/core"
 )
 
-// Of returns a node with the same parts. Private fields stay with the original: a lock, and the
+// Of returns a shallow copy of a node. Unexported fields stay with the original: a lock, and the
 // context of work that outlives the request.
 func Of(node *core.IpfsNode) *core.IpfsNode {
 	var made core.IpfsNode

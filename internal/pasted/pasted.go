@@ -49,8 +49,8 @@ func isWrapping(r rune) bool {
 // bare returns an item of a list without its quotes and separator.
 func bare(item string) string { return strings.TrimFunc(strings.Trim(item, ",;"), isWrapping) }
 
-// CID returns the CID in a text. It refuses paths below a CID and names, because only the network
-// knows their CIDs.
+// CID returns the CID in a text. It refuses IPNS names and paths below a CID, because only the
+// network knows their CIDs.
 func CID(text string) (cid.Cid, error) {
 	p, err := Path(text)
 	if err != nil {
@@ -126,8 +126,8 @@ func newPath(namespace, root, below string) (path.Path, bool) {
 	return p, err == nil
 }
 
-// rootOf corrects the case of a root, because keyboards begin words with a capital and hosts are in
-// lower case.
+// rootOf corrects the case of a root, because keyboards may capitalize the first letter, and host
+// names are lower case.
 func rootOf(namespace, root string) (string, bool) {
 	switch namespace {
 	case path.IPFSNamespace:

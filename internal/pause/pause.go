@@ -18,8 +18,8 @@ func For(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Doubled returns the pause after a number of failures. It begins with least and doubles each time,
-// up to most.
+// Doubled returns the backoff delay after a number of failures: least, doubled for each failure and
+// never longer than most.
 func Doubled(least, most time.Duration, failures int) time.Duration {
 	for ; failures > 0 && least < most; failures-- {
 		least *= 2

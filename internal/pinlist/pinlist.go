@@ -27,7 +27,7 @@ import (
 
 // Entry is an item of a list. Its JSON is a line that Read understands.
 type Entry struct {
-	Number int   `json:"-"` // of the line, or in the array; from 1
+	Number int   `json:"-"` // line number or array position, from 1
 	Err    error `json:"-"` // the item cannot be read
 
 	Cid string `json:"cid"` // as written
@@ -37,7 +37,7 @@ type Entry struct {
 	CAR         string     `json:"car,omitempty"`       // path or URL of a file with the blocks
 	CARBytes    int64      `json:"car_bytes,omitempty"` // its size, in the list of an export
 	Published   *Published `json:"published,omitempty"`
-	Shard       bool       `json:"-"` // a part of another pin of IPFS Cluster
+	Shard       bool       `json:"-"` // a part of a sharded IPFS Cluster pin
 }
 
 // Published is the name under which an entry is published.
@@ -61,7 +61,7 @@ func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
 	var columns *table
 	blank := strings.NewReader(strings.Repeat("\n", skipped)) // keeps the line numbers
 	lines := textfile.Lines(io.MultiReader(blank, in))
-	begun := false // until then a header may come, after a title
+	begun := false // until set, a header may still follow a title
 	for number, more := 1, lines.Scan(); more; number++ {
 		text := lines.Text()
 		line := strings.TrimSpace(text)
@@ -177,7 +177,7 @@ func readArray(in *lineCounter, defaults api.PinOptions, f func(Entry) error) er
 	return nil
 }
 
-// responseStart matches a listing of Pinata, of a pinning service, or of `ipfs pin ls --enc=json`.
+// responseStart matches a listing from Pinata, a pinning service, or `ipfs pin ls --enc=json`.
 var responseStart = regexp.MustCompile(`^\s*{\s*("count"\s*:\s*\d+\s*,\s*)?"(rows|results|Keys)"`)
 
 // readResponses reads such listings, one page after the other.
@@ -249,7 +249,7 @@ func (e *Entry) readPlain(line string) error {
 	return nil
 }
 
-// nameColumn finds the name after a CID. Listings have further columns behind it.
+// nameColumn finds the name after a CID. Listings have further columns after it.
 var nameColumn = regexp.MustCompile(`^[,;]?\s+\|?\s*(.*?)(?:\t|  | ?\| |$)`)
 
 func isCID(text string) bool {
@@ -273,7 +273,7 @@ func (l *link) UnmarshalJSON(raw []byte) error {
 	return err
 }
 
-// decode reads an object of IPFS Cluster, of the pinning service API, or of a provider's listing.
+// decode reads an object from IPFS Cluster, the pinning service API, or a provider's listing.
 func (e *Entry) decode(raw []byte) error {
 	o := struct {
 		*Entry
@@ -318,7 +318,7 @@ func (e *Entry) decode(raw []byte) error {
 	return nil
 }
 
-// AddMetadata adds decoded JSON values. Those that are not strings become their JSON.
+// AddMetadata adds decoded JSON values. Non-string values are stored as JSON.
 func (e *Entry) AddMetadata(more map[string]any) {
 	if len(more) == 0 {
 		return

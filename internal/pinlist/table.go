@@ -20,7 +20,7 @@ func header(line string) *table {
 	plain := strings.NewReplacer("_", "", " ", "")
 	for _, comma := range ",;\t" {
 		t := &table{comma: comma}
-		cells, _ := t.cells(plain.Replace(strings.ToLower(line))) // then it is no header
+		cells, _ := t.cells(plain.Replace(strings.ToLower(line))) // an invalid line is not a header
 		column := func(names ...string) int {
 			for _, name := range names {
 				if i := slices.Index(cells, name); i >= 0 {
@@ -54,7 +54,7 @@ func (t *table) isRow(line string) bool {
 	return t.cid < len(cells) && isCID(cells[t.cid])
 }
 
-// rowBytes bounds a row of several lines.
+// rowBytes bounds a multi-line row.
 const rowBytes = 16 << 10
 
 // continues reports whether the next line belongs to a quoted cell of a row. A forgotten quote must

@@ -9,7 +9,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// Progress is the amount that a peer has fetched of a pin so far.
+// Progress is how much of a pin a peer has fetched so far.
 type Progress = wire.Progress
 
 // Status is the status of a pin on all peers.

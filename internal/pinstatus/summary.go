@@ -25,7 +25,7 @@ const (
 type Holder struct {
 	ID       string
 	Status   api.TrackerStatus
-	Error    string // of the latest attempt
+	Error    string // from the latest attempt
 	Progress        // while it fetches the pin
 }
 
@@ -39,7 +39,7 @@ type Summary struct {
 }
 
 // Summarize sums up the statuses of all members, and overwrites that slice. assigned has the IDs of
-// the holders, and is empty if every member is one.
+// the holders, and is empty if every member is a holder.
 func Summarize(assigned []string, members []Holder) Summary {
 	s := Summary{Holders: members[:0]}
 	for _, m := range members {

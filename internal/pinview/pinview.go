@@ -51,7 +51,7 @@ func (v View) IsPinnedWithType(ctx context.Context, c cid.Cid,
 }
 
 // CheckIfPinned reports how the block of each CID is pinned, comparing only hashes. Kubo calls it
-// before it removes blocks, which it lists under other CIDs than those of the pins.
+// before it removes blocks, which it lists under different CIDs than the pins use.
 func (v View) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]pin.Pinned, error) {
 	return v.check(ctx, pin.Any, false, func(c cid.Cid) string { return string(c.Hash()) }, cids)
 }
@@ -101,7 +101,7 @@ func (v View) check(ctx context.Context, mode pin.Mode, names bool, key func(cid
 	return v.appendIndirect(ctx, pins, key, search, result)
 }
 
-// wanted has CIDs by their keys.
+// wanted groups CIDs by key.
 type wanted map[string][]cid.Cid
 
 // take removes the CIDs of a key and returns a result for each.

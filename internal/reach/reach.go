@@ -1,6 +1,6 @@
-// Package reach restricts the addresses to which a peer connects because a client has named them.
-// It allows public addresses, and the networks that the operator has listed. Otherwise a client
-// could explore the peer's network through the peer.
+// Package reach restricts which client-supplied addresses a peer connects to. It allows public
+// addresses, and the networks that the operator has listed. Otherwise a client could use the peer
+// to probe its network.
 //
 // Start reading at [Rule.Resolve].
 package reach
@@ -18,7 +18,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// Limits for the resolution of a name, the same as in libp2p.
+// Limits on name resolution, the same as in libp2p.
 const (
 	maxSteps     = 4
 	maxAddresses = 100

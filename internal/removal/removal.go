@@ -1,4 +1,4 @@
-// Package removal has the sets of pins that were removed together, as people see them.
+// Package removal describes sets of pins that were removed together, as shown to users.
 package removal
 
 import "time"

@@ -22,12 +22,12 @@ type Options struct {
 	// Public means that anybody may send requests. Their traces are then linked and not continued,
 	// because clients must not control recording.
 	Public bool
-	// Panicked is called for each panic of a request; nil: no call.
+	// Panicked is called for each panic in a request. It may be nil.
 	Panicked func()
 }
 
 // Handler gives each request an ID, returns the ID in the response, and traces the request through
-// next. It recovers from panics of next.
+// next. It recovers from panics in next.
 func Handler(o Options, next http.Handler) http.Handler {
 	report := o.report
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -60,7 +60,7 @@ func Handler(o Options, next http.Handler) http.Handler {
 	})
 }
 
-// served is the context of a request. It saves the allocations of a context for each value.
+// served is the context of a request. It avoids allocating a separate context for each value.
 type served struct {
 	context.Context
 	id     [1]string // in the form of a header
@@ -80,8 +80,8 @@ func (s *served) Value(key any) any {
 
 type accountKey struct{}
 
-// SetAccount names the account of ctx's request in its line of the log. Only the goroutine of the
-// handler may call it.
+// SetAccount sets the account shown in the log line of ctx's request. Only the handler's goroutine
+// may call it.
 func SetAccount(ctx context.Context, account string) {
 	if into, ok := ctx.Value(accountKey{}).(*string); ok {
 		*into = account
@@ -126,7 +126,7 @@ func route(path string) string {
 	return "/" + first
 }
 
-// recorder is the response of Handler.
+// recorder is the ResponseWriter that Handler passes to next.
 type recorder struct {
 	Recorder
 	served  served

@@ -51,7 +51,7 @@ func (o Options) serve(next http.Handler, w *recorder, r *http.Request) {
 }
 
 // Run calls f and returns its error. Use it in goroutines that a request starts, where a panic
-// would end the process. A panic of f is reported like one of the request's handler, and returned
+// would end the process. A panic in f is reported like one in the request's handler, and returned
 // as an error. Without a request in ctx, Run does not recover.
 func Run(ctx context.Context, f func() error) (err error) {
 	report, ok := ctx.Value(reportKey{}).(func(context.Context, any))

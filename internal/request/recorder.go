@@ -35,7 +35,7 @@ func (r *Recorder) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// ReadFrom implements io.ReaderFrom, so that the connection can copy in the best way.
+// ReadFrom implements io.ReaderFrom, so that the connection can use its fastest copy path.
 func (r *Recorder) ReadFrom(from io.Reader) (int64, error) {
 	r.begin()
 	n, err := io.Copy(r.ResponseWriter, from)

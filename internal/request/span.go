@@ -39,7 +39,7 @@ func start(ctx context.Context, tracer trace.Tracer, name string,
 	return ctx, Span{span}
 }
 
-// Began is Start for work that began at an earlier time. It reports whether the request is traced.
+// Began is like Start, for work that began earlier. It reports whether the request is traced.
 func Began(ctx context.Context, name string, at time.Time) (Span, bool) {
 	_, span := Start(ctx, name, trace.WithTimestamp(at))
 	return span, span.SpanContext().IsValid()

@@ -35,7 +35,7 @@ type Peer struct {
 	DataDir string `json:"data_dir"`
 	API     string `json:"api"` // URL
 	PID     int    `json:"pid"`
-	// Cluster is equal for the members of a cluster, and does not reveal their secret.
+	// Cluster is the same for all members of a cluster, and does not reveal their secret.
 	Cluster string `json:"cluster"`
 	// TokenFile is a file with a token for the API, for users who can read it; empty: none.
 	TokenFile string `json:"token_file,omitempty"`
@@ -49,8 +49,8 @@ type Peer struct {
 }
 
 // Token returns the token in TokenFile, or "" if there is none or it cannot be read. Root reads it
-// only if the peer's user is its owner or in its group. That user could otherwise have any file
-// sent to an API.
+// only if the peer's user is its owner or in its group. Otherwise that user could make root send
+// any file to an API.
 func (p Peer) Token() string {
 	file, err := os.Open(p.TokenFile)
 	if err != nil {
@@ -138,7 +138,7 @@ func (e *Entry) Update(p Peer) error {
 	return err
 }
 
-// fileName returns the file's name, which is the same for every start of a peer.
+// fileName returns the file's name, which stays the same across restarts of a peer.
 func fileName(p Peer) string {
 	sum := sha256.Sum256([]byte(p.DataDir))
 	return hex.EncodeToString(sum[:8]) + suffix
@@ -220,7 +220,7 @@ func soleWriter(dir string) (uid int, ok bool) {
 }
 
 // grantedTo reports whether a user may read a file as its owner or through its group. The mode for
-// all other users proves nothing, because a closed directory may protect the file.
+// all other users proves nothing, because an inaccessible directory may protect the file.
 func grantedTo(uid int, file os.FileInfo) bool {
 	stat := file.Sys().(*syscall.Stat_t)
 	if int(stat.Uid) == uid {

@@ -20,7 +20,7 @@ const version = 1
 const (
 	Values   = "underlay sealed values 1" // the first data key of a cluster
 	DataKeys = "underlay data keys 1"     // seals the data keys themselves
-	Mark     = "underlay secret mark 1"   // recognises the secret, and is public
+	Mark     = "underlay secret mark 1"   // identifies the secret, and is public
 )
 
 // ErrSealed reports data that cannot be opened. It is damaged, or was sealed for another place or
@@ -67,7 +67,7 @@ func (s *Sealer) Seal(place string, plain []byte) []byte {
 	sealed := make([]byte, 1+s.aead.NonceSize(), 1+s.aead.NonceSize()+len(plain)+s.aead.Overhead())
 	sealed[0] = version
 	nonce := sealed[1:]
-	_, _ = rand.Read(nonce) // never fails: it ends the process instead
+	_, _ = rand.Read(nonce) // never fails: it crashes the process instead
 	return s.aead.Seal(sealed, nonce, plain, associated(place))
 }
 

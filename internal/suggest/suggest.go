@@ -19,7 +19,7 @@ func Closest(name string, candidates []string) string {
 }
 
 // Misspelled returns the candidate that name is certainly a misspelling of. The two differ only in
-// separators or capitals, or, in a longer name, by one letter. It returns "" if name is itself a
+// separators or case, or, in a longer name, by one letter. It returns "" if name is itself a
 // candidate.
 func Misspelled(name string, candidates []string) string {
 	if slices.Contains(candidates, name) {
@@ -34,7 +34,7 @@ func Misspelled(name string, candidates []string) string {
 	return found
 }
 
-// plain removes separators and capitals.
+// plain removes separators and converts to lower case.
 func plain(name string) string {
 	return strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(name))
 }

@@ -12,10 +12,10 @@ import (
 // TypographicQuotes are the characters with which word processors replace " and '.
 const TypographicQuotes = "“”„‘’‚«»"
 
-// IsInvisible reports whether r looks like a space or like nothing, and is not ASCII.
+// IsInvisible reports whether r is a non-ASCII space or zero-width character.
 func IsInvisible(r rune) bool { return r >= utf8.RuneSelf && unicode.In(r, unicode.Z, unicode.Cf) }
 
-// IsFence reports whether a line begins or ends a block of code in Markdown.
+// IsFence reports whether a line begins or ends a Markdown code block.
 func IsFence(line string) bool {
 	line = strings.TrimSpace(line)
 	return strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~")

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// MaxBytes bounds a file, and each line of a text that is read by lines.
+// MaxBytes bounds a file, and each line of a text that is read line by line.
 const MaxBytes = 16 << 20
 
 // Read returns the text of a file in UTF-8.
@@ -62,8 +62,8 @@ func Plain(data []byte) []byte {
 	switch {
 	case bytes.HasPrefix(data, []byte{0xff, 0xfe}), bytes.HasPrefix(data, []byte{0xfe, 0xff}):
 		whole := data[:len(data)-len(data)%2]
-		data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), whole) // it replaces faults
-	case bytes.Contains(data, []byte("\ufeff")): // joined files have marks in the middle
+		data, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), whole) // it replaces bad input
+	case bytes.Contains(data, []byte("\ufeff")): // concatenated files have marks inside
 		data = bytes.ReplaceAll(data, []byte("\ufeff"), nil)
 	}
 	return data
@@ -79,7 +79,7 @@ func (e *LineError) Error() string { return fmt.Sprintf("line %d %s", e.Number, 
 
 const notUTF8 = "is not in UTF-8; save the file in that encoding"
 
-// Lines reads a text of any length line by line, with the line ends of any system. It decodes the
+// Lines reads a text of any length line by line, with any system's line endings. It decodes the
 // encodings of [Decode]. A line in another encoding, or of more than [MaxBytes], is a [LineError].
 func Lines(r io.Reader) *bufio.Scanner {
 	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))

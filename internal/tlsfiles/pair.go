@@ -72,7 +72,7 @@ func ReadAuthorities(name string) (pool *x509.CertPool, last time.Time, err erro
 	return pool, last, nil
 }
 
-// pairFault returns the reason for two common mistakes that err does not explain, or else err.
+// pairFault returns a clearer error for two common mistakes, and otherwise err.
 func pairFault(cert, key []byte, err error) error {
 	if bytes.Contains(key, []byte("ENCRYPTED")) {
 		return errEncrypted

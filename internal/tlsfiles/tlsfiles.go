@@ -1,4 +1,4 @@
-// Package tlsfiles serves TLS with certificates from files, and reads replaced files while it runs.
+// Package tlsfiles serves TLS with certificates from files, and reloads them when they change.
 package tlsfiles
 
 import (
@@ -51,7 +51,7 @@ type content struct {
 
 // Config returns a server configuration with the certificate in the files, for TLS 1.2 or later and
 // HTTP/2 or HTTP/1.1. When a client connects and the files have changed, they are read again. If
-// that fails, the previous content stays in use and the fault is logged once.
+// that fails, the previous content stays in use and the error is logged once.
 func (w *Watched) Config() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,

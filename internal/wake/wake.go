@@ -11,7 +11,7 @@ func One(c chan<- struct{}) {
 	}
 }
 
-// All wakes any number of waiters. Its zero value is ready.
+// All wakes any number of waiters. Its zero value is ready to use.
 type All struct {
 	mu   sync.Mutex
 	next chan struct{} // nil without waiters

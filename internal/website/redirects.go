@@ -63,7 +63,7 @@ func parseRedirect(fields []string) (r Redirect, err error) {
 	return r, nil
 }
 
-// Proxies reports whether the rule asks for a page of another server. The gateway skips such rules.
+// Proxies reports whether the rule would proxy to another server. The gateway skips such rules.
 func (r Redirect) Proxies() bool { return r.Status/100 != 3 && r.to[0] != '/' }
 
 // Target returns the encoded target for a decoded path, if the rule matches it.

@@ -100,7 +100,7 @@ type hidden struct {
 func (e hidden) Error() string { return e.text }
 func (e hidden) Unwrap() error { return e.error }
 
-// Hide removes the credentials from the text of an error of net/http or net/url.
+// Hide removes the credentials from the text of a net/http or net/url error.
 func Hide(err error) error {
 	failed, ok := errors.AsType[*url.Error](err)
 	if !ok {

@@ -1,6 +1,6 @@
 // Package history keeps a few metrics for an hour, for users of a peer without a Prometheus server.
 //
-// Memory is bounded, however long the peer runs. The history ends with the process.
+// Memory is bounded, however long the peer runs. The history is lost when the process exits.
 package history
 
 import (
