@@ -23,11 +23,11 @@ type Announced struct {
 	Mine  func(cid.Cid) bool // reports whether this node announces a pin or a block of the files
 }
 
-// announcing is the node's selection.
+// announcing holds the node's selection once it is known.
 type announcing struct {
 	once      sync.Once
 	known     chan struct{} // closed when selection is set
-	selection *Announced    // nil: the node has closed before
+	selection *Announced    // nil: the node closed before it was set
 }
 
 func newAnnouncing() *announcing { return &announcing{known: make(chan struct{})} }
@@ -36,8 +36,8 @@ func (a *announcing) set(selection *Announced) {
 	a.once.Do(func() { a.selection = selection; close(a.known) })
 }
 
-// whenKnown makes keys wait for the selection. Kubo asks at its start and then once a day, and each
-// answer replaces all keys that it has stored.
+// whenKnown makes keys wait for the selection. Kubo calls it at startup and then once a day, and
+// each result replaces all of kubo's stored keys.
 func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 	return func(ctx context.Context) (<-chan cid.Cid, error) {
 		select {
@@ -57,8 +57,8 @@ func Announce(node *core.IpfsNode, selection Announced) {
 	node.Repo.(nodeRepo).announcing.set(&selection)
 }
 
-// AnnounceNow announces a block soon. It repeats that until the next round shows that the block is
-// no longer pinned.
+// AnnounceNow queues a block for announcement. The node keeps reannouncing it until a round finds
+// that the block is no longer pinned.
 func AnnounceNow(node *core.IpfsNode, c cid.Cid) error {
 	if node.Provider == nil {
 		return nil
@@ -66,7 +66,7 @@ func AnnounceNow(node *core.IpfsNode, c cid.Cid) error {
 	return node.Provider.StartProviding(false, c.Hash())
 }
 
-// announced is the selection of kubo's node, or nothing if announcing is off.
+// announced receives kubo's own key source from fx. Keys is nil if announcing is off.
 type announced struct {
 	fx.In
 	Keys provider.KeyChanFunc `optional:"true"`
@@ -109,7 +109,7 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 	out := make(chan cid.Cid)
 	go func() {
 		defer close(out)
-		// Unreadable ones are announced in the next round.
+		// Unreadable blocks are announced in the next round.
 		_ = a.selection.Files(ctx, func(c cid.Cid) error {
 			if !a.selection.Mine(c) {
 				return nil

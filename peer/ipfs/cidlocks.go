@@ -9,10 +9,10 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// cidLocks has a lock for each CID. CIDs share none, because a lock lasts through a commit.
+// cidLocks has a lock for each CID. CIDs never share one, because it is held throughout a commit.
 type cidLocks struct {
 	mu   sync.Mutex
-	held map[cid.Cid]chan struct{} // closed at the release
+	held map[cid.Cid]chan struct{} // closed on release
 }
 
 // try takes the lock of c and returns nil, or returns the channel of its holder.
@@ -44,7 +44,7 @@ func (p *Pins) Lock(c cid.Cid) (unlock func()) {
 	return func() { p.locks.release(c) }
 }
 
-// LockAll is Lock for several CIDs. It takes the locks in a fixed order.
+// LockAll is like Lock, for several CIDs. It takes the locks in a fixed order.
 func (p *Pins) LockAll(cids []api.Cid) (unlock func()) {
 	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b api.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())

@@ -22,7 +22,7 @@ import (
 type Connector struct {
 	node *core.IpfsNode
 	pins *Pins
-	dir  string // the directory of the blocks, whose free space counts
+	dir  string // the directory of the blocks, whose free space is measured
 }
 
 // NewConnector returns a connector to the node whose repository is in dir.

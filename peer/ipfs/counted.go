@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// countedDAG counts the nodes that are read in its session. It skips the read of leaves that this
+// countedDAG counts the nodes that are read in its session. It skips reading leaves that this
 // process has stored. It exists because a context holds only one tracker, and the tracker of a
 // command belongs to its client.
 type countedDAG struct {

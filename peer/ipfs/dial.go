@@ -16,7 +16,7 @@ import (
 	golibp2p "github.com/libp2p/go-libp2p"
 )
 
-// otherDelay is the head start of TCP in a private network.
+// otherDelay is TCP's head start over other transports in a private network.
 const otherDelay = 250 * time.Millisecond
 
 // dialOptions configure the node's host.
@@ -26,8 +26,8 @@ func dialOptions() libp2p.Libp2pOpts {
 }
 
 // rankDials orders a node's addresses for dialling. It follows libp2p, but in a private network TCP
-// comes first. There, a block costs a third of the processor time of QUIC, and a dead process is
-// noticed at once.
+// comes first. There, TCP needs a third of QUIC's CPU time per block, and detects a dead process
+// immediately.
 func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 	var first []network.AddrDelay
 	var others []ma.Multiaddr
@@ -48,9 +48,9 @@ func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 	return first
 }
 
-// connectByTCP connects to a node, whatever earlier dials have found. If another transport wins
-// against TCP in a private network, it dials once more, because the connection is permanent. That
-// happens when the machine is busy, or both nodes dial at the same moment.
+// connectByTCP connects to a node, ignoring any dial backoff. If another transport beats TCP in a
+// private network, it dials once more, because the connection is permanent. That happens when the
+// machine is busy, or both nodes dial at the same moment.
 func connectByTCP(ctx context.Context, h host.Host, other peer.AddrInfo) error {
 	connect := func() error {
 		if s, ok := h.Network().(*swarm.Swarm); ok {

@@ -3,7 +3,7 @@
 //
 // Promise: opening is idempotent. The blocks of a pin are on the disk before the pin is made. Each
 // start rebuilds the node's configuration from the defaults and the user's settings, and keeps only
-// its identity.
+// the node's identity.
 //
 // Start reading at node.go, then pins.go. parts.go lists the parts of kubo that are replaced.
 // Package blocks stores the blocks, and package swap exchanges them with the nodes of other

@@ -20,11 +20,11 @@ import (
 // remember its address after it has left. Members' nodes and peers under Peering may connect from
 // anywhere.
 type privateGater struct {
-	connmgr.ConnectionGater                               // of kubo, with Swarm.AddrFilters
-	node                    atomic.Pointer[core.IpfsNode] // nil during the start
+	connmgr.ConnectionGater                               // kubo's, with Swarm.AddrFilters
+	node                    atomic.Pointer[core.IpfsNode] // nil during startup
 }
 
-// host makes the node's host as kubo does, behind the gate.
+// host creates the node's host as kubo does, with this gater installed.
 func (g *privateGater) host(id peer.ID, known peerstore.Peerstore,
 	options ...golibp2p.Option) (host.Host, error) {
 	return libp2p.DefaultHostOption(id, known, append(options, func(c *golibp2p.Config) error {

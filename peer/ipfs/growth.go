@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// growthEvery is the interval at which the size of pins and files is recorded, for growthWindow.
+	// growthEvery is how often the size of pins and files is sampled; samples last growthWindow.
 	growthEvery  = time.Hour
 	growthWindow = 7 * 24 * time.Hour
-	// minGrowthWindow is the shortest time for an estimate.
+	// minGrowthWindow is the shortest history that allows an estimate.
 	minGrowthWindow = 6 * time.Hour
 )
 
@@ -36,7 +36,7 @@ func (g *growth) note(now time.Time, bytes int64) {
 		func(s sizeSample) bool { return now.Sub(s.at) > growthWindow })
 }
 
-// fullIn estimates when the room is used up at the recorded growth; 0: unknown, or no growth.
+// fullIn estimates the time until the room runs out at the recorded rate; 0: unknown, or no growth.
 func (g *growth) fullIn(now time.Time, bytes, room int64) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,20 +11,20 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// holds are roots that garbage collection spares without a pin. They end with the process, like the
-// requests that need them.
+// holds are roots that are protected from garbage collection without a pin. They do not survive a
+// restart, and neither do the requests that need them.
 type holds struct {
 	mu    sync.Mutex
 	roots map[pin.Pinned]int // the number of holders of each root
 }
 
 // Hold protects the blocks of a pin from garbage collection until release is called. All of them
-// must be here. The caller holds the node's pin lock.
+// must be stored locally. The caller holds the node's pin lock.
 func (p *Pins) Hold(wanted api.Pin) (release func()) {
 	return p.pinner.holds.add(pin.Pinned{Key: wanted.Cid.Cid, Mode: wantedMode(wanted)})
 }
 
-// HoldPart is Hold for the blocks below c that are here, at each collection. Others may be missing.
+// HoldPart is like Hold, for whichever blocks below c are present at each collection.
 func (p *Pins) HoldPart(c cid.Cid) (release func()) {
 	return p.pinner.holds.add(pin.Pinned{Key: c, Mode: pin.Indirect})
 }

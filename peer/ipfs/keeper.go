@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// Keeper maintains the blocks of a node. It frees space in time, fetches damaged blocks again from
-// other nodes, and verifies all blocks from time to time.
+// Keeper maintains the blocks of a node. It frees space before it runs out, fetches damaged blocks
+// again from other nodes, and periodically verifies all blocks.
 type Keeper struct {
 	node  *core.IpfsNode
 	pins  *Pins
@@ -25,7 +25,7 @@ type Keeper struct {
 	emptySearch emptySearch
 	ages        ages
 	repairs     repairs
-	urgent      atomic.Bool // repair runs without a pause
+	urgent      atomic.Bool // makes the next repair skip its backoff
 	checking    backoff
 	growth      growth
 }
@@ -50,7 +50,7 @@ type Space struct {
 	Missing  int64 // damaged or lost blocks
 	Damaged  int64 // damaged blocks found since the start
 	Repaired int64 // blocks repaired since the start
-	// FullIn is when the room is used up at the rate of the last days; 0: unknown, or never.
+	// FullIn is the time until the room runs out at the recent rate; 0: unknown, or never.
 	FullIn time.Duration
 }
 
@@ -77,16 +77,16 @@ func (k *Keeper) NearlyFull() (bool, error) {
 }
 
 const (
-	// checkEvery is the interval of the checks of the space and for damaged blocks.
+	// checkEvery is the interval between checks for low space and damaged blocks.
 	checkEvery = 5 * time.Second
-	// findLostEvery is the interval of the check for lost packs, which lists all packs.
+	// findLostEvery is the interval between checks for lost packs, which list all packs.
 	findLostEvery = time.Minute
 	// generationEvery bounds how long an upload protects blocks that were last used before it.
 	generationEvery = 15 * time.Minute
 )
 
 // Serve maintains the blocks until ctx ends. dropUnwanted removes local pins that the pinset no
-// longer wants. verifyEvery returns the time in which all blocks are verified once.
+// longer wants. verifyEvery returns the period in which all blocks are verified once.
 func (k *Keeper) Serve(ctx context.Context, dropUnwanted func(context.Context) error,
 	verifyEvery func() time.Duration) error {
 	if k.store == nil {

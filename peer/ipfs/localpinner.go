@@ -16,7 +16,7 @@ import (
 
 // localPinner replaces kubo's pinner. Garbage collection and announcements read the node's pins
 // from it. The pinset is the durable record of all pins, so the local table only records which of
-// them are here, and a change needs no sync. Two rules make that safe:
+// them this node holds, and a change needs no sync. Two rules make that safe:
 //
 // First, a pin enters the table when all its blocks are on the disk, and the table is synced before
 // a collection. A power cut can therefore only bring back pins whose blocks have not been
@@ -30,7 +30,7 @@ type localPinner struct {
 	holds holds
 	// sync flushes all stored blocks to the disk.
 	sync func(context.Context) error
-	// mayCollect refuses collections with its error.
+	// mayCollect vetoes a collection by returning an error.
 	mayCollect atomic.Pointer[func() error]
 	// lost is called when the store has failed.
 	lost atomic.Pointer[func(error)]

@@ -12,13 +12,13 @@ import (
 )
 
 // generationLocks records the generation in which each upload and pin took the pin lock. Space can
-// then be freed while they run, because blocks used since that generation stay.
+// then be freed while they run, because blocks used since that generation are kept.
 type generationLocks struct {
 	blockstore.GCBlockstore
 	store *blocks.Store
 
 	mu   sync.Mutex
-	held map[uint32]int // holders by the generation of their start
+	held map[uint32]int // number of holders, by the generation in which they locked
 }
 
 func replaceLocks(base blockstore.GCBlockstore, own nodeRepo) blockstore.GCBlockstore {
@@ -50,7 +50,7 @@ func (l *generationLocks) next() (uint32, error) {
 	return next, err
 }
 
-// oldest returns the generation in which the first present holder took the lock, if there is one.
+// oldest returns the generation in which the oldest current holder took the lock, if there is one.
 func (l *generationLocks) oldest() (began uint32, held bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,8 +70,8 @@ type generationLock struct {
 	began uint32
 }
 
-// Pause releases the lock until resume is called. Collections spare the blocks that were used since
-// the holder took it.
+// Pause releases the lock until resume is called. Collections keep the blocks used since the holder
+// took it.
 func (l *generationLock) Pause(ctx context.Context) (resume func()) {
 	l.Unlocker.Unlock(ctx)
 	return func() { l.Unlocker = l.of.GCBlockstore.PinLock(ctx) }

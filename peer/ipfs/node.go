@@ -24,8 +24,8 @@ type Options struct {
 	CloseTimeout time.Duration // bound on the node's Close
 	Space        blocks.Limits // for the blocks
 	Logger       *slog.Logger  // may be nil
-	// NoteFailure gets the error of a failed write of a block, with the context of the request,
-	// because kubo returns only its text. May be nil.
+	// NoteFailure receives the error from a failed block write, with the request's context, because
+	// kubo returns only its text. May be nil.
 	NoteFailure func(context.Context, error) error
 
 	// Arrange returns the content of kubo's configuration file, made from the default configuration.
@@ -94,7 +94,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
 	}
-	// With this context the node serves other peers. The blocks that they read are only cached.
+	// The node serves other peers with this context. The blocks that they read are only cached.
 	node, err := core.NewNode(blocks.ForVisitor(ctx), build)
 	if err != nil {
 		return nil, fmt.Errorf("start IPFS node: %w", err)
@@ -106,17 +106,17 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	return node, nil
 }
 
-// dropEarlyConnections closes the connections that arrived during the start. The node listens
-// before bitswap runs, and bitswap never learns of earlier connections, so the node could not fetch
-// from these peers.
+// dropEarlyConnections closes the connections that arrived during startup. The node listens before
+// bitswap runs, and bitswap never learns of earlier connections, so the node could not fetch from
+// these peers.
 func dropEarlyConnections(node *core.IpfsNode) {
 	for _, conn := range node.PeerHost.Network().Conns() {
 		_ = conn.Close() // the connection is gone in any case
 	}
 }
 
-// Join adds another node to the peering and connects at once. Kubo's peering alone waits for
-// seconds.
+// Join adds another node to the peering and connects immediately. Kubo's peering alone would wait
+// for seconds.
 func Join(ctx context.Context, node *core.IpfsNode, other peer.AddrInfo) error {
 	node.Peering.AddPeer(other)
 	if err := connectByTCP(ctx, node.PeerHost, other); err != nil {

@@ -47,7 +47,7 @@ func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nod
 	return nodeRepo{r, pins, store, all, newAnnouncing(), new(atomic.Bool)}
 }
 
-// Config implements repo.Repo. It hides the bootstrappers during the last phase of the start.
+// Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
 // Otherwise the node waits up to 10 s for them if they are gone.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
@@ -97,8 +97,7 @@ func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error 
 	return d.Datastore.Sync(ctx, prefix)
 }
 
-// Wrapped is the base of a datastore that wraps another. It keeps the optional methods that kubo
-// looks for.
+// Wrapped is the base for datastore wrappers. It keeps the optional methods that kubo looks for.
 type Wrapped struct{ repo.Datastore }
 
 // DiskUsage implements datastore.PersistentDatastore.
@@ -114,8 +113,8 @@ func (d Wrapped) CollectGarbage(ctx context.Context) error {
 	return nil
 }
 
-// replaceParts is registered with kubo and changes each node that it builds, which only Open does.
-// The node gets localPinner instead of kubo's pinner, and an exchange that asks members' nodes
+// replaceParts is registered with kubo and changes every node that kubo builds; only Open builds
+// any. The node gets localPinner instead of kubo's pinner, and an exchange that asks members' nodes
 // before the wider network.
 func replaceParts(info core.FXNodeInfo) ([]fx.Option, error) {
 	return append(info.FXOptions,

@@ -24,19 +24,19 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
 
-// ErrNoProgress reports a fetch without a new block for too long.
+// ErrNoProgress reports a fetch that has received no new block for too long.
 var ErrNoProgress = httperr.With(http.StatusGatewayTimeout,
 	errors.New("no peer has sent a missing block"))
 
 const (
 	// stallTimeout bounds the time without a new block.
 	stallTimeout = time.Minute
-	// watchEvery is the interval of the calls of a fetch's watch.
+	// watchEvery is the interval at which Fetch calls its watch function.
 	watchEvery = 400 * time.Millisecond
 )
 
-// GiveUpWhenStalled is the default watch of a fetch. It ends the fetch after a minute without a new
-// block.
+// GiveUpWhenStalled is the default watch function for Fetch. It aborts the fetch after a minute
+// without a new block.
 func GiveUpWhenStalled(idle time.Duration) error {
 	if idle > stallTimeout {
 		return fmt.Errorf("%w for %s", ErrNoProgress, stallTimeout)
@@ -44,8 +44,8 @@ func GiveUpWhenStalled(idle time.Duration) error {
 	return nil
 }
 
-// Pins are the pins of the embedded node, which garbage collection spares. The reconciler and the
-// API's pinner keep them in line with the pinset.
+// Pins are the embedded node's local pins, which protect blocks from garbage collection. The
+// reconciler and the API's pinner keep them in sync with the pinset.
 //
 // Lock order: the node's pin lock first, then a CID's lock.
 type Pins struct {
@@ -54,14 +54,14 @@ type Pins struct {
 	pinner    *localPinner
 	store     *blocks.Store // nil if the node uses another store
 	protected Keys          // may be nil
-	named     reach.Rule    // the origins to which the node connects
+	named     reach.Rule    // restricts which origins the node dials
 	locks     cidLocks
 	damaged   sync.Map      // has the CIDs of local pins that lack blocks, see FindDamaged
 	refetch   func(cid.Cid) // may be nil
 }
 
-// NewPins returns the local pins of a node that Open has opened. named selects the origins of pins
-// to which the node connects.
+// NewPins returns the local pins of a node that Open has opened. named restricts which pin origins
+// the node dials.
 func NewPins(node *core.IpfsNode, named reach.Rule) (*Pins, error) {
 	local, ok := node.Pinning.(*localPinner)
 	if !ok {
@@ -75,8 +75,8 @@ func NewPins(node *core.IpfsNode, named reach.Rule) (*Pins, error) {
 	}, nil
 }
 
-// CollectOnlyIf makes may check every later garbage collection. If may returns an error, the
-// collection ends with it before it removes a block.
+// CollectOnlyIf sets a check that runs before every later garbage collection. If may returns an
+// error, the collection fails with it before removing any block.
 func (p *Pins) CollectOnlyIf(may func() error) { p.pinner.mayCollect.Store(&may) }
 
 // WhenBlocksFail sets the function that is called when a pin finds that the node can no longer
@@ -120,7 +120,7 @@ func wantedMode(wanted api.Pin) pin.Mode {
 	return pin.Recursive
 }
 
-// Whole reports whether all blocks of the pin are here, from a single read. Only true is certain.
+// Whole reports whether all of a pin's blocks are local, using one read. Only true is conclusive.
 func (p *Pins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 	if c := wanted.Cid.Cid; p.store != nil && c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
@@ -141,8 +141,8 @@ func (p *Pins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 // counts them in progress, and in the tracker of ctx if there is one. progress may be read
 // meanwhile.
 //
-// Fetch calls watch several times a second with the time since the last new block. An error ends
-// the fetch. The caller holds the node's pin lock, or checks later that all blocks are still here.
+// Fetch calls watch several times a second with the time since the last new block. An error aborts
+// the fetch. The caller holds the node's pin lock, or later checks that all blocks still exist.
 func (p *Pins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker,
 	watch func(idle time.Duration) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -189,7 +189,7 @@ func (p *Pins) dial(ctx context.Context, origin ma.Multiaddr) {
 	if err != nil {
 		return
 	}
-	// This fails if a name has an address without an ID. Then there are no nodes.
+	// This fails if a name has an address without an ID. In that case nothing is dialled.
 	nodes, _ := peer.AddrInfosFromP2pAddrs(allowed...)
 	for _, node := range nodes {
 		_ = p.node.PeerHost.Connect(ctx, node)
@@ -209,7 +209,7 @@ func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 	return err
 }
 
-// PinLocally pins blocks that are here. The caller holds the pin lock and the CID's lock.
+// PinLocally pins locally stored blocks. The caller holds the pin lock and the CID's lock.
 func (p *Pins) PinLocally(ctx context.Context, wanted api.Pin) error {
 	p.damaged.Delete(wanted.Cid.Cid)
 	return p.pinner.PinWithMode(ctx, wanted.Cid.Cid, wantedMode(wanted), "")

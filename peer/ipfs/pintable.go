@@ -26,7 +26,7 @@ import (
 const pinDir = "underlay-pins"
 
 // openPinStore opens the store of the table. It is separate from the node's datastore because most
-// lookups are for CIDs without a pin. Its filters keep them cheap for any number of pins.
+// lookups are for CIDs without a pin. Its Bloom filters keep them cheap for any number of pins.
 func openPinStore(repo string, log *slog.Logger) (*pebbleds.Datastore, error) {
 	dir := filepath.Join(repo, pinDir)
 	options := &pebble.Options{MemTableSize: 2 << 20, CacheSize: 16 << 20}
@@ -42,13 +42,13 @@ func openPinStore(repo string, log *slog.Logger) (*pebbleds.Datastore, error) {
 }
 
 // pinTable lists the node's pins, each with its mode. Writes reach the disk later, or with sync.
-// After a power cut, a comparison with the pinset finds lost entries. An entry must never be older
-// than its blocks, see localPinner. After close every method fails with pin.ErrClosed.
+// After a power cut, a comparison with the pinset finds lost entries. An entry must never reach the
+// disk before its blocks, see localPinner. After close every method fails with pin.ErrClosed.
 type pinTable struct {
 	store   datastore.Batching
 	closing chan struct{}
 	removed atomic.Uint64 // counts removals
-	users   gate.Gate     // of the store
+	users   gate.Gate     // calls that are using the store
 	once    sync.Once
 }
 
@@ -91,7 +91,7 @@ func (t *pinTable) put(ctx context.Context, c cid.Cid, mode pin.Mode) error {
 	return nil
 }
 
-// remove unpins c. A missing pin is no error.
+// remove unpins c. A missing pin is not an error.
 func (t *pinTable) remove(ctx context.Context, c cid.Cid) error {
 	t.removed.Add(1)
 	if err := t.use(func() error { return t.store.Delete(ctx, tableKey(c)) }); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// ProtectAlso protects further blocks from collections.
+// ProtectAlso protects additional blocks from garbage collection.
 func (p *Pins) ProtectAlso(more Keys) { p.protected = more }
 
 // ProtectNew protects the blocks that are stored or used from now on, until release is called.
@@ -38,11 +38,11 @@ func (p *Pins) Adopted() *blocks.Adopted {
 // SyncBlocks syncs all stored blocks to the disk.
 func (p *Pins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
 
-// Collecting returns the node's pinner for a collection. Further protected blocks appear in it as
-// direct pins.
+// Collecting returns the node's pinner for a collection. Additional protected blocks appear in it
+// as direct pins.
 func (p *Pins) Collecting() pin.Pinner { return collectingPinner{p.pinner, p.eachProtected} }
 
-// eachProtected calls f for each block that collections spare without a pin of its own.
+// eachProtected calls f for each block that is protected from collection without a pin of its own.
 func (p *Pins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {
 	err := EachStored(ctx, p.local, p.pinner.holds.parts(), OnlyStored(ctx, p.node.Blockstore, f))
 	if err != nil || p.protected == nil {
@@ -67,7 +67,7 @@ func OnlyStored(ctx context.Context, store blockstore.Blockstore,
 type markingKey struct{}
 
 // Expected wraps f for blocks that may not have arrived yet. For the keeper it skips absent ones,
-// since the keeper spares new blocks anyway. A collection gets all: they may arrive while it runs.
+// since the keeper retains new blocks anyway. A collection gets all, as they may arrive meanwhile.
 func Expected(ctx context.Context, store blockstore.Blockstore,
 	f func(cid.Cid) error) func(cid.Cid) error {
 	if ctx.Value(markingKey{}) == nil {
@@ -76,8 +76,8 @@ func Expected(ctx context.Context, store blockstore.Blockstore,
 	return OnlyStored(ctx, store, f)
 }
 
-// EachStored calls visit for every block at or below the roots that local has, and for the missing
-// ones that these link to.
+// EachStored calls visit for every block in local at or below the roots, and for the missing blocks
+// that those link to.
 func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	visit func(cid.Cid) error) error {
 	seen := cid.NewSet()
@@ -96,8 +96,8 @@ func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	return seen.ForEach(visit)
 }
 
-// Removable returns the blocks of all that a collection may remove. It omits blocks used under a
-// paused pin lock. The collection holds its own lock, so no other pin lock is held.
+// Removable filters all down to the blocks that a collection may remove. It omits blocks used under
+// a paused pin lock. The collection holds its own lock, so no other pin lock is held.
 func (p *Pins) Removable(ctx context.Context, all <-chan cid.Cid) <-chan cid.Cid {
 	locks, ok := p.node.Blockstore.(*generationLocks)
 	if !ok {

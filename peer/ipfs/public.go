@@ -9,9 +9,9 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 )
 
-// joinPublicNetwork configures the contacts of a public node, and the data that it sends them.
-// docs/operate/install.md has the reasons. Kubo's own defaults are hosts of a company that has
-// stopped.
+// joinPublicNetwork configures which hosts a public node contacts, and what it sends them.
+// docs/operate/install.md has the reasons. Kubo's own defaults point to a company that has ceased
+// operations.
 func joinPublicNetwork(conf *kuboconfig.Config) {
 	conf.Bootstrap = bootstrappers()
 	conf.DNS.Resolvers = map[string]string{"eth.": "https://dns.eth.limo/dns-query"}

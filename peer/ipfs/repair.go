@@ -19,7 +19,7 @@ const (
 	repairTimeout = 20 * time.Second
 )
 
-// repairBatch bounds the blocks of one run.
+// repairBatch bounds the number of blocks repaired in one run.
 const repairBatch = 4096
 
 // backoff doubles the pause after each failure, up to an hour.
@@ -38,12 +38,12 @@ func (p *backoff) failed() {
 // repairs is the result of the last attempt.
 type repairs struct {
 	backoff
-	left int64 // blocks that no peer has sent
+	left int64 // blocks that no peer could supply
 }
 
 // repair fetches damaged and lost blocks again, from members first. If no peer sends a block,
-// repair forgets it unless a pin needs it. An add may have left it, for example. The pauses between
-// attempts grow until there is new damage.
+// repair forgets it unless a pin needs it. An add may have left it, for example. The delay between
+// attempts grows until new damage is found.
 func (k *Keeper) repair(ctx context.Context) error {
 	last, missing := &k.repairs, k.store.Stats().Missing
 	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
@@ -111,7 +111,7 @@ func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
 func (p *Pins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
 
 // FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
-// is pinned again. It stays in the table, so that collections spare its other blocks.
+// is pinned again. It stays in the table, so that collections keep its other blocks.
 func (p *Pins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
 	whole := cid.NewSet() // roots of complete subtrees
 	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {

@@ -24,9 +24,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// openRepo opens the IPFS repository of the options, and creates it if absent. Only the node's
-// identity stays from start to start in kubo's config file. All other settings come from the
-// defaults and the options.
+// openRepo opens the IPFS repository of the options, and creates it if absent. In kubo's config
+// file, only the node's identity survives a restart. All other settings come from the defaults and
+// the options.
 func openRepo(o Options) (repo.Repo, error) {
 	dir := o.Dir
 	file := filepath.Join(dir, kuboconfig.DefaultConfigFile)
@@ -86,7 +86,7 @@ func openRepo(o Options) (repo.Repo, error) {
 }
 
 // nodeIdentity returns the identity in a configuration file. It makes a new one if that is missing
-// or damaged, because the other members learn it automatically.
+// or damaged, because the other members learn the new one automatically.
 func nodeIdentity(file string, exists bool, log *slog.Logger) (kuboconfig.Identity, error) {
 	if exists {
 		old, err := readNodeIdentity(file)
@@ -147,7 +147,7 @@ func nodeConfig(identity kuboconfig.Identity, public bool) (*kuboconfig.Config, 
 		return nil, fmt.Errorf("make IPFS configuration: %w", err)
 	}
 	conf.Datastore.Spec = datastoreSpec()
-	// A cache of keys would keep writes from repairing damaged blocks.
+	// A key cache would keep writes from repairing damaged blocks.
 	conf.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)
 	conf.Addresses.API = nil // the node serves neither; the caller may name its own listeners
 	conf.Addresses.Gateway = nil
@@ -171,7 +171,7 @@ func volumeSize(repo string) (string, error) {
 	return fmt.Sprintf("%dB", volume.Size), err
 }
 
-// leavePublicNetwork switches off everything by which a node finds or serves public nodes. The DHT
+// leavePublicNetwork switches off every way for a node to find or serve public nodes. The DHT
 // stays, but only between the nodes of the peers, which may share a machine. Names need it.
 func leavePublicNetwork(conf *kuboconfig.Config) {
 	conf.Bootstrap = []string{}

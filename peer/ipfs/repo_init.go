@@ -21,7 +21,7 @@ func initRepo(dir string, tree map[string]any) error {
 	if err != nil {
 		return err
 	}
-	// The user has made it. It may be a mount point, which cannot be replaced.
+	// The user created the directory. It may be a mount point, which cannot be replaced.
 	if _, err := os.Stat(dir); err == nil {
 		return fillRepo(dir, conf)
 	}

@@ -43,8 +43,8 @@ func datastoreSpec() map[string]any {
 	}
 }
 
-// blockStore is a placeholder where kubo opens a repository. nodeRepo opens the real store, because
-// kubo's configuration has no place for its options.
+// blockStore is a placeholder used when kubo opens a repository. nodeRepo opens the real store,
+// because kubo's configuration has no place for its options.
 type blockStore struct{}
 
 func blockStoreConfig(map[string]any) (fsrepo.DatastoreConfig, error) { return blockStore{}, nil }
@@ -60,10 +60,10 @@ func (blockStore) Create(string) (repo.Datastore, error) {
 	return datastore.NewNullDatastore(), nil
 }
 
-// otherStore is kubo's datastore in Pebble, but it survives a full disk.
+// otherStore is like kubo's Pebble datastore, but survives a full disk.
 type otherStore struct{ path string }
 
-// otherStoreConfig gets a path when kubo opens further stores, for the keys that it announces.
+// otherStoreConfig gets a path when kubo opens additional stores, for the keys that it announces.
 func otherStoreConfig(spec map[string]any) (fsrepo.DatastoreConfig, error) {
 	path, _ := spec["path"].(string)
 	return otherStore{cmp.Or(path, datastoreDir)}, nil

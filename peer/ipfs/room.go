@@ -24,7 +24,7 @@ type emptySearch struct {
 	at   time.Time
 	kept int64
 	pins uint64        // the number of removed pins at the search
-	all  bool          // recent blocks were not spared
+	all  bool          // recent blocks were eligible too
 	wait time.Duration // pause until the next search
 }
 
@@ -52,7 +52,7 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 }
 
 // makeRoom removes unreferenced blocks when pins and files have nearly filled the space. Cached
-// blocks count as free, because the store removes them by itself.
+// blocks count as free, because the store evicts them automatically.
 func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
 	lack, err := k.store.Shortage()
@@ -89,7 +89,7 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 }
 
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
-// number of freed bytes. Unless all is true, it spares recent blocks. It blocks no uploads.
+// number of freed bytes. Unless all is true, it keeps recent blocks. It never stalls uploads.
 func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
 	generation, err := k.locks.next()
 	if err != nil {
@@ -171,7 +171,7 @@ func (w *markWalk) tree(ctx context.Context, root cid.Cid) error {
 
 const fetchTimeout = 10 * time.Second
 
-// readNode reads a block with links, from here or another node.
+// readNode reads a block with links, locally or from another node.
 func (k *Keeper) readNode(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	node, err := k.pins.local.Get(ctx, c)
 	if !ipld.IsNotFound(err) {

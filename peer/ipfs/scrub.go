@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// scrubPace bounds the bytes per second of the regular check.
+	// scrubPace bounds the bytes per second read by the periodic check.
 	scrubPace = 8 << 20
 	// repairStall is how long Verify waits for the next repaired block.
 	repairStall = 2 * repairTimeout
@@ -22,7 +22,7 @@ const (
 var ErrNoStore = errors.New("the blocks are in a store of kubo's, which cannot be checked: " +
 	"ipfs.Datastore.Spec is set")
 
-// scrub checks the packs that are due. With every 0 it checks none.
+// scrub checks the packs that are due. If every is 0 it checks none.
 func (k *Keeper) scrub(ctx context.Context, every time.Duration) error {
 	if every == 0 {
 		return nil

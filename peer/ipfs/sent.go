@@ -37,8 +37,8 @@ func sentTime(value []byte) time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-// recordingSent makes a DHT record the time of the provider records that it sends to public nodes.
-// Kubo's provider reports only totals, and takes no other message sender.
+// recordingSent makes a DHT record when it sends provider records to public nodes. Kubo's provider
+// reports only totals, and accepts no custom message sender.
 func recordingSent(dht libp2p.RoutingOption) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
 		recent, err := lru.New[string, int64](1 << 14)
@@ -71,7 +71,7 @@ type recordingStream struct {
 	of *recordingHost
 }
 
-// Write gets a whole message with its length, unless that exceeds the DHT's buffer of 4 KiB.
+// Write receives a whole length-prefixed message, unless that exceeds the DHT's buffer of 4 KiB.
 func (s recordingStream) Write(p []byte) (int, error) {
 	n, err := s.Stream.Write(p)
 	var m dhtpb.Message

@@ -10,8 +10,8 @@ import (
 )
 
 // Size returns the bytes of a pin's distinct blocks: those of its DAG, or its one block if it is
-// direct. known is false when some are not here. It stops early when the sum exceeds most, unless
-// most is 0.
+// direct. known is false if some are not stored locally. It stops early when the sum exceeds most,
+// unless most is 0.
 func (p *Pins) Size(ctx context.Context, pin api.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
 	seen := cid.NewSet()

@@ -21,7 +21,7 @@ func freeSpares(repo string) {
 	}
 }
 
-// keepSpares creates the spare files, as far as there is room.
+// keepSpares creates as many of the spare files as there is room for.
 func keepSpares(repo string) {
 	for i := range spares {
 		if f, err := os.Create(spareFile(repo, i)); err == nil {

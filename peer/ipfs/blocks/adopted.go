@@ -38,7 +38,7 @@ type Adopted struct {
 
 	used    atomic.Bool // there has been a repository since the start
 	lost    atomic.Bool // pinned blocks may have been lost with one
-	damaged sync.Map    // has blocks, as keys of the type copyIn
+	damaged sync.Map    // set of damaged blocks, keyed by copyIn
 
 	mu    sync.RWMutex
 	repos map[string]*kuborepo.Repo // by directory; nil: it could not be opened
@@ -96,7 +96,7 @@ func (a *Adopted) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
 	return repo, adopted
 }
 
-// Add serves the blocks of a repository, now and after restarts. Then the store owns it.
+// Add serves the blocks of a repository, now and after restarts. The store takes ownership of it.
 func (a *Adopted) Add(repo *kuborepo.Repo) error {
 	a.used.Store(true)
 	return a.change(func(repos map[string]*kuborepo.Repo) { repos[repo.Dir] = repo })
@@ -116,8 +116,8 @@ func (a *Adopted) change(edit func(map[string]*kuborepo.Repo)) error {
 }
 
 // Release copies the blocks of a repository into packs, and then stops using it. It calls copied
-// with the size of each block, and damaged for each skipped one. A second call continues the first.
-// A repository that is gone is only forgotten.
+// with the size of each block, and damaged for each skipped one. A second call resumes where the
+// first one stopped. A repository that is gone is only forgotten.
 func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int),
 	damaged func(multihash.Multihash)) error {
 	repo, _ := a.Repo(dir)
@@ -202,7 +202,7 @@ func (a *Adopted) refuseDelete(hash multihash.Multihash) error {
 	return errors.New("the block is in an adopted repository; release that, or deny the content")
 }
 
-// Stored is the packs' Stored, but it trusts adopted blocks until they are read.
+// Stored is like packs.Store.Stored, but also trusts adopted blocks until they are read.
 func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	if size, err := s.Store.Stored(hash); err == nil || !s.Adopted.used.Load() {
 		return size, err

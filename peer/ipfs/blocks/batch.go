@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// batch collects changes until Commit. The last change of a key counts. Commit is not atomic.
+// batch collects changes until Commit. The last change to a key wins. Commit is not atomic.
 type batch struct {
 	store *Store
 

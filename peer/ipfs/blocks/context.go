@@ -26,12 +26,12 @@ func ForVisitor(ctx context.Context) context.Context {
 }
 
 // ForReader marks a request that only reads. Its blocks are kept as usual, but if the store is full
-// they are dropped, and the request goes on.
+// they are dropped, and the request continues.
 func ForReader(ctx context.Context) context.Context {
 	return context.WithValue(ctx, readerKey{}, true)
 }
 
-// WithoutWaiting marks writes that fail at once in a full store, instead of waiting for room.
+// WithoutWaiting marks writes that fail immediately on a full store, instead of waiting for room.
 func WithoutWaiting(ctx context.Context) context.Context {
 	return context.WithValue(ctx, noWaitKey{}, true)
 }

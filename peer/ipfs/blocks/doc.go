@@ -3,8 +3,8 @@
 // background.
 //
 // Promise: the store keeps the promises of package packs, and never exceeds its limits. When space
-// is needed it removes cached blocks, oldest first. A block is cached if only contexts of
-// ForVisitor have used it.
+// is needed it removes cached blocks, oldest first. A block is cached if it has only been used with
+// ForVisitor contexts.
 //
 // Start reading at store.go. space.go has the limits, and adopted.go the repositories of kubo.
 // Package blockfiles reads the earlier formats.

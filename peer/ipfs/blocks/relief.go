@@ -12,8 +12,8 @@ import (
 // reliefTimeout bounds how long a writer waits for room.
 const reliefTimeout = 30 * time.Second
 
-// Relief lets writers on a full store wait for the goroutine that frees space. Its zero value is
-// ready, but no writer waits.
+// Relief lets writers on a full store wait for the goroutine that frees space. The zero value is
+// usable, but writers do not wait until Open is called.
 type Relief struct {
 	mu     sync.Mutex
 	wanted chan struct{} // has a token while a writer waits
@@ -22,7 +22,7 @@ type Relief struct {
 	waiting atomic.Int64 // writers
 }
 
-// Wanted reports whether a writer waits.
+// Wanted reports whether a writer is waiting.
 func (r *Relief) Wanted() bool { return r.waiting.Load() > 0 }
 
 // Open lets writers wait from now on. wanted has a token whenever one does.
@@ -33,7 +33,7 @@ func (r *Relief) Open() (wanted <-chan struct{}) {
 	return r.wanted
 }
 
-// Work calls f, and then wakes the writers that waited before its start.
+// Work calls f, and then wakes the writers that were already waiting when it started.
 func (r *Relief) Work(f func() error) error {
 	r.mu.Lock()
 	done := r.done

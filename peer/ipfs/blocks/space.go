@@ -24,7 +24,7 @@ type Limits struct {
 const (
 	// minFree always stays free, because freeing space needs some space.
 	minFree = 128 << 20
-	// overdraft is how far a full store may grow by writes WithOverdraft.
+	// overdraft is how far a full store may grow through WithOverdraft writes.
 	overdraft = 16 << 20
 	// measureEvery is the number of stored bytes between two measurements of the store.
 	measureEvery = 16 << 20
@@ -62,8 +62,8 @@ func newSpace(o Options) *space {
 // SetLimits changes the limits.
 func (s *Store) SetLimits(l Limits) { s.space.limit.Store(&l) }
 
-// The shares of the space at which the removal of unreferenced blocks begins and ends. It ends
-// above the thresholds of the disk alerts, so that these end too.
+// The shares of free space at which removal of unreferenced blocks starts and stops. It stops above
+// the disk alert thresholds, so that those alerts clear too.
 const (
 	lowRoom    = 0.05
 	enoughRoom = 0.25

@@ -132,7 +132,7 @@ func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	return v, err
 }
 
-// Has reports whether the block is here.
+// Has reports whether the block is stored locally.
 func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 	_, err := s.GetSize(ctx, key)
 	if errors.Is(err, datastore.ErrNotFound) {
@@ -141,7 +141,7 @@ func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Put stores a block, unless an intact copy is here. The block of a visitor or a reader is silently
+// Put stores a block, unless an intact copy exists. The block of a visitor or a reader is silently
 // dropped when the store is full.
 func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	hash, err := hashOf(key)
@@ -170,7 +170,7 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 	return err
 }
 
-// Delete removes a block if it is here.
+// Delete removes a block if it exists.
 func (s *Store) Delete(_ context.Context, key datastore.Key) error {
 	hash, err := hashOf(key)
 	if err != nil {

@@ -37,7 +37,7 @@ type Repo struct {
 	root   spec          // the store of everything but blocks
 	flat   *flat         // the blocks, if they are files
 	db     database      // otherwise
-	prefix datastore.Key // of the blocks in db
+	prefix datastore.Key // key prefix of the blocks in db
 }
 
 // Is reports whether a directory looks like a repository.
@@ -117,7 +117,7 @@ func (r *Repo) Private() bool {
 	return err == nil
 }
 
-// running reports whether another process has kubo's lock.
+// running reports whether another process holds kubo's lock.
 func (r *Repo) running() bool {
 	file, err := os.Open(r.path("repo.lock"))
 	if err != nil {

@@ -43,7 +43,7 @@ func (r *Repo) State() (*State, error) {
 	return s, nil
 }
 
-// Close leaves the blocks open.
+// Close closes the state, but leaves the blocks open.
 func (s *State) Close() error {
 	if s.db == s.repo.db {
 		return nil
@@ -51,8 +51,8 @@ func (s *State) Close() error {
 	return s.db.Close()
 }
 
-// Pins calls f with each pin, or with the damage of its record, until f fails. It does not use
-// kubo's indexes, which may be wrong after a crash.
+// Pins calls f with each pin, or with the error from its damaged record, until f fails. It does not
+// use kubo's indexes, which may be wrong after a crash.
 func (s *State) Pins(ctx context.Context, f func(p pin.Pinned, damage error) error) error {
 	return each(ctx, s.db, query.Query{Prefix: "/pins/pin"}, func(e query.Entry) error {
 		return f(decodePin(e.Value))

@@ -84,7 +84,7 @@ func each(ctx context.Context, db database, q query.Query, f func(query.Entry) e
 	return ctx.Err()
 }
 
-// flat is a directory of flatfs. That library writes to every directory that it opens.
+// flat reads a flatfs directory directly, because that library writes to any directory it opens.
 type flat struct {
 	dir   string
 	shard flatfs.ShardFunc

@@ -97,7 +97,7 @@ func (s *Store) ForgetMissing(generation uint32) error {
 	})
 }
 
-// drop removes the blocks whose current copies are in a pack, if their places match.
+// drop removes the blocks whose current copies are in a pack, if matches accepts their places.
 func (s *Store) drop(ctx context.Context, p *pack, matches func(place) bool) error {
 	blocks, err := s.contents(p)
 	if gone(err) {

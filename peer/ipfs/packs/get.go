@@ -16,8 +16,8 @@ import (
 // errDamaged reports a stored copy that differs from its checksum in the index.
 var errDamaged = errors.New("the stored copy is damaged")
 
-// Get returns a block in a new buffer, or ErrNotFound. With Kept the caller needs the block for
-// longer than this read: a cached one is copied to a pack of kept blocks.
+// Get returns a block in a new buffer, or ErrNotFound. Kept means that the caller needs the block
+// beyond this read, so a cached one is copied to a pack of kept blocks.
 func (s *Store) Get(class Class, hash multihash.Multihash) ([]byte, error) {
 	for {
 		at, err := s.find(hash)
@@ -117,7 +117,7 @@ func (s *Store) readPlace(at place) ([]byte, error) {
 // are intact, and readable again when the owner or the mode is corrected.
 func gone(err error) bool { return errors.Is(err, os.ErrNotExist) }
 
-// file returns a pack, open for reads. Another read may close it to open its own.
+// file returns a pack, open for reads. Another read may evict and close it.
 func (s *Store) file(at place) (*os.File, error) {
 	if f, ok := s.files.Get(at.pack); ok {
 		return f, nil
@@ -152,7 +152,7 @@ func (s *Store) touch(class Class, hash multihash.Multihash, at place) error {
 }
 
 // markDamaged makes a block count as absent until it is put again. It reports whether the block has
-// another copy by now.
+// moved meanwhile.
 func (s *Store) markDamaged(hash multihash.Multihash, at place,
 	cause error) (moved bool, err error) {
 	if gone(cause) {

@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// indexPrefix begins the names of index directories. The intact one with the highest number is in
+// indexPrefix is the name prefix of index directories. The intact one with the highest number is in
 // use; a rebuild makes the next.
 const indexPrefix = "index-"
 
@@ -38,8 +38,8 @@ func (s *Store) openPebble(number int) (*index, error) {
 
 const (
 	memTableBytes = 8 << 20
-	// cacheBytes leaves 8 MiB for blocks of the index. Pebble takes the space of memtables, of which
-	// two are common, from the cache. With none left, every lookup would read filters from the disk.
+	// cacheBytes leaves 8 MiB for blocks of the index. Pebble charges its memtables, usually two, to
+	// the cache. With none left, every lookup would read filters from the disk.
 	cacheBytes = 2*memTableBytes + 8<<20
 )
 
@@ -56,8 +56,8 @@ func (s *Store) indexOptions() *pebble.Options {
 	return o
 }
 
-// openIndex opens the current index, or rebuilds it. Unusable ones stay on the disk until the new
-// index is complete.
+// openIndex opens the current index, or rebuilds it. Unusable indexes stay on the disk until the
+// new index is complete.
 func (s *Store) openIndex() (*index, error) {
 	numbers, err := s.indexNumbers()
 	if err != nil {
@@ -106,8 +106,8 @@ func (s *Store) indexNumbers() ([]int, error) {
 	return numbers, nil
 }
 
-// openWholeIndex returns nil for an index that is damaged or was never finished. Pebble begins a
-// new database over the remains of one whose marker is lost, which keyWhole reveals.
+// openWholeIndex returns nil for an index that is damaged or was never finished. If a database's
+// marker file is lost, Pebble creates a new one over it; a missing keyWhole reveals that.
 func (s *Store) openWholeIndex(number int) (*index, error) {
 	x, err := s.openPebble(number)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// open finds the packs, opens or rebuilds the index, and compares both.
+// open finds the packs, opens or rebuilds the index, and reconciles the two.
 func (s *Store) open() error {
 	if err := os.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return err
@@ -30,7 +30,7 @@ func (s *Store) open() error {
 	s.index = x
 	err = s.compare(sizes)
 	if err == nil {
-		_, err = s.Missing(math.MaxInt) // it counts them
+		_, err = s.Missing(math.MaxInt) // initializes the missing count
 	}
 	if err != nil {
 		return errors.Join(err, s.index.db.Close())

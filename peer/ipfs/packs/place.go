@@ -17,8 +17,7 @@ const (
 	keyWhole      = 'w' // present once the index covers all packs
 	keyClean      = 'c' // present after an orderly Close
 	keyUntrusted  = 'u' // present until MarkTrusted is called for a new index
-	// keyVerified has the number of the pack that VerifyNext has checked last, and when: 4 and 8
-	// bytes.
+	// keyVerified has the last pack checked by VerifyNext (4 bytes), and the time (8 bytes).
 	keyVerified = 'v'
 )
 
@@ -94,7 +93,7 @@ func weight(hash multihash.Multihash, length uint32) int64 {
 type packRecord struct {
 	end    int64 // the blocks before this offset are in the index
 	live   int64 // weight of the blocks whose current copy is in the pack
-	synced int64 // the length that a sync has covered at some time
+	synced int64 // the length known to have been synced
 }
 
 func (a packRecord) encode() []byte {

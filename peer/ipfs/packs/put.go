@@ -12,7 +12,7 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// unsyncedBytes bounds the written data without a sync. A caller that puts more syncs first.
+// unsyncedBytes bounds the data written but not yet synced. A Put that exceeds it also syncs.
 const unsyncedBytes = 64 << 20
 
 // Block is a block to store. The store keeps no reference to it.
@@ -31,11 +31,11 @@ type writer struct {
 	head   int64   // offset of the next section; data after pack.end is not in the index yet
 }
 
-// Put stores blocks that are not here, or that are damaged. They are on the disk after the next
-// Sync. A cached block that is put as Kept is copied to a pack of kept blocks.
+// Put stores blocks that are absent or damaged. They are on the disk after the next Sync. A cached
+// block that is put as Kept is copied to a pack of kept blocks.
 func (s *Store) Put(class Class, blocks ...Block) error { return s.put(s.opts.Room, class, blocks) }
 
-// PutAnyway is Put without a check of the room.
+// PutAnyway is like Put, but does not check for room.
 func (s *Store) PutAnyway(class Class, blocks ...Block) error { return s.put(nil, class, blocks) }
 
 func (s *Store) put(room func(Class, int64) error, class Class, blocks []Block) error {
@@ -147,12 +147,12 @@ func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
 	})
 }
 
-// batch collects changes of the index. Its creator holds mu.
+// batch collects changes to the index. Its creator holds mu.
 type batch struct {
 	*pebble.Batch
 	db    *pebble.DB // for lookups, which do not see the batch
 	store *Store
-	live  map[*pack]int64 // changes of the packs' live bytes
+	live  map[*pack]int64 // changes to the packs' live bytes
 }
 
 func (s *Store) newBatch(db *pebble.DB) batch {
@@ -298,7 +298,7 @@ func (s *Store) begin(class Class) (*writer, error) {
 	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, 256<<10), head: p.end}, nil
 }
 
-// reopen continues a pack of an earlier process.
+// reopen reopens a pack from an earlier process for appending.
 func (s *Store) reopen(p *pack) (*writer, error) {
 	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
 	if err != nil {
@@ -349,7 +349,7 @@ func (s *Store) rotate() error {
 	return err
 }
 
-// abandon closes a pack after a failed write, and cuts off the data that is not in the index.
+// abandon closes a pack after a failed write, and truncates the data that is not in the index.
 func (s *Store) abandon(w *writer) {
 	s.writers[w.pack.class] = nil
 	_ = w.file.Truncate(w.pack.end) // on an error scans skip the rest, because its hash is wrong

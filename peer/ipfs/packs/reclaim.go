@@ -13,8 +13,8 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// Delete removes a block, if it is here. Reclaim frees its space later. A damaged block stays
-// marked, because a pin may need it.
+// Delete removes a block if it exists. Reclaim frees its space later. A damaged block stays marked,
+// because a pin may need it.
 func (s *Store) Delete(hash multihash.Multihash) error {
 	return s.edit(func(b batch) error {
 		return b.forgetIf(hash, func(at place) bool { return !at.damaged })
@@ -22,8 +22,8 @@ func (s *Store) Delete(hash multihash.Multihash) error {
 }
 
 // Reclaim frees the space of removed blocks. It copies the live blocks out of packs whose share of
-// waste exceeds share, and removes these packs, starting with the least to copy. It returns the
-// number of freed bytes.
+// waste exceeds share, and removes these packs, starting with those that have the least to copy. It
+// returns the number of freed bytes.
 func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err error) {
 	wasteful := func(p *pack) bool { return float64(p.live) < float64(p.end)*(1-share) }
 	s.mu.Lock()
@@ -50,7 +50,7 @@ func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err er
 const (
 	// smallPack is the length below which a pack is small.
 	smallPack = packSize / 2
-	// manySmall is the number of small packs per class that Merge accepts.
+	// manySmall is the number of small packs per class that Merge tolerates.
 	manySmall = 8
 )
 

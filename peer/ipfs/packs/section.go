@@ -114,7 +114,7 @@ func scanSections(r io.ReaderAt, from, end int64) (blocks []found, last int64, e
 	return blocks, last, nil
 }
 
-// sha256Hash begins the multihashes by which nextSection finds blocks.
+// sha256Hash is the multihash prefix that nextSection searches for.
 var sha256Hash = []byte{multihash.SHA2_256, 32}
 
 // nextSection returns where the next whole block with a SHA2-256 hash begins, or end.
@@ -144,8 +144,8 @@ func nextSection(r io.ReaderAt, from, end int64) (int64, error) {
 	}
 }
 
-// sectionStart returns where the section begins whose hash follows the given bytes, which begin at
-// an offset. It returns 0 if there is no whole section.
+// sectionStart returns the start of the section whose hash directly follows the given bytes. at is
+// their offset in the pack. It returns 0 if there is no intact section.
 func sectionStart(r io.ReaderAt, at int64, before []byte, end int64) int64 {
 	const most = 16 // bytes of a length and the beginning of a CID
 	for back := 3; back <= min(most, len(before)); back++ {

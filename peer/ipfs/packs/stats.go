@@ -2,7 +2,7 @@ package packs
 
 import "sync/atomic"
 
-// counts are events since the start.
+// counts holds event counters since startup.
 type counts struct {
 	damaged  atomic.Int64
 	rebuilds atomic.Int64
@@ -15,7 +15,7 @@ type Stats struct {
 	Kept     int64 // bytes of packs of kept blocks
 	Cached   int64 // bytes of packs of cached blocks
 	Index    int64 // bytes of the index
-	Damaged  int64 // faults found since the start
+	Damaged  int64 // cases of damage found since the start
 	Rebuilds int64 // rebuilds of the index since the start
 	Missing  int64 // currently damaged or lost blocks
 	Repaired int64 // damaged or lost blocks that were put again since the start

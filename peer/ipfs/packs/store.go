@@ -18,7 +18,7 @@ const (
 	packSize = 64 << 20
 	// maxBlock keeps the offsets in a pack below 4 GiB.
 	maxBlock = 1 << 30
-	// openFiles is the number of packs that are open for reads.
+	// openFiles is the maximum number of packs kept open for reading.
 	openFiles = 64
 )
 
@@ -26,7 +26,7 @@ var (
 	// ErrNotFound reports a block that is absent or damaged.
 	ErrNotFound = errors.New("block not found")
 	// ErrFailed reports a failed sync. After it the contents of the disk are unknown, so the store
-	// refuses all writes. The process must end and start again.
+	// refuses all writes. The process must restart.
 	ErrFailed = errors.New("blocks can no longer be stored")
 	// ErrClosed reports the use of a closed store.
 	ErrClosed = errors.New("the block store is closed")
@@ -39,7 +39,7 @@ type Options struct {
 	// Room returns an error if the store must not take more bytes. It may call Evict, and may be nil.
 	Room func(class Class, bytes int64) error
 
-	step func() // called between steps of a change, for tests of crashes
+	step func() // called between steps of a change, for crash tests
 }
 
 // Store keeps blocks. Its methods may be called from any goroutine.
@@ -57,7 +57,7 @@ type Store struct {
 	writers [2]*writer // by class; nil before the first write
 	next    uint32     // number of the next pack
 	dirty   map[*pack]bool
-	fresh   bool // the directory has a name that may not be synced
+	fresh   bool // the directory has a new entry that may not be synced
 	written uint64
 
 	syncing sync.Mutex // held by the caller that syncs
@@ -183,7 +183,7 @@ func (s *Store) with(f func(*pebble.DB) error, replace func(*index, error) error
 	}
 }
 
-// step lets tests end the process between two steps.
+// step lets tests kill the process between two steps.
 func (s *Store) step() {
 	if s.opts.step != nil {
 		s.opts.step()

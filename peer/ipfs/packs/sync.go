@@ -10,7 +10,7 @@ import (
 )
 
 // Sync returns when every block that was put before is on the disk. Concurrent callers share one
-// sync. The index is not synced, because a start reads missing entries from the packs.
+// sync. The index is not synced, because Open recovers missing entries from the packs.
 func (s *Store) Sync() error {
 	s.mu.Lock()
 	goal := s.written
@@ -69,8 +69,8 @@ func (s *Store) missed(p *pack, cause error) error {
 	return err
 }
 
-// noteSynced records in the index which full packs are on the disk, so that a start after a crash
-// can skip them. Close records that by itself. The caller holds mu.
+// noteSynced records in the index which full packs are on the disk, so that crash recovery can skip
+// them. Close records this separately. The caller holds mu.
 func (s *Store) noteSynced(ends map[*pack]int64) error {
 	err := s.change(func(db *pebble.DB) error {
 		b := db.NewBatch()

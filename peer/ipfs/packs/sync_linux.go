@@ -15,8 +15,8 @@ func syncData(f *os.File) error {
 	}
 }
 
-// dropPages removes a file from the page cache, if the system does so, so that the next reads come
-// from the disk.
+// dropPages asks the kernel to drop a file from the page cache, so that the next reads come from
+// the disk.
 func dropPages(path string) {
 	if f, err := os.Open(path); err == nil {
 		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)

@@ -14,8 +14,8 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// Pace is called before each read with its size. It waits to limit the load on the disk. Its error
-// ends the check.
+// Pace is called before each read with its size. It waits to limit the load on the disk. An error
+// aborts the check.
 type Pace func(ctx context.Context, bytes int) error
 
 // Progress is the progress of a check of all blocks.
@@ -216,7 +216,7 @@ func (s *Store) FindLost() error {
 	return err
 }
 
-// losePack marks all blocks of a pack whose file is missing.
+// losePack marks all blocks of a pack as lost, because its file is missing.
 func (s *Store) losePack(number uint32, cause error) error {
 	s.mu.Lock()
 	p := s.packs[number]

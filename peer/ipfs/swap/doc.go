@@ -1,6 +1,6 @@
 // Package swap exchanges blocks between the nodes of a cluster. It is an IPFS exchange that asks
-// the other members' nodes before the wider network. One stream per member carries many requests at
-// once.
+// the other members' nodes before the wider network. One stream per member carries many concurrent
+// requests.
 //
 // Promise: a block that a connected member has is found without the wider network. A block that no
 // member has is requested from the wider network after one round trip. Each block is checked

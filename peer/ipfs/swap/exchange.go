@@ -14,20 +14,20 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// The limits on new sessions of bitswap, per second and at once. The end of a session takes time
-// that grows with the number of all others, behind one lock. If sessions start faster than they
-// end, goroutines pile up without bound.
+// The rate and burst limits for new bitswap sessions. Closing a session holds a global lock for a
+// time that grows with the number of open sessions. If sessions start faster than they end,
+// goroutines pile up without bound.
 const (
 	sessionRate  = 200
 	sessionBurst = 1000
 )
 
 // Exchange asks the nodes of members for blocks, and then the wider network's exchange for the
-// missing ones. Its methods may be called from any goroutine. New makes one, and Close ends it.
+// missing ones. It is safe for concurrent use. Create it with New, and release it with Close.
 type Exchange struct {
 	*members
 	wider  exchange.Interface
-	pace   *rate.Limiter // of new sessions in the wider network
+	pace   *rate.Limiter // limits new sessions in the wider network
 	blocks blockstore.Blockstore
 	server *server
 }
@@ -53,7 +53,7 @@ func (x *Exchange) UseFallback(h host.Host) {
 	x.fallback = h
 }
 
-// Expel undoes Admit, and cancels all requests with that node.
+// Expel undoes Admit, and cancels all requests to and from that node.
 func (x *Exchange) Expel(node peer.ID) {
 	x.server.drop(x.members.expel(node))
 	x.server.drop(node)

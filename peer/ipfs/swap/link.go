@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// flightBytes and flightCost bound the open requests to a member. The first is the expected total
-	// size, the second the least cost of one request.
+	// flightBytes and flightCost bound the open requests to a member. flightBytes limits their
+	// expected total size, and flightCost is the minimum cost of one.
 	flightBytes = 8 << 20
 	flightCost  = 16 << 10
 	// stallTimeout bounds the wait for the next answer of a member.
@@ -56,7 +56,7 @@ type link struct {
 	flight   *semaphore.Weighted
 	size     atomic.Int64 // recent average size of a block, which estimates the cost of a request
 	received atomic.Int64 // number of times the member has sent data
-	// lateAt is received plus one while the member is too slow. It then gets no new requests.
+	// lateAt equals received+1 while the member is too slow, and so gets no new requests.
 	lateAt atomic.Int64
 
 	rests atomic.Int64 // no requests before this Unix time in nanoseconds
@@ -91,8 +91,8 @@ func (l *link) rest() { l.rests.Store(time.Now().Add(restTime).UnixNano()) }
 // late reports whether the member was too slow and has sent nothing since.
 func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
 
-// ask sends a request when the limit on open requests allows it. It waits for that like await. The
-// channel gets one reply, which may be an error, and must have room for it.
+// ask sends a request when the limit on open requests allows it. Like await, it gives up on a
+// silent member. The channel gets one reply, which may be an error, and must have room for it.
 func (l *link) ask(ctx context.Context, r request, to chan<- reply) {
 	q := question{request: r, cost: flightCost, reply: to}
 	if r.kind == kindGet {
@@ -131,7 +131,7 @@ func (l *link) acquire(ctx context.Context, cost int64) error {
 }
 
 // await waits for the reply to a request for a block, until the member has sent nothing for
-// patience. Without a reply it returns the number in received, for lateAt.
+// patience. If there is no reply, it returns the value of l.received, for setting lateAt.
 func (l *link) await(ctx context.Context, replies <-chan reply,
 	patience time.Duration) (r reply, received int64, answered bool) {
 	for {
@@ -161,7 +161,7 @@ func (l *link) settle(q question, a answer, err error) {
 	q.reply <- reply{answer: a, from: l, err: err}
 }
 
-// fail ends a stream and skips the member for a while.
+// fail closes a stream and skips the member for a while.
 func (l *link) fail(p *pipe, err error) {
 	l.mu.Lock()
 	if l.now == p {
@@ -173,7 +173,7 @@ func (l *link) fail(p *pipe, err error) {
 	p.end(err)
 }
 
-// distrust ends the stream of a member after a wrong answer.
+// distrust closes a member's stream after a wrong answer.
 func (l *link) distrust(err error) {
 	if p := l.current(); p != nil {
 		l.fail(p, err)
@@ -228,7 +228,7 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 	return p, nil
 }
 
-// close ends the stream and waits for its goroutines.
+// close resets the stream and waits for its goroutines.
 func (l *link) close() {
 	l.mu.Lock()
 	l.closed = true

@@ -21,7 +21,7 @@ type members struct {
 
 // member is a node with its routes, the preferred one first.
 type member struct {
-	id     peer.ID // of its fallback host
+	id     peer.ID // ID of its fallback host
 	routes []route
 }
 
@@ -102,7 +102,7 @@ func (m *members) replace(node, id peer.ID) (old member) {
 	return old
 }
 
-// expel returns the fallback host of the node.
+// expel removes a member, closes its links, and returns the ID of its fallback host.
 func (m *members) expel(node peer.ID) (id peer.ID) {
 	m.mu.Lock()
 	old := m.known[node]

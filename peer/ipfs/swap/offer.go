@@ -73,8 +73,8 @@ func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
 	return verify(r.cid, a.data)
 }
 
-// storeOffers stores blocks as needed ones, since a pin will soon ask for them. After an error that
-// pin fetches them, and reports the error if it persists.
+// storeOffers stores offered blocks as kept blocks, since a pin will soon ask for them. After an
+// error that pin fetches them, and reports the error if it persists.
 func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
 	if x.blocks.PutMany(ctx, offered) == nil {
 		_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes

@@ -106,7 +106,7 @@ func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
 	return batch, offers, err
 }
 
-// read delivers answers. Each must arrive in time after the previous one.
+// read delivers answers. Each must arrive within stallTimeout of the previous one.
 func (p *pipe) read() {
 	in := bufio.NewReaderSize(countingReader{p.stream, &p.link.received}, bufferSize)
 	for {

@@ -33,7 +33,7 @@ type server struct {
 	blocks  blockstore.Blockstore
 	admits  func(peer.ID) bool
 	keep    func(context.Context, []block.Block) // stores offered blocks
-	ending  context.Context                      // ends with close
+	ending  context.Context                      // cancelled by close
 	end     context.CancelFunc
 	running gate.Gate
 
@@ -53,7 +53,7 @@ func (s *server) listen(h host.Host) {
 	h.SetStreamHandler(offerProtocol, s.handle)
 }
 
-// handle is the handler of the protocol's streams. It returns when the stream has ended.
+// handle serves one incoming stream. It returns when the stream has ended.
 func (s *server) handle(stream network.Stream) {
 	from := stream.Conn().RemotePeer()
 	if !s.enter(from, stream) {

@@ -21,13 +21,13 @@ const (
 	// busy member is no reason to ask the network.
 	patience     = 300 * time.Millisecond
 	bulkPatience = 3 * time.Second
-	// window is the number of blocks of one call that are fetched concurrently, and so are in memory.
+	// window is the number of blocks that one call fetches concurrently, and so holds in memory.
 	window = 32
 	// batchSize is the number of blocks after which the wider network is asked for the missing ones.
 	batchSize = 128
 )
 
-// session fetches related blocks. It asks the member that had the last one first.
+// session fetches related blocks. It first asks the member that supplied the previous one.
 type session struct {
 	*Exchange
 	lifetime  context.Context // ends the session; nil: it serves a single call
@@ -37,8 +37,8 @@ type session struct {
 	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
 }
 
-// network returns the fetcher of the wider network. It waits for its turn if that begins a session
-// there, which a single call does too.
+// network returns the fetcher of the wider network. It waits for the rate limiter if that starts a
+// session there, as even a single call does.
 func (s *session) network(ctx context.Context) (exchange.Fetcher, error) {
 	sessions, ok := s.wider.(exchange.SessionExchange)
 	switch {
@@ -81,7 +81,7 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 }
 
 // GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several
-// at a time. The caller would store them one by one, and finds them stored.
+// at a time. The caller, which would store them one by one, then finds them already stored.
 func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	if len(s.members.usable(ctx, nil)) == 0 {
 		return s.fromNetwork(ctx, cids)

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// Protocol is a stream of requests one way and of answers, in the same order, the other way.
+// Protocol is a stream with requests in one direction and their answers, in order, in the other.
 //
 //	request: kind (1 byte), length of the CID (1 byte), CID
 //	answer:  kind (1 byte); for a block its length (4 bytes, big endian) and its content
@@ -86,7 +86,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 // answer is the answer to a request.
 type answer struct {
 	kind byte
-	data []byte // of answerBlock
+	data []byte // only for answerBlock
 }
 
 func writeAnswer(w *bufio.Writer, a answer) error {
