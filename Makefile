@@ -3,22 +3,22 @@
 SHELL := bash
 # Go 1.26 has known vulnerabilities in HTTP/2.
 export GOTOOLCHAIN := go1.27.3
-# Static binaries, without a C compiler. A comment on the same line would put a blank into the value.
+# Static binaries, without a C compiler. A comment on the same line would add a space to the value.
 export CGO_ENABLED := 0
-# Tests and programs then share what the compiler has cached, and no program has paths of this machine.
+# Tests and programs then share the build cache, and binaries contain no local paths.
 export GOFLAGS := -trimpath $(GOFLAGS)
 export UNDERLAY_SCREENSHOTS ?= $(CURDIR)/bin/screenshots
 BUILD := go build -ldflags '-s -w'
 # make lint runs vet.
 TEST := go test -vet=off -timeout 40m
-# For tests that run programs: Go's cache of results does not notice that a program has changed.
+# For tests that run programs: Go's test cache does not notice that a program has changed.
 TEST_PROGRAMS := $(TEST) -count 1 -p 1
-# Flags for targets that run side by side. Neither they nor their tests build the programs again.
+# Flags for targets that run in parallel. Neither they nor their tests rebuild the programs.
 LANES := --no-print-directory --output-sync -k -o build BUILT_PROGRAMS='underlay ipfs ipfs-cluster-ctl'
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 DEV_FLAGS ?=
 FUZZ ?= 10 60
-PREVIOUS ?= 68e77c9 # the release before, for test-boot
+PREVIOUS ?= 68e77c9 # the previous release, for test-boot
 BOOT ?=
 VULNDB ?= https://vuln.go.dev
 
@@ -44,7 +44,7 @@ test: build stock ## run the unit tests and the tests with real clusters
 test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check and a moment of fuzzing
 	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check fuzz FUZZ='2 600'
 
-# Tests that need browsers or other projects' programs: whole packages, and single tests of others.
+# Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
 BROWSERS := ./test/uitest ./test/browser
 COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
@@ -54,7 +54,7 @@ CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|
 ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 
-# Clusters wait more than they compute, so more of them run than there are processors.
+# Cluster tests mostly wait, so more of them run in parallel than there are CPUs.
 test-clusters:
 	$(TEST_PROGRAMS) -parallel $$(($(CORES) + 3)) -skip $(CLIENTS) ./test/itest
 test-objects:
@@ -93,7 +93,7 @@ race: ## run the unit tests, and peers that store adds and pins, with the race d
 bench: build stock ## print the figures: start, memory, binary size, add of 256 MiB
 	go test -run '^$$' -bench . -benchtime 1x -timeout 15m ./test/itest
 
-# Comparisons with what others run.
+# Comparisons with other software.
 bench-pins: ## compare pins with the stock three peers (BENCH_PINS=10000,100000 BENCH_ROUNDS=5 BENCH_KILLS=5)
 bench-rpc: ## compare add, pin/add and cat through a balancer with the stock three peers (BENCH_ROUNDS=5)
 bench-names: ## compare keys and names with a plain single kubo (BENCH_ROUNDS=5)
