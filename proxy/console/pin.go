@@ -165,6 +165,9 @@ func failureText(err error) string {
 	case errors.Is(err, consensus.ErrConflict):
 		return "Another user has changed this pin since you opened the page, so your change was not " +
 			"saved. Check the current values, and save again."
+	case errors.Is(err, consensus.ErrUnknownOutcome):
+		return "The cluster did not confirm your change in time, so it may or may not have been saved. " +
+			"Reload the page to check."
 	}
 	return "Nothing was changed: " + errorText(err) + "."
 }

@@ -110,6 +110,8 @@ func TestPinIsNotChanged(t *testing.T) {
 		"changed meanwhile":   {form("revision", "7"), nil, 409, "Another user has changed this pin"},
 		"the leader is lost": {form("name", "typed"), consensus.ErrNoLeader, 503,
 			"Nothing was changed: "},
+		"the outcome is unknown": {form("name", "typed"), consensus.ErrUnknownOutcome, 504,
+			"may or may not have been saved"},
 		"no revision": {form("revision", ""), nil, 400, "no valid revision"},
 	} {
 		f.fails, f.asked = sent.fails, nil
