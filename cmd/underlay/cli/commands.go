@@ -91,18 +91,19 @@ type action func(ctx context.Context, s *session, args []string) error
 
 // command makes cmd a command that changes the cluster. It refuses to guess between clusters.
 func (g *globals) command(cmd *cobra.Command, run action) *cobra.Command {
-	return g.withSession(cmd, true, run)
+	return g.withSession(cmd, new(true), run)
 }
 
 // reading makes cmd a command that only reads from a peer.
 func (g *globals) reading(cmd *cobra.Command, run action) *cobra.Command {
-	return g.withSession(cmd, false, run)
+	return g.withSession(cmd, new(false), run)
 }
 
-func (g *globals) withSession(cmd *cobra.Command, changes bool, run action) *cobra.Command {
+// withSession makes cmd a command that calls a peer. changes may point to the value of a flag.
+func (g *globals) withSession(cmd *cobra.Command, changes *bool, run action) *cobra.Command {
 	annotate(cmd, usesPeer, "yes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		s, err := g.open(changes)
+		s, err := g.open(*changes)
 		if err != nil {
 			return err
 		}

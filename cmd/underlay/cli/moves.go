@@ -231,7 +231,7 @@ func movesCommand(g *globals) *cobra.Command {
 		Short: "List adoptions and exports, or follow or stop one",
 	}
 	stop := cmd.Flags().Bool("stop", false, "stop the move; what has been copied stays")
-	return g.reading(cmd, func(ctx context.Context, s *session, args []string) error {
+	return g.withSession(cmd, stop, func(ctx context.Context, s *session, args []string) error {
 		switch {
 		case *stop && len(args) == 0:
 			return usagef("--stop needs the ID of a move")

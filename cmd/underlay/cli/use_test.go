@@ -40,6 +40,9 @@ func TestChangesNeedAChosenCluster(t *testing.T) {
 			t.Errorf("%q does not show %q", err, want)
 		}
 	}
+	if _, err := execute(t, g, movesCommand(g), "--stop", "a-move"); ExitCode(err) != exitUsage {
+		t.Errorf("stopping a move without a chosen cluster: %v", err)
+	}
 	if _, err := execute(t, g, useCommand(g), "peer1"); err == nil ||
 		!strings.Contains(err.Error(), other.API) || strings.Contains(err.Error(), third.API) {
 		t.Errorf("a name in two clusters: %v", err)
