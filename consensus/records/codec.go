@@ -45,7 +45,8 @@ func JSON[T any](version int) Codec[T] {
 						stored.Version)
 				}
 			}
-			return value, json.Unmarshal(data, &value)
+			err = json.Unmarshal(data, &value)
+			return value, err
 		},
 	}
 }

@@ -69,7 +69,8 @@ func (b *Ballot) Cast(set Set) (Set, error) {
 	if len(b.own) > 0 {
 		return b.own, nil
 	}
-	return b.own, b.cast(set)
+	err := b.cast(set)
+	return b.own, err
 }
 
 func (b *Ballot) cast(set Set) error {

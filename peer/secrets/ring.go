@@ -109,7 +109,8 @@ func (w wrapped) open(secrets [][]byte) (r ring, err error) {
 		}
 		for _, sealed := range w.Sealed {
 			if plain, err := s.Open(ringKey, sealed); err == nil {
-				return r, json.Unmarshal(plain, &r)
+				err = json.Unmarshal(plain, &r)
+				return r, err
 			}
 		}
 	}
