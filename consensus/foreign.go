@@ -86,16 +86,16 @@ func foreign(theirs position, own uint64) error {
 		theirs.index, own, theirs.term)
 }
 
-// end makes the guard refuse all calls, and reports the reason.
-func (g *guard) end(err error) {
-	if g.ended.CompareAndSwap(nil, &err) {
+// halt makes the guard refuse all calls, and reports the reason.
+func (g *guard) halt(err error) {
+	if g.halted.CompareAndSwap(nil, &err) {
 		g.fatal(err)
 	}
 }
 
 // refuse rejects a call if end was called, and reports whether it did.
 func (g *guard) refuse(rpc raft.RPC) bool {
-	err := g.ended.Load()
+	err := g.halted.Load()
 	if err == nil {
 		return false
 	}

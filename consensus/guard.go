@@ -40,7 +40,7 @@ type guard struct {
 	floor      uint64        // see floor.go
 	low        chan struct{} // signalled when this peer campaigns below its floor
 	agreedTerm atomic.Uint64
-	ended      atomic.Pointer[error] // why this peer has left its cluster
+	halted     atomic.Pointer[error] // why this peer has left its cluster
 	rpcs       chan raft.RPC
 	passing    chan struct{} // a lock, held while a call is passed to raft
 	hangs      func() bool   // whether this peer's disk is hung
@@ -185,7 +185,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 		}
 	case *raft.AppendEntriesRequest:
 		if err := g.checkAppend(req); err != nil {
-			g.end(err)
+			g.halt(err)
 			return g.refuse(rpc)
 		}
 		g.follow(rpc, req)
@@ -196,7 +196,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 			return false
 		}
 		if err := g.checkSnapshot(req); err != nil {
-			g.end(err)
+			g.halt(err)
 			return g.refuse(rpc)
 		}
 		if !g.covers(req.LastLogIndex, req.LastLogTerm) {

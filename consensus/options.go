@@ -46,9 +46,9 @@ type Options struct {
 	// Replaced reports whether a new member runs in place of a silent one, whose data is thus lost.
 	// others are the other responding members. nil: unknown.
 	Replaced func(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool
-	// Weigh returns the size of a pin if it is known immediately. It may stop counting above most. It
-	// is called for pins charged to an account with a byte quota. nil: no size is known.
-	Weigh func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool)
+	// PinSize returns the size of a pin if it is known immediately. It may stop counting above most.
+	// It is called for pins charged to an account with a byte quota. nil: no size is known.
+	PinSize func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool)
 	// Fatal is called when this peer can no longer apply committed entries (panic). It should exit the
 	// process, because the peer refuses all work afterwards.
 	Fatal func(error)

@@ -137,11 +137,11 @@ func (c *Consensus) charge(ctx context.Context, account Owner, ops []pinset.Op) 
 		}
 		charge := pinset.Charge{Account: account.Name, MaxPins: account.MaxPins,
 			MaxBytes: account.MaxBytes}
-		if account.MaxBytes > 0 && c.opts.Weigh != nil && !c.chargeUnchanged(ctx, account, op) {
-			charge.Bytes, charge.Known = c.opts.Weigh(ctx, op.Pin, account.MaxBytes)
+		if account.MaxBytes > 0 && c.opts.PinSize != nil && !c.chargeUnchanged(ctx, account, op) {
+			charge.Bytes, charge.Known = c.opts.PinSize(ctx, op.Pin, account.MaxBytes)
 		}
 		ops[i].Bytes = charge.Bytes
-		ops[i] = ops[i].For(charge)
+		ops[i] = ops[i].WithCharge(charge)
 	}
 	return ops
 }

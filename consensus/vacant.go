@@ -29,9 +29,9 @@ func (c *Consensus) Vacant(ctx context.Context) error {
 	return vacant(ctx, c.machine, c.id)
 }
 
-// Vacated is Vacant for the consensus in dir of a peer that is not running. A log entry that the
-// state lacks counts as a loss.
-func Vacated(dir string, id peer.ID, log *slog.Logger) error {
+// VacantOffline is Vacant for the consensus in dir of a peer that is not running. A log entry that
+// the state lacks counts as a loss.
+func VacantOffline(dir string, id peer.ID, log *slog.Logger) error {
 	s, err := openStopped(dir, log)
 	if err != nil {
 		return fmt.Errorf("inspect consensus in %s: %w", dir, err)

@@ -8,8 +8,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// A cluster is vacant only without other members, pins and unknown values. Vacated gives the same
-// result for the closed consensus.
+// A cluster is vacant only without other members, pins and unknown values. VacantOffline gives the
+// same result for the closed consensus.
 func TestVacant(t *testing.T) {
 	for name, test := range map[string]struct {
 		use    func(*testing.T, *testCluster)
@@ -56,7 +56,7 @@ func TestVacant(t *testing.T) {
 			for _, m := range tc.peers {
 				m.stop()
 			}
-			check("closed", Vacated(peer.opts.Dir, peer.id, testLogger(t)))
+			check("closed", VacantOffline(peer.opts.Dir, peer.id, testLogger(t)))
 		})
 	}
 }
@@ -70,7 +70,7 @@ func TestVacantAfterACrash(t *testing.T) {
 	if err := os.CopyFS(left, os.DirFS(peer.opts.Dir)); err != nil {
 		t.Fatal(err)
 	}
-	if err := Vacated(left, peer.id, testLogger(t)); !errors.Is(err, ErrOccupied) {
+	if err := VacantOffline(left, peer.id, testLogger(t)); !errors.Is(err, ErrOccupied) {
 		t.Errorf("a pin was acknowledged: %v", err)
 	}
 }

@@ -55,7 +55,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		o.Domains,                        // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
-			return hosts.servesFiles(r.Host) && files.Known(w, r, content.Origin{})
+			return hosts.servesFiles(r.Host) && files.ServeCached(w, r, content.Origin{})
 		}),
 		onCleanPath,             // before host names become a part of paths
 		names.ownPages(c.Pages), // gateway hosts have built-in pages
@@ -64,7 +64,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		o.Policy.Wrap,           // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
-			return !hosts.servesFiles(r.Host) && files.Known(w, r, originOf(r))
+			return !hosts.servesFiles(r.Host) && files.ServeCached(w, r, originOf(r))
 		}),
 		limit.Work, // concurrent requests are bounded
 	), c.Cache, nil

@@ -63,7 +63,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	if err := a.peer.others.Forget(ctx, id); err != nil {
+	if err := a.peer.others.ClearRemoval(ctx, id); err != nil {
 		return nil, err
 	}
 	if err := a.peer.consensus.AddPeer(ctx, id); err != nil {

@@ -53,7 +53,7 @@ func TestCloneIsRefused(t *testing.T) {
 	}
 
 	original.stop()
-	one.Listen, one.Places = addrs[3], fixedPlaces(addrs[:1])
+	one.Listen, one.Discovery = addrs[3], fixedPlaces(addrs[:1])
 	original = startPeer(t, one)
 	original.awaitReady()
 	original.stop()

@@ -30,8 +30,8 @@ func (p *Peer) DropUnwanted(ctx context.Context) error {
 // this peer. Caches must then drop their copies of those blocks.
 func (p *Peer) Removals() uint64 { return p.collections.removals.Load() }
 
-// Removed records that a command has removed a block.
-func (p *Peer) Removed() { p.collections.removals.Add(1) }
+// NoteRemoval records that a command has removed a block.
+func (p *Peer) NoteRemoval() { p.collections.removals.Add(1) }
 
 // collections counts the garbage collections on this peer's node.
 type collections struct {
@@ -48,7 +48,7 @@ func (p *Peer) Collection(
 	return countingStore{store, p.pins, &p.collections.freed}, func() {
 		p.collections.nanoseconds.Add(int64(time.Since(began)))
 		p.collections.runs.Add(1)
-		p.Removed()
+		p.NoteRemoval()
 	}
 }
 
@@ -78,5 +78,5 @@ func (s countingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
 	return err
 }
 
-// Collecting returns the local pinner for a collection on this peer's node.
-func (p *Peer) Collecting() pin.Pinner { return p.pins.Collecting() }
+// CollectionPinner returns the local pinner for a collection on this peer's node.
+func (p *Peer) CollectionPinner() pin.Pinner { return p.pins.CollectionPinner() }

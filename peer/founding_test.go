@@ -46,7 +46,7 @@ func trio(t *testing.T) (options []Options, list *listedPlaces) {
 	list = &listedPlaces{}
 	for i, addr := range addrs {
 		o := testOptions(filepath.Join(dir, fmt.Sprint("peer", i)), addr)
-		o.Places, o.Expect = list, len(addrs)
+		o.Discovery, o.Expect = list, len(addrs)
 		options = append(options, o)
 	}
 	list.set(addrs, nil)
@@ -138,7 +138,7 @@ func TestMorePeersThanExpectedFoundOneCluster(t *testing.T) {
 		o := testOptions(filepath.Join(dir, fmt.Sprint("peer", i)), addr)
 		list := &listedPlaces{}
 		list.set([]string{addrs[i], addrs[(i+1)%4], addrs[(i+2)%4]}, nil)
-		o.Places, o.Expect = list, 3
+		o.Discovery, o.Expect = list, 3
 		peers[i] = startPeer(t, o)
 	}
 	for _, r := range peers {
@@ -239,7 +239,7 @@ func TestRecordDecidesWhoFounds(t *testing.T) {
 		t.Errorf("recorded is %v", set)
 	}
 	late := testOptions(filepath.Join(t.TempDir(), "late"), "127.0.0.1:0")
-	late.Places, late.Expect, late.Record = options[0].Places, 3, record
+	late.Discovery, late.Expect, late.Record = options[0].Discovery, 3, record
 	r := startPeer(t, late)
 	r.awaitReady()
 	if members, err := r.consensus.Peers(t.Context()); err != nil || len(members) != 4 {

@@ -22,7 +22,7 @@ import (
 // replaceIdentity gives the data directory a new identity as soon as the other members have removed
 // the old one.
 func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
-	if o.Places == nil {
+	if o.Discovery == nil {
 		return fmt.Errorf("%w; name another member in cluster.peers or, if there is none, restore a "+
 			"backup into a new data directory", damage)
 	}
@@ -45,7 +45,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	}
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
-	if err := members.Retire(ctx, members.Options{Places: o.Places, Key: old.PrivateKey,
+	if err := members.Retire(ctx, members.Options{Discovery: o.Discovery, Key: old.PrivateKey,
 		Secrets: known.Network, Logger: o.Logger}, next); err != nil {
 		return errors.Join(err, damage)
 	}
@@ -100,7 +100,7 @@ func Vacate(root string, logger *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := consensus.Vacated(dir.Cluster(), ident.ID, logger); err != nil {
+	if err := consensus.VacantOffline(dir.Cluster(), ident.ID, logger); err != nil {
 		return err
 	}
 	kept, err := dir.StartOver(ident)

@@ -48,7 +48,7 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 		next, err = d.PrepareSuccession(ident.ID)
 	}
 	if err == nil {
-		err = members.Retire(t.Context(), members.Options{Places: o.Places, Key: ident.PrivateKey,
+		err = members.Retire(t.Context(), members.Options{Discovery: o.Discovery, Key: ident.PrivateKey,
 			Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next)
 	}
 	if err := errors.Join(err, d.Close()); err != nil {
@@ -169,7 +169,7 @@ func TestDamagedPeerWithoutOthersWaits(t *testing.T) {
 		!errors.Is(err, consensus.ErrCorrupt) {
 		t.Errorf("alone: %v", err)
 	}
-	options.Places = fixedPlaces(addrs)
+	options.Discovery = fixedPlaces(addrs)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	if _, err := Open(ctx, options); !errors.Is(err, datadir.ErrDamaged) ||

@@ -65,7 +65,7 @@ func open(ctx context.Context, o Options) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
 		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
-		p.openPlacement, p.answerOthers, p.openFound,
+		p.openPlacement, p.listenToOthers, p.openFound,
 		p.openCalls, p.openAhead, p.openFiles, p.openQuestions, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
@@ -93,7 +93,7 @@ func (p *Peer) openDir(context.Context) (err error) {
 
 // openSecrets reads the cluster's secrets. A standalone peer generates one if there is none.
 func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
-	secret, generated, err := dir.Secret(o.Secret, o.Places == nil)
+	secret, generated, err := dir.Secret(o.Secret, o.Discovery == nil)
 	if generated {
 		o.Logger.Info("made a cluster secret; peers that join this one need the same", "file",
 			dir.SecretFile())
@@ -161,7 +161,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Slot:      members.SlotOf,
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
-		Weigh: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
+		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
 			bytes, known, err := p.pins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},

@@ -28,8 +28,8 @@ type Options struct {
 	// 32 bytes shared by all peers; nil: kept in the data directory, made on first start
 	Secret []byte
 
-	Places members.Discovery // where other peers may be; nil: this one is a cluster of one
-	// Expect is the number of first members of a new cluster; 0: one at each address of Places.
+	Discovery members.Discovery // where other peers may be; nil: this one is a cluster of one
+	// Expect is the number of first members of a new cluster; 0: one at each address of Discovery.
 	Expect int
 	Record *genesis.Record // decides the first members; if nil, they vote
 

@@ -41,7 +41,7 @@ func (p *Peer) openOthers(context.Context) error {
 	}
 	p.others, err = members.New(members.Options{
 		Name: p.opts.Name, Version: p.opts.Version, Slot: p.opts.Slot, Machines: p.opts.Machines,
-		Places: p.opts.Places, Expect: p.opts.Expect, Stays: p.opts.Stays,
+		Discovery: p.opts.Discovery, Expect: p.opts.Expect, Stays: p.opts.Stays,
 		Host: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network, Node: p.node,
 		Consensus: p.consensus, Dir: p.dir.Cluster(),
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
@@ -56,16 +56,16 @@ func (p *Peer) openOthers(context.Context) error {
 		return err
 	}
 	p.secrets.Join(p.consensus, p.others)
-	p.secrets.Network.Members(func(id peer.ID) bool {
+	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
 		members, _ := p.consensus.Peers(context.Background()) // none outside a cluster
 		return slices.Contains(members, id)
 	})
 	return nil
 }
 
-// answerOthers starts serving the other peers. It must run after the parts that it depends on.
-func (p *Peer) answerOthers(context.Context) error {
-	end, err := p.others.Answer()
+// listenToOthers starts serving the other peers. It must run after the parts that it depends on.
+func (p *Peer) listenToOthers(context.Context) error {
+	end, err := p.others.Listen()
 	p.onClose("peer service", end)
 	return err
 }

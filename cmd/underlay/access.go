@@ -143,7 +143,7 @@ func (d *daemon) openAccess() (err error) {
 		Resources: d.resources(), Logger: d.log(logging.Access),
 	})
 	p.Replicated().NameAccounts(d.guard.AccountName)
-	if d.guard.Closed(terms) {
+	if d.guard.LocksOut(terms) {
 		return cli.UsageError{Err: errNoCredentials(conf)}
 	}
 	return nil

@@ -19,9 +19,9 @@ import (
 	"github.com/underlay/underlay/internal/runfile"
 )
 
-// announce writes a run file, which lets the same user's command line find the peer. It returns nil
-// if it writes none; users then need --api.
-func (d *daemon) announce() *runfile.Entry {
+// writeRunFile writes a run file, which lets the same user's command line find the peer. It returns
+// nil if it writes none; users then need --api.
+func (d *daemon) writeRunFile() *runfile.Entry {
 	if d.lookup == nil || len(runfile.Dirs(d.lookup)) == 0 {
 		return nil
 	}

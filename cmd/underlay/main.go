@@ -29,13 +29,13 @@ func main() {
 		stdout:  os.Stdout,
 		stderr:  os.Stderr,
 		program: cli.Program(),
-		fatal:   endAtOnce,
+		fatal:   exitImmediately,
 	}))
 }
 
-// endAtOnce exits without a clean shutdown, for example after a failed log sync. Any further
+// exitImmediately exits without a clean shutdown, for example after a failed log sync. Any further
 // response from the peer could be wrong.
-func endAtOnce(err error) {
+func exitImmediately(err error) {
 	fmt.Fprintln(os.Stderr, "underlay: fatal error, exiting at once:", err)
 	os.Exit(3)
 }

@@ -95,7 +95,7 @@ func addSources(ctx context.Context, conf config.Config, o *peer.Options) (err e
 		o.Record = genesis.NewRecord(cloud.Parameter(name))
 	}
 	if len(c.Peers) > 0 {
-		if o.Places, err = discover.Parse(c.Peers, net.DefaultResolver, cloud); err != nil {
+		if o.Discovery, err = discover.Parse(c.Peers, net.DefaultResolver, cloud); err != nil {
 			return fmt.Errorf("cluster.peers: %w", err)
 		}
 	}
@@ -172,7 +172,7 @@ func (d *daemon) policyOptions(c config.Config) policy.Options {
 		Dirs:     denylistDirs(c, d.lookup),
 		URLs:     c.Gateway.Denylists,
 		Interval: c.Gateway.DenylistInterval,
-		Keep:     filepath.Join(c.DataDir, "fetched-denylists"),
+		CopyDir:  filepath.Join(c.DataDir, "fetched-denylists"),
 		Status:   c.Gateway.DeniedStatus,
 		Logger:   d.log(logging.Gateway),
 	}

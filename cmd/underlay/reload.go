@@ -139,7 +139,7 @@ func (d *daemon) prepareAccess(now config.Config) (use func(), err error) {
 		return nil, err
 	}
 	terms, useCerts := accessTerms(now, tokens), func() {}
-	if d.guard.Closed(terms) {
+	if d.guard.LocksOut(terms) {
 		return nil, errNoCredentials(now)
 	}
 	if d.certs != nil {

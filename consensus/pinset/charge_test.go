@@ -69,11 +69,11 @@ func (b *teller) unsettled(want ...api.Cid) {
 }
 
 func ofSize(name string, n, size, maxPins, maxBytes uint64) Op {
-	return PinOp(plainPin(int(n))).For(Charge{name, maxPins, maxBytes, size, true}) // small
+	return PinOp(plainPin(int(n))).WithCharge(Charge{name, maxPins, maxBytes, size, true}) // small
 }
 
 func ofUnknownSize(name string, n int, maxPins, maxBytes uint64) Op {
-	return PinOp(plainPin(n)).For(Charge{Account: name, MaxPins: maxPins, MaxBytes: maxBytes})
+	return PinOp(plainPin(n)).WithCharge(Charge{Account: name, MaxPins: maxPins, MaxBytes: maxBytes})
 }
 
 // Pins within the quota are stored. Others change nothing. An unpin by any account frees quota.
@@ -114,7 +114,7 @@ func TestChangedPinsCountAsBefore(t *testing.T) {
 
 	direct := plainPin(3)
 	direct.Mode, direct.MaxDepth = api.PinModeDirect, 0
-	b.gives(nil, PinOp(direct).For(Charge{"c", 1, 100, 5, true}))
+	b.gives(nil, PinOp(direct).WithCharge(Charge{"c", 1, 100, 5, true}))
 	b.gives(ErrOverBytes, ofSize("d", 3, 60, 1, 50))
 	b.has("c", 1, 5)
 	b.gives(nil, ofSize("d", 3, 60, 1, 100))
@@ -284,7 +284,7 @@ func BenchmarkPinAndUnpin(b *testing.B) {
 			for n := range pins {
 				pin := PinOp(plainPin(n))
 				if charge != nil {
-					pin = pin.For(*charge)
+					pin = pin.WithCharge(*charge)
 				}
 				ops[0], ops[1] = append(ops[0], pin), append(ops[1], UnpinOp(testCid(n)))
 			}

@@ -124,7 +124,7 @@ func (e Entry) Counting(counted []Counted) []Op {
 	}
 	ops := make([]Op, len(counted))
 	for i, c := range counted {
-		ops[i] = op.For(Charge{Account: c.Account, Bytes: c.Bytes, Known: true})
+		ops[i] = op.WithCharge(Charge{Account: c.Account, Bytes: c.Bytes, Known: true})
 		op.hasCondition = false // the first one has changed the revision
 	}
 	return ops

@@ -109,9 +109,9 @@ func (o Op) IfRevision(n uint64) Op {
 	return o
 }
 
-// For returns o, which must be OpPin, with a charge: a new pin counts toward that account's quota.
-// Its result is ErrOverPins or ErrOverBytes if it exceeds the account's quota.
-func (o Op) For(c Charge) Op {
+// WithCharge returns o, which must be OpPin, with a charge: a new pin counts toward that account's
+// quota. Its result is ErrOverPins or ErrOverBytes if it exceeds the account's quota.
+func (o Op) WithCharge(c Charge) Op {
 	o.charge = &c
 	return o
 }

@@ -125,7 +125,7 @@ func (s *ownersSim) change(p, n int, decide func(Entry) (Entry, *Charge)) error 
 		}
 		op := next.Op()
 		if charge != nil && op.Kind == OpPin {
-			op = op.For(*charge)
+			op = op.WithCharge(*charge)
 		}
 		if err = s.commit(op); !errors.Is(err, ErrConflict) {
 			return err
@@ -223,7 +223,7 @@ func (s *ownersSim) update(owner string, from, to int) {
 	}
 	op := add.Op()
 	if limited(owner) {
-		op = op.For(Charge{Account: owner, MaxPins: ownerMaxPins, Bytes: ownerBytes, Known: true})
+		op = op.WithCharge(Charge{Account: owner, MaxPins: ownerMaxPins, Bytes: ownerBytes, Known: true})
 	}
 	if err := s.commit(old.Without(func(c Claim) bool { return c.Owner == owner }).Op(),
 		op); err != nil {

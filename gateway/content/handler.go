@@ -75,9 +75,9 @@ func New(o Options) *Handler {
 		memory: semaphore.NewWeighted(entriesMemory)}
 }
 
-// Known serves a request for a file under a CID if its response is cached and its first bytes are
-// on this peer. Otherwise it writes nothing and returns false. New denials empty the cache.
-func (h *Handler) Known(w http.ResponseWriter, r *http.Request, origin Origin) bool {
+// ServeCached serves a request for a file under a CID if its response is cached and its first bytes
+// are on this peer. Otherwise it writes nothing and returns false. New denials empty the cache.
+func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, origin Origin) bool {
 	if !reads(r) || origin.Trustless || !strings.HasPrefix(r.URL.Path, "/ipfs/") ||
 		r.Header["Service-Worker"] != nil {
 		return false

@@ -147,8 +147,8 @@ func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
 	return found
 }
 
-// give releases a slot.
-func (s *slots) give(one *slot) {
+// release releases a slot.
+func (s *slots) release(one *slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if one.place == nil {

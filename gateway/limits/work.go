@@ -76,7 +76,7 @@ func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		k.refuse(w, k.full)
 		return
 	}
-	defer k.slots.give(j.slot)
+	defer k.slots.release(j.slot)
 	defer context.AfterFunc(k.Stop, func() {
 		if !j.begun.Load() {
 			end(k.stopped)

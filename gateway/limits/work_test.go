@@ -214,9 +214,9 @@ func TestPlacesAreShared(t *testing.T) {
 			places.leaving)
 	}
 	for one := range ended {
-		places.give(one)
+		places.release(one)
 	}
-	places.give(first)
+	places.release(first)
 	if places.leaving != 0 || places.taken.Len() != 9 || places.clients[first.client].places != 2 {
 		t.Errorf("%d leave, %d are taken, %d by one client", places.leaving, places.taken.Len(),
 			places.clients[first.client].places)

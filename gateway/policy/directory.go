@@ -57,7 +57,7 @@ type stamp struct {
 }
 
 func newDirectory(path string, o Options) *directory {
-	d := &directory{path: path, keep: o.Keep, log: o.Logger, failures: complaint.Complaint{
+	d := &directory{path: path, keep: o.CopyDir, log: o.Logger, failures: complaint.Complaint{
 		Logger: o.Logger.With("directory", path),
 		Fails:  "cannot read the directory of denylists; the lists that were read stay in force",
 		Works:  "the directory of denylists can be read again",

@@ -49,7 +49,7 @@ func TestListOfCIDsIsSmall(t *testing.T) {
 		return m
 	}
 	before := memory()
-	d := newDirectory(filepath.Dir(file), Options{Keep: t.TempDir(),
+	d := newDirectory(filepath.Dir(file), Options{CopyDir: t.TempDir(),
 		Logger: slog.New(slog.DiscardHandler)})
 	f := d.newFile(filepath.Base(file))
 	if err := os.WriteFile(string(f.kept), nil, 0o600); err != nil {

@@ -25,9 +25,9 @@ type Options struct {
 	// URLs are lists that are fetched every Interval; 0: an hour.
 	URLs     []weburl.URL
 	Interval time.Duration
-	// Keep is the directory for copies of the lists, used at startup if a list cannot be fetched or
+	// CopyDir is the directory for copies of the lists, used at startup if a list cannot be fetched or
 	// read. It is created when needed.
-	Keep string
+	CopyDir string
 	// Status is the status of denied content whose rule has none: 410 or 451; 0: 410.
 	Status int
 

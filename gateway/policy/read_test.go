@@ -145,7 +145,7 @@ func TestBrokenFileAfterStart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "ours.deny")
-			o := Options{Dirs: []string{filepath.Dir(file)}, Keep: t.TempDir()}
+			o := Options{Dirs: []string{filepath.Dir(file)}, CopyDir: t.TempDir()}
 			write(t, file, a+"\n")
 			running := Open(o)
 			if err := os.Remove(file); err != nil {

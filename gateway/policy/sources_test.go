@@ -180,7 +180,7 @@ func TestSubscription(t *testing.T) {
 	a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String()
 	s := newServer(t, a+"\n")
 	o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, Interval: 10 * time.Millisecond,
-		Keep: filepath.Join(t.TempDir(), "kept"), Client: s.Client()}
+		CopyDir: filepath.Join(t.TempDir(), "kept"), Client: s.Client()}
 	t.Run("fetched", func(t *testing.T) {
 		p := serve(t, o)
 		eventually(t, "the list is in force", func() bool { return p.denies(t, a) })
@@ -242,7 +242,7 @@ func TestBrokenSubscription(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, a+"\n")
-			o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, Keep: t.TempDir(), Client: s.Client()}
+			o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, CopyDir: t.TempDir(), Client: s.Client()}
 			p := Open(o)
 			sub := p.fetched[0]
 			sub.limit = 1000
@@ -270,7 +270,7 @@ func TestBrokenSubscription(t *testing.T) {
 func TestKeptListDamaged(t *testing.T) {
 	a := "/ipfs/" + rawCID(t, "a").String()
 	s := newServer(t, a+"\n")
-	o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, Keep: t.TempDir(), Client: s.Client()}
+	o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, CopyDir: t.TempDir(), Client: s.Client()}
 	sub := Open(o).fetched[0]
 	if _, err := sub.fetch(t.Context()); err != nil {
 		t.Fatal(err)

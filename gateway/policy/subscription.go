@@ -36,7 +36,7 @@ type subscription struct {
 }
 
 func newSubscription(url weburl.URL, o Options) *subscription {
-	return &subscription{url: url, file: copyOf(o.Keep, string(url)), interval: o.Interval,
+	return &subscription{url: url, file: copyOf(o.CopyDir, string(url)), interval: o.Interval,
 		limit: maxListBytes, client: o.Client, log: o.Logger.With("url", url)}
 }
 

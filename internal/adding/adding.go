@@ -15,13 +15,13 @@ func With(ctx context.Context) context.Context { return context.WithValue(ctx, k
 // Of reports whether the request of ctx adds content.
 func Of(ctx context.Context) bool { return ctx.Value(key{}) != nil }
 
-// Call returns a context in which unnamed pins get the given name.
-func Call(ctx context.Context, name string) context.Context {
+// WithName returns a context in which unnamed pins get the given name.
+func WithName(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, calledKey{}, name)
 }
 
-// Called returns the name set by Call, or "".
-func Called(ctx context.Context) string {
+// Name returns the name set by WithName, or "".
+func Name(ctx context.Context) string {
 	name, _ := ctx.Value(calledKey{}).(string)
 	return name
 }

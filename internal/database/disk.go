@@ -31,7 +31,7 @@ type disk struct {
 	log logger
 
 	mu     sync.RWMutex // held by changes; exclusive to modify the fields below
-	late   []func() error
+	queued []func() error
 	tables map[string]*file // tables with queued writes, by path, because Pebble reads them
 	held   int              // total bytes of these tables
 
@@ -47,7 +47,7 @@ func newDisk(below vfs.FS, log logger) *disk {
 // copies any data that the caller may reuse.
 func (d *disk) do(change func() error, keep func()) error {
 	d.mu.RLock()
-	if len(d.late) == 0 {
+	if len(d.queued) == 0 {
 		err := change()
 		if !full(err) {
 			d.mu.RUnlock()
@@ -58,11 +58,11 @@ func (d *disk) do(change func() error, keep func()) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	keep()
-	if len(d.late) == 0 {
+	if len(d.queued) == 0 {
 		d.log.log.Error("disk is full; changes wait in memory")
 		d.retries.Go(d.retry)
 	}
-	d.late = append(d.late, change)
+	d.queued = append(d.queued, change)
 	return nil
 }
 
@@ -90,17 +90,17 @@ func (d *disk) retry() {
 func (d *disk) catchUp() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for len(d.late) > 0 {
-		err := d.late[0]()
+	for len(d.queued) > 0 {
+		err := d.queued[0]()
 		if full(err) {
 			return false
 		}
 		if err != nil {
 			d.log.Fatalf("write late changes: %v", err)
 		}
-		d.late = d.late[1:]
+		d.queued = d.queued[1:]
 	}
-	d.late, d.held = nil, 0
+	d.queued, d.held = nil, 0
 	clear(d.tables) // open ones keep their copies
 	d.log.log.Info("disk has room again; all changes are saved")
 	return true
@@ -133,7 +133,7 @@ const (
 func (d *disk) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
 	if use == compactions || use == flushes {
 		d.mu.RLock()
-		refused := len(d.late) > 0 && (use == compactions || d.held >= maxHeld)
+		refused := len(d.queued) > 0 && (use == compactions || d.held >= maxHeld)
 		d.mu.RUnlock()
 		if refused {
 			return nil, pause(&fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC})

@@ -77,7 +77,7 @@ func (f *file) Close() error { return f.disk.do(func() error { return f.File.Clo
 func (f *file) SyncTo(length int64) (complete bool, err error) {
 	f.disk.mu.RLock()
 	defer f.disk.mu.RUnlock()
-	if len(f.disk.late) > 0 {
+	if len(f.disk.queued) > 0 {
 		return false, nil
 	}
 	return f.File.SyncTo(length)
@@ -87,7 +87,7 @@ func (f *file) SyncTo(length int64) (complete bool, err error) {
 func (f *file) Preallocate(offset, length int64) error {
 	f.disk.mu.RLock()
 	defer f.disk.mu.RUnlock()
-	if len(f.disk.late) > 0 {
+	if len(f.disk.queued) > 0 {
 		return nil
 	}
 	return f.File.Preallocate(offset, length)

@@ -60,7 +60,7 @@ type Server struct {
 	accepts  net.Listener // listener with limits, and with TLS if configured
 	http     *http.Server
 	conns    *connections
-	taken    *taken
+	taken    *hijacked
 	running  atomic.Int64  // handlers; http.Server.Close does not wait for them
 	idle     chan struct{} // gets a token when the last handler ends after cut
 	draining atomic.Bool
@@ -89,7 +89,7 @@ func New(l net.Listener, o Options) *Server {
 	s.closing, s.close = context.WithCancel(context.Background())
 	handler := s.onConnection(readBeforeClose(o.Handler))
 	configure := func() *http.Server { return s.configure(o, handler) }
-	s.taken = &taken{configure: configure, conns: s.conns, http2: o.ClearHTTP2, tunnels: o.Tunnels,
+	s.taken = &hijacked{configure: configure, conns: s.conns, http2: o.ClearHTTP2, tunnels: o.Tunnels,
 		servers: make(map[*http.Server]bool)}
 	s.http = s.configure(o, s.taken.wrap(handler))
 	s.http.ConnState = s.changed

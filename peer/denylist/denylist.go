@@ -38,10 +38,10 @@ type Options struct {
 
 // Denylist is the cluster's list. Any goroutine may use it.
 type Denylist struct {
-	o     Options
-	rules records.Table[wire.DenyRule]
-	open  records.Table[wire.DenyRule] // rules whose purge is pending
-	mu    sync.Mutex                   // held while rules are read and applied
+	o             Options
+	rules         records.Table[wire.DenyRule]
+	pendingPurges records.Table[wire.DenyRule] // rules whose purge is pending
+	mu            sync.Mutex                   // held while rules are read and applied
 }
 
 func tableAt(s records.State, place string) records.Table[wire.DenyRule] {
@@ -50,7 +50,8 @@ func tableAt(s records.State, place string) records.Table[wire.DenyRule] {
 
 // Open loads and enforces the rules that this peer knows.
 func Open(o Options) (*Denylist, error) {
-	d := &Denylist{o: o, rules: tableAt(o.State, rulePlace), open: tableAt(o.State, purgePlace)}
+	d := &Denylist{o: o, rules: tableAt(o.State, rulePlace), pendingPurges: tableAt(o.State,
+		purgePlace)}
 	if err := d.apply(consensus.WithStale(context.Background())); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}

@@ -31,7 +31,7 @@ func (d *Denylist) Purging() duty.Duty {
 
 // purge purges one batch of rules.
 func (d *Denylist) purge(ctx context.Context) (more bool, err error) {
-	open, _, err := d.open.All(consensus.WithStale(ctx))
+	open, _, err := d.pendingPurges.All(consensus.WithStale(ctx))
 	if err != nil || len(open) == 0 {
 		return false, err
 	}
@@ -56,7 +56,7 @@ func (d *Denylist) purge(ctx context.Context) (more bool, err error) {
 func (d *Denylist) purged(ctx context.Context, batch []records.Record[wire.DenyRule]) error {
 	ops := make([]pinset.Op, len(batch))
 	for i, r := range batch {
-		ops[i] = d.open.Delete(r)
+		ops[i] = d.pendingPurges.Delete(r)
 	}
 	if _, err := d.o.State.Commit(ctx, ops...); err != nil { // a changed rule is purged again
 		return fmt.Errorf("mark purges as done: %w", err)

@@ -65,7 +65,7 @@ func (c *Connector) Collect(ctx context.Context,
 	store blockstore.GCBlockstore) (api.RepoGC, error) {
 	result := api.RepoGC{Keys: []api.IPFSRepoGC{}}
 	roots := func(context.Context) ([]cid.Cid, error) { return corerepo.BestEffortRoots(c.node) }
-	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), c.pins.Collecting(), roots) {
+	for r := range gc.GC(ctx, store, c.node.Repo.Datastore(), c.pins.CollectionPinner(), roots) {
 		key := api.IPFSRepoGC{Key: api.NewCid(r.KeyRemoved)}
 		if r.Error != nil {
 			key.Error = r.Error.Error()

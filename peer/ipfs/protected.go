@@ -38,9 +38,9 @@ func (p *Pins) Adopted() *blocks.Adopted {
 // SyncBlocks syncs all stored blocks to the disk.
 func (p *Pins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
 
-// Collecting returns the node's pinner for a collection. Additional protected blocks appear in it
-// as direct pins.
-func (p *Pins) Collecting() pin.Pinner { return collectingPinner{p.pinner, p.eachProtected} }
+// CollectionPinner returns the node's pinner for a collection. Additional protected blocks appear
+// in it as direct pins.
+func (p *Pins) CollectionPinner() pin.Pinner { return collectingPinner{p.pinner, p.eachProtected} }
 
 // eachProtected calls f for each block that is protected from collection without a pin of its own.
 func (p *Pins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {

@@ -108,7 +108,7 @@ func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, 
 // missing. If it cannot read some directories, it marks the rest and returns an error.
 func (k *Keeper) markNeeded(ctx context.Context) error {
 	w := markWalk{Keeper: k, seen: cid.NewSet()}
-	pinner := k.pins.Collecting()
+	pinner := k.pins.CollectionPinner()
 	for s := range pinner.RecursiveKeys(ctx, false) {
 		if s.Err != nil {
 			return s.Err

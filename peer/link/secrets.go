@@ -43,8 +43,8 @@ func Mark(secret []byte) string {
 // Current returns the current secret.
 func (s *Secrets) Current() []byte { return (*s.all.Load())[0] }
 
-// Members sets which peers may connect with an earlier secret. By default none may.
-func (s *Secrets) Members(is func(peer.ID) bool) { s.member.Store(&is) }
+// SetMemberCheck sets which peers may connect with an earlier secret. By default none may.
+func (s *Secrets) SetMemberCheck(is func(peer.ID) bool) { s.member.Store(&is) }
 
 func (s *Secrets) isMember(id peer.ID) bool {
 	is := s.member.Load()

@@ -48,7 +48,7 @@ func TestSecretChangesWhileTheHostRuns(t *testing.T) {
 	if connects(member) {
 		t.Error("an earlier secret is enough although no members are known")
 	}
-	secrets.Members(func(id peer.ID) bool { return id == member.ID() })
+	secrets.SetMemberCheck(func(id peer.ID) bool { return id == member.ID() })
 	if !connects(member) {
 		t.Error("a member cannot come with the earlier secret")
 	}

@@ -199,7 +199,7 @@ func (p *Others) setMember(ctx context.Context, m member) error {
 		}
 		old, err := decodeMember(r)
 		if string(r.Record) == string(record) || (err == nil && old.Removed && !m.Removed) {
-			return nil // only an operator lifts a removal, see Forget
+			return nil // only an operator lifts a removal, see ClearRemoval
 		}
 	}
 	if err := records.Commit(ctx, p.o.Consensus, pinset.SetMemberOp(m.ID, record)); err != nil {

@@ -27,7 +27,7 @@ type Discovery interface {
 // discover asks for addresses until ctx ends, and keeps a connection to the peer at each. An error
 // means that this peer must stop.
 func (p *Others) discover(ctx context.Context) error {
-	if p.o.Places == nil {
+	if p.o.Discovery == nil {
 		return nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
@@ -37,7 +37,7 @@ func (p *Others) discover(ctx context.Context) error {
 		Works: "peer discovery works again",
 	}
 	for {
-		addrs, err := p.o.Places.Addrs(ctx)
+		addrs, err := p.o.Discovery.Addrs(ctx)
 		if ctx.Err() == nil {
 			complaint.Note(err)
 		}

@@ -108,8 +108,9 @@ func (p *Others) onJoin(ctx context.Context, caller peer.ID, in JoinRequest) (Jo
 	return JoinReply{Members: ids}, err
 }
 
-// Forget lifts an operator's removal of a peer, so that it can join again. Other records stay.
-func (p *Others) Forget(ctx context.Context, id peer.ID) error {
+// ClearRemoval lifts an operator's removal of a peer, so that it can join again. Other records
+// stay.
+func (p *Others) ClearRemoval(ctx context.Context, id peer.ID) error {
 	book, err := p.currentBook(ctx) // the peer may have been removed through another member
 	if err != nil || !book[id].Removed {
 		return err

@@ -28,7 +28,7 @@ type Options struct {
 	Name, Version string
 	Slot          string    // the place in the cluster that this peer fills; empty: none in particular
 	Machines      Machines  // may be nil
-	Places        Discovery // nil: this peer is a cluster of one
+	Discovery     Discovery // nil: this peer is a cluster of one
 	Expect        int       // how many first members a new cluster has; 0: one at each address
 	Stays         bool      // this peer never leaves an empty cluster, see ErrMoves
 
@@ -64,7 +64,7 @@ type Others struct {
 	apart   atomic.Pointer[apart]
 
 	mu    sync.Mutex
-	asked bool               // o.Places has returned addresses
+	asked bool               // o.Discovery has returned addresses
 	addrs []string           // its latest result
 	peers map[string]contact // by address, or by the ID of a member
 }
@@ -85,8 +85,8 @@ func New(o Options) (*Others, error) {
 	return p, nil
 }
 
-// Answer starts serving the other peers' calls. end stops serving, and waits for running calls.
-func (p *Others) Answer() (end func() error, err error) {
+// Listen starts serving the other peers' calls. end stops serving, and waits for running calls.
+func (p *Others) Listen() (end func() error, err error) {
 	return func() error {
 		p.o.Host.RemoveStreamHandler(serviceProtocol)
 		p.service.gate.Close()

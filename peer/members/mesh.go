@@ -217,7 +217,7 @@ func sameCluster(known, members []peer.ID) bool {
 func (p *Others) founders() ([]peer.ID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.o.Places != nil && !p.asked {
+	if p.o.Discovery != nil && !p.asked {
 		return nil, fmt.Errorf("%w: waiting for peer discovery", errWaiting)
 	}
 	ids := []peer.ID{p.o.Host.ID()}

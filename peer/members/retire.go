@@ -53,7 +53,7 @@ func (p *Others) onRetire(ctx context.Context, caller peer.ID,
 }
 
 // Retire asks the other members, until one agrees, to replace the peer with this key. It uses only
-// the options Places, Key, Secrets and Logger.
+// the options Discovery, Key, Secrets and Logger.
 func Retire(ctx context.Context, o Options, successor peer.ID) error {
 	h, err := link.OpenCaller(libp2p.Identity(o.Key), o.Secrets)
 	if err != nil {
@@ -65,7 +65,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		Works: "the other members have removed this one",
 	}
 	for {
-		addrs, err := o.Places.Addrs(ctx)
+		addrs, err := o.Discovery.Addrs(ctx)
 		faults := []error{err}
 		members := make([]peer.AddrInfo, 0, len(addrs))
 		for _, addr := range addrs {

@@ -78,7 +78,7 @@ func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pi
 	if !adding.Of(ctx) {
 		return pin
 	}
-	called := adding.Called(ctx)
+	called := adding.Name(ctx)
 	if !before.Defined() || before.ExpiredAt(p.o.Now()) {
 		if called == "" || !held.Defined() {
 			pin.Name = cmp.Or(pin.Name, called)

@@ -59,7 +59,7 @@ type Guard struct {
 	kubo      []kuboUser
 	terms     atomic.Pointer[terms]
 	logger    *slog.Logger
-	needs     *needs
+	needs     *routeIndex
 	passwords *passwords
 	attempts  *attempts
 	provider  *provider // nil: none
@@ -104,9 +104,11 @@ func (g *Guard) Configured() bool {
 // hasCredentials reports whether there is a credential besides the ones in the terms.
 func (g *Guard) hasCredentials() bool { return len(g.kubo) > 0 || g.registry.exist() }
 
-// Closed reports whether these terms would lock out everybody: a credential is needed, but this
+// LocksOut reports whether these terms would lock out everybody: a credential is needed, but this
 // peer knows of none.
-func (g *Guard) Closed(t Terms) bool { return !t.Open && t.AdminToken == "" && !g.hasCredentials() }
+func (g *Guard) LocksOut(t Terms) bool {
+	return !t.Open && t.AdminToken == "" && !g.hasCredentials()
+}
 
 // Wrap passes authorized requests to next, without their credentials, and refuses the others in the
 // given dialect. It also serves the credentials API.

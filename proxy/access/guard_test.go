@@ -28,7 +28,7 @@ func TestWithoutCredentials(t *testing.T) {
 		r.want(want, "DELETE", "/peers/x", "", "")
 		r.want(want, "POST", "/api/v0/config/show", "", "")
 		r.want(passed, "GET", "/health", "", "")
-		if r.guard.Closed(Terms{Open: open}) == open {
+		if r.guard.LocksOut(Terms{Open: open}) == open {
 			t.Errorf("open %t: closed is %t", open, !open)
 		}
 	}
@@ -46,7 +46,7 @@ func TestTermsAreReplaced(t *testing.T) {
 	r.want(passed, "GET", "/id", token, "")
 	r.guard.Use(Terms{Open: true})
 	r.want(http.StatusUnauthorized, "GET", "/id", "", "")
-	if r.guard.Closed(Terms{}) {
+	if r.guard.LocksOut(Terms{}) {
 		t.Error("closed, although there is a token")
 	}
 }

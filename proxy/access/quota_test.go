@@ -74,7 +74,7 @@ func TestUsageIsShown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pin := pinset.PinOp(api.PinCid(api.NewCid(c))).For(pinset.Charge{Account: "token " + id,
+	pin := pinset.PinOp(api.PinCid(api.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
 		MaxPins: 3, Bytes: 12, Known: true})
 	if done, err := r[0].values.CommitAtomic(t.Context(), pin); err != nil || done.Errs[0] != nil {
 		t.Fatal(err, done.Errs)

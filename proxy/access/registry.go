@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// trust is how long a peer trusts its cached credentials. The period starts just before it queries
-	// the leader.
-	trust = 2 * time.Second
+	// leaseDuration is how long a peer trusts its cached credentials. The period starts just before it
+	// queries the leader.
+	leaseDuration = 2 * time.Second
 	// trustOver is trust plus a margin for peers with slower clocks.
-	trustOver = trust + trust/10
+	trustOver = leaseDuration + leaseDuration/10
 	// askTimeout is the timeout for the query to the leader.
 	askTimeout = 5 * time.Second
 )
@@ -133,10 +133,10 @@ func (r *Registry) exist() bool {
 // current returns credentials with all revocations that were acknowledged before the call.
 func (r *Registry) current(ctx context.Context) (*snapshot, error) {
 	k, now := r.known.Load(), r.now()
-	if !within(k.since, now, trust) {
+	if !within(k.since, now, leaseDuration) {
 		return r.refresh(ctx)
 	}
-	if !within(k.since, now, trust/2) {
+	if !within(k.since, now, leaseDuration/2) {
 		wake.One(r.aged)
 	}
 	return k.snapshot, nil

@@ -24,7 +24,7 @@ func TestRevocationHoldsEverywhere(t *testing.T) {
 	asked := rigs[2].values.Barriers.Load()
 	began := time.Now()
 	rigs[1].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took > trust/2 {
+	if took := time.Since(began); took > leaseDuration/2 {
 		t.Errorf("with all peers there a revocation takes %s", took)
 	}
 	for _, r := range rigs {
@@ -46,9 +46,9 @@ func TestRevocationHoldsOnAPeerThatIsCutOff(t *testing.T) {
 	away.want(passed, "GET", "/id", token, "") // still trusted
 	began := time.Now()
 	rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took < trust {
+	if took := time.Since(began); took < leaseDuration {
 		t.Errorf("a revocation that a peer did not confirm is acknowledged after %s, while that peer "+
-			"may trust what it knew for %s", took, trust)
+			"may trust what it knew for %s", took, leaseDuration)
 	}
 	w := away.ask("GET", "/id", token, "")
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
@@ -68,7 +68,7 @@ func TestARepeatedRevocationWaitsForEverybody(t *testing.T) {
 	rigs[1].values.Cut(true)
 	began := time.Now()
 	rigs[0].want(http.StatusNotFound, "DELETE", "/access/tokens/"+id, admin, "")
-	if took := time.Since(began); took < trust {
+	if took := time.Since(began); took < leaseDuration {
 		t.Errorf("answer after %s", took)
 	}
 }
@@ -81,7 +81,7 @@ func TestTrustIsRenewedInTheBackground(t *testing.T) {
 	r.registry.now = func() time.Time { return time.Now().Add(time.Duration(shift.Load())) }
 	r.want(passed, "GET", "/id", admin, "")
 	asked := r.values.Barriers.Load()
-	shift.Add(int64(trust * 3 / 4))
+	shift.Add(int64(leaseDuration * 3 / 4))
 	r.want(passed, "GET", "/id", admin, "")
 	deadline := time.After(10 * time.Second)
 	for tick := time.NewTicker(time.Millisecond); r.values.Barriers.Load() == asked; {
@@ -91,7 +91,7 @@ func TestTrustIsRenewedInTheBackground(t *testing.T) {
 			t.Fatal("the trust is not renewed")
 		}
 	}
-	shift.Add(int64(trust * 2))
+	shift.Add(int64(leaseDuration * 2))
 	asked = r.values.Barriers.Load()
 	r.want(passed, "GET", "/id", admin, "")
 	if now := r.values.Barriers.Load(); now == asked {
@@ -108,11 +108,11 @@ func TestWithin(t *testing.T) {
 		"never":                       {time.Time{}, false},
 		"now":                         {now, true},
 		"a second ago":                {now.Add(-time.Second), true},
-		"too long ago":                {now.Add(-trust), false},
-		"the clock on the wall alone": {now.Add(-trust).Round(0), false},
+		"too long ago":                {now.Add(-leaseDuration), false},
+		"the clock on the wall alone": {now.Add(-leaseDuration).Round(0), false},
 		"the clock was set back":      {now.Add(time.Hour).Round(0), false},
 	} {
-		if got := within(c.since, now, trust); got != c.want {
+		if got := within(c.since, now, leaseDuration); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}

@@ -43,15 +43,15 @@ func endless(r *http.Request) bool {
 	return false
 }
 
-// needs looks up the table row for a request.
-type needs struct {
+// routeIndex looks up the table row for a request.
+type routeIndex struct {
 	commands map[string]Row
 	known    *http.ServeMux
 	routes   map[string]Row
 }
 
-func newNeeds() *needs {
-	n := &needs{commands: make(map[string]Row), known: http.NewServeMux(),
+func newNeeds() *routeIndex {
+	n := &routeIndex{commands: make(map[string]Row), known: http.NewServeMux(),
 		routes: make(map[string]Row)}
 	for _, group := range commandTable() {
 		for command := range strings.FieldsSeq(group.names) {
@@ -74,7 +74,7 @@ func unlisted() Row { return Row{Needs: Admin} }
 
 // of returns the row of a request. Non-canonical paths are unknown, because another spelling of a
 // route must not require fewer scopes. Handlers redirect them.
-func (n *needs) of(r *http.Request) (row Row, known bool) {
+func (n *routeIndex) of(r *http.Request) (row Row, known bool) {
 	p := r.URL.Path
 	if clean := path.Clean("/" + p); clean != p && clean+"/" != p {
 		return unlisted(), false
@@ -164,7 +164,7 @@ func (g *Guard) Route(method, path string) string {
 }
 
 // command finds the longest matching command, as kubo does. The rest of the path is an argument.
-func (n *needs) command(p string) (name string, known bool) {
+func (n *routeIndex) command(p string) (name string, known bool) {
 	p = strings.TrimSuffix(p, "/")
 	for {
 		if _, ok := n.commands[p]; ok {

@@ -47,9 +47,9 @@ func (c *change) claim(content Content, key string) {
 
 func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
 
-// exchange stores content, unless store is nil, and commits the change that decide collects. decide
+// transact stores content, unless store is nil, and commits the change that decide collects. decide
 // may be called several times.
-func (b *Bucket) exchange(ctx context.Context, store storing,
+func (b *Bucket) transact(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
 	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
 		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
@@ -64,7 +64,7 @@ func (b *Bucket) exchange(ctx context.Context, store storing,
 func (b *Bucket) commit(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
 	var noted bool
-	err := b.exchange(ctx, store, func(ctx context.Context, c *change) (err error) {
+	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
 		if c.Bucket, err = b.reload(ctx); err != nil {
 			return err
 		}
@@ -93,10 +93,10 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 // sweep deletes the records of a removed bucket in batches, and releases their content.
 func (b *Bucket) sweep(ctx context.Context) error {
 	all := records.NewTable[Content](b.s.o.State, "")
-	for from := b.below(""); ; {
+	for from := b.keyPrefix(""); ; {
 		var page []pinset.Value
-		err := b.exchange(ctx, nil, func(ctx context.Context, c *change) (err error) {
-			page, err = b.s.o.State.ValuesBetween(ctx, from, b.below(last), batch)
+		err := b.transact(ctx, nil, func(ctx context.Context, c *change) (err error) {
+			page, err = b.s.o.State.ValuesBetween(ctx, from, b.keyPrefix(last), batch)
 			found, faults := all.Read(page)
 			for _, r := range found {
 				c.release(r.Value)

@@ -117,6 +117,6 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		from = left.below(last)
+		from = left.keyPrefix(last)
 	}
 }

@@ -47,11 +47,11 @@ func digest(text string) string {
 }
 
 // behind returns the prefix of the range that a link leads to.
-func (b *Bucket) behind(link string) string { return b.below("l/" + digest(link) + "/") }
+func (b *Bucket) behind(link string) string { return b.keyPrefix("l/" + digest(link) + "/") }
 
 // place returns the key of an object's record, and the links that lead there.
 func (b *Bucket) place(key string) (at string, links []string) {
-	at = b.below("o/")
+	at = b.keyPrefix("o/")
 	for len(key) >= stemBytes {
 		n := stemBytes
 		for n < len(key) && !utf8.RuneStart(key[n]) {
@@ -117,7 +117,7 @@ func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object,
 
 // heads yields the latest version of each key >= from, in order. It may be a delete marker.
 func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error] {
-	return func(yield func(Object, error) bool) { b.walk(ctx, b.below("o/"), "", from, yield) }
+	return func(yield func(Object, error) bool) { b.walk(ctx, b.keyPrefix("o/"), "", from, yield) }
 }
 
 // walk is heads for one range, whose keys begin with stems. from is relative to them.

@@ -105,7 +105,7 @@ func (b *Bucket) objects() records.Table[Object] {
 
 // earlierAt returns the key of the record of an earlier version. Later ones sort first.
 func (b *Bucket) earlierAt(key string, stamp int64) string {
-	return b.below(fmt.Sprintf("v/%s/%016x", digest(key), math.MaxInt64-stamp))
+	return b.keyPrefix(fmt.Sprintf("v/%s/%016x", digest(key), math.MaxInt64-stamp))
 }
 
 func (b *Bucket) read(ctx context.Context, key, at string) (Object, error) {

@@ -27,7 +27,7 @@ func (s *Store) Recount(ctx context.Context) error {
 
 func (b *Bucket) recount(ctx context.Context) error {
 	counts := make(map[api.Cid]int)
-	for o, err := range b.between(ctx, b.below(""), b.below(last)) {
+	for o, err := range b.between(ctx, b.keyPrefix(""), b.keyPrefix(last)) {
 		var c change
 		if c.use(o.Content, records.Use{}); err != nil || c.err != nil {
 			return errors.Join(err, c.err)
@@ -37,7 +37,7 @@ func (b *Bucket) recount(ctx context.Context) error {
 		}
 	}
 	for some := range slices.Chunk(slices.Collect(maps.Keys(counts)), batch) {
-		err := b.exchange(ctx, nil, func(ctx context.Context, c *change) error {
+		err := b.transact(ctx, nil, func(ctx context.Context, c *change) error {
 			for _, id := range some {
 				entry, err := b.s.o.State.Local().Entry(ctx, id)
 				if err != nil {

@@ -264,8 +264,8 @@ func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }
 
-// below returns the key prefix for one kind of the bucket's records.
-func (b *Bucket) below(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
+// keyPrefix returns the key prefix for one kind of the bucket's records.
+func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
 
 // Shown returns the bucket as clients see it.
 func (b *Bucket) Shown() wire.Bucket {

@@ -44,15 +44,15 @@ type layout struct {
 }
 
 func (b *Bucket) uploads() records.Table[Upload] {
-	return records.NewTable[Upload](b.s.o.State, b.below("u/"))
+	return records.NewTable[Upload](b.s.o.State, b.keyPrefix("u/"))
 }
 
 func (b *Bucket) parts(upload string) records.Table[Part] {
-	return records.NewTable[Part](b.s.o.State, b.below("p/"+upload+"/"))
+	return records.NewTable[Part](b.s.o.State, b.keyPrefix("p/"+upload+"/"))
 }
 
 func (b *Bucket) layouts(upload string) records.Table[layout] {
-	return records.NewTable[layout](b.s.o.State, b.below("e/"+upload+"/"))
+	return records.NewTable[layout](b.s.o.State, b.keyPrefix("e/"+upload+"/"))
 }
 
 func numbered(n int32) string { return fmt.Sprintf("%05d", n) }
@@ -152,7 +152,7 @@ func (c *change) end(ctx context.Context, u Upload) error {
 
 // Abort ends an upload without an object.
 func (b *Bucket) Abort(ctx context.Context, u Upload) error {
-	return b.exchange(ctx, nil, func(ctx context.Context, c *change) error { return c.end(ctx, u) })
+	return b.transact(ctx, nil, func(ctx context.Context, c *change) error { return c.end(ctx, u) })
 }
 
 // Complete ends an upload, and stores some of its parts as u.Object, with that object's ETag and
@@ -185,7 +185,7 @@ func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, err
 	if err != nil || o.Upload != upload || upload == "" {
 		return o, cmp.Or(err, error(ErrNoUpload))
 	}
-	return o, b.exchange(ctx, b.storing(Same(o.Content), new(Content), o.Imported != ""),
+	return o, b.transact(ctx, b.storing(Same(o.Content), new(Content), o.Imported != ""),
 		func(context.Context, *change) error { return nil })
 }
 

@@ -131,7 +131,7 @@ func (c *change) discard(ctx context.Context, o Object) error {
 
 // Edit changes the tags or the lock of a version. edit may be called several times.
 func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) error) error {
-	return b.exchange(ctx, nil, func(ctx context.Context, c *change) error {
+	return b.transact(ctx, nil, func(ctx context.Context, c *change) error {
 		head, o, err := b.find(ctx, key, id)
 		if err == nil {
 			err = edit(&o)

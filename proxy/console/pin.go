@@ -160,7 +160,7 @@ func failureText(err error) string {
 	switch {
 	case err == nil:
 		return ""
-	case errors.Is(err, errOldStays):
+	case errors.Is(err, errOldPinKept):
 		return sentence(err.Error())
 	case errors.Is(err, consensus.ErrConflict):
 		return "Another user has changed this pin since you opened the page, so your change was not " +

@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// errOldStays means that a replacement added the new pin but did not remove the old one.
-var errOldStays = errors.New("the old pin was not removed")
+// errOldPinKept means that a replacement added the new pin but did not remove the old one.
+var errOldPinKept = errors.New("the old pin was not removed")
 
 // replacePin replaces a pin with an upload, and keeps its name, labels and number of copies. If a
 // published name points to the pin, the upload becomes the next version of that name instead.
@@ -52,7 +52,7 @@ func replacePin(c *call, old pinned) error {
 	}
 	undo, err := c.removePin(old, "Earlier version of "+nameOr(old.Name, old.Cid))
 	if err != nil {
-		return fmt.Errorf("the upload is pinned as %s, but %w: %w", next.Cid, errOldStays, err)
+		return fmt.Errorf("the upload is pinned as %s, but %w: %w", next.Cid, errOldPinKept, err)
 	}
 	return c.seeOther(pinsRoot + "/" + next.Cid + "?done=replaced&undo=" + undo)
 }

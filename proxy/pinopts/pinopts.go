@@ -28,7 +28,7 @@ const (
 // against which pins expire. Its errors have status 400.
 func Parse(q url.Values, now time.Time) (api.PinOptions, error) {
 	var o api.PinOptions
-	if err := PlainTimes(q, now); err != nil {
+	if err := NormalizeExpiry(q, now); err != nil {
 		return o, err
 	}
 	if err := o.FromQuery(q); err != nil {
@@ -40,9 +40,9 @@ func Parse(q url.Values, now time.Time) (api.PinOptions, error) {
 	return o, nil
 }
 
-// PlainTimes rewrites a pin's expiry in q to the form that IPFS Cluster parses. It refuses an
+// NormalizeExpiry rewrites a pin's expiry in q to the form that IPFS Cluster parses. It refuses an
 // expiry in the past.
-func PlainTimes(q url.Values, now time.Time) error {
+func NormalizeExpiry(q url.Values, now time.Time) error {
 	if text := q.Get("expire-in"); text != "" {
 		d, err := human.ParseLifetime(text)
 		if err != nil {

@@ -43,7 +43,7 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	for i, v := range notes {
 		switch {
 		case len(v.Data) > 0:
-			done, err := s.succeed(ctx, cids[i], v)
+			done, err := s.releaseReplaced(ctx, cids[i], v)
 			if err != nil {
 				return settled, err
 			}
@@ -61,8 +61,8 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	return settled + len(ops), err
 }
 
-// succeed removes the claims of replaced requests once the successor is held or gone.
-func (s *Service) succeed(ctx context.Context, c api.Cid,
+// releaseReplaced removes the claims of replaced requests once the successor is held or gone.
+func (s *Service) releaseReplaced(ctx context.Context, c api.Cid,
 	note pinset.Value) (done bool, err error) {
 	if next, err := s.notes.Get(ctx, string(note.Data)); err != nil || next.Revision != 0 {
 		return false, err

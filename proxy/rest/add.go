@@ -118,7 +118,7 @@ func (b *trackedBody) Read(p []byte) (int, error) {
 
 // addParams parses and checks the options of an upload. Expiry times are relative to now.
 func addParams(q url.Values, now time.Time) (api.AddParams, error) {
-	if err := pinopts.PlainTimes(q, now); err != nil {
+	if err := pinopts.NormalizeExpiry(q, now); err != nil {
 		return api.AddParams{}, err
 	}
 	p, err := api.AddParamsFromQuery(q)

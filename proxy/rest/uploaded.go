@@ -202,7 +202,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 	for _, c := range u.roots {
 		ctx := ctx
 		if u.nameRoots {
-			ctx = adding.Call(ctx, u.names[c])
+			ctx = adding.WithName(ctx, u.names[c])
 		}
 		await, err := u.cluster.PinUploaded(ctx, c, u.params.PinOptions, u.holders)
 		if err != nil {

@@ -23,10 +23,10 @@ type Collector interface {
 	// Collection marks a collection as running until end is called. The returned store counts the
 	// blocks that it removes.
 	Collection(store blockstore.GCBlockstore) (counted blockstore.GCBlockstore, end func())
-	// Removed is called after a command has removed a block outside of a collection.
-	Removed()
-	// Collecting returns the pinner for the collection.
-	Collecting() pin.Pinner
+	// NoteRemoval is called after a command has removed a block outside of a collection.
+	NoteRemoval()
+	// CollectionPinner returns the pinner for the collection.
+	CollectionPinner() pin.Pinner
 }
 
 // uploadTimeout is how long a collection waits for running uploads and pins. It exceeds the time
@@ -53,7 +53,7 @@ func collectHere(k kubo, o Options, timeout time.Duration) http.Handler {
 		counted, end := o.Collect.Collection(store)
 		atEnd(r.Context(), end)
 		node := nodecopy.Of(o.Node)
-		node.Blockstore, node.Pinning, node.FilesRoot = counted, o.Collect.Collecting(), files
+		node.Blockstore, node.Pinning, node.FilesRoot = counted, o.Collect.CollectionPinner(), files
 		return node, nil
 	}))
 }

@@ -54,7 +54,7 @@ func New(o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks := newClusterBlocks(pausableStore{o.Node.Blockstore, o.Collect.Removed}, o.Peers)
+	blocks := newClusterBlocks(pausableStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
 	links := newKnownLinks(blocks)
 	nodes := newNodes(o, blocks, links)
 	var own, cluster, members, listing http.Handler
@@ -110,7 +110,7 @@ func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
 	pins.files, reading.files = o.Files, o.Files
 	own := nodecopy.Of(o.Node)
 	own.Pinning = pins
-	own.Blockstore = pausableStore{o.Node.Blockstore, o.Collect.Removed}
+	own.Blockstore = pausableStore{o.Node.Blockstore, o.Collect.NoteRemoval}
 	if o.Node.Filestore != nil {
 		own.Blockstore = nocopyStore{own.Blockstore, filepath.Dir(o.Repo)}
 	}

@@ -115,10 +115,10 @@ func (r *rpcRig) DropUnwanted(context.Context) error {
 	return nil
 }
 
-// Collecting implements Collector.
-func (r *rpcRig) Removed() {}
+// CollectionPinner implements Collector.
+func (r *rpcRig) NoteRemoval() {}
 
-func (r *rpcRig) Collecting() pin.Pinner { return r.pins.Collecting() }
+func (r *rpcRig) CollectionPinner() pin.Pinner { return r.pins.CollectionPinner() }
 
 // post sends a command without a body. options are pairs of name and value.
 func (r *rpcRig) post(name string, args []string, options ...string) proxytest.Reply {

@@ -12,7 +12,7 @@ import (
 )
 
 func accountCommand(g *globals) *cobra.Command {
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "account",
 		Short: "List and rename accounts, and transfer what they own",
 		Long: "Pins, names, keys and files belong to accounts. Tokens and users act for them; " +

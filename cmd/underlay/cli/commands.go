@@ -72,7 +72,7 @@ func Complete(root *cobra.Command, env Environment) {
 		"(default: never)")
 	ShowFirst(root, "\"underlay status --help\" lists the other common flags.",
 		"api", "json", "quiet", "help", "version")
-	family(root)
+	commandGroup(root)
 	checkUsage(root)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { showHelp(cmd.OutOrStdout(), cmd) })
 	root.SetFlagErrorFunc(unknownFlag)

@@ -16,7 +16,7 @@ import (
 )
 
 func denyCommand(g *globals) *cobra.Command {
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "deny",
 		Short: "Deny content on all gateways",
 		Long: "Deny content on the gateways of all peers. A RULE is a CID, the name of a pin, a " +

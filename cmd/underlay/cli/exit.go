@@ -128,9 +128,9 @@ func checkSlips(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// family makes cmd the parent of other commands. Without arguments it prints its help. An unknown
-// subcommand is a usage error.
-func family(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
+// commandGroup makes cmd the parent of other commands. Without arguments it prints its help. An
+// unknown subcommand is a usage error.
+func commandGroup(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(commands...)
 	cmd.Args = cobra.ArbitraryArgs // cobra's own check returns no usage error
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

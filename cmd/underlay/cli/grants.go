@@ -105,7 +105,7 @@ func (k grants) offer(ctx context.Context, s *session, _ string) (offers []cobra
 func tokenCommand(g *globals) *cobra.Command {
 	k := grants{g, client.Tokens, "token", []string{"ID", "NAME"},
 		func(c client.Grant) []string { return []string{c.ID, c.Name} }}
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "token",
 		Short: "Create, list, change and revoke access tokens",
 		Long: "Create, list, change and revoke access tokens. As soon as a token or user exists, every " +

@@ -18,7 +18,7 @@ import (
 const operator = "cluster"
 
 func namesCommand(g *globals) *cobra.Command {
-	cmd := family(&cobra.Command{
+	cmd := commandGroup(&cobra.Command{
 		Use:   "names",
 		Short: "Manage the names of published content",
 		Long: "Manage the names of published content. \"underlay publish\" creates them. A NAME may " +

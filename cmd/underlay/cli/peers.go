@@ -16,7 +16,7 @@ import (
 )
 
 func peersCommand(g *globals) *cobra.Command {
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "peers",
 		Short: "List, add and remove members of the cluster",
 	}, g.reading(&cobra.Command{
@@ -157,7 +157,7 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 }
 
 func secretCommand(g *globals) *cobra.Command {
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "secret",
 		Short: "Change the secret of the cluster",
 		Long: "Change the secret of the cluster, which lets peers join it and protects its keys. The " +

@@ -20,7 +20,7 @@ import (
 )
 
 func pinCommand(g *globals) *cobra.Command {
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "pin",
 		Short: "Pin, unpin and list content",
 	}, pinAddCommand(g), pinRemoveCommand(g), pinListCommand(g), pinUpdateCommand(g),

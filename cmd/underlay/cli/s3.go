@@ -18,9 +18,9 @@ import (
 func s3Command(g *globals) *cobra.Command {
 	k := grants{g, client.S3Keys, "key", []string{"ID", "NAME", "BUCKET"},
 		func(c client.Grant) []string { return []string{c.ID, c.Name, cmp.Or(c.Bucket, "all")} }}
-	keys := family(&cobra.Command{Use: "key", Short: "Create, list, change and revoke S3 keys"},
+	keys := commandGroup(&cobra.Command{Use: "key", Short: "Create, list, change and revoke S3 keys"},
 		s3KeyCommand(g), k.listCommand(), k.updateCommand(), k.removeCommand())
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "s3",
 		Short: "Manage the keys and buckets of the S3 API",
 		Long: "Manage the keys and buckets of the S3 API. Objects are for S3 clients such as aws, " +

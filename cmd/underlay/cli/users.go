@@ -16,7 +16,7 @@ import (
 func userCommand(g *globals) *cobra.Command {
 	k := grants{g, client.Users, "user", []string{"NAME"},
 		func(c client.Grant) []string { return []string{c.Name} }}
-	return family(&cobra.Command{
+	return commandGroup(&cobra.Command{
 		Use:   "user",
 		Short: "Add, list, change and remove users with a password",
 		Long: "Add, list, change and remove users. A user has a name and a password of 12 to 72 bytes, " +

@@ -59,7 +59,7 @@ type link struct {
 	// lateAt equals received+1 while the member is too slow, and so gets no new requests.
 	lateAt atomic.Int64
 
-	rests atomic.Int64 // no requests before this Unix time in nanoseconds
+	skipUntil atomic.Int64 // no requests before this Unix time in nanoseconds
 
 	opening sync.Mutex // held while a stream is opened
 	mu      sync.Mutex
@@ -84,9 +84,9 @@ func (l *link) connected() bool {
 	return l.host.Network().Connectedness(l.member) == network.Connected
 }
 
-func (l *link) resting() bool { return time.Now().UnixNano() < l.rests.Load() }
+func (l *link) resting() bool { return time.Now().UnixNano() < l.skipUntil.Load() }
 
-func (l *link) rest() { l.rests.Store(time.Now().Add(restTime).UnixNano()) }
+func (l *link) rest() { l.skipUntil.Store(time.Now().Add(restTime).UnixNano()) }
 
 // late reports whether the member was too slow and has sent nothing since.
 func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
@@ -182,7 +182,7 @@ func (l *link) distrust(err error) {
 
 // revive clears earlier failures, because the member has restarted.
 func (l *link) revive() {
-	l.rests.Store(0)
+	l.skipUntil.Store(0)
 	l.lateAt.Store(0)
 }
 

@@ -12,11 +12,11 @@ import (
 // preface is the start of an HTTP/2 connection, as an HTTP/1 server reads it.
 const preface = "PRI * HTTP/2.0\r\n\r\n"
 
-// taken tracks the hijacked connections whose first request changes the protocol: HTTP/2 without
+// hijacked tracks the hijacked connections whose first request changes the protocol: HTTP/2 without
 // TLS, and tunnels of clients that use this server as their HTTP proxy. A tunnel terminates here.
 // Its requests are served like all others, for any host. Every such connection gets its own
 // http.Server, so that each can be shut down by the rules of this package.
-type taken struct {
+type hijacked struct {
 	configure func() *http.Server // how to serve a connection
 	conns     *connections
 	http2     bool // accept HTTP/2
@@ -28,7 +28,7 @@ type taken struct {
 }
 
 // wrap takes over such connections, and passes other requests to next.
-func (t *taken) wrap(next http.Handler) http.Handler {
+func (t *hijacked) wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case t.http2 && r.Method == "PRI" && r.ProtoMajor == 2:
@@ -44,7 +44,7 @@ func (t *taken) wrap(next http.Handler) http.Handler {
 
 // take answers the request and serves the rest of the connection. It puts back the bytes that were
 // already read.
-func (t *taken) take(w http.ResponseWriter, read, answer string) {
+func (t *hijacked) take(w http.ResponseWriter, read, answer string) {
 	conn := new(resumed)
 	t.conns.changed(conn, http.StateActive) // before the old one is gone, because a drain counts them
 	defer t.conns.changed(conn, http.StateClosed)
@@ -62,7 +62,7 @@ func (t *taken) take(w http.ResponseWriter, read, answer string) {
 }
 
 // serve answers the requests on the connection until it is closed.
-func (t *taken) serve(conn *resumed, http2 bool) {
+func (t *hijacked) serve(conn *resumed, http2 bool) {
 	server, l := t.configure(), &single{conn: make(chan net.Conn, 1), closed: make(chan struct{}),
 		addr: conn.LocalAddr()}
 	l.conn <- conn
@@ -91,7 +91,7 @@ func (t *taken) serve(conn *resumed, http2 bool) {
 	}
 }
 
-func (t *taken) enter(server *http.Server, http2 bool) bool {
+func (t *hijacked) enter(server *http.Server, http2 bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.ended {
@@ -100,7 +100,7 @@ func (t *taken) enter(server *http.Server, http2 bool) bool {
 	return !t.ended
 }
 
-func (t *taken) leave(server *http.Server) {
+func (t *hijacked) leave(server *http.Server) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.servers, server)
@@ -108,7 +108,7 @@ func (t *taken) leave(server *http.Server) {
 
 // sendGoAway sends GOAWAY to HTTP/2 clients, so that they send no more requests on their
 // connections. Requests already sent are answered.
-func (t *taken) sendGoAway() {
+func (t *hijacked) sendGoAway() {
 	over, cancel := context.WithCancel(context.Background())
 	cancel() // do not wait for the connections
 	t.mu.Lock()
@@ -121,7 +121,7 @@ func (t *taken) sendGoAway() {
 }
 
 // close cuts all connections, including later ones.
-func (t *taken) close() {
+func (t *hijacked) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = true
