@@ -2,12 +2,15 @@ package ipfs
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"testing"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 
@@ -59,4 +62,22 @@ func TestFetchAfterBeingDialedDuringStart(t *testing.T) {
 func freeAddr(t *testing.T) string {
 	t.Helper()
 	return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", testkit.FreePort(t))
+}
+
+// Kubo saves its peers in a goroutine that may outlive the node.
+func TestDatastoreRefusesCallsAfterClose(t *testing.T) {
+	node, err := Open(t.Context(), Options{Dir: t.TempDir() + "/ipfs", CloseTimeout: 10 * time.Second,
+		Arrange: arranged(onLoopback)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	store, key := node.Repo.Datastore(), core.TempBootstrapPeersKey
+	closeNode(t, node)
+	_, err = store.Get(t.Context(), key)
+	for call, err := range map[string]error{"Get": err, "Put": store.Put(t.Context(), key, nil),
+		"Sync": store.Sync(t.Context(), key)} {
+		if !errors.Is(err, fs.ErrClosed) {
+			t.Errorf("%s: %v", call, err)
+		}
+	}
 }

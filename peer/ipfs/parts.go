@@ -8,7 +8,6 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange"
-	"github.com/ipfs/boxo/filestore"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/mount"
@@ -21,6 +20,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"go.uber.org/fx"
 
+	"github.com/underlay/underlay/internal/gate"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/swap"
 )
@@ -31,20 +31,22 @@ type nodeRepo struct {
 	pins   *pebbleds.Datastore
 	blocks *blocks.Store  // nil if the node uses another block store
 	all    repo.Datastore // the blocks, and kubo's own datastore
+	calls  *gate.Gate     // of kubo's datastore, see gatedStore
 
 	announcing    *announcing
 	hideBootstrap *atomic.Bool // hides the bootstrappers, see Config
 }
 
 func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nodeRepo {
-	all := r.Datastore()
+	calls := new(gate.Gate)
+	var all repo.Datastore = gatedStore{Wrapped{r.Datastore()}, calls}
 	if store != nil {
 		all = mount.New([]mount.Mount{
 			{Prefix: blockstore.BlockPrefix, Datastore: store},
 			{Prefix: datastore.NewKey("/"), Datastore: all},
 		})
 	}
-	return nodeRepo{r, pins, store, all, newAnnouncing(), new(atomic.Bool)}
+	return nodeRepo{r, pins, store, all, calls, newAnnouncing(), new(atomic.Bool)}
 }
 
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
@@ -62,6 +64,7 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 // Close implements repo.Repo.
 func (r nodeRepo) Close() error {
 	r.announcing.set(nil)
+	r.calls.Close()
 	var err error
 	if r.blocks != nil {
 		err = r.blocks.Close()
@@ -83,34 +86,6 @@ func (r nodeRepo) Datastore() repo.Datastore {
 		return r.all
 	}
 	return withoutFilestore{Wrapped{r.all}}
-}
-
-// withoutFilestore is a datastore without references to external files. Kubo would sync these with
-// every add.
-type withoutFilestore struct{ Wrapped }
-
-// Sync implements datastore.Datastore.
-func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error {
-	if prefix == filestore.FilestorePrefix {
-		return nil
-	}
-	return d.Datastore.Sync(ctx, prefix)
-}
-
-// Wrapped is the base for datastore wrappers. It keeps the optional methods that kubo looks for.
-type Wrapped struct{ repo.Datastore }
-
-// DiskUsage implements datastore.PersistentDatastore.
-func (d Wrapped) DiskUsage(ctx context.Context) (uint64, error) {
-	return datastore.DiskUsage(ctx, d.Datastore)
-}
-
-// CollectGarbage implements datastore.GCDatastore. Kubo calls it at the end of a collection.
-func (d Wrapped) CollectGarbage(ctx context.Context) error {
-	if inner, ok := d.Datastore.(datastore.GCDatastore); ok {
-		return inner.CollectGarbage(ctx)
-	}
-	return nil
 }
 
 // replaceParts is registered with kubo and changes every node that kubo builds; only Open builds

@@ -1,0 +1,74 @@
+package ipfs
+
+import (
+	"context"
+	"io/fs"
+
+	"github.com/ipfs/boxo/filestore"
+	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/kubo/repo"
+
+	"github.com/underlay/underlay/internal/gate"
+)
+
+// withoutFilestore is a datastore without references to external files. Kubo would sync these with
+// every add.
+type withoutFilestore struct{ Wrapped }
+
+// Sync implements datastore.Datastore.
+func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error {
+	if prefix == filestore.FilestorePrefix {
+		return nil
+	}
+	return d.Datastore.Sync(ctx, prefix)
+}
+
+// Wrapped is the base for datastore wrappers. It keeps the optional methods that kubo looks for.
+type Wrapped struct{ repo.Datastore }
+
+// DiskUsage implements datastore.PersistentDatastore.
+func (d Wrapped) DiskUsage(ctx context.Context) (uint64, error) {
+	return datastore.DiskUsage(ctx, d.Datastore)
+}
+
+// CollectGarbage implements datastore.GCDatastore. Kubo calls it at the end of a collection.
+func (d Wrapped) CollectGarbage(ctx context.Context) error {
+	if inner, ok := d.Datastore.(datastore.GCDatastore); ok {
+		return inner.CollectGarbage(ctx)
+	}
+	return nil
+}
+
+// gatedStore fails with fs.ErrClosed after its gate is closed, where Pebble would panic. Kubo saves
+// its peers with these three methods, in a goroutine that nothing waits for.
+type gatedStore struct {
+	Wrapped
+	gate *gate.Gate
+}
+
+// Get implements datastore.Datastore.
+func (d gatedStore) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
+	if !d.gate.Enter() {
+		return nil, fs.ErrClosed
+	}
+	defer d.gate.Leave()
+	return d.Datastore.Get(ctx, key)
+}
+
+// Put implements datastore.Datastore.
+func (d gatedStore) Put(ctx context.Context, key datastore.Key, value []byte) error {
+	if !d.gate.Enter() {
+		return fs.ErrClosed
+	}
+	defer d.gate.Leave()
+	return d.Datastore.Put(ctx, key, value)
+}
+
+// Sync implements datastore.Datastore.
+func (d gatedStore) Sync(ctx context.Context, prefix datastore.Key) error {
+	if !d.gate.Enter() {
+		return fs.ErrClosed
+	}
+	defer d.gate.Leave()
+	return d.Datastore.Sync(ctx, prefix)
+}
