@@ -189,12 +189,12 @@ func (c *Consensus) CommitAtomic(ctx context.Context, ops ...pinset.Op) (Commit,
 // committed on a majority and applied on the leader. Every read after a Barrier then sees it, on
 // any peer, but Local may not yet.
 func (c *Consensus) CommitOnLeader(ctx context.Context, ops ...pinset.Op) (Commit, error) {
-	return c.commitOnLeader(ctx, false, ops)
+	return c.submit(ctx, false, ops)
 }
 
 func (c *Consensus) commitAndApply(ctx context.Context, atomic bool,
 	ops []pinset.Op) (Commit, error) {
-	r, err := c.commitOnLeader(ctx, atomic, ops)
+	r, err := c.submit(ctx, atomic, ops)
 	if err != nil {
 		return Commit{}, err
 	}
@@ -210,8 +210,8 @@ func (c *Consensus) commitAndApply(ctx context.Context, atomic bool,
 	return r, nil
 }
 
-// commitOnLeader commits the operations through the queue and counts the outcome.
-func (c *Consensus) commitOnLeader(ctx context.Context, atomic bool,
+// submit queues the operations for the leader, on any peer, and counts the outcome.
+func (c *Consensus) submit(ctx context.Context, atomic bool,
 	ops []pinset.Op) (_ Commit, err error) {
 	ctx, span := request.Start(ctx, "commit")
 	defer func() { span.Done(err) }()

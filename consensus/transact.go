@@ -35,7 +35,7 @@ func (c *Consensus) Transact(ctx context.Context,
 		if err != nil {
 			return Commit{}, err
 		}
-		done, err := c.commitOnLeader(ctx, true, ops)
+		done, err := c.submit(ctx, true, ops)
 		if err != nil {
 			return done, err
 		}

@@ -294,7 +294,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	gone := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	gone.Allocations = append(gone.Allocations, b.ID())
-	if err := a.status.WaitAll(t.Context(), holdings.Receipt{Pin: gone}, 1); err != nil {
+	if err := a.status.WaitForCopies(t.Context(), holdings.Receipt{Pin: gone}, 1); err != nil {
 		t.Errorf("a pin that was removed: %v", err)
 	}
 }

@@ -20,7 +20,7 @@ type Space struct {
 	Initial bool
 	// Unsaved values are not in backups.
 	Unsaved bool
-	// Sealed values are encrypted with a data key of the cluster.
+	// Sealed values are encrypted again when the data key changes. Their table needs a Sealer.
 	Sealed bool
 	// Urgent values take content down. They can be changed on a full disk.
 	Urgent bool

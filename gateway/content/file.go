@@ -78,8 +78,8 @@ func unreadable(err error) error {
 	return refuse(http.StatusBadGateway, "a part of this content could not be read: %w", err)
 }
 
-// send sends a file following RFC 9110 for conditional and range requests. With local, its first
-// bytes must be on this peer. If it returns an error, nothing has been written.
+// send sends a file following RFC 9110 for conditional and range requests. ServeCached sets local:
+// the first bytes must then be on this peer. If it returns an error, nothing has been written.
 func (v *visit) send(a *hot.Answer, local bool) error {
 	if done, err := v.conditions(a.Header); done {
 		return err

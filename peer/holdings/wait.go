@@ -36,13 +36,13 @@ type Receipt struct {
 	Here  bool   // this peer is one of the holders and has the blocks
 }
 
-// WaitAll waits until need of the pin's holders have it, or all if there are fewer. It also returns
-// nil when the pin is removed. The error is ErrTooFewHolders when a required holder makes no
-// progress for too long, or when ctx ends.
+// WaitForCopies waits until need of the pin's holders have it, or all if there are fewer. It also
+// returns nil when the pin is removed. The error is ErrTooFewHolders when a required holder makes
+// no progress for too long, or when ctx ends.
 //
 // The caller must not hold the node's pin lock. Otherwise the holders may deadlock: they may need
 // their own pin locks, queued behind a collection that waits for this lock.
-func (h *Holdings) WaitAll(ctx context.Context, r Receipt, need int) (err error) {
+func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err error) {
 	ctx, span := request.Start(ctx, "wait for holders")
 	defer func() { span.Done(err) }()
 	holders, err := h.holders(ctx, r.Pin)

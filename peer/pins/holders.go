@@ -14,7 +14,7 @@ import (
 // until another peer has them. The caller holds the node's pin lock, but not during the wait.
 func (p *Pinset) awaitHolders(pin api.Pin, index uint64) func(context.Context) error {
 	await := func(ctx context.Context, here bool) error {
-		return p.o.Holdings.WaitAll(ctx, holdings.Receipt{Pin: pin, Index: index, Here: here},
+		return p.o.Holdings.WaitForCopies(ctx, holdings.Receipt{Pin: pin, Index: index, Here: here},
 			p.o.AckReplicas())
 	}
 	if !pin.IsRemotePin(p.o.ID) {
