@@ -129,7 +129,8 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 		if blocks := len(content) / blockSize; took > time.Duration(blocks/8)*delay {
 			t.Errorf("%d blocks take %s", blocks, took)
 		}
-		if most := source.most.Load(); most > window/blockSize+1 {
+		// At the start two inner nodes share the window with the leaves, beside the leaf that is needed.
+		if most := source.most.Load(); most > window/blockSize+2 {
 			t.Errorf("%d blocks are read at the same time", most)
 		}
 		if ahead := c.ahead.Load(); ahead != 0 {
