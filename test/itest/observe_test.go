@@ -35,12 +35,14 @@ func (p *Peer) setLevel(t *testing.T, logger, level string) {
 	}
 }
 
-// startTraced starts a cluster that logs in JSON and sends its traces to a collector.
+// startTraced starts a cluster that logs in JSON and sends its traces to a collector. Its pins wait
+// for all three peers. Otherwise a request may end before the slowest peer has heard of it.
 func startTraced(t *testing.T) (*Cluster, *Collector) {
 	traces := StartCollector(t)
 	env := []string{"OTEL_TRACES_EXPORTER=otlp", "OTEL_EXPORTER_OTLP_ENDPOINT=" + traces.URL,
 		"OTEL_BSP_SCHEDULE_DELAY=100"}
-	return startWithEnv(t, env, "--config", settingsFile(t, "log: {format: json}\n")), traces
+	settings := settingsFile(t, "log: {format: json}\ncluster: {ack_replicas: 3}\n")
+	return startWithEnv(t, env, "--config", settings), traces
 }
 
 // One request ID connects the log lines of all peers that had a part in a request, and one trace
