@@ -24,6 +24,7 @@ type commands struct {
 	asked []string
 
 	content string // output of add and cat
+	onCat   func() // optional; runs before cat responds
 }
 
 // ServeHTTP implements http.Handler.
@@ -42,6 +43,9 @@ func (c *commands) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		dir, _ := hex.DecodeString(path.Base(q.Get("arg")))
 		c.list(w, string(dir))
 	case name == "cat":
+		if c.onCat != nil {
+			c.onCat()
+		}
 		_, _ = io.WriteString(w, c.content)
 	case c.fails != "":
 		http.Error(w, c.fails, http.StatusServiceUnavailable)

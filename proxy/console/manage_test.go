@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -176,6 +177,33 @@ func TestPictures(t *testing.T) {
 		if r, g, _, _ := made.At(5, 5).RGBA(); r>>8 < 190 || g>>8 > 10 {
 			t.Errorf("%s: its colour is %d %d", what, r>>8, g>>8)
 		}
+	}
+}
+
+// A slow image does not delay the thumbnails that are cached already.
+func TestCachedPicturesDoNotWait(t *testing.T) {
+	var file bytes.Buffer
+	if err := png.Encode(&file, image.NewRGBA(image.Rect(0, 0, 8, 8))); err != nil {
+		t.Fatal(err)
+	}
+	f := &fake{pins: somePins(2), commands: commands{content: file.String()}}
+	c := newConsole(t, f)
+	thumbnail := func(i int) int { return get(c, "/ui/pins/"+f.pins.all[i].Cid.String()+"/picture").Code }
+	thumbnail(0)
+	cached := make(chan int, 1)
+	f.commands.onCat = func() {
+		go func() { cached <- thumbnail(0) }()
+		select {
+		case status := <-cached:
+			if status != http.StatusOK {
+				t.Errorf("the cached thumbnail has status %d", status)
+			}
+		case <-time.After(10 * time.Second):
+			t.Error("the cached thumbnail waits for another image")
+		}
+	}
+	if status := thumbnail(1); status != http.StatusOK {
+		t.Errorf("the second thumbnail has status %d", status)
 	}
 }
 

@@ -48,11 +48,11 @@ func picture(c *call) error {
 
 // pictureOf returns the picture of a CID, and caches small ones. It scales one image at a time.
 func (c *call) pictureOf(cid string, side int) ([]byte, error) {
-	c.scaling.Lock()
-	defer c.scaling.Unlock()
 	if made, ok := c.pictures.Get(cid); ok && side == smallSide {
 		return made, nil
 	}
+	c.scaling.Lock()
+	defer c.scaling.Unlock()
 	if err := c.ctx.Err(); err != nil {
 		return nil, err // the browser has disconnected
 	}
