@@ -160,8 +160,11 @@ func (e *edit) storeAccount(old, next *account) {
 	if next.id != consensus.ByCluster { // which has no record
 		e.put(accountKeys+next.id, next)
 	}
+	if next.limits == old.limits {
+		return
+	}
 	for _, c := range e.byKey {
-		if c.Account == next.id && c.Parent == "" && next.limits != old.limits {
+		if c.Account == next.id && c.Parent == "" {
 			limited := *c
 			limited.limits = next.limits
 			e.put(c.key, &limited)
