@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -98,8 +97,11 @@ func (a *handlers) status(r *http.Request, c api.Cid) (any, error) {
 		return nil, err
 	}
 	info, err := a.statusOne(r.Context(), c, local)
-	line, encodeErr := new(statusEncoder).line(info)
-	return json.RawMessage(line), cmp.Or(err, encodeErr)
+	if err != nil {
+		return nil, err
+	}
+	line, err := new(statusEncoder).line(info)
+	return json.RawMessage(line), err
 }
 
 func (a *handlers) recoverOne(r *http.Request, c api.Cid) (any, error) {
