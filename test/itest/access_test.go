@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // expectAccess checks whether requests with a token are allowed through each peer. The requests
@@ -231,10 +233,7 @@ func TestStockClientsWithCredentials(t *testing.T) {
 // curl reads /access/self with curl, and checks the scopes.
 func curl(t *testing.T, p *Peer, args ...string) {
 	t.Helper()
-	program, err := exec.LookPath("curl")
-	if err != nil {
-		t.Skip("needs curl")
-	}
+	program := testkit.Program(t, "curl", "curl")
 	out, err := exec.Command(program, append(args, "-sf", p.API+"/access/self")...).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), `"scopes":["pin","add"]`) {
 		t.Errorf("curl %v: %v: the answer %s lacks the scopes pin and add", args, err, out)

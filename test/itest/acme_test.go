@@ -34,10 +34,7 @@ type pebble struct {
 
 // startPebble starts an authority whose certificates last so long.
 func startPebble(t *testing.T, lifetime time.Duration) *pebble {
-	exe, err := exec.LookPath("pebble")
-	if err != nil {
-		t.Skip("pebble is not installed")
-	}
+	exe := testkit.Program(t, "pebble", "pebble")
 	a := &pebble{dns: dnstest.Start(t), roots: x509.NewCertPool()}
 	model := httptest.NewTLSServer(nil) // lends its certificate for 127.0.0.1
 	defer model.Close()

@@ -3,7 +3,6 @@ package s3test
 import (
 	"errors"
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -17,10 +16,7 @@ import (
 func (c *cluster) tool(t *testing.T, name string, env ...string) func(...string) (string, error) {
 	printed := strings.NewReplacer("export ", "", "'", "", c.Peers[0].S3, c.url).
 		Replace(c.underlay(t, "s3", "key", "create", "-q"))
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed", name)
-	}
+	path := testkit.Program(t, name, name)
 	env = append(env, strings.Fields(printed)...)
 	return func(args ...string) (string, error) { return run(t, env, path, args...) }
 }
