@@ -7,7 +7,7 @@ type AuditEntry struct {
 	ID         string    `json:"id,omitempty"` // sorts in the order of the changes
 	At         time.Time `json:"at"`
 	Account    string    `json:"account,omitempty"`    // who made the change; empty: operator
-	Credential string    `json:"credential,omitempty"` // of the request
+	Credential string    `json:"credential,omitempty"` // used by the request
 	From       string    `json:"from,omitempty"`       // address of the client
 	Via        string    `json:"via,omitempty"`        // ID of the receiving peer
 	What       string    `json:"what"`                 // the command or route

@@ -56,7 +56,7 @@ type Version struct {
 	Denied bool `json:"denied,omitempty"`
 }
 
-// Takedown says who took a name down, and when.
+// Takedown records who took a name down, and when.
 type Takedown struct {
 	At time.Time `json:"at"`
 	By string    `json:"by,omitempty"`

@@ -89,11 +89,11 @@ func (c *devCluster) run(ctx context.Context) (err error) {
 		return err
 	}
 	fmt.Fprintf(c.env.stdout, "Starting %d peers in %s\n", c.size, c.dir)
-	ending := "Ctrl-C stops all peers and keeps their data."
+	stopHint := "Ctrl-C stops all peers and keeps their data."
 	if temporary {
-		ending = "Ctrl-C stops all peers and deletes their data. With --dir the data stays."
+		stopHint = "Ctrl-C stops all peers and deletes their data. With --dir the data stays."
 	}
-	err = errors.Join(c.attend(ctx, ending), c.stop(), c.removeFile())
+	err = errors.Join(c.supervise(ctx, stopHint), c.stop(), c.removeFile())
 	if keep = temporary && c.ready && askToKeep(c.env); keep {
 		c.env.printf("To continue, run:\n  underlay dev --dir %s\nThe system may clear that directory "+
 			"at its next start; move it to keep it longer.\n", c.dir)
@@ -132,9 +132,9 @@ func askToKeep(env environment) bool {
 	return false
 }
 
-// attend waits for the peers, describes them, and returns when ctx ends or none is left. ending is
-// the message that explains what Ctrl-C does.
-func (c *devCluster) attend(ctx context.Context, ending string) error {
+// supervise waits until the peers are ready, and prints their addresses and stopHint, which
+// explains Ctrl-C. It returns when ctx ends or all peers have exited.
+func (c *devCluster) supervise(ctx context.Context, stopHint string) error {
 	if err := c.awaitReady(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil // interrupted
@@ -146,7 +146,7 @@ func (c *devCluster) attend(ctx context.Context, ending string) error {
 	}
 	c.ready = true
 	c.describe()
-	fmt.Fprintln(c.env.stdout, ending)
+	fmt.Fprintln(c.env.stdout, stopHint)
 	return c.watch(ctx)
 }
 

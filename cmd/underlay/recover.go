@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/peer"
 )
 
-// recoverWord is what the user must type to confirm the command.
-const recoverWord = "recover"
+// confirmation is what the user must type to confirm the command.
+const confirmation = "recover"
 
 func recoverCommand(env environment) *cobra.Command {
 	var load func() (config.Config, error)
@@ -60,9 +60,9 @@ func recoverPeer(conf config.Config, yes bool, env environment) error {
 	}
 	if !yes {
 		fmt.Fprintf(env.stdout, "The peer in %s will become the only member of its cluster.\nType %q to "+
-			"confirm: ", conf.DataDir, recoverWord)
+			"confirm: ", conf.DataDir, confirmation)
 		line, _ := bufio.NewReader(env.stdin).ReadString('\n') // an error counts as a refusal
-		if strings.TrimSpace(line) != recoverWord {
+		if strings.TrimSpace(line) != confirmation {
 			return cli.UsageError{Err: errors.New("not confirmed; nothing was changed")}
 		}
 	}

@@ -19,8 +19,8 @@ import (
 
 // Key prefixes of the rules among the replicated values. The rule's ID follows.
 const (
-	rulePlace  = space.Deny + "/rule/"
-	purgePlace = space.Deny + "/purge/" // marks a rule whose purge is pending
+	rulePrefix  = space.Deny + "/rule/"
+	purgePrefix = space.Deny + "/purge/" // marks a rule whose purge is pending
 )
 
 // maxRules bounds the list, because it is read as a whole.
@@ -44,14 +44,17 @@ type Denylist struct {
 	mu            sync.Mutex                   // held while rules are read and applied
 }
 
-func tableAt(s records.State, place string) records.Table[wire.DenyRule] {
-	return records.NewTable[wire.DenyRule](s, place)
+func ruleTable(s records.State) records.Table[wire.DenyRule] {
+	return records.NewTable[wire.DenyRule](s, rulePrefix)
+}
+
+func purgeTable(s records.State) records.Table[wire.DenyRule] {
+	return records.NewTable[wire.DenyRule](s, purgePrefix)
 }
 
 // Open loads and enforces the rules that this peer knows.
 func Open(o Options) (*Denylist, error) {
-	d := &Denylist{o: o, rules: tableAt(o.State, rulePlace), pendingPurges: tableAt(o.State,
-		purgePlace)}
+	d := &Denylist{o: o, rules: ruleTable(o.State), pendingPurges: purgeTable(o.State)}
 	if err := d.apply(consensus.WithStale(context.Background())); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}
@@ -117,13 +120,13 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 
 // adding returns the operations that store a validated rule and its pending purge.
 func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []pinset.Op, err error) {
-	all, err := s.Values(ctx, rulePlace)
+	all, err := s.Values(ctx, rulePrefix)
 	if err != nil {
 		return nil, err
 	}
-	tables := []records.Table[wire.DenyRule]{tableAt(s, rulePlace)}
+	tables := []records.Table[wire.DenyRule]{ruleTable(s)}
 	if len(pathsOf(r.Rule)) > 0 {
-		tables = append(tables, tableAt(s, purgePlace))
+		tables = append(tables, purgeTable(s))
 	}
 	for _, table := range tables {
 		old, err := table.Get(ctx, idOf(r.Rule))

@@ -208,7 +208,7 @@ func TestPurge(t *testing.T) {
 		return slices.Equal(paths, want)
 	})
 	eventually(t, "that is noted", func() bool {
-		values, err := state.Values(ctx, purgePlace)
+		values, err := state.Values(ctx, purgePrefix)
 		return err == nil && len(values) == 0
 	})
 	if c.fails.Load() >= 0 || c.auth[0] != "Bearer secret" {
@@ -241,7 +241,7 @@ func TestNoCDN(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the note is gone", func() bool {
-		values, err := state.Values(t.Context(), purgePlace)
+		values, err := state.Values(t.Context(), purgePrefix)
 		return err == nil && len(values) == 0
 	})
 }

@@ -19,7 +19,7 @@ func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.O
 	if err != nil {
 		return nil, nil
 	}
-	if old, err := tableAt(s, rulePlace).Get(ctx, idOf(r.Rule)); err != nil || old.Revision != 0 {
+	if old, err := ruleTable(s).Get(ctx, idOf(r.Rule)); err != nil || old.Revision != 0 {
 		return nil, err
 	}
 	return adding(ctx, s, r)
@@ -27,7 +27,7 @@ func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.O
 
 // Reinstate returns the operations that undo TakeDown. An administrator's own rule stays.
 func Reinstate(ctx context.Context, s records.State, rule string) ([]pinset.Op, error) {
-	rules := tableAt(s, rulePlace)
+	rules := ruleTable(s)
 	old, err := rules.Get(ctx, idOf(rule))
 	if err != nil || old.Value.Reason != takenDown {
 		return nil, err
