@@ -167,9 +167,9 @@ func checkMode(pin, old api.Pin) error {
 // withOptions returns the decision for a pin with exactly these options. With opts.PinUpdate, other
 // options come from the pin of that CID.
 func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions) decision {
-	return func(api.Pin) (api.Pin, error) {
+	return func(old api.Pin) (api.Pin, error) {
 		pin := api.PinWithOpts(c, opts)
-		if !opts.PinUpdate.Defined() || opts.PinUpdate.Equals(c) {
+		if !opts.PinUpdate.Defined() || opts.PinUpdate.Equals(c) && !old.Defined() {
 			return pin, nil
 		}
 		from, _, err := p.PinRevision(ctx, opts.PinUpdate)
@@ -179,7 +179,9 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 		case from.Type != api.DataType:
 			return pin, badPin("a pin of type %s cannot be updated", from.Type)
 		}
-		from.Cid, from.PinUpdate = c, opts.PinUpdate
+		if !from.Cid.Equals(c) {
+			from.Cid, from.PinUpdate = c, opts.PinUpdate
+		}
 		if opts.Name != "" {
 			from.Name = opts.Name
 		}
