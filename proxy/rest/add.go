@@ -101,6 +101,9 @@ type trackedBody struct {
 
 // classify marks errors in the request body as client errors.
 func (b *trackedBody) classify(err error) error {
+	if fault.Status(err) == http.StatusBadRequest {
+		return err // it is explained already
+	}
 	if _, ok := errors.AsType[textproto.ProtocolError](err); ok {
 		return badRequest("read the upload: %w", err)
 	}

@@ -91,7 +91,7 @@ func TestRESTAddRefusesBadUploads(t *testing.T) {
 		"cut in a file": {"", form, "--x\r\nContent-Disposition: form-data; name=\"file\"; " +
 			"filename=\"f\"\r\n\r\nabc", "ends in the middle"},
 		"no CAR file": {"?format=car", form, "--x\r\nContent-Disposition: form-data; " +
-			"name=\"file\"; filename=\"f\"\r\n\r\nabc\r\n--x--\r\n", "f is not a CAR file"},
+			"name=\"file\"; filename=\"f\"\r\n\r\nabc\r\n--x--\r\n", `"f is not a CAR file`},
 		"no boundary":  {"", "multipart/form-data", "x", "no multipart boundary"},
 		"another type": {"", "application/json", "{}", "isn't multipart"},
 		"nocopy":       {"?nocopy=true", form, "--x--\r\n", "parameter nocopy invalid"},
