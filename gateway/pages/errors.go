@@ -85,6 +85,14 @@ func (h *holdErrors) Flush() {
 // Unwrap lets http.ResponseController set deadlines.
 func (h *holdErrors) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
+// isFailure reports whether an error is the gateway's fault. After a client has disconnected, its
+// request may end with any status.
+func isFailure(r *http.Request, status int) bool {
+	return status >= 500 && status != http.StatusServiceUnavailable &&
+		status != http.StatusGatewayTimeout && status != http.StatusNotImplemented &&
+		r.Context().Err() == nil
+}
+
 // writeError writes an error.
 func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErrors) {
 	h, status, message := w.Header(), held.status, strings.TrimSpace(held.message.String())
@@ -94,8 +102,7 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 	shown := p.explain(r, h, status, message)
 	if held.cause != nil && held.cause.status == status {
 		shown = held.cause.problem
-	} else if status >= 500 && status != http.StatusServiceUnavailable &&
-		status != http.StatusGatewayTimeout && status != http.StatusNotImplemented {
+	} else if isFailure(r, status) {
 		if shown.RequestID = request.ID(r.Context()); shown.RequestID == "" {
 			shown.RequestID = rand.Text()[:12]
 		}

@@ -2,10 +2,12 @@ package pages
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 )
@@ -90,6 +92,19 @@ func TestFailuresAreNumbered(t *testing.T) {
 		t.Errorf("the next failure: %v %q", again.Header, again.body)
 	}
 	checkOurs(t, got)
+}
+
+// A request that its client has cancelled fails through no fault of the gateway.
+func TestCancelledRequestsAreNotLogged(t *testing.T) {
+	var logged bytes.Buffer
+	p := newPages(t, Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	p.Errors(failing(500)).ServeHTTP(httptest.NewRecorder(),
+		httptest.NewRequestWithContext(ctx, http.MethodGet, "/ipns/site", nil))
+	if logged.Len() > 0 {
+		t.Errorf("logged %s", logged.String())
+	}
 }
 
 func TestFormOfErrors(t *testing.T) {
