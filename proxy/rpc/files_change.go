@@ -61,6 +61,9 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 			return nil, NoteFailure(r.Context(), err)
 		}
 		end = finish
+		if err := checkMove(r, root); err != nil {
+			return nil, err
+		}
 		node := a.on(r, root)
 		node.Blockstore = lockedStore{node.Blockstore}
 		return node, nil

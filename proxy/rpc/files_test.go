@@ -269,3 +269,29 @@ func TestFilesAreAlwaysFlushed(t *testing.T) {
 		t.Errorf("without a leader: status %d, %s", reply.StatusCode, reply.Text)
 	}
 }
+
+// Kubo deletes a folder that is moved into itself, in some cases without an error.
+func TestFolderCannotMoveIntoItself(t *testing.T) {
+	r := newRPCRig(t)
+	r.uploadTo(r.Command("files/write", []string{"/d/a/b/keep"}, "create", "true", "parents", "true"),
+		"kept")
+	before := r.post("files/stat", []string{"/"}).Text
+	for _, to := range []string{"/d/a", "/d/a/", "/d/a/b", "/d/a/b/", "/d/a/new", "/d/", "//d/./a/b"} {
+		got := r.post("files/mv", []string{"/d/a", to})
+		if got.StatusCode == http.StatusOK || !strings.Contains(got.Text, "into itself") {
+			t.Errorf("move to %s: status %d: %s", to, got.StatusCode, got.Text)
+		}
+		if after := r.post("files/stat", []string{"/"}).Text; after != before {
+			t.Fatalf("the move to %s has changed the root from %s to %s", to, before, after)
+		}
+	}
+	for _, allowed := range [][]string{{"/d/a/b/keep", "/d/a/b/keep"}, {"/d/a/b/keep", "/d/a/b/"},
+		{"/d/a", "/d/ab"}, {"/d/ab/b", "/d/"}, {"/d/b", "/"}} {
+		if got := r.post("files/mv", allowed); got.StatusCode != http.StatusOK {
+			t.Errorf("move %q: status %d: %s", allowed, got.StatusCode, got.Text)
+		}
+	}
+	if got := r.post("files/read", []string{"/b/keep"}).Text; got != "kept" {
+		t.Errorf("the moved file has %q", got)
+	}
+}
