@@ -52,7 +52,7 @@ const plainCBOR, plainJSON = 0x51, 0x200
 // otherFormat lets boxo's handler build the whole response. Conditions and ranges are applied here,
 // as for files.
 func (v *visit) otherFormat() error {
-	r := v.r.WithContext(context.WithValue(v.ctx, targetKey{}, v.target))
+	r := v.r.WithContext(context.WithValue(v.ctx, visitKey{}, v))
 	v.query.Del("uri")
 	if v.query.Has("entity-bytes") && !v.query.Has("dag-scope") {
 		v.query.Set("dag-scope", "entity")
@@ -149,12 +149,12 @@ func (f *formatted) Write(b []byte) (int, error) {
 // resolved is the backend of boxo's handler. It returns the version that the request resolved to.
 type resolved struct{ boxo.IPFSBackend }
 
-type targetKey struct{}
+type visitKey struct{}
 
 // ResolveMutable implements boxo.IPFSBackend.
 func (resolved) ResolveMutable(ctx context.Context,
 	_ path.Path) (path.ImmutablePath, time.Duration, time.Time, error) {
-	return ctx.Value(targetKey{}).(path.ImmutablePath), 0, time.Time{}, nil
+	return ctx.Value(visitKey{}).(*visit).target, 0, time.Time{}, nil
 }
 
 // GetIPNSRecord implements boxo.IPFSBackend.

@@ -127,8 +127,12 @@ func (v *visit) serve() error {
 		return fmt.Errorf("failed to resolve %s: %w", v.path, err)
 	}
 	if !v.wantsFile() {
+		p, err := v.walk(v.below)
+		if err == nil {
+			err = v.checkArchive(p)
+		}
 		// A CAR proves that a path is missing, so that is not an error here.
-		if _, err := v.walk(v.below); err != nil && statusOf(err) != http.StatusNotFound {
+		if err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
 		return v.otherFormat()

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/retrieval"
+
+	"github.com/underlay/underlay/gateway/policy"
 )
 
 // mostHeld bounds the part of a body that is held back. It is more than the server buffers, so a
@@ -39,10 +41,13 @@ type job struct {
 type jobKey struct{}
 
 // Abort cancels the request of ctx. If its response has not begun, the client gets the status.
-// Otherwise the response is aborted, so that no client considers it complete.
+// Otherwise the response is aborted, so that no client considers it complete. Denied content gets
+// the status of its rule.
 func Abort(ctx context.Context, status int, why error) {
 	kind := KindBroken
-	if status == http.StatusGone {
+	if denied, ok := errors.AsType[*policy.Denied](why); ok {
+		status = denied.Status
+	} else if status == http.StatusGone {
 		kind = KindSize
 	}
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {

@@ -1,0 +1,106 @@
+package content
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/ipfs/boxo/files"
+	boxo "github.com/ipfs/boxo/gateway"
+	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/gateway/hot"
+	"github.com/underlay/underlay/gateway/limits"
+)
+
+// checkArchive refuses impossible TARs and CARs, which boxo would report as server errors. It
+// leaves all other errors to boxo.
+func (v *visit) checkArchive(p place) error {
+	part, err := boxo.NewDagByteRange(v.query.Get("entity-bytes"))
+	hasRange := v.format == "car" && err == nil && p.cid().Type() == cid.DagProtobuf &&
+		cmp.Or(v.query.Get("dag-scope"), "entity") == "entity"
+	if v.format != "tar" && !hasRange {
+		return nil
+	}
+	switch n, err := v.o.Cache.Node(v.ctx, p.cid(), true); {
+	case err != nil:
+	case v.format == "tar" && n.Kind == hot.Other:
+		return refuse(http.StatusNotAcceptable, "%s is not a file or directory; use ?format=car", v.path)
+	case hasRange && n.Kind == hot.File && isReversed(part, n.Size):
+		return refuse(http.StatusBadRequest,
+			"entity-bytes ends before it begins in this file of %d bytes", n.Size)
+	}
+	return nil
+}
+
+// isReversed reports whether a range of a file has a negative length. Negative offsets count from
+// the end of the file.
+func isReversed(part boxo.DagByteRange, size int64) bool {
+	if part.To == nil {
+		return false
+	}
+	from, to := part.From, *part.To
+	if from < 0 {
+		from = max(size+from, 0)
+	}
+	if to < 0 {
+		to += size
+	}
+	return from-1 > to
+}
+
+// GetAll implements boxo.IPFSBackend. Boxo calls it for a TAR.
+func (b resolved) GetAll(ctx context.Context,
+	p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {
+	md, node, err := b.IPFSBackend.GetAll(ctx, p)
+	v := ctx.Value(visitKey{}).(*visit)
+	return md, v.withoutDenied(node, v.below), err
+}
+
+// withoutDenied hides the denied paths below a node, which is at the path below the root.
+func (v *visit) withoutDenied(node files.Node, below []string) files.Node {
+	if dir, ok := node.(files.Directory); ok {
+		return allowedDir{dir, v, below}
+	}
+	return node
+}
+
+// allowedDir is a directory without the entries whose paths are denied.
+type allowedDir struct {
+	files.Directory
+	v     *visit
+	below []string
+}
+
+// Entries implements files.Directory.
+func (d allowedDir) Entries() files.DirIterator { return allowedEntries{d.Directory.Entries(), d} }
+
+type allowedEntries struct {
+	files.DirIterator
+	dir allowedDir
+}
+
+// path returns the path of the current entry below the root.
+func (e allowedEntries) path() []string { return append(slices.Clip(e.dir.below), e.Name()) }
+
+// Next implements files.DirIterator. An error aborts the response here, because boxo keeps only its
+// text.
+func (e allowedEntries) Next() bool {
+	for e.DirIterator.Next() {
+		if e.dir.v.allowed(e.path()) == nil {
+			return true
+		}
+		_ = e.DirIterator.Node().Close() // it was not read
+	}
+	if err := e.Err(); err != nil {
+		limits.Abort(e.dir.v.ctx, http.StatusBadGateway, err)
+	}
+	return false
+}
+
+// Node implements files.DirEntry.
+func (e allowedEntries) Node() files.Node {
+	return e.dir.v.withoutDenied(e.DirIterator.Node(), e.path())
+}
