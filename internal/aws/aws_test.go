@@ -19,11 +19,22 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// openEmulated starts an AWS emulator and opens an account in it.
-func openEmulated(t *testing.T) *Cloud {
+// openEmulated starts an AWS emulator and opens an account in it. The emulator loads a service at
+// its first request, which may outlast a call's timeout, so that request is sent here without one.
+func openEmulated(t *testing.T, service string) *Cloud {
 	t.Helper()
 	setAWS(t, testkit.EmulateAWS(t))
-	return open(t)
+	cloud := open(t)
+	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
+	body := "Action=DescribeInstances&Version=" + ec2Version
+	if service == "ssm" {
+		header = http.Header{"X-Amz-Target": {"AmazonSSM.DescribeParameters"}}
+		body = "{}"
+	}
+	if _, err := cloud.send(t.Context(), service, header, []byte(body)); err != nil {
+		t.Fatal(err)
+	}
+	return cloud
 }
 
 func open(t *testing.T) *Cloud {
@@ -70,7 +81,7 @@ func launch(t *testing.T, cloud *Cloud, n int, tags map[string]string) (ids, add
 }
 
 func TestTaggedMachines(t *testing.T) {
-	cloud := openEmulated(t)
+	cloud := openEmulated(t, "ec2")
 	tags := map[string]string{"cluster": "prod", "role": "peer"}
 	ids, want := launch(t, cloud, 3, tags)
 	launch(t, cloud, 1, map[string]string{"cluster": "prod", "role": "other"})
@@ -97,7 +108,7 @@ func TestTaggedMachines(t *testing.T) {
 
 // Secrets come decrypted, and a backup arrives unchanged.
 func TestSecretsAndObjects(t *testing.T) {
-	cloud := openEmulated(t)
+	cloud := openEmulated(t, "ssm")
 	name := "/underlay/test/secret"
 	if err := cloud.parameter(t.Context(), "PutParameter",
 		map[string]any{"Name": name, "Value": "5e5e", "Type": "SecureString"}, &struct{}{}); err != nil {
@@ -157,7 +168,7 @@ func request(t *testing.T, method, url string) string {
 
 // Of several concurrent writers, only the first succeeds.
 func TestParameterIsWrittenOnce(t *testing.T) {
-	cloud := openEmulated(t)
+	cloud := openEmulated(t, "ssm")
 	p := cloud.Parameter("/underlay/test/genesis")
 	if got, err := p.Read(t.Context()); err != nil || got != "" {
 		t.Fatalf("before: %q, %v", got, err)
