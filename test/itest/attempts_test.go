@@ -43,19 +43,21 @@ func TestGuessedPasswordsAreLimitedOnAllListeners(t *testing.T) {
 			t.Fatalf("%s with the right password: status %d, want 200", url, status)
 		}
 	}
-	counts, last := make(map[int]int), make(map[string]int)
+	counts, limited := make(map[int]int), make(map[string]bool)
 	for n := range 40 {
 		url := urls[n%len(urls)]
-		last[url] = try(url, fmt.Sprintf("a guessed horse %d", n))
-		counts[last[url]]++
+		status := try(url, fmt.Sprintf("a guessed horse %d", n))
+		counts[status]++
+		// Not always the last status: the budget regains an attempt every few seconds.
+		limited[url] = limited[url] || status == http.StatusTooManyRequests
 	}
 	if counts[http.StatusUnauthorized] < 20 || counts[http.StatusTooManyRequests] < 5 ||
 		len(counts) != 2 {
 		t.Errorf("statuses of 40 wrong passwords: %v, want at least 20 times 401, then 429", counts)
 	}
 	for _, url := range urls {
-		if last[url] != http.StatusTooManyRequests {
-			t.Errorf("%s, last wrong password: status %d, want 429", url, last[url])
+		if !limited[url] {
+			t.Errorf("%s: no wrong password got the status 429", url)
 		}
 		if status := try(url, "correct horse"); status != http.StatusOK {
 			t.Errorf("%s, right password after wrong ones: status %d, want 200", url, status)

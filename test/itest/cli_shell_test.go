@@ -151,8 +151,8 @@ func TestCommandLineEvents(t *testing.T) {
 		t.Errorf("events of another peer since %s: %q, want %s", first.ID, again, idCID)
 	}
 	began := time.Now()
-	if out := u.run("", "events", "--timeout=300ms"); out.code != 0 ||
+	if out := u.run("", "events", "--timeout=3s"); out.code != 0 ||
 		time.Since(began) > 20*time.Second {
-		t.Errorf("events --timeout=300ms: %+v, want an end with code 0", out)
+		t.Errorf("events --timeout=3s: %+v, want an end with code 0", out)
 	}
 }

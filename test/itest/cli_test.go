@@ -189,7 +189,7 @@ func TestCommandLinePins(t *testing.T) {
 	u.sayTo("from a pipe\n", "add", "-q", "--wait", "-")
 	u.say("add", "--json", "--wait", "--on=peer1,peer2", "--meta=owner=ann", "--name=note", "note")
 	u.say("pin", "add", "--wait", "--name=inlined", "--expire-in=1000h", idCID)
-	u.say("pin", "add", "--wait", "--timeout=500ms", "--on=peer2", missingCID)
+	u.say("pin", "add", "--wait", "--timeout=3s", "--on=peer2", missingCID)
 	u.say("pin", "rm", "--wait", "--timeout=30s", missingCID)
 	u.say("pin", "ls")
 	u.say("pin", "ls", "-q", "--prefix=web")

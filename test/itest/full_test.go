@@ -131,7 +131,8 @@ func TestFilesFillTheCluster(t *testing.T) {
 func TestRefusedBlocksAreNotMissing(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	c.Peers[0].mustAdd(t, randomContent(1, 8<<20), "")
+	large := c.Peers[0].mustAdd(t, randomContent(1, 8<<20), "")
+	Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(large, len(c.Peers)) })
 	leader := c.leader()
 	full, away := c.others(leader)[0], c.others(leader)[1]
 	c.Stop(full)

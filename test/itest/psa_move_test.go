@@ -14,9 +14,8 @@ func TestRequestsOfMovedPins(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t,
 		"cluster:\n  replication_min: 1\n  replication_max: 1\n"))
-	const total = 12
 	var made []PinRequest
-	for n := range total {
+	for n := 0; n < 12 || c.isBalanced(); n++ { // the holders depend on the random peer IDs
 		name := fmt.Sprintf("request %d", n)
 		m, err := c.Peers[n%len(c.Peers)].RequestPin(InlineCID(name), name)
 		if err != nil {
@@ -45,6 +44,12 @@ func TestRequestsOfMovedPins(t *testing.T) {
 				slices.Collect(maps.Keys(left)), theirs)
 		}
 	}
+}
+
+// isBalanced reports whether the peers' numbers of pins differ by at most one.
+func (c *Cluster) isBalanced() bool {
+	counts := slices.Collect(maps.Values(c.spread()))
+	return len(counts) == len(c.Peers) && slices.Max(counts)-slices.Min(counts) < 2
 }
 
 // rebalance rebalances the pins, and returns the CIDs of those with new holders.

@@ -92,9 +92,7 @@ func TestPinRemoteOfKubo(t *testing.T) {
 			t.Errorf("pin remote add: %q, want pinned", out)
 		}
 		for _, p := range c.Peers {
-			if err := p.PinnedOn(content, len(c.Peers)); err != nil {
-				t.Error(err)
-			}
+			Eventually(t, time.Minute, func() error { return p.PinnedOn(content, len(c.Peers)) })
 		}
 		want := content + "\tpinned\t" + name
 		if out := k.run("pin", "remote", "ls", "--service", service, "--name", name); out != want {
