@@ -224,6 +224,9 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 	a.awaitReady()
 	b.awaitReady()
 	for n := range 10 {
+		if a.Consensus().Leader != a.ID() {
+			a, b = b, a
+		}
 		root, leaf := a.addTree(fmt.Sprint("doubtful ", n))
 		b.stop() // it leaves a, which leads, without a majority
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
@@ -235,7 +238,7 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		if _, err := a.connector.Collect(t.Context(), a.node.Blockstore); err != nil {
 			t.Fatal(err)
 		}
-		b = startPeer(t, testOptions(filepath.Join(dir, "b"), addrs[1], addrs...))
+		b = startPeer(t, testOptions(b.opts.Dir, b.opts.Listen, addrs...))
 		a.awaitReady()
 		b.awaitReady()
 		if !errors.Is(err, consensus.ErrUnknownOutcome) {
