@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -54,7 +57,7 @@ func (x *Target) measure() {
 	x.t.Helper()
 	x.request(scaled(100, 1000)) // warms up
 	x.calm = x.request(scaled(200, 2000))
-	x.goroutines, x.resident = x.stacks(), x.memory("VmRSS")
+	x.goroutines, x.resident = x.countGoroutines(), x.memory("VmRSS")
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", x.PID), []byte("5"), 0); err != nil {
 		x.t.Fatal(err)
 	}
@@ -117,12 +120,40 @@ func (x *Target) Withstand(extraMiB int, attack func(ctx context.Context, ready 
 		x.t.Errorf("the attack took %d MiB of memory, want at most %d", peak-x.resident, extraMiB)
 	}
 	x.http.CloseIdleConnections()
-	Eventually(x.t, time.Minute, func() error {
-		if now := x.stacks(); now > x.goroutines+20 {
+	x.awaitGoroutines(x.goroutines + 20)
+}
+
+// awaitGoroutines waits until the process has at most so many goroutines. Thousands of bitswap
+// sessions end one at a time, and a dump of their stacks would stop the process for seconds. So
+// only a failure dumps them.
+func (x *Target) awaitGoroutines(most int) {
+	x.t.Helper()
+	reached := false
+	defer func() {
+		if !reached {
+			x.t.Logf("the most common stacks:\n%s", mostCommon(x.stacks()))
+		}
+	}()
+	Eventually(x.t, 2*time.Minute, func() error {
+		if now := x.countGoroutines(); now > most {
 			return fmt.Errorf("%d goroutines after the attack, %d before", now, x.goroutines)
 		}
 		return nil
 	})
+	reached = true
+}
+
+func (x *Target) countGoroutines() (n int) {
+	x.t.Helper()
+	metrics, err := x.Do(http.MethodGet, x.API+"/metrics")
+	if err == nil {
+		_, value, _ := strings.Cut(string(metrics), "\ngo_goroutines ")
+		_, err = fmt.Sscan(value, &n)
+	}
+	if err != nil {
+		x.t.Fatalf("read go_goroutines: %v", err)
+	}
+	return n
 }
 
 // memory returns a field of /proc/PID/status in MiB.
@@ -145,8 +176,23 @@ func (x *Target) memory(field string) int {
 	return 0
 }
 
-// stacks returns the number of goroutines of the process.
-func (x *Target) stacks() int {
+// mostCommon returns an example and the count for each of the three most common stacks.
+func mostCommon(stacks []string) (text string) {
+	line := regexp.MustCompile(`\.go:\d+`)
+	groups := make(map[string][]string)
+	for _, stack := range stacks {
+		key := fmt.Sprint(line.FindAllString(stack, -1))
+		groups[key] = append(groups[key], stack)
+	}
+	sorted := slices.SortedFunc(maps.Values(groups), func(a, b []string) int { return len(b) - len(a) })
+	for _, same := range sorted[:min(3, len(sorted))] {
+		text += fmt.Sprintf("%d like goroutine %s\n", len(same), same[0])
+	}
+	return text
+}
+
+// stacks returns the stack of each goroutine of the process.
+func (x *Target) stacks() []string {
 	x.t.Helper()
 	answer, err := x.RPC("diag/profile", "profile-time=0", "collectors=goroutines-stack")
 	if err != nil {
@@ -169,10 +215,10 @@ func (x *Target) stacks() int {
 		if err != nil {
 			x.t.Fatal(err)
 		}
-		return strings.Count(string(raw), "\ngoroutine ") + 1
+		return strings.Split(string(raw), "\ngoroutine ")
 	}
 	x.t.Fatal("diag/profile has no goroutines")
-	return 0
+	return nil
 }
 
 // attacker sends requests from its own address on loopback.
