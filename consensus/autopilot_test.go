@@ -51,8 +51,8 @@ func TestDeadMemberIsRemoved(t *testing.T) {
 	}
 	_, followers := tc.leader()
 	first, second := followers[0], followers[1]
-	first.stop()
 	began := time.Now()
+	first.stop()
 	eventually(t, func() bool { return !slices.Contains(members(), first.id) })
 	if took := time.Since(began); took < grace-tc.peers[0].opts.Heartbeat {
 		t.Errorf("removed after %s, before the grace period of %s was over", took, grace)

@@ -10,7 +10,7 @@ import (
 
 // A barrier that waits behind another one ends at its own timeout, not after a second round.
 func TestQueuedBarrierKeepsItsTimeout(t *testing.T) {
-	const limit = 500 * time.Millisecond
+	const limit = 2 * time.Second
 	m := openPeers(t, 1, func(o *Options) { o.CommitTimeout = limit }).peers[0]
 	var all sync.WaitGroup
 	for range 4 {

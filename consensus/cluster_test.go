@@ -101,6 +101,10 @@ func startCluster(t testing.TB, n int, tune func(*Options)) *testCluster {
 	return tc
 }
 
+// steadyHeartbeat is for tests that need one leader throughout. Its lease outlasts the stalls of a
+// busy machine.
+const steadyHeartbeat = 2 * time.Second
+
 func (m *member) start() {
 	m.t.Helper()
 	c, err := Open(m.opts)

@@ -54,7 +54,7 @@ func TestElectionTimes(t *testing.T) {
 
 // A disconnected peer that returns does not unseat the leader.
 func TestReturningPeersDoNotDisturbTheLeader(t *testing.T) {
-	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = 0 })
+	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
 	leader, followers := tc.leader()
 	term := leader.Status().Term
 	for range 5 {

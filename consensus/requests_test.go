@@ -48,7 +48,7 @@ func (w *witness) Write(line []byte) (int, error) {
 func (w *witness) watch(o *Options) {
 	o.Logger = slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})).With(
 		"peer", o.Host.ID())
-	o.Tracer = w.tracer
+	o.Tracer, o.Heartbeat = w.tracer, steadyHeartbeat
 }
 
 // containing returns the log lines that contain all of these texts.

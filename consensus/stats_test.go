@@ -29,7 +29,7 @@ func (o *observed) observers(t testing.TB) Observers {
 func TestStats(t *testing.T) {
 	o := new(observed)
 	tc := startCluster(t, 3, func(opts *Options) {
-		opts.Observe = o.observers(t)
+		opts.Observe, opts.Heartbeat = o.observers(t), steadyHeartbeat
 		opts.SnapshotEntries, opts.SnapshotInterval = 8, 50*time.Millisecond
 	})
 	leader, followers := tc.leader()

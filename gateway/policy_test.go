@@ -203,14 +203,12 @@ func TestDeniedAfterCaching(t *testing.T) {
 	p := policy.Open(policy.Options{})
 	metrics := prometheus.NewRegistry()
 	g := start(t, Options{Node: node, Policy: p, Metrics: metrics})
-	for range 3 {
+	eventually(t, "two answers come from memory", func() bool {
 		if got := ask(t, "GET", g.url+file.String()); !bytes.Equal(got.body, data) {
 			t.Fatalf("before: %s, %d bytes", got.Status, len(got.body))
 		}
-	}
-	if hits := figure(t, metrics, "underlay_gateway_cache_hits_total", "answers"); hits < 2 {
-		t.Fatalf("%v answers came from memory", hits)
-	}
+		return figure(t, metrics, "underlay_gateway_cache_hits_total", "answers") >= 2
+	})
 	deny(t, p, "/ipfs/"+under(t, node, file, "").String()) // the file itself
 	if got := ask(t, "GET", g.url+file.String()); got.StatusCode != gone {
 		t.Errorf("the file: %s", got.Status)

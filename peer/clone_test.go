@@ -46,11 +46,8 @@ func TestCloneIsRefused(t *testing.T) {
 		v, err := original.Vitals(t.Context())
 		return err == nil && len(v.Apart) == 1 && strings.Contains(v.Apart[0], "identity")
 	})
-	for _, p := range []*running{member, original} {
-		if err := p.Ready(); err != nil {
-			t.Errorf("%s: %v", p.opts.Name, err)
-		}
-	}
+	member.awaitReady()
+	original.awaitReady()
 
 	original.stop()
 	one.Listen, one.Discovery = addrs[3], fixedPlaces(addrs[:1])
@@ -60,7 +57,5 @@ func TestCloneIsRefused(t *testing.T) {
 	clone := startPeer(t, copied)
 	clone.awaitReady()
 	refused(t, one)
-	if err := clone.Ready(); err != nil {
-		t.Errorf("the copy that was there first: %v", err)
-	}
+	clone.awaitReady() // it was there first
 }

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/underlay/underlay/internal/gatewayconf"
@@ -245,26 +246,28 @@ func TestReaderThatStopsIsCut(t *testing.T) {
 
 // A reader needs only keep the average pace, however long the download takes.
 func TestSteadyReaderIsServed(t *testing.T) {
-	clock := &slowWriter{ResponseWriter: httptest.NewRecorder(), delay: time.Millisecond}
-	// 10 ms for each piece.
-	p := &paced{ResponseWriter: clock, rate: piece * 100, grace: 20 * time.Millisecond,
-		credit: 20 * time.Millisecond}
-	for range 200 {
-		if _, err := p.Write(make([]byte, piece)); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		clock := &slowWriter{ResponseWriter: httptest.NewRecorder(), delay: time.Millisecond}
+		// 10 ms for each piece.
+		p := &paced{ResponseWriter: clock, rate: piece * 100, grace: 20 * time.Millisecond,
+			credit: 20 * time.Millisecond}
+		for range 200 {
+			if _, err := p.Write(make([]byte, piece)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if p.credit < p.grace/2 {
-		t.Errorf("after %s at ten times the pace only %s of %s are left", 200*clock.delay,
-			p.credit, p.grace)
-	}
-	clock.delay = 25 * time.Millisecond // slower than the pace by a factor of 2.5
-	for range 2 {
-		_, _ = p.Write(make([]byte, piece))
-	}
-	if p.credit > 0 {
-		t.Errorf("a reader below the pace has %s left", p.credit)
-	}
+		if p.credit < p.grace/2 {
+			t.Errorf("after %s at ten times the pace only %s of %s are left", 200*clock.delay,
+				p.credit, p.grace)
+		}
+		clock.delay = 25 * time.Millisecond // slower than the pace by a factor of 2.5
+		for range 2 {
+			_, _ = p.Write(make([]byte, piece))
+		}
+		if p.credit > 0 {
+			t.Errorf("a reader below the pace has %s left", p.credit)
+		}
+	})
 }
 
 // slowWriter delays each write.

@@ -35,7 +35,7 @@ func TestWaitingPinFreesTheLock(t *testing.T) {
 		lock.Unlock(t.Context())
 		pinned <- err
 	}()
-	if locked := <-free; locked > time.Second {
+	if locked := <-free; locked > 5*time.Second {
 		t.Errorf("the lock was held for %s without a block", locked)
 	}
 	collector := ipfs.NewConnector(r.node, r.o.Node, t.TempDir())

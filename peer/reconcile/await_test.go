@@ -67,7 +67,7 @@ func TestAwaitHeld(t *testing.T) {
 
 	late := makeTree(t, "in the end")
 	reply := g.asking(g.pinWithoutLeaf(late), g.feed.index())
-	g.add(late.left)
+	g.supply(late.left)
 	if got := <-reply; !got.Held {
 		t.Errorf("reply after the last block came: %+v", got)
 	}

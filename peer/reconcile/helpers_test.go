@@ -291,6 +291,16 @@ func (g *rig) add(nodes ...ipld.Node) {
 	}
 }
 
+// supply stores blocks that a fetch is waiting for. The exchange misses blocks that arrive before
+// the fetch has asked it, so supply waits for the request for the last block.
+func (g *rig) supply(nodes ...ipld.Node) {
+	g.t.Helper()
+	g.eventually("the exchange wants the block", func() bool {
+		return slices.Contains(g.node.Bitswap.GetWantlist(), nodes[len(nodes)-1].Cid())
+	})
+	g.add(nodes...)
+}
+
 // addTree stores a tree on the node.
 func (g *rig) addTree(name string) tree {
 	g.t.Helper()

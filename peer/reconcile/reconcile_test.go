@@ -255,6 +255,6 @@ func TestFillingEndsWithThePinsOfTheStart(t *testing.T) {
 		t.Error("the peer lacks a pin, and is not filling")
 	}
 	g.feed.set(makeTree(t, "later").pin(api.PinModeRecursive))
-	g.addTree("at the start")
+	g.supply(first.left, first.right, first.root)
 	g.eventually("only later work is left", func() bool { return !g.Backfilling() })
 }

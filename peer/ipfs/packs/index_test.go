@@ -13,7 +13,9 @@ import (
 // written.
 func TestIndexCacheHoldsWhatIsReadOften(t *testing.T) {
 	s := &Store{opts: Options{Logger: slog.New(slog.DiscardHandler)}}
-	db, err := pebble.Open(t.TempDir(), s.indexOptions())
+	options := s.indexOptions()
+	options.DisableAutomaticCompactions = true // their reads would count as misses
+	db, err := pebble.Open(t.TempDir(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
