@@ -70,6 +70,10 @@ const everySite = `ipfs: {API: {HTTPHeaders: {Access-Control-Allow-Origin: ["*"]
 func startTargets(t *testing.T) (model, ours *target) {
 	t.Helper()
 	peers := stock.New(t, size)
+	for _, h := range peers.Hosts { // the leader must stay the same, even on a busy machine
+		h.Env = []string{"CLUSTER_RAFT_HEARTBEATTIMEOUT=3s", "CLUSTER_RAFT_ELECTIONTIMEOUT=3s",
+			"CLUSTER_RAFT_LEADERLEASETIMEOUT=3s", "CLUSTER_RAFT_WAITFORLEADERTIMEOUT=1m"}
+	}
 	for _, h := range peers.Hosts {
 		h.InitKubo()
 	}

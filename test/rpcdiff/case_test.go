@@ -31,6 +31,7 @@ type step struct {
 	omitted  []string      // fields of the answer to ignore, such as "header Content-Length"
 	filter   string        // a regular expression for the lines to compare; empty: all
 	anyOrder bool          // the order of lines does not matter
+	repeats  bool          // repeated lines count once
 	cut      time.Duration // stops reading an endless answer after this time
 }
 
@@ -56,6 +57,7 @@ func (s step) omit(fields ...string) step {
 }
 func (s step) only(pattern string) step      { s.filter = pattern; return s }
 func (s step) inAnyOrder() step              { s.anyOrder = true; return s }
+func (s step) withoutRepeats() step          { s.repeats = true; return s }
 func (s step) cutAfter(d time.Duration) step { s.cut = d; return s }
 func (s step) capture(name, pattern string) step {
 	s.captures = slices.Concat(s.captures, []apidiff.Capture{{Name: name, Pattern: pattern}})

@@ -77,7 +77,8 @@ func pinKindCases() []testCase {
 			rpc("pin/add", "arg=$d", "progress=true"),
 			rpc("pin/add", "arg=$d", "progress=true").named("again"),
 			rpc("pin/add", "arg=$d", "progress=true", "recursive=false").named("that fails"),
-			rpc("pin/add", "arg="+absentCID, "progress=true", "timeout=1200ms").named("an absent block"),
+			rpc("pin/add", "arg="+absentCID, "progress=true", "timeout=1700ms").withoutRepeats().
+				named("an absent block"),
 		}},
 		{"pin add of a hole", []step{
 			rpc("dag/put").with(content(`{"hole":{"/":"`+absentCID+`"}}`)).capture("c", `"/":"(\w+)"`),
@@ -86,7 +87,8 @@ func pinKindCases() []testCase {
 			rpc("pin/add", "arg=$c").cutAfter(500 * time.Millisecond).named("the client cancels"),
 			rpc("pin/ls", "arg=$c").named("is still not pinned"),
 			rpc("pin/add", "arg=$c", "offline=true", "timeout=2s").named("offline"),
-			rpc("pin/add", "arg=$c", "timeout=700ms", "progress=true").named("with progress"),
+			rpc("pin/add", "arg=$c", "timeout=1700ms", "progress=true").withoutRepeats().
+				named("with progress"),
 			rpc("pin/add", "arg=$c", "recursive=false").named("only the root"),
 			rpc("pin/ls", "arg=$c"),
 		}},

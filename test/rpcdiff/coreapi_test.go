@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -132,9 +133,27 @@ func (p *swarmProvider) MakeAPISwarm(t *testing.T, ctx context.Context, _, onlin
 		if err != nil {
 			return nil, err
 		}
-		apis = append(apis, offline)
+		apis = append(apis, suiteAPI{offline})
 	}
 	return apis, nil
+}
+
+// suiteAPI adapts kubo's RPC client to kubo's suite, which compares the error of a cancelled
+// Publish with context.Canceled. The client wraps that error.
+type suiteAPI struct{ iface.CoreAPI }
+
+// PubSub implements iface.CoreAPI.
+func (a suiteAPI) PubSub() iface.PubSubAPI { return suitePubSub{a.CoreAPI.PubSub()} }
+
+type suitePubSub struct{ iface.PubSubAPI }
+
+// Publish implements iface.PubSubAPI.
+func (p suitePubSub) Publish(ctx context.Context, topic string, data []byte) error {
+	err := p.PubSubAPI.Publish(ctx, topic, data)
+	if errors.Is(err, context.Canceled) {
+		return context.Canceled
+	}
+	return err
 }
 
 // wipe removes the pins, keys and blocks of earlier tests from a peer.

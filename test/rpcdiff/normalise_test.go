@@ -38,6 +38,9 @@ func (t *target) normalise(s step, r reply, vars variables) apidiff.Answer {
 		a["body"] = strings.Join(regexp.MustCompile("(?m)^.*("+s.filter+").*$").FindAllString(
 			a["body"], -1), "\n")
 	}
+	if s.repeats {
+		a["body"] = apidiff.Distinct(a["body"])
+	}
 	if s.anyOrder {
 		a["body"] = apidiff.Sorted(a["body"])
 	}

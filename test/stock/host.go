@@ -22,6 +22,7 @@ type Host struct {
 	Dir           string // has the directories ipfs and cluster
 	ID            string // of the cluster peer; set by Cluster.InitPeers
 	Kubo, Cluster *Process
+	Env           []string // further settings of the cluster peer, as NAME=value
 
 	t      testing.TB
 	secret string
@@ -104,7 +105,7 @@ func (h *Host) kuboEnv() []string {
 
 // clusterEnv sets addresses, turns off mDNS, and makes raft log its elections.
 func (h *Host) clusterEnv() []string {
-	return []string{
+	return append([]string{
 		"IPFS_CLUSTER_PATH=" + filepath.Join(h.Dir, "cluster"),
 		"CLUSTER_PEERNAME=" + filepath.Base(h.Dir),
 		"CLUSTER_SECRET=" + h.secret,
@@ -116,7 +117,7 @@ func (h *Host) clusterEnv() []string {
 		"CLUSTER_PINSVCAPI_HTTPLISTENMULTIADDRESS=" + localAddr(h.pinningService),
 		"CLUSTER_IPFSPROXY_NODEMULTIADDRESS=" + localAddr(h.kuboAPI),
 		"CLUSTER_IPFSHTTP_NODEMULTIADDRESS=" + localAddr(h.kuboAPI),
-	}
+	}, h.Env...)
 }
 
 // Service runs a command of ipfs-cluster-service. An error fails the test.
