@@ -167,9 +167,16 @@ func (f *pins) List(_ context.Context, q unfinished.Query) (l unfinished.List, e
 	return l, nil
 }
 
+// record adds a change to asked. The console changes selected pins in parallel.
+func (f *pins) record(change string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.asked = append(f.asked, change)
+}
+
 // Recover implements console.Pins.
 func (f *pins) Recover(_ context.Context, c api.Cid) (api.GlobalPinInfo, error) {
-	f.asked = append(f.asked, "recover "+c.String())
+	f.record("recover "+c.String())
 	return api.GlobalPinInfo{}, f.fails
 }
 
@@ -179,7 +186,7 @@ func (f *pins) RepinAt(_ context.Context, c api.Cid, o api.PinOptions,
 	if revision != max(f.revisions[c], 1) {
 		return api.Pin{}, consensus.ErrConflict
 	}
-	f.asked = append(f.asked, fmt.Sprintf("repin %s %q %d-%d %v %s %v", c, o.Name,
+	f.record(fmt.Sprintf("repin %s %q %d-%d %v %s %v", c, o.Name,
 		o.ReplicationFactorMin, o.ReplicationFactorMax,
 		api.PeersToStrings(o.UserAllocations), o.ExpireAt.UTC().Format(time.DateTime), o.Metadata))
 	return api.Pin{}, f.fails
@@ -187,13 +194,13 @@ func (f *pins) RepinAt(_ context.Context, c api.Cid, o api.PinOptions,
 
 // PinPath implements console.Pins.
 func (f *pins) PinPath(_ context.Context, path string, o api.PinOptions) (api.Pin, error) {
-	f.asked = append(f.asked, fmt.Sprintf("pin %s %q %v", path, o.Name, o.Metadata))
+	f.record(fmt.Sprintf("pin %s %q %v", path, o.Name, o.Metadata))
 	return f.all[0], f.fails
 }
 
 // BeginRemoval implements console.Pins.
 func (f *pins) BeginRemoval(_ context.Context, r removal.Removal) (string, error) {
-	f.asked = append(f.asked, fmt.Sprintf("removal of %d: %s", r.Pins, r.Title))
+	f.record(fmt.Sprintf("removal of %d: %s", r.Pins, r.Title))
 	return "removal1", nil
 }
 
@@ -202,9 +209,7 @@ func (f *pins) Remove(_ context.Context, id string, c api.Cid, revision uint64) 
 	if revision != 0 && revision != max(f.revisions[c], 1) {
 		return consensus.ErrConflict
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.asked = append(f.asked, "remove "+c.String()+" in "+id)
+	f.record("remove "+c.String()+" in "+id)
 	return f.fails
 }
 
@@ -215,7 +220,7 @@ func (f *pins) Removals(context.Context, int) ([]removal.Removal, error) {
 
 // UndoRemoval implements console.Pins.
 func (f *pins) UndoRemoval(_ context.Context, id string) (removal.Removal, error) {
-	f.asked = append(f.asked, "undo "+id)
+	f.record("undo "+id)
 	return removal.Removal{Pins: 3}, f.fails
 }
 
