@@ -181,7 +181,8 @@ func (s *side) add(url string, content io.Reader, query string) (string, error) 
 	}
 	lines := bytes.Split(bytes.TrimSpace(answer), []byte("\n"))
 	var added struct{ Hash string }
-	return added.Hash, json.Unmarshal(lines[len(lines)-1], &added)
+	err = json.Unmarshal(lines[len(lines)-1], &added)
+	return added.Hash, err
 }
 
 // upload posts a file to a command of the RPC API, without a timeout, and returns the answer.

@@ -28,8 +28,9 @@ func TestServiceAnswersOverTheNetwork(t *testing.T) {
 	}
 	client := rpc.NewClient(caller, serviceProtocol)
 	greet := func() (hello Hello, err error) {
-		return hello, client.CallContext(t.Context(), server.ID(), "Peer", "Hello",
+		err = client.CallContext(t.Context(), server.ID(), "Peer", "Hello",
 			Hello{Name: "two", Node: caller.ID()}, &hello)
+		return hello, err
 	}
 	if hello, err := greet(); err != nil || hello.Name != "one to two" || hello.Node != caller.ID() ||
 		len(hello.Members) != 1 {

@@ -41,7 +41,8 @@ func (p *Peer) MakeToken(name, scopes string) (id, token string, err error) {
 		return "", "", err
 	}
 	var made struct{ ID, Token string }
-	return made.ID, made.Token, json.Unmarshal(answer, &made)
+	err = json.Unmarshal(answer, &made)
+	return made.ID, made.Token, err
 }
 
 // mustToken creates a token for a test that cannot go on without it.

@@ -30,7 +30,8 @@ func (p *Peer) received() (n int, err error) {
 		return 0, err
 	}
 	var stat struct{ BlocksReceived int }
-	return stat.BlocksReceived, json.Unmarshal([]byte(out), &stat)
+	err = json.Unmarshal([]byte(out), &stat)
+	return stat.BlocksReceived, err
 }
 
 func (p *Peer) expectNoBitswap(t *testing.T) { p.expectBitswap(t, 0) }
@@ -50,7 +51,8 @@ func (p *Peer) repoSize() (n int, err error) {
 		return 0, err
 	}
 	var stat struct{ RepoSize int }
-	return stat.RepoSize, json.Unmarshal([]byte(out), &stat)
+	err = json.Unmarshal([]byte(out), &stat)
+	return stat.RepoSize, err
 }
 
 // Every peer serves unpinned content of another one, through the RPC API and through the gateway.

@@ -42,7 +42,8 @@ func (p *Peer) Add(content []byte, query string) (string, error) {
 		return "", err
 	}
 	var added struct{ Hash string }
-	return added.Hash, json.Unmarshal(answer, &added)
+	err = json.Unmarshal(answer, &added)
+	return added.Hash, err
 }
 
 // mustAdd is Add for a test that cannot go on without the file.
@@ -95,7 +96,8 @@ func (p *Peer) PutBlock(content []byte) (string, error) {
 		return "", err
 	}
 	var put struct{ Key string }
-	return put.Key, json.Unmarshal(answer, &put)
+	err = json.Unmarshal(answer, &put)
+	return put.Key, err
 }
 
 // mustPut is PutBlock for a test that cannot go on without the block.
@@ -115,7 +117,8 @@ func (p *Peer) putDAG(query, node string) (string, error) {
 		return "", err
 	}
 	var put struct{ Cid map[string]string }
-	return put.Cid["/"], json.Unmarshal(answer, &put)
+	err = json.Unmarshal(answer, &put)
+	return put.Cid["/"], err
 }
 
 // Upload sends one file to a command of the RPC API, as `curl -F` does, and returns the answer.

@@ -151,7 +151,8 @@ type consensusStatus struct {
 }
 
 func (p *Peer) consensus() (s consensusStatus, err error) {
-	return s, p.get("/health/consensus", &s)
+	err = p.get("/health/consensus", &s)
+	return s, err
 }
 
 // leader waits until a running peer is the leader, and returns it.

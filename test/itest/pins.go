@@ -51,12 +51,14 @@ func (p *Peer) Allocations() (map[string]string, error) {
 
 // Allocation returns one pin of the pinset as the peer reports it.
 func (p *Peer) Allocation(cid string) (pin api.Pin, err error) {
-	return pin, p.get("/allocations/"+cid, &pin)
+	err = p.get("/allocations/"+cid, &pin)
+	return pin, err
 }
 
 // Status returns the status of a pin on every peer, as this peer reports it.
 func (p *Peer) Status(cid string) (info api.GlobalPinInfo, err error) {
-	return info, p.get("/pins/"+cid, &info)
+	err = p.get("/pins/"+cid, &info)
+	return info, err
 }
 
 // PinnedOn returns nil if exactly n peers hold the pin.

@@ -35,12 +35,14 @@ func (p *Peer) RequestPin(cid, name string) (made PinRequest, err error) {
 	if err != nil {
 		return made, err
 	}
-	return made, json.Unmarshal(answer, &made)
+	err = json.Unmarshal(answer, &made)
+	return made, err
 }
 
 // PinRequest returns a request as this peer shows it.
 func (p *Peer) PinRequest(id string) (found PinRequest, err error) {
-	return found, p.get(p.PSA+"/pins/"+id, &found)
+	err = p.get(p.PSA+"/pins/"+id, &found)
+	return found, err
 }
 
 // DeleteRequest deletes a request through this peer.
@@ -56,7 +58,8 @@ func (p *Peer) PinRequests(filters ...string) (list PinList, err error) {
 		key, value, _ := strings.Cut(f, "=")
 		query.Add(key, value)
 	}
-	return list, p.get(p.PSA+"/pins?"+query.Encode(), &list)
+	err = p.get(p.PSA+"/pins?"+query.Encode(), &list)
+	return list, err
 }
 
 // anyStatus is the filter for requests of every status.
