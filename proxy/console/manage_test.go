@@ -188,7 +188,9 @@ func TestCachedPicturesDoNotWait(t *testing.T) {
 	}
 	f := &fake{pins: somePins(2), commands: commands{content: file.String()}}
 	c := newConsole(t, f)
-	thumbnail := func(i int) int { return get(c, "/ui/pins/"+f.pins.all[i].Cid.String()+"/picture").Code }
+	thumbnail := func(i int) int {
+		return get(c, "/ui/pins/"+f.pins.all[i].Cid.String()+"/picture").Code
+	}
 	thumbnail(0)
 	cached := make(chan int, 1)
 	f.commands.onCat = func() {

@@ -176,7 +176,7 @@ func (f *pins) record(change string) {
 
 // Recover implements console.Pins.
 func (f *pins) Recover(_ context.Context, c api.Cid) (api.GlobalPinInfo, error) {
-	f.record("recover "+c.String())
+	f.record("recover " + c.String())
 	return api.GlobalPinInfo{}, f.fails
 }
 
@@ -209,7 +209,7 @@ func (f *pins) Remove(_ context.Context, id string, c api.Cid, revision uint64) 
 	if revision != 0 && revision != max(f.revisions[c], 1) {
 		return consensus.ErrConflict
 	}
-	f.record("remove "+c.String()+" in "+id)
+	f.record("remove " + c.String() + " in " + id)
 	return f.fails
 }
 
@@ -220,7 +220,7 @@ func (f *pins) Removals(context.Context, int) ([]removal.Removal, error) {
 
 // UndoRemoval implements console.Pins.
 func (f *pins) UndoRemoval(_ context.Context, id string) (removal.Removal, error) {
-	f.record("undo "+id)
+	f.record("undo " + id)
 	return removal.Removal{Pins: 3}, f.fails
 }
 

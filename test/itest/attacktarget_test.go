@@ -184,7 +184,8 @@ func mostCommon(stacks []string) (text string) {
 		key := fmt.Sprint(line.FindAllString(stack, -1))
 		groups[key] = append(groups[key], stack)
 	}
-	sorted := slices.SortedFunc(maps.Values(groups), func(a, b []string) int { return len(b) - len(a) })
+	sorted := slices.SortedFunc(maps.Values(groups),
+		func(a, b []string) int { return len(b) - len(a) })
 	for _, same := range sorted[:min(3, len(sorted))] {
 		text += fmt.Sprintf("%d like goroutine %s\n", len(same), same[0])
 	}
