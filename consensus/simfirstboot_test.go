@@ -35,9 +35,12 @@ func TestSimulatedFirstBootNotices(t *testing.T) {
 // simulateFirstBoot boots the peers of a seed for the first time. With discord each peer considers
 // itself the only first member.
 func simulateFirstBoot(t *testing.T, seed uint64, discord bool) (err error) {
+	// As with the defaults, the log outlasts a deposed leader's uncommitted entries. Otherwise one of
+	// the first snapshots may end among them, which stops that peer; see checkSnapshot.
+	longerLog := func(o *Options) { o.TrailingEntries += 16 }
 	var w *world
 	synctest.Test(t, func(t *testing.T) {
-		if w, err = newPeers(seed, simPeers(seed), simSabotage{}, nil); err != nil {
+		if w, err = newPeers(seed, simPeers(seed), simSabotage{}, longerLog); err != nil {
 			return
 		}
 		ctx, cancel := context.WithCancel(t.Context())
