@@ -238,28 +238,26 @@ func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	rpc.Respond(resp, err)
 }
 
-// trim removes the entries of a request that this peer's snapshot covers. The rest then claims to
-// follow entry 0, because raft compares nothing before entry 1. That is safe, since the leader's
-// entries and ours are equal up to the snapshot.
+// trim adjusts a request that begins before the end of this peer's log.
+//
+// It lowers the commit index to the request's last entry. raft would commit its whole log up to
+// that index, including later entries of a deposed leader.
+//
+// It also removes the entries that this peer's snapshot covers. The rest then claims to follow
+// entry 0, because raft compares nothing before entry 1. That is safe, since the leader's entries
+// and ours are equal up to the snapshot.
 func (g *guard) trim(req *raft.AppendEntriesRequest) {
-	if req.PrevLogEntry == 0 {
-		return
-	}
-	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last {
+	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last || isHeartbeat(req) {
 		return // it continues our log, or raft refuses it correctly
 	}
-	var e raft.Log
-	if g.log.GetLog(req.PrevLogEntry, &e) == nil {
-		return
-	}
 	snapshot := g.snapshot().index
-	if req.PrevLogEntry > snapshot {
-		return
-	}
-	// raft would commit its whole log up to the leader's commit index, but this request has confirmed
-	// the log only up to its own last entry.
 	confirmed := max(snapshot, req.PrevLogEntry+uint64(len(req.Entries)))
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, confirmed)
+	var e raft.Log
+	if req.PrevLogEntry == 0 || req.PrevLogEntry > snapshot ||
+		g.log.GetLog(req.PrevLogEntry, &e) == nil {
+		return
+	}
 	for len(req.Entries) > 0 && req.Entries[0].Index <= snapshot {
 		req.Entries = req.Entries[1:]
 	}

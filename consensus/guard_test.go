@@ -135,7 +135,9 @@ func TestGuardTrimsAppends(t *testing.T) {
 		wantCommit            uint64
 	}{
 		"follows on our log":             {14, 2, 16, 14, 15, 2, 16},
-		"follows on an entry of our log": {12, 2, 20, 12, 13, 2, 20},
+		"follows on an entry of our log": {12, 2, 20, 12, 13, 2, 14},
+		"ends before our log does":       {11, 1, 20, 11, 12, 1, 12},
+		"empty, within our log":          {12, 0, 14, 12, 0, 0, 12},
 		"ahead of our log":               {17, 1, 18, 17, 18, 1, 18},
 		"from the start":                 {0, 2, 2, 0, 1, 2, 2},
 		"follows on our snapshot":        {10, 6, 14, 0, 11, 6, 14},
@@ -248,5 +250,31 @@ func TestGuardExcludesCalls(t *testing.T) {
 	here.CloseStreams()
 	if err := errors.Join(g.Close(), there.Close()); err != nil {
 		t.Error(err)
+	}
+}
+
+// A follower has an entry of a deposed leader. The new leader's commit index covers that position,
+// but its append ends before it, as it does when raft has waited between reading the two.
+func TestFollowerCommitsOnlyConfirmedEntries(t *testing.T) {
+	m := openPeers(t, 1, func(*Options) {}).peers[0]
+	send := func(req raft.AppendEntriesRequest) {
+		t.Helper()
+		req.ProtocolVersion = raft.ProtocolVersionMax
+		answers := make(chan raft.RPCResponse, 1)
+		m.guard.exclusively(func() { m.guard.intercept(raft.RPC{Command: &req, RespChan: answers}) })
+		if a := <-answers; a.Error != nil || !a.Response.(*raft.AppendEntriesResponse).Success {
+			t.Fatalf("the append was refused: %+v", a)
+		}
+	}
+	send(raft.AppendEntriesRequest{Term: 2, Entries: []*raft.Log{
+		{Index: 1, Term: 2, Type: raft.LogNoop}, {Index: 2, Term: 2, Type: raft.LogNoop}}})
+	send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 2, LeaderCommitIndex: 2})
+	if got := m.raft.CommitIndex(); got != 1 {
+		t.Fatalf("the commit index is %d, want 1", got)
+	}
+	send(raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 2, LeaderCommitIndex: 2,
+		Entries: []*raft.Log{{Index: 2, Term: 3, Type: raft.LogNoop}}})
+	if got := m.raft.CommitIndex(); got != 2 {
+		t.Errorf("the commit index is %d, want 2", got)
 	}
 }
