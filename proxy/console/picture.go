@@ -53,6 +53,9 @@ func (c *call) pictureOf(cid string, side int) ([]byte, error) {
 	}
 	c.scaling.Lock()
 	defer c.scaling.Unlock()
+	if made, ok := c.pictures.Get(cid); ok && side == smallSide {
+		return made, nil // another request has scaled it meanwhile
+	}
 	if err := c.ctx.Err(); err != nil {
 		return nil, err // the browser has disconnected
 	}
