@@ -19,8 +19,8 @@ import (
 // leaves all other errors to boxo.
 func (v *visit) checkArchive(p place) error {
 	part, err := boxo.NewDagByteRange(v.query.Get("entity-bytes"))
-	hasRange := v.format == "car" && err == nil && p.cid().Type() == cid.DagProtobuf &&
-		cmp.Or(v.query.Get("dag-scope"), "entity") == "entity"
+	hasRange := v.format == "car" && err == nil && part.To != nil &&
+		p.cid().Type() == cid.DagProtobuf && cmp.Or(v.query.Get("dag-scope"), "entity") == "entity"
 	if v.format != "tar" && !hasRange {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (v *visit) checkArchive(p place) error {
 	case err != nil:
 	case v.format == "tar" && n.Kind == hot.Other:
 		return refuse(http.StatusNotAcceptable, "%s is not a file or directory; use ?format=car", v.path)
-	case hasRange && n.Kind == hot.File && isReversed(part, n.Size):
+	case hasRange && n.Kind == hot.File && isReversed(part.From, *part.To, n.Size):
 		return refuse(http.StatusBadRequest,
 			"entity-bytes ends before it begins in this file of %d bytes", n.Size)
 	}
@@ -37,11 +37,7 @@ func (v *visit) checkArchive(p place) error {
 
 // isReversed reports whether a range of a file has a negative length. Negative offsets count from
 // the end of the file.
-func isReversed(part boxo.DagByteRange, size int64) bool {
-	if part.To == nil {
-		return false
-	}
-	from, to := part.From, *part.To
+func isReversed(from, to, size int64) bool {
 	if from < 0 {
 		from = max(size+from, 0)
 	}
