@@ -72,29 +72,55 @@ func (t Table[T]) Get(ctx context.Context, id string) (Record[T], error) {
 	return t.decode(value)
 }
 
-// All returns all records by ID, linearizably unless ctx is stale. It skips unreadable records,
-// such as those written by a later release, and reports them in faults.
-func (t Table[T]) All(ctx context.Context) (all []Record[T], faults, err error) {
+// All returns all records by ID, linearizably unless ctx is stale. It fails if one is unreadable,
+// so a record that it does not return does not exist.
+func (t Table[T]) All(ctx context.Context) ([]Record[T], error) {
 	values, err := t.State.Values(ctx, t.Prefix)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	all, faults = t.Read(values)
-	return all, faults, nil
+	return t.Read(values)
 }
 
 // Read is All for values that the caller has already read.
-func (t Table[T]) Read(values []pinset.Value) (all []Record[T], faults error) {
-	all = make([]Record[T], 0, len(values))
+func (t Table[T]) Read(values []pinset.Value) ([]Record[T], error) {
+	var faults []error
+	all := t.decodeEach(values, func(u Unreadable) { faults = append(faults, u.Err) })
+	if len(faults) > 0 {
+		return nil, errors.Join(faults...)
+	}
+	return all, nil
+}
+
+// Unreadable is a record that exists but cannot be decoded, such as one of a later release.
+type Unreadable struct {
+	ID       string
+	Revision uint64
+	Err      error // names the key
+}
+
+// Readable is All for work that must go on despite unreadable records. It leaves them out, and
+// calls report with each. Callers must not delete or permit anything because a record is missing
+// from the result.
+func (t Table[T]) Readable(ctx context.Context, report func(Unreadable)) ([]Record[T], error) {
+	values, err := t.State.Values(ctx, t.Prefix)
+	if err != nil {
+		return nil, err
+	}
+	return t.decodeEach(values, report), nil
+}
+
+func (t Table[T]) decodeEach(values []pinset.Value, report func(Unreadable)) []Record[T] {
+	all := make([]Record[T], 0, len(values))
 	for _, v := range values {
 		r, err := t.decode(v)
 		if err != nil {
-			faults = errors.Join(faults, err)
+			report(Unreadable{ID: r.ID, Revision: r.Revision, Err: err})
 			continue
 		}
 		all = append(all, r)
 	}
-	return all, faults
+	return all
 }
 
 func (t Table[T]) decode(v pinset.Value) (r Record[T], err error) {

@@ -61,9 +61,14 @@ func TestTable(t *testing.T) {
 			if err := records.Commit(ctx, state, later); err != nil {
 				t.Fatal(err)
 			}
-			all, faults, err := table.All(ctx)
-			if err != nil || faults == nil || len(all) != 2 || all[0].Value.Colour != "red" {
-				t.Errorf("all: %+v, %v, %v", all, faults, err)
+			if all, err := table.All(ctx); err == nil || all != nil {
+				t.Errorf("all, with an unreadable record: %+v, %v", all, err)
+			}
+			var skipped []string
+			all, err := table.Readable(ctx, func(u records.Unreadable) { skipped = append(skipped, u.ID) })
+			if err != nil || !slices.Equal(skipped, []string{"later"}) || len(all) != 2 ||
+				all[0].Value.Colour != "red" {
+				t.Fatalf("readable: %+v, without %v, %v", all, skipped, err)
 			}
 			if err := records.Commit(ctx, state, table.Delete(all[0])); err != nil {
 				t.Fatal(err)
@@ -107,7 +112,7 @@ func TestFollow(t *testing.T) {
 					failed = true
 					return errors.New("once")
 				}
-				all, _, err := table.All(consensus.WithStale(ctx))
+				all, err := table.All(consensus.WithStale(ctx))
 				var ids []string
 				for _, r := range all {
 					ids = append(ids, r.ID)
@@ -146,7 +151,7 @@ func TestUnencodable(t *testing.T) {
 	if _, ok := errors.AsType[*json.MarshalerError](err); !ok {
 		t.Errorf("got %v, want the error of the codec", err)
 	}
-	if all, _, err := table.All(t.Context()); len(all) > 0 || err != nil {
+	if all, err := table.All(t.Context()); len(all) > 0 || err != nil {
 		t.Errorf("stored %v, %v, want nothing", all, err)
 	}
 }

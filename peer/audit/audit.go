@@ -54,7 +54,7 @@ func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry
 	}
 	// Cut both sources off at the same log index, or a paging client could miss entries.
 	end := fmt.Sprintf(idForm, l.state.Applied()+1, 0)
-	stored, _, err := l.table.All(consensus.WithStale(ctx))
+	stored, err := l.stored(ctx)
 	var all []wire.AuditEntry
 	if err == nil && !q.NoPins {
 		all, err = l.pins(ctx, q, after)
@@ -74,6 +74,17 @@ func (l *Log) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry
 		return all[max(0, len(all)-q.Limit):], nil
 	}
 	return all[:min(len(all), q.Limit)], nil
+}
+
+// stored returns the entries that are replicated values. An unreadable one keeps its place in the
+// log, so that readers see the gap.
+func (l *Log) stored(ctx context.Context) ([]records.Record[wire.AuditEntry], error) {
+	var gaps []records.Record[wire.AuditEntry]
+	all, err := l.table.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		gaps = append(gaps, records.Record[wire.AuditEntry]{ID: u.ID, Revision: u.Revision,
+			Value: wire.AuditEntry{What: "unreadable entry: " + u.Err.Error()}})
+	})
+	return append(all, gaps...), err
 }
 
 // pins returns enough pin changes to satisfy a query. It omits the cluster's own changes.
@@ -118,14 +129,15 @@ func (l *Log) Trimming() duty.Duty {
 	return duty.Duty{Name: "trim the audit log", Every: time.Minute, Space: space.Audit, Do: l.trim}
 }
 
+// trim decodes no entry, so unreadable ones age out like the others.
 func (l *Log) trim(ctx context.Context) (more bool, err error) {
-	all, _, err := l.table.All(consensus.WithStale(ctx))
+	all, err := l.state.Values(consensus.WithStale(ctx), l.table.Prefix)
 	if err != nil || len(all) <= kept+slack {
 		return false, err
 	}
 	var ops []pinset.Op
-	for _, r := range all[:len(all)-kept] {
-		ops = append(ops, l.table.Delete(r))
+	for _, v := range all[:len(all)-kept] {
+		ops = append(ops, pinset.DelValueOp(v.Key).IfRevision(v.Revision))
 	}
 	_, err = l.table.State.Commit(ctx, ops...)
 	return false, err

@@ -32,6 +32,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/complaint"
 	"github.com/underlay/underlay/internal/pause"
 )
 
@@ -85,16 +86,19 @@ type Certs struct {
 	issuer *certmagic.ACMEIssuer
 	parsed sync.Map // by host
 
-	mu       sync.Mutex
-	ordering map[string]bool
-	orders   sync.WaitGroup
+	mu         sync.Mutex
+	ordering   map[string]bool
+	orders     sync.WaitGroup
+	unreadable complaint.Complaint
 }
 
 // Open returns the certificates. It makes no connections. The caller runs Duties, and calls Close
 // after they have ended.
 func Open(o Options) *Certs {
 	c := &Certs{o: o, ordering: make(map[string]bool), hosts: records.Table[record]{State: o.State,
-		Prefix: space.Cert + "/host/", Codec: records.JSON[record](1), Sealer: o.Sealer}}
+		Prefix: space.Cert + "/host/", Codec: records.JSON[record](1), Sealer: o.Sealer},
+		unreadable: complaint.Complaint{Logger: o.Logger, Works: "all certificates are readable again",
+			Fails: "some certificates are unreadable; each is ordered again at its host's next visit"}}
 	quiet := zap.NewNop() // order logs the results
 	c.cache = certmagic.NewCache(certmagic.CacheOptions{Logger: quiet,
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return c.magic, nil }})

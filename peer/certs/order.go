@@ -41,9 +41,25 @@ func (c *Certs) Duties() []duty.Duty {
 	}
 }
 
+// readableHosts returns the records of the hosts, and logs unreadable ones. The next visitor of
+// such a host orders a new certificate.
+func (c *Certs) readableHosts(ctx context.Context) ([]records.Record[record], error) {
+	var faults error
+	all, err := c.hosts.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		faults = errors.Join(faults, u.Err)
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unreadable.Note(faults)
+	return all, nil
+}
+
 // orderDue starts the orders that are due. It does not wait, so that a slow one delays no other.
 func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
-	all, _, err := c.hosts.All(consensus.WithStale(ctx))
+	all, err := c.readableHosts(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range all {
@@ -68,7 +84,7 @@ func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
 
 // FailedRenewals returns the certificates whose renewal has failed or is overdue.
 func (c *Certs) FailedRenewals(ctx context.Context) (late []wire.Certificate, err error) {
-	all, _, err := c.hosts.All(consensus.WithStale(ctx))
+	all, err := c.readableHosts(ctx)
 	for _, r := range all {
 		if v := r.Value; v.PEM != "" && (v.Failures > 0 || c.o.Now().Sub(v.Due) > orderLimit) {
 			late = append(late, wire.Certificate{Use: wire.CertGateway, Name: r.ID, End: v.End})

@@ -85,12 +85,11 @@ func (d *Denylist) apply(ctx context.Context) error {
 // List returns all acknowledged rules, oldest first. It leaves out unreadable ones, which a later
 // release has written.
 func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
-	found, faults, err := d.rules.All(ctx)
+	found, err := d.rules.Readable(ctx, func(u records.Unreadable) {
+		d.o.Logger.Error("some rules of the cluster's denylist are unreadable", "error", u.Err)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's denylist: %w", err)
-	}
-	if faults != nil {
-		d.o.Logger.Error("some rules of the cluster's denylist are unreadable", "error", faults)
 	}
 	rules := make([]wire.DenyRule, len(found))
 	for i, r := range found {

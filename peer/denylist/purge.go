@@ -31,7 +31,9 @@ func (d *Denylist) Purging() duty.Duty {
 
 // purge purges one batch of rules.
 func (d *Denylist) purge(ctx context.Context) (more bool, err error) {
-	open, _, err := d.pendingPurges.All(consensus.WithStale(ctx))
+	open, err := d.pendingPurges.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		d.o.Logger.Error("a purge is unreadable; the CDN may still serve denied content", "error", u.Err)
+	})
 	if err != nil || len(open) == 0 {
 		return false, err
 	}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
 )
 
 // system is one file system: the shared one, or a tenant's. Systems change independently.
@@ -62,7 +63,10 @@ func (f *Files) opened() []*system {
 // each calls do with every system that is committed or known here, and its applied tree. It
 // continues after a failure.
 func (f *Files) each(do func(*system, tree) error) error {
-	stored, faults, err := f.trees.All(consensus.WithStale(f.ctx))
+	var faults error
+	stored, err := f.trees.Readable(consensus.WithStale(f.ctx), func(u records.Unreadable) {
+		faults = errors.Join(faults, u.Err)
+	})
 	if err != nil {
 		return fmt.Errorf("read the roots of the files: %w", err)
 	}

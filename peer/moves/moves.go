@@ -38,6 +38,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/complaint"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/internal/reach"
@@ -91,6 +92,9 @@ type Moves struct {
 	table records.Table[move]
 	// tidying keeps tidy from removing a list whose record is not committed yet.
 	tidying sync.Mutex
+
+	noting     sync.Mutex
+	unreadable complaint.Complaint
 }
 
 // move is the replicated record of a move.
@@ -112,7 +116,9 @@ const kept = 50
 // New returns the moves. They run in Serve.
 func New(o Options) *Moves {
 	return &Moves{o: o, table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
-		Codec: records.JSON[move](1), Sealer: o.Sealer}}
+		Codec: records.JSON[move](1), Sealer: o.Sealer},
+		unreadable: complaint.Complaint{Logger: o.Logger, Works: "all moves are readable again",
+			Fails: "some moves are unreadable; this peer neither lists nor runs them"}}
 }
 
 // Start begins a move on this peer, for the owner of ctx. If the same request is still running,
@@ -173,13 +179,30 @@ func (m *Moves) change(ctx context.Context, id string,
 	return r.Value.MoveStatus, err
 }
 
-// all returns the moves that this program can read, latest first.
+// all returns the moves that this program can read, latest first, and logs the others.
 func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
-	all, _, err := m.table.All(ctx)
+	all, _, err := m.stored(ctx)
+	return all, err
+}
+
+// stored is all, and also returns the IDs of the unreadable moves.
+func (m *Moves) stored(ctx context.Context) (
+	all []records.Record[move], unreadable []string, err error) {
+	var faults error
+	all, err = m.table.Readable(ctx, func(u records.Unreadable) {
+		unreadable = append(unreadable, u.ID)
+		faults = errors.Join(faults, u.Err)
+	})
+	if err != nil {
+		return nil, nil, err
+	}
 	slices.SortFunc(all, func(a, b records.Record[move]) int {
 		return b.Value.Started.Compare(a.Value.Started)
 	})
-	return all, err
+	m.noting.Lock()
+	defer m.noting.Unlock()
+	m.unreadable.Note(faults)
+	return all, unreadable, nil
 }
 
 // List returns the moves of all members, latest first.
@@ -238,7 +261,7 @@ func (m *Moves) Problems(of wire.MoveStatus) (io.ReadCloser, error) {
 func (m *Moves) tidy(ctx context.Context) error {
 	m.tidying.Lock()
 	defer m.tidying.Unlock()
-	all, err := m.all(ctx)
+	all, unreadable, err := m.stored(ctx)
 	if err != nil {
 		return err
 	}
@@ -250,6 +273,9 @@ func (m *Moves) tidy(ctx context.Context) error {
 	}
 	for _, entry := range entries {
 		id, kind, _ := strings.Cut(entry.Name(), ".")
+		if slices.Contains(unreadable, id) {
+			continue
+		}
 		i := slices.IndexFunc(all, func(r records.Record[move]) bool { return r.ID == id })
 		if i < 0 || kind == "list" && all[i].Value.Ended() {
 			err = errors.Join(err, os.Remove(m.file(id, kind)))

@@ -93,7 +93,10 @@ func (o Options) reconnect(ctx context.Context) error {
 // storedNodes returns the stored public nodes of all members, and the ones in kubo's own file. It
 // reads this peer's applied state, so it works without a leader.
 func (o Options) storedNodes(ctx context.Context) ([]peer.AddrInfo, error) {
-	stored, faults, err := o.table().All(consensus.WithStale(ctx))
+	var faults error
+	stored, err := o.table().Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		faults = errors.Join(faults, u.Err)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("recall public nodes: %w", err)
 	}

@@ -3,6 +3,7 @@ package published
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	wire "github.com/underlay/underlay/api"
@@ -43,9 +44,9 @@ func (p *Published) deny(ctx context.Context, s *step) (err error) {
 
 // allow removes the rule for a version of a name, unless another name denies the same content.
 func (p *Published) allow(ctx context.Context, id string, v wire.Version) ([]pinset.Op, error) {
-	all, _, err := p.names.All(ctx)
+	all, err := p.names.All(ctx)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("check whether another name denies %s: %w", v.Target(), err)
 	}
 	for _, other := range all {
 		if other.ID != id && denies(other.Value, v) {

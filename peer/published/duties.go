@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/domains"
 )
@@ -82,7 +83,10 @@ func (p *Published) purgeOf(s *step) purge {
 // purge sends the pending purges to the CDN. It need not wait for the other peers, because each
 // asks the leader before it resolves a name.
 func (p *Published) purge(ctx context.Context) (more bool, err error) {
-	open, _, err := p.purges.All(consensus.WithStale(ctx))
+	open, err := p.purges.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		p.o.Logger.Error("a purge is unreadable; the CDN may still serve an earlier version",
+			"error", u.Err)
+	})
 	if err != nil || len(open) == 0 {
 		return false, err
 	}

@@ -129,13 +129,13 @@ func (b *Bucket) belongsTo(who consensus.Owner) bool {
 
 // List returns the buckets that the owner of ctx may change, by name.
 func (s *Store) List(ctx context.Context) (list []*Bucket, err error) {
-	all, faults, err := s.buckets.All(ctx)
+	all, err := s.buckets.All(ctx)
 	for _, r := range all {
 		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
 			list = append(list, b)
 		}
 	}
-	return list, errors.Join(err, faults)
+	return list, err
 }
 
 // Create makes a bucket for the owner of ctx, or returns ErrExists.

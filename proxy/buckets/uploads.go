@@ -3,7 +3,6 @@ package buckets
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -59,11 +58,11 @@ func numbered(n int32) string { return fmt.Sprintf("%05d", n) }
 
 // valuesOf returns all values of a table that this peer has applied.
 func valuesOf[T any](ctx context.Context, t records.Table[T]) (values []T, err error) {
-	all, faults, err := t.All(consensus.WithStale(ctx))
+	all, err := t.All(consensus.WithStale(ctx))
 	for _, r := range all {
 		values = append(values, r.Value)
 	}
-	return values, errors.Join(err, faults)
+	return values, err
 }
 
 // Begin starts an upload of o. by names the client.
@@ -142,12 +141,12 @@ func (c *change) end(ctx context.Context, u Upload) error {
 		return err
 	}
 	c.add(c.uploads().Delete(guard))
-	parts, faults, err := c.parts(u.ID).All(ctx)
+	parts, err := c.parts(u.ID).All(ctx)
 	for _, p := range parts {
 		c.release(p.Value.Content)
 		c.add(c.parts(u.ID).Delete(p))
 	}
-	return errors.Join(err, faults)
+	return err
 }
 
 // Abort ends an upload without an object.
