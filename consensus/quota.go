@@ -132,7 +132,7 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 func (c *Consensus) charge(ctx context.Context, account Owner, ops []pinset.Op) []pinset.Op {
 	ops = slices.Clone(ops)
 	for i, op := range ops {
-		if op.Kind != pinset.OpPin {
+		if !op.Chargeable() {
 			continue
 		}
 		charge := pinset.Charge{Account: account.Name, MaxPins: account.MaxPins,

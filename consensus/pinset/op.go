@@ -66,6 +66,7 @@ type Op struct {
 	charge       *Charge
 	claims       []Claim
 	recount      bool
+	releases     bool   // see Releasing; not part of the log entry
 	failure      error  // see FailedOp
 	encoded      []byte // of Pin with its claims, in a decoded operation
 }
@@ -115,6 +116,16 @@ func (o Op) WithCharge(c Charge) Op {
 	o.charge = &c
 	return o
 }
+
+// Releasing returns o, marked as giving up content. It gets no charge, so no quota refuses it, even
+// if the pin is older than the quota and has never been counted.
+func (o Op) Releasing() Op {
+	o.releases = true
+	return o
+}
+
+// Chargeable reports whether the operation is a pin that may count toward a quota.
+func (o Op) Chargeable() bool { return o.Kind == OpPin && !o.releases }
 
 // Recounts reports whether the operation may charge an existing pin to another account.
 func (o Op) Recounts() bool { return o.recount }

@@ -61,10 +61,7 @@ func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 		if err != nil {
 			return nil, err
 		}
-		for _, entry := range claimed {
-			ops = append(ops, entry.Counting(nil)...) // for the accounts of its claims
-		}
-		return ops, nil
+		return append(ops, claimed...), nil
 	})
 	if err != nil {
 		return nil, err
@@ -98,9 +95,9 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 	}
 }
 
-// claimUses returns the changed pins of the content whose use count changes for an owner.
+// claimUses returns the operations on the pins whose use count changes for an owner.
 func (p *Pinset) claimUses(ctx context.Context, owner string,
-	uses []records.Use) (changed []pinset.Entry, err error) {
+	uses []records.Use) (ops []pinset.Op, err error) {
 	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
 	uploaded, relabeled := make(map[api.Cid]bool), make(map[api.Cid]bool)
 	var order []api.Cid
@@ -136,11 +133,16 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if uploaded[c] { // afterwards, so that the holders of the upload stay
 			next = p.TrimHolders(ctx, next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now())))
 		}
-		if next.Pin.Defined() || entry.Pin.Defined() {
-			changed = append(changed, next)
+		if !next.Pin.Defined() && !entry.Pin.Defined() {
+			continue
 		}
+		op := next.Counting(nil)[0] // for the accounts of its claims
+		if more[c] < 0 {
+			op = op.Releasing()
+		}
+		ops = append(ops, op)
 	}
-	return changed, nil
+	return ops, nil
 }
 
 // temporary selects an owner's claim if it expires within an hour.
