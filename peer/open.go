@@ -66,7 +66,8 @@ func open(ctx context.Context, o Options) (_ *Peer, err error) {
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
 		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
 		p.openPlacement, p.listenToOthers, p.openFound,
-		p.openCalls, p.openAhead, p.openFiles, p.openQuestions, p.openLeaving, p.openOutages,
+		p.openCalls, p.openAhead, p.openFiles, p.openQuestions,
+		p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -219,6 +220,9 @@ func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.pins, Feed: p.consensus,
 		Workers: p.opts.PinWorkers, Logger: p.logger,
+		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
+			return p.status.Confirmed(ctx, pin, index)
+		},
 	})
 	p.pins.CollectOnlyIf(p.reconciler.Checked)
 	p.pins.WhenDamaged(p.reconciler.Hint)

@@ -23,6 +23,7 @@ const awaitProtocol protocol.ID = "/underlay/await/2"
 const (
 	awaitHeld = 1 << iota // a flag of an answer
 	awaitGone
+	awaitSurplus // earlier releases neither set nor read it
 )
 
 type awaitQuestion struct {
@@ -58,6 +59,9 @@ func (a awaitAnswer) append(to []byte) []byte {
 	if a.Gone {
 		flags |= awaitGone
 	}
+	if a.Surplus {
+		flags |= awaitSurplus
+	}
 	to = binary.AppendUvarint(to, a.number)
 	to = binary.AppendUvarint(to, flags)
 	to = binary.AppendUvarint(to, uint64(a.Blocks))
@@ -69,6 +73,7 @@ func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
 	a.number = f.number("number")
 	flags := f.number("flags")
 	a.Held, a.Gone = flags&awaitHeld != 0, flags&awaitGone != 0
+	a.Surplus = flags&awaitSurplus != 0
 	a.Blocks, a.Error = int(f.number("blocks")&math.MaxInt32), f.errorText()
 	return a, f.err
 }

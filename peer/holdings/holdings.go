@@ -113,3 +113,8 @@ func (h *Holdings) answerAwait(ctx context.Context,
 	span.Done(err)
 	return reply, err
 }
+
+// connected reports whether another member is connected.
+func (h *Holdings) connected(id peer.ID) bool {
+	return h.o.Host.Network().Connectedness(id) == network.Connected
+}

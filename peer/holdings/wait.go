@@ -21,7 +21,7 @@ import (
 const (
 	// awaitRound is the time-out of one question to a holder. Then the holder reports its progress.
 	awaitRound = 2 * time.Second
-	// retryInterval is the pause after a question that failed.
+	// retryInterval is the least time between two questions, because a failure may come at once.
 	retryInterval = 500 * time.Millisecond
 )
 
@@ -36,15 +36,55 @@ type Receipt struct {
 	Here  bool   // this peer is one of the holders and has the blocks
 }
 
-// WaitForCopies waits until need of the pin's holders have it, or all if there are fewer. It also
-// returns nil when the pin is removed. The error is ErrTooFewHolders when a required holder makes
-// no progress for too long, or when ctx ends.
+// WaitForCopies waits until need of the pin's holders have it, or all if there are fewer. If the
+// pin gets other holders meanwhile, it waits for those. It also returns nil when the pin is
+// removed. The error is ErrTooFewHolders when a required holder makes no progress for too long, or
+// when ctx ends.
 //
 // The caller must not hold the node's pin lock. Otherwise the holders may deadlock: they may need
 // their own pin locks, queued behind a collection that waits for this lock.
 func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err error) {
 	ctx, span := request.Start(ctx, "wait for holders")
 	defer func() { span.Done(err) }()
+	for {
+		err := h.waitForHolders(ctx, r, need)
+		if !errors.Is(err, errChanged) {
+			return err
+		}
+		next, readErr := h.currentReceipt(ctx, r)
+		switch {
+		case readErr != nil:
+			return fmt.Errorf("%w: read the holders of %s: %w", ErrTooFewHolders, r.Pin.Cid, readErr)
+		case !next.Pin.Defined():
+			return nil // nobody needs the pin any more
+		case next.Index == r.Index && slices.Equal(next.Pin.Allocations, r.Pin.Allocations):
+			return err // the holder is wrong
+		}
+		r = next
+	}
+}
+
+// errChanged reports a holder that has been taken off a pin.
+var errChanged = errors.New("it is no longer a holder")
+
+// currentReceipt returns the receipt for the latest revision of a pin. The pin is undefined if it
+// was removed.
+func (h *Holdings) currentReceipt(ctx context.Context, r Receipt) (Receipt, error) {
+	pins, err := h.o.Pinset.Pins(ctx)
+	if err != nil {
+		return Receipt{}, err
+	}
+	entry, err := pins.Entry(ctx, r.Pin.Cid)
+	if err != nil {
+		return Receipt{}, err
+	}
+	here := r.Here && !entry.Pin.IsRemotePin(h.o.Host.ID())
+	return Receipt{Pin: entry.Pin, Index: max(entry.Revision, r.Index), Here: here}, nil
+}
+
+// waitForHolders is WaitForCopies for the holders in the receipt. The error wraps errChanged if one
+// of them is no longer a holder.
+func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int) error {
 	holders, err := h.holders(ctx, r.Pin)
 	if err != nil {
 		return err
@@ -53,46 +93,40 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 	held := 0
 	if r.Here {
 		held = 1
+		holders = slices.DeleteFunc(slices.Clone(holders),
+			func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
-	others := slices.DeleteFunc(slices.Clone(holders),
-		func(id peer.ID) bool { return id == h.o.Host.ID() })
-	held, failure := h.waitFor(ctx, others, r, held, need)
+	held, failure := h.waitFor(ctx, holders, r, held, need)
 	if held < need {
 		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid, failure)
 	}
 	return nil
 }
 
-// waitFor waits for more holders until need have the pin. It returns their number, and the last
-// failure.
+// waitFor waits for more holders until need have the pin, or one is no longer a holder. It returns
+// their number, and the last failure.
 func (h *Holdings) waitFor(ctx context.Context, ids []peer.ID, r Receipt,
 	held, need int) (_ int, failure error) {
-	type outcome struct {
-		gone bool
-		err  error
-	}
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	outcomes := make(chan outcome, len(ids))
+	outcomes := make(chan error, len(ids))
 	for _, id := range ids {
 		waiting.Go(func() {
-			var o outcome
-			o.err = request.Run(ctx, func() (err error) {
-				o.gone, err = h.Wait(ctx, id, r)
+			outcomes <- request.Run(ctx, func() error {
+				gone, err := h.Wait(ctx, id, r)
+				if gone {
+					return fmt.Errorf("peer %s: %w", id, errChanged)
+				}
 				return err
 			})
-			outcomes <- o
 		})
 	}
-	for left := len(ids); left > 0 && held < need; left-- {
-		switch o := <-outcomes; {
-		case o.err != nil:
-			failure = o.err
-		case o.gone:
-			held = need // nobody needs the pin any more
-		default:
+	for left := len(ids); left > 0 && held < need && !errors.Is(failure, errChanged); left-- {
+		if err := <-outcomes; err != nil {
+			failure = err
+		} else {
 			held++
 		}
 	}
@@ -114,16 +148,17 @@ func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, 
 	blocks, since := -1, time.Now()
 	var failure error
 	for {
+		asked := time.Now()
 		reply, err := h.Await(ctx, id, req)
 		switch {
 		case ctx.Err() != nil:
 			return false, ctx.Err()
 		case err != nil:
 			failure = fmt.Errorf("peer %s: %w", id, err)
+		case reply.Error != "": // first, because earlier releases set Gone after a failed read
+			failure = fmt.Errorf("peer %s: %s", id, reply.Error)
 		case reply.Held || reply.Gone:
 			return reply.Gone, nil
-		case reply.Error != "":
-			failure = fmt.Errorf("peer %s: %s", id, reply.Error)
 		default:
 			failure = fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
 		}
@@ -134,7 +169,7 @@ func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, 
 		if idle := time.Since(since); idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {
 			return false, failure
 		}
-		if err != nil && !pause.For(ctx, retryInterval) {
+		if !pause.For(ctx, retryInterval-time.Since(asked)) {
 			return false, ctx.Err()
 		}
 	}

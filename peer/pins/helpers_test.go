@@ -38,9 +38,13 @@ func start(t *testing.T) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var status *holdings.Holdings
 	follows := reconcile.New(reconcile.Options{ID: h.ID(), Node: node, Pins: local, Feed: c,
-		Workers: 1, Logger: log})
-	status := holdings.Open(holdings.Options{Host: h, Pinset: c, Local: follows, Logger: log,
+		Workers: 1, Logger: log,
+		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
+			return status.Confirmed(ctx, pin, index)
+		}})
+	status = holdings.Open(holdings.Options{Host: h, Pinset: c, Local: follows, Logger: log,
 		Stalled: func() time.Duration { return 100 * time.Millisecond }})
 	t.Cleanup(func() {
 		if err := status.Close(); err != nil {

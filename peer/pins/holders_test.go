@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -14,20 +13,25 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// The blocks of a pin with other holders stay here until one of these has them or the pin is
-// removed.
+// The blocks of a pin with other holders stay here until these have them or the pin is removed.
 func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	r := start(t)
 	root, leaf := r.addTree("for others")
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger(t))
-	if _, err := r.commitOne(t.Context(), pinset.PinOp(pin)); err != nil {
+	if err := r.o.Node.PinLocally(t.Context(), pin); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.o.Consensus.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	collector := ipfs.NewConnector(r.node, r.o.Node, t.TempDir())
 	stays := func(want bool) {
 		t.Helper()
+		if err := r.o.Reconciler.DropUnwanted(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		if _, err := collector.Collect(t.Context(), r.node.Blockstore); err != nil {
 			t.Fatal(err)
 		}
@@ -35,18 +39,13 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 			t.Errorf("the leaf is here: %t, %v; want %t", has, err, want)
 		}
 	}
-	await := r.awaitHolders(pin, 0)
-	stays(true)
-	if err := await(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) {
+	if err := r.awaitHolders(pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) {
 		t.Errorf("await: %v", err)
 	}
-	stays(true)
-	r.resolveOlder(t.Context(), time.Now())
 	stays(true)
 	if err := r.Here().Unpin(t.Context(), root.Cid()); err != nil {
 		t.Fatal(err)
 	}
-	r.resolveOlder(t.Context(), time.Now())
 	stays(false)
 }
 

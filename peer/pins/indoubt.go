@@ -11,7 +11,6 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/pause"
-	"github.com/underlay/underlay/peer/reconcile"
 )
 
 const (
@@ -22,9 +21,9 @@ const (
 	resolveInterval = time.Second
 )
 
-// inDoubtPins are pins whose blocks may be only on this peer. Either their commit has an unknown
-// outcome, or their holders did not fetch them in time. The blocks stay until the outcome is known.
-// Otherwise a collection could remove the last copy of a committed pin.
+// inDoubtPins are pins whose blocks may be only on this peer, and whose commit has an unknown
+// outcome. The blocks stay until the outcome is known. Otherwise a collection could remove the last
+// copy of a committed pin.
 type inDoubtPins struct {
 	mu   sync.Mutex
 	open []inDoubtPin // sorted by since
@@ -77,7 +76,7 @@ func (p *Pinset) resolve(ctx context.Context, pins consensus.Pins, d inDoubtPin)
 	case err != nil:
 		return false
 	case found.IsRemotePin(p.o.ID):
-		if !p.heldByOthers(ctx, found) {
+		if !p.o.Holdings.Confirmed(ctx, found, p.o.Consensus.Applied()) {
 			return false
 		}
 	default:
@@ -87,18 +86,6 @@ func (p *Pinset) resolve(ctx context.Context, pins consensus.Pins, d inDoubtPin)
 	}
 	d.release()
 	return true
-}
-
-// heldByOthers reports whether one of the pin's holders has its blocks.
-func (p *Pinset) heldByOthers(ctx context.Context, pin api.Pin) bool {
-	for _, id := range pin.Allocations {
-		reply, err := p.o.Holdings.Await(ctx, id, reconcile.AwaitRequest{Cid: pin.Cid,
-			Timeout: resolveInterval})
-		if err == nil && reply.Held {
-			return true
-		}
-	}
-	return false
 }
 
 // due removes and returns the pins older than a time.

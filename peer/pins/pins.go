@@ -43,7 +43,7 @@ type Options struct {
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings
 
-	Candidates func(context.Context) []placement.Candidate // connected members with room
+	Candidates func(context.Context) []placement.Candidate // connected members
 	Alive      func(context.Context) []peer.ID             // members seen recently
 	Now        func() time.Time                            // by the clocks of all members
 

@@ -101,8 +101,20 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 	}
 	if !wanted {
 		a.mark(a.cid, api.TrackerStatusUnpinning)
-		return api.Pin{}, a.pins.Unpin(ctx, a.cid)
+		if a.heldElsewhere(pin) {
+			return api.Pin{}, a.keepSurplus(ctx, a.cid)
+		}
+		return api.Pin{}, a.unpin(ctx, a.cid)
 	}
+	missing, err = a.pinIfWhole(ctx, pin)
+	if err == nil && !missing.Defined() {
+		a.surplus.remove(a.cid) // the local pin protects the blocks
+	}
+	return missing, err
+}
+
+// pinIfWhole pins locally, or returns the pin if blocks are missing.
+func (a *attempt) pinIfWhole(ctx context.Context, pin api.Pin) (missing api.Pin, err error) {
 	held, err := a.pins.Has(ctx, pin)
 	if held || err != nil {
 		return api.Pin{}, err

@@ -24,10 +24,12 @@ type AwaitRequest struct {
 
 // AwaitReply is the result of a wait. Unless Held, Gone or Error is set, the peer is fetching.
 type AwaitReply struct {
-	Held   bool   // the peer has the pin's blocks and pins them
-	Gone   bool   // the pinset no longer wants the pin on the peer
-	Blocks int    // blocks that it has fetched or checked so far
-	Error  string // the error of the latest attempt
+	Held bool // the peer has the pin's blocks and pins them
+	Gone bool // the pinset no longer wants the pin on the peer
+	// Surplus comes with Gone: other members should hold the pin, but the peer still has a copy.
+	Surplus bool
+	Blocks  int    // blocks that it has fetched or checked so far
+	Error   string // the error of the latest attempt
 }
 
 // Full reports whether the latest attempt found no room. Only the text of its error is sent.
@@ -69,14 +71,34 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	}
 }
 
-// lookUp reports whether the pinset wants c here, and whether this node holds it.
+// lookUp reports whether the pinset wants c here, and whether this node holds it. The CID's lock
+// keeps it from confirming a copy that giveUp is about to remove.
 func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) {
+	defer r.pins.Lock(c)()
 	pin, wanted, err := r.wanted(ctx, c)
-	if err != nil || !wanted {
-		return AwaitReply{Gone: !wanted}, err
+	if err != nil {
+		return AwaitReply{}, err
+	}
+	if !wanted {
+		return r.lookUpUnwanted(ctx, pin)
 	}
 	held, err := r.pins.Has(ctx, pin)
-	return AwaitReply{Held: held}, err
+	if err != nil {
+		return AwaitReply{}, err
+	}
+	return AwaitReply{Held: held}, nil
+}
+
+// lookUpUnwanted reports whether this peer keeps a copy of a pin that it need not hold.
+func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin api.Pin) (AwaitReply, error) {
+	if !r.heldElsewhere(pin) {
+		return AwaitReply{Gone: true}, nil
+	}
+	here, err := r.hasCopy(ctx, pin.Cid.Cid)
+	if err != nil {
+		return AwaitReply{}, err
+	}
+	return AwaitReply{Gone: true, Surplus: here}, nil
 }
 
 // busy reports whether c is queued or an attempt runs.

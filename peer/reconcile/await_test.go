@@ -80,7 +80,7 @@ func TestAwaitHeld(t *testing.T) {
 
 func TestAwaitGone(t *testing.T) {
 	g := startRig(t)
-	unknown, remote := g.addTree("unknown"), g.addTree("remote")
+	unknown, remote := g.addTree("unknown"), makeTree(t, "remote")
 	g.feed.set(remote.pinOn(other))
 	for _, pin := range []api.Pin{unknown.pin(0), remote.pin(0)} {
 		if reply := g.ask(pin, g.feed.index()); reply != (AwaitReply{Gone: true}) {

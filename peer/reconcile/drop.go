@@ -3,13 +3,20 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+	"golang.org/x/sync/errgroup"
 )
 
+// dropTimeout bounds the questions about surplus copies before a collection. The copies that are
+// not confirmed by then stay until a later one.
+const dropTimeout = 3 * time.Second
+
 // DropUnwanted removes every local pin that the applied state does not want on this peer, so that
-// the next collection frees their blocks. The caller must not hold the node's pin lock.
+// the next collection frees their blocks. The copy of an existing pin stays until enough holders
+// confirm theirs. The caller must not hold the node's pin lock.
 func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 	err := r.pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
 		_, wanted, err := r.wanted(ctx, c)
@@ -18,6 +25,9 @@ func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 		}
 		return r.dropUnwanted(ctx, c)
 	})
+	if err == nil {
+		err = r.dropSurplus(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("drop local pins that the pinset does not want: %w", err)
 	}
@@ -28,9 +38,28 @@ func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 func (r *Reconciler) dropUnwanted(ctx context.Context, c cid.Cid) error {
 	defer r.node.Blockstore.PinLock(ctx).Unlock(ctx)
 	defer r.pins.Lock(c)()
-	_, wanted, err := r.wanted(ctx, c)
-	if wanted || err != nil {
+	pin, wanted, err := r.wanted(ctx, c)
+	switch {
+	case wanted || err != nil:
 		return err
+	case r.heldElsewhere(pin):
+		return r.keepSurplus(ctx, c)
 	}
-	return r.pins.Unpin(ctx, c)
+	return r.unpin(ctx, c)
+}
+
+// dropSurplus gives up the surplus copies of removed pins, and those that are confirmed in time.
+func (r *Reconciler) dropSurplus(ctx context.Context) error {
+	var workers errgroup.Group
+	workers.SetLimit(surplusWorkers)
+	deadline := time.Now().Add(dropTimeout)
+	for _, c := range r.surplus.list() {
+		workers.Go(func() error {
+			if err := r.dropUnwanted(ctx, c); err != nil || time.Now().After(deadline) {
+				return err
+			}
+			return r.giveUp(ctx, c)
+		})
+	}
+	return workers.Wait()
 }

@@ -47,6 +47,8 @@ type feed struct {
 
 	mu      sync.Mutex
 	pins    map[cid.Cid]api.Pin
+	written map[cid.Cid]uint64 // the revisions
+	broken  error              // fails every read of one pin
 	changes pinset.Changes
 	applied uint64
 	news    chan struct{} // closed by the next change
@@ -54,7 +56,7 @@ type feed struct {
 
 func newFeed(t testing.TB) *feed {
 	return &feed{t: t, ready: make(chan struct{}), pins: make(map[cid.Cid]api.Pin),
-		news: make(chan struct{})}
+		written: make(map[cid.Cid]uint64), news: make(chan struct{})}
 }
 
 func (f *feed) change(edit func()) {
@@ -69,7 +71,7 @@ func (f *feed) change(edit func()) {
 func (f *feed) set(pins ...api.Pin) {
 	f.change(func() {
 		for _, pin := range pins {
-			f.pins[pin.Cid.Cid] = pin
+			f.pins[pin.Cid.Cid], f.written[pin.Cid.Cid] = pin, f.applied+1
 			f.changes.CIDs = append(f.changes.CIDs, pin.Cid)
 		}
 	})
@@ -142,10 +144,19 @@ func (f *feed) WaitApplied(ctx context.Context, index uint64) error {
 func (f *feed) Get(_ context.Context, c api.Cid) (api.Pin, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.broken != nil {
+		return api.Pin{}, f.broken
+	}
 	if pin, ok := f.pins[c.Cid]; ok {
 		return pin, nil
 	}
 	return api.Pin{}, fmt.Errorf("get pin: %w", state.ErrNotFound)
+}
+
+func (f *feed) Entry(_ context.Context, c api.Cid) (pinset.Entry, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return pinset.Entry{Cid: c, Pin: f.pins[c.Cid], Revision: f.written[c.Cid]}, f.broken
 }
 
 func (f *feed) Has(_ context.Context, c api.Cid) (bool, error) {
@@ -187,6 +198,8 @@ type rig struct {
 	pins *ipfs.Pins
 	dir  string
 	t    testing.TB
+	// confirm answers for the other holders. Set it before the reconciler runs.
+	confirm func(api.Pin) bool
 }
 
 // newRig makes a reconciler that does not run yet.
@@ -201,10 +214,12 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t}
+	g := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t,
+		confirm: func(api.Pin) bool { return true }}
 	g.Reconciler = New(Options{
 		ID: self, Name: "one", Node: node, Pins: g.pins, Feed: g.feed, Workers: 2,
-		Logger: slog.New(slog.DiscardHandler),
+		Logger:    slog.New(slog.DiscardHandler),
+		Confirmed: func(_ context.Context, pin api.Pin, _ uint64) bool { return g.confirm(pin) },
 	})
 	return g
 }

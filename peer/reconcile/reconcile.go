@@ -51,7 +51,9 @@ type Options struct {
 	Pins    *ipfs.Pins // local pins of that node
 	Feed    Feed
 	Workers int // number of concurrent fetches, excluding parked ones
-	Logger  *slog.Logger
+	// Confirmed reports whether enough other holders have a pin, as of a log index.
+	Confirmed func(ctx context.Context, pin api.Pin, index uint64) bool
+	Logger    *slog.Logger
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
@@ -66,6 +68,10 @@ type Reconciler struct {
 	queue  *queue
 	slots  chan struct{} // one per running attempt
 	parked chan struct{} // one per attempt that waits for blocks without progress
+
+	surplus   *surplus
+	confirmed func(context.Context, api.Pin, uint64) bool
+	log       *slog.Logger
 
 	rescan   chan struct{} // has a token when any pin may have changed
 	scanning atomic.Bool
@@ -117,6 +123,7 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
+		surplus: newSurplus(), confirmed: o.Confirmed, log: o.Logger,
 		failures: failureLog{log: o.Logger}, check: newStartCheck(),
 		queue:     newQueue(),
 		slots:     make(chan struct{}, o.Workers),
@@ -131,6 +138,7 @@ func New(o Options) *Reconciler {
 // Otherwise it could drop pins that are newer than its state.
 func (r *Reconciler) Serve(ctx context.Context) error {
 	defer r.queue.close()
+	defer r.surplus.queue.close()
 	select {
 	case <-ctx.Done():
 		return nil
@@ -140,6 +148,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 	g.Go(func() error { r.dispatch(ctx, g); return nil })
 	g.Go(func() error { return r.follow(ctx) })
 	g.Go(func() error { return r.scanWhenAsked(ctx) })
+	g.Go(func() error { return r.serveSurplus(ctx) })
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) {
 		return nil
@@ -170,11 +179,11 @@ func (r *Reconciler) wants(pin api.Pin) bool {
 	return pin.Type != api.MetaType && !pin.IsRemotePin(r.id)
 }
 
-// wanted reads the pin of c from the applied state.
+// wanted reads the pin of c from the applied state. The pin is undefined if there is none.
 func (r *Reconciler) wanted(ctx context.Context, c cid.Cid) (pin api.Pin, wanted bool, err error) {
 	pin, err = r.feed.Local().Get(ctx, api.NewCid(c))
 	if errors.Is(err, state.ErrNotFound) {
-		return api.Pin{Cid: api.NewCid(c)}, false, nil
+		return api.Pin{}, false, nil
 	}
 	if err != nil {
 		return pin, false, fmt.Errorf("read pin %s: %w", c, err)

@@ -44,8 +44,8 @@ func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 // scan queues every CID whose local pin differs from the pinset.
 func (r *Reconciler) scan(ctx context.Context) error {
 	err := r.eachPin(ctx, func(pin api.Pin) error {
-		held, err := r.pins.Has(ctx, pin)
-		if err != nil || held == r.wants(pin) {
+		differs, err := r.differs(ctx, pin)
+		if err != nil || !differs {
 			return err
 		}
 		return r.enqueueScanned(ctx, pin.Cid.Cid)
@@ -63,7 +63,21 @@ func (r *Reconciler) scan(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("compare local pins with pinset: %w", err)
 	}
+	for _, c := range r.surplus.list() { // its pin may be gone, and it may have no local pin
+		if err := r.enqueueScanned(ctx, c); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// differs reports whether this peer lacks a pin that it should hold, or has a copy of another one.
+func (r *Reconciler) differs(ctx context.Context, pin api.Pin) (bool, error) {
+	if r.heldElsewhere(pin) {
+		return r.hasCopy(ctx, pin.Cid.Cid)
+	}
+	held, err := r.pins.Has(ctx, pin)
+	return held != r.wants(pin), err
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {

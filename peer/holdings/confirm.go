@@ -1,0 +1,61 @@
+package holdings
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/reconcile"
+)
+
+// confirmRound is how long a holder may take to complete its copy before it confirms it.
+const confirmRound = time.Second
+
+// Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
+// index. This peer may then give up its own copy. A holder that fails or is slow has no copy.
+func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) bool {
+	need := max(pin.ReplicationFactorMin, 1)
+	var others []peer.ID
+	for _, id := range pin.Allocations {
+		if id != h.o.Host.ID() && h.connected(id) && h.o.Pinset.IsMember(id) {
+			others = append(others, id)
+		}
+	}
+	if len(others) < need {
+		return false
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	held := make(chan bool, len(others))
+	for _, id := range others {
+		asking.Go(func() {
+			reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: pin.Cid, Index: index,
+				Timeout: confirmRound})
+			held <- err == nil && reply.Held
+		})
+	}
+	for range others {
+		if <-held {
+			need--
+		}
+		if need == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Lacks reports whether a member says that it does not hold a pin now. A member that does not
+// answer may hold it.
+func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c api.Cid) bool {
+	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookUpRound})
+	return err == nil && !reply.Held && !reply.Surplus
+}
+
+// lookUpRound is the time-out of a question that does not wait for a fetch.
+const lookUpRound = 100 * time.Millisecond

@@ -1,0 +1,131 @@
+package reconcile
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// survives collects garbage as a peer does, and reports whether a leaf of the tree is left.
+func (g *rig) survives(tr tree) bool {
+	g.t.Helper()
+	ctx := g.t.Context()
+	if err := g.DropUnwanted(ctx); err != nil {
+		g.t.Fatal(err)
+	}
+	if _, err := ipfs.NewConnector(g.node, g.pins, g.dir).Collect(ctx, g.node.Blockstore); err != nil {
+		g.t.Fatal(err)
+	}
+	has, err := g.node.Blockstore.Has(ctx, tr.left.Cid())
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return has
+}
+
+// However this peer learns that a pin is held elsewhere, its copy stays until that is confirmed.
+func TestCopyStaysUntilConfirmed(t *testing.T) {
+	for name, reassign := range map[string]func(*rig, tree){
+		"by a change": func(g *rig, tr tree) {
+			g.serve()
+			g.feed.set(tr.pinOn(self))
+			g.awaitLocal(tr.pinOn(self), api.IPFSPinStatusRecursive)
+			g.feed.set(tr.pinOn(other))
+		},
+		"from every peer to one": func(g *rig, tr tree) {
+			g.serve()
+			g.feed.set(tr.pin(api.PinModeRecursive))
+			g.awaitLocal(tr.pinOn(self), api.IPFSPinStatusRecursive)
+			g.feed.set(tr.pinOn(other))
+		},
+		"at the start": func(g *rig, tr tree) {
+			g.pinLocally(tr.pinOn(self))
+			g.feed.replace(tr.pinOn(other))
+			g.serve()
+		},
+		"at the start, without the local pin": func(g *rig, tr tree) {
+			g.feed.replace(tr.pinOn(other))
+			g.serve()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newRig(t)
+			var confirmed atomic.Bool
+			g.confirm = func(api.Pin) bool { return confirmed.Load() }
+			close(g.feed.ready)
+			tr := g.addTree(name)
+			reassign(g, tr)
+			g.eventually("the pins are checked", func() bool { return g.Checked() == nil })
+			reply := g.ask(tr.pinOn(other), g.feed.index())
+			if reply != (AwaitReply{Gone: true, Surplus: true}) {
+				t.Errorf("the peer says %+v", reply)
+			}
+			if !g.survives(tr) {
+				t.Fatal("the only copy was collected")
+			}
+			if failed := g.Unfinished().Failed; failed > 0 {
+				t.Errorf("%d pins count as failed", failed)
+			}
+			confirmed.Store(true)
+			g.eventually("the copy is given up", func() bool { return len(g.surplus.list()) == 0 })
+			if g.survives(tr) {
+				t.Error("the copy stays after the confirmation")
+			}
+		})
+	}
+}
+
+func TestSurplusCopyGoesWithItsPin(t *testing.T) {
+	for name, remove := range map[string]func(*feed, api.Pin){
+		"by a change":   (*feed).remove,
+		"by a snapshot": func(f *feed, _ api.Pin) { f.replace() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newRig(t)
+			g.confirm = func(api.Pin) bool { return false }
+			close(g.feed.ready)
+			g.serve()
+			tr := g.addTree(name)
+			g.feed.set(tr.pinOn(other))
+			g.eventually("the copy is kept", func() bool { return len(g.surplus.list()) == 1 })
+			remove(g.feed, tr.pinOn(other))
+			g.eventually("the copy is given up", func() bool { return len(g.surplus.list()) == 0 })
+			if g.survives(tr) {
+				t.Error("the copy of a removed pin stays")
+			}
+		})
+	}
+}
+
+// While the answer travels, the pin returns to this peer and leaves again. The other holder may
+// have dropped its copy in between.
+func TestOutdatedConfirmationIsIgnored(t *testing.T) {
+	g := newRig(t)
+	close(g.feed.ready)
+	tr := g.addTree("back and forth")
+	g.pinLocally(tr.pinOn(self))
+	g.feed.set(tr.pinOn(other))
+	g.confirm = func(api.Pin) bool {
+		g.feed.set(tr.pinOn(self))
+		g.feed.set(tr.pinOn(other))
+		return true
+	}
+	if !g.survives(tr) {
+		t.Error("the copy was collected")
+	}
+}
+
+func TestFailedReadIsNoRemoval(t *testing.T) {
+	g := newRig(t)
+	close(g.feed.ready)
+	g.feed.broken = errors.New("input/output error")
+	pin := g.addTree("unreadable").pinOn(self)
+	reply, err := g.Await(t.Context(), AwaitRequest{Cid: pin.Cid, Timeout: patience})
+	if !errors.Is(err, g.feed.broken) || reply != (AwaitReply{}) {
+		t.Errorf("got %+v, %v, want only the error", reply, err)
+	}
+}
