@@ -60,19 +60,28 @@ func (r *roster) latest(id peer.ID) (greeting, bool) {
 	return s, known
 }
 
-// memberGreetings returns the latest greetings of the members, this peer included, sorted by ID.
-func (p *Others) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
+// sortedMembers lists the members. Outside a cluster a peer knows only itself.
+func (p *Others) sortedMembers(ctx context.Context) []peer.ID {
 	members, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
-		members = []peer.ID{p.o.Host.ID()}
+		return []peer.ID{p.o.Host.ID()}
 	}
 	slices.Sort(members)
-	for _, id := range members {
-		s, known := p.roster.latest(id)
-		if id == p.o.Host.ID() {
-			s, known = greeting{p.hello(ctx), time.Now()}, true
-		}
-		if known {
+	return members
+}
+
+// greetingOf returns the latest greeting of a member, which may be this peer.
+func (p *Others) greetingOf(ctx context.Context, id peer.ID) (_ greeting, known bool) {
+	if id == p.o.Host.ID() {
+		return greeting{p.hello(ctx), time.Now()}, true
+	}
+	return p.roster.latest(id)
+}
+
+// memberGreetings returns the latest greetings of the members, this peer included, sorted by ID.
+func (p *Others) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
+	for _, id := range p.sortedMembers(ctx) {
+		if s, known := p.greetingOf(ctx, id); known {
 			ids, greetings = append(ids, id), append(greetings, s)
 		}
 	}
@@ -96,17 +105,19 @@ func (p *Others) Alive(ctx context.Context) (ids []peer.ID) {
 	return ids
 }
 
-// Candidates lists the connected members with room.
+// Candidates lists the connected members. A member has no share if it is full, or has not reported
+// its room yet.
 func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 	var all []placement.Candidate
-	ids, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
-		if capacity := s.Capacity; capacity.Room > 0 && p.Connected(ids[i]) {
-			all = append(all, placement.Candidate{
-				ID: ids[i], Group: fmt.Sprint(capacity.Tags), // sorted by name
-				Share: placement.Share(capacity.Room, capacity.Queue),
-			})
+	for _, id := range p.sortedMembers(ctx) {
+		if !p.Connected(id) {
+			continue
 		}
+		s, _ := p.greetingOf(ctx, id)
+		all = append(all, placement.Candidate{
+			ID: id, Group: fmt.Sprint(s.Capacity.Tags), // sorted by name
+			Share: placement.Share(s.Capacity.Room, s.Capacity.Queue),
+		})
 	}
 	return all
 }

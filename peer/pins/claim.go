@@ -103,8 +103,13 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 	if pin.ReplicationFactorMin < 0 {
 		return []peer.ID{}, nil // everywhere; clients need a list
 	}
+	// A full holder is replaced only if the pin did not fit on it.
+	candidates := slices.DeleteFunc(p.o.Candidates(ctx), func(c placement.Candidate) bool {
+		return c.Share == 0 && slices.Contains(pin.Allocations, c.ID) &&
+			p.o.Holdings.Lacks(ctx, c.ID, pin.Cid)
+	})
 	return placement.Choose(pin.Cid.KeyString(), pin.PinOptions, pin.Allocations, preferred,
-		p.o.Candidates(ctx))
+		candidates)
 }
 
 // isVersion reports whether a claim belongs to a published name. It lasts as long as the version.

@@ -33,7 +33,7 @@ type Options struct {
 	Pinset *consensus.Consensus
 	// Connected reports whether a member is connected, or is this peer.
 	Connected func(peer.ID) bool
-	// Candidates lists the connected members with room.
+	// Candidates lists the connected members.
 	Candidates func(context.Context) []Candidate
 	// Room returns the free bytes of each member.
 	Room func(context.Context) map[peer.ID]int64

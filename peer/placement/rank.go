@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Candidate is a member that can hold new pins.
+// Candidate is a connected member. Without a share it keeps its pins, but gets no new ones.
 type Candidate struct {
 	ID    peer.ID
 	Group string  // its tags. The holders of a pin should differ in them
@@ -36,13 +36,16 @@ func Equal(ids []peer.ID) []Candidate {
 	return all
 }
 
-// Rank orders the candidates for a pin. Candidates of different groups come first. Each candidate
-// ranks first for a fraction of all keys proportional to its share. A burst of pins thus spreads
-// over the members, although they learn each other's room only periodically.
+// Rank orders the candidates with a share for a pin. Candidates of different groups come first.
+// Each candidate ranks first for a fraction of all keys proportional to its share. A burst of pins
+// thus spreads over the members, although they learn each other's room only periodically.
 func Rank(key string, all []Candidate) []peer.ID {
 	scores := make(map[peer.ID]float64, len(all))
 	groups := make(map[string][]peer.ID)
 	for _, c := range all {
+		if c.Share == 0 {
+			continue
+		}
 		// Weighted rendezvous hashing: draw is in (0, 1) and depends on the key and the candidate.
 		sum := sha256.Sum256([]byte(key + string(c.ID)))
 		draw := (float64(binary.BigEndian.Uint64(sum[:])>>11) + 0.5) / (1 << 53)
@@ -58,7 +61,7 @@ func Rank(key string, all []Candidate) []peer.ID {
 	turns := slices.SortedFunc(maps.Values(groups),
 		func(a, b []peer.ID) int { return better(a[0], b[0]) })
 	order := make([]peer.ID, 0, len(all))
-	for round := 0; len(order) < len(all); round++ {
+	for round := 0; len(order) < len(scores); round++ {
 		for _, ids := range turns {
 			if round < len(ids) {
 				order = append(order, ids[round])
@@ -68,28 +71,29 @@ func Rank(key string, all []Candidate) []peer.ID {
 	return order
 }
 
-// Choose returns the holders of a pin. The current holders stay while there are enough of them.
-// Otherwise the preferred members join them first, in their order.
+// Choose returns the holders of a pin. The current holders stay while enough of them are connected,
+// even full ones. Otherwise the preferred members join the connected ones first, in their order.
 func Choose(key string, o api.PinOptions, holders, preferred []peer.ID,
 	all []Candidate) ([]peer.ID, error) {
 	low, high := o.ReplicationFactorMin, o.ReplicationFactorMax
-	order := Rank(key, all)
 	kept := slices.DeleteFunc(slices.Clone(holders), func(id peer.ID) bool {
-		return !slices.Contains(order, id)
+		return !slices.ContainsFunc(all, func(c Candidate) bool { return c.ID == id })
 	})
 	switch {
 	case len(kept) > high:
 		return kept[:high], nil
 	case len(kept) >= low:
 		return holders, nil
-	case len(order) < low:
-		return nil, fmt.Errorf("%d peers must hold it, but only %d are connected and have room", low,
-			len(order))
 	}
+	order := Rank(key, all)
 	for _, id := range slices.Concat(preferred, order) {
 		if len(kept) < high && slices.Contains(order, id) && !slices.Contains(kept, id) {
 			kept = append(kept, id)
 		}
+	}
+	if len(kept) < low {
+		return nil, fmt.Errorf("%d peers must hold it, but only %d are connected and have room", low,
+			len(kept))
 	}
 	return kept, nil
 }

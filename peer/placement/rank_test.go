@@ -109,7 +109,8 @@ func allocateAsBefore(t *testing.T, all []Candidate, copies int) []peer.ID {
 }
 
 func TestChoose(t *testing.T) {
-	all := []Candidate{{"a", "", gib}, {"b", "", gib}, {"c", "", gib}, {"d", "", gib}}
+	all := []Candidate{{"a", "", gib}, {"b", "", gib}, {"c", "", gib}, {"d", "", gib},
+		{"full", "", 0}, {"filled", "", 0}}
 	for _, c := range []struct {
 		name      string
 		low, high int
@@ -130,6 +131,14 @@ func TestChoose(t *testing.T) {
 			want: []peer.ID{"a", "x", "c"}},
 		{name: "too few holders are joined by others", low: 2, high: 3, holders: []peer.ID{"a", "x"},
 			want: []peer.ID{"a"}, more: 2},
+		{name: "full holders stay", low: 2, high: 2, holders: []peer.ID{"full", "filled"},
+			want: []peer.ID{"full", "filled"}},
+		{name: "a full holder is joined by others", low: 2, high: 2, holders: []peer.ID{"full", "x"},
+			want: []peer.ID{"full"}, more: 1},
+		{name: "full holders count toward the minimum", low: 5, high: 5, holders: []peer.ID{"full"},
+			want: []peer.ID{"full"}, more: 4},
+		{name: "a full peer gets no new pin", low: 1, high: 9, preferred: []peer.ID{"full"},
+			want: []peer.ID{"a", "b", "c", "d"}},
 		{name: "too many holders", low: 1, high: 2, holders: []peer.ID{"c", "a", "b"},
 			want: []peer.ID{"a", "c"}},
 	} {

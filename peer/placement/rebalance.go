@@ -2,6 +2,7 @@ package placement
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,26 +88,54 @@ func (p *Placement) runMoves(ctx context.Context, moves []relocation) {
 	all.Wait()
 }
 
-// relocate adds the new holder, waits until it has the pin, and removes the old one. It does
-// nothing for a pin that was removed meanwhile.
+// errOvertaken reports a move that another change of the pin has made unsafe or needless.
+var errOvertaken = errors.New("the pin has got other holders meanwhile")
+
+// relocate adds the new holder, waits until it has the pin, and removes the old one. Both commits
+// check the current holders, because other members move pins too. It does nothing for a pin that
+// was removed meanwhile.
 func (p *Placement) relocate(ctx context.Context, m relocation) error {
-	pins, index, err := p.Reassign(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
-		if slices.Contains(pin.Allocations, m.to) {
-			return pin.Allocations
-		}
-		return append(slices.Clone(pin.Allocations), m.to)
-	})
+	pins, index, err := p.step(ctx, m, m.withNewHolder)
 	if err != nil || len(pins) == 0 {
 		return err
 	}
 	if gone, err := p.o.Await(ctx, m.to, pins[0], index); err != nil || gone {
 		return err
 	}
-	_, _, err = p.Reassign(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
-		return slices.DeleteFunc(slices.Clone(pin.Allocations),
-			func(id peer.ID) bool { return id == m.from })
-	})
+	_, _, err = p.step(ctx, m, m.withoutOldHolder)
 	return err
+}
+
+// step commits one half of a move. The error is errOvertaken if holders refuses it.
+func (p *Placement) step(ctx context.Context, m relocation,
+	holders func(api.Pin) (_ []peer.ID, ok bool)) (pins []api.Pin, index uint64, err error) {
+	refused := false
+	pins, index, err = p.Reassign(ctx, []api.Cid{m.pin.Cid}, func(pin api.Pin) []peer.ID {
+		next, ok := holders(pin)
+		if refused = !ok; refused {
+			return pin.Allocations
+		}
+		return next
+	})
+	if err == nil && refused && len(pins) > 0 {
+		return nil, 0, errOvertaken
+	}
+	return pins, index, err
+}
+
+// withNewHolder adds the target of the move. It refuses a target that another move has added.
+func (m relocation) withNewHolder(pin api.Pin) (_ []peer.ID, ok bool) {
+	if !slices.Contains(pin.Allocations, m.from) || slices.Contains(pin.Allocations, m.to) {
+		return nil, false
+	}
+	return append(slices.Clone(pin.Allocations), m.to), true
+}
+
+// withoutOldHolder removes the source of the move, if that leaves enough holders.
+func (m relocation) withoutOldHolder(pin api.Pin) (_ []peer.ID, ok bool) {
+	rest := slices.DeleteFunc(slices.Clone(pin.Allocations),
+		func(id peer.ID) bool { return id == m.from })
+	return rest, slices.Contains(rest, m.to) && len(rest) >= pin.ReplicationFactorMin
 }
 
 // eachMovable calls f with pages of the pins whose holders the cluster chooses.

@@ -84,6 +84,7 @@ func TestShortPins(t *testing.T) {
 		{"both are there", pin(2, a, b), false},
 		{"the only one is gone", pin(1, c), true},
 		{"nobody else can hold it", pin(3, a, b, c), false},
+		{"it has no holder at all", pin(2), true},
 		{"everybody holds it", pin(-1), false},
 		{"it describes other pins", meta, false},
 	} {
@@ -128,5 +129,21 @@ func TestRollCall(t *testing.T) {
 	away[b] = false
 	if !step(time.Second) || len(r.present) != 2 {
 		t.Error("it does not look when the peer is back")
+	}
+}
+
+// Lost holders stay listed while no other member can take the pin.
+func TestLostHoldersStayWithoutReplacement(t *testing.T) {
+	pin := somePins(t, 1)[0]
+	pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Allocations = 2, 2, []peer.ID{"x", "y"}
+	present := []peer.ID{"a", "b"}
+	for _, c := range []struct{ withRoom, want []peer.ID }{
+		{nil, []peer.ID{"x", "y"}},
+		{[]peer.ID{"a"}, []peer.ID{"a", "x"}},
+		{[]peer.ID{"a", "b"}, []peer.ID{"a", "b"}},
+	} {
+		if got := newHolders(pin, c.withRoom, present); !slices.Equal(got, c.want) {
+			t.Errorf("with room on %q: the holders are %q, want %q", c.withRoom, got, c.want)
+		}
 	}
 }

@@ -32,30 +32,46 @@ func (p *Placement) Repinning() duty.Duty {
 }
 
 func (p *Placement) repin(ctx context.Context, roll *absences) error {
-	if roll.grace = p.o.RepinAfter(); roll.grace <= 0 {
-		*roll = *newAbsences(0)
-		return nil
-	}
+	roll.grace = p.o.RepinAfter()
 	members, err := p.o.Pinset.Peers(ctx)
-	if err != nil || !roll.update(time.Now(), members, p.o.Connected) {
+	if err != nil {
 		return err
 	}
-	moved, err := p.repinLost(ctx, roll.present)
+	due := roll.update(time.Now(), members, p.o.Connected)
+	if !due && (roll.unplaced == 0 || slices.Equal(roll.withRoom, p.withRoom(ctx))) {
+		return nil
+	}
+	withRoom := p.withRoom(ctx)
+	moved, unplaced, err := p.repinLost(ctx, roll.present)
 	if moved > 0 {
 		p.o.Logger.Info("replaced lost holders of pins", "pins", moved)
 	}
-	if err == nil {
-		roll.due = time.Now().Add(repinCheck)
+	if err != nil {
+		return err
 	}
-	return err
+	if unplaced > 0 {
+		p.o.Logger.Warn("too few peers have room to replace the lost holders of pins", "pins", unplaced)
+	}
+	roll.due, roll.unplaced, roll.withRoom = time.Now().Add(repinCheck), unplaced, withRoom
+	return nil
+}
+
+// withRoom lists the members that can take new pins, in a fixed order.
+func (p *Placement) withRoom(ctx context.Context) []peer.ID {
+	return slices.Sorted(slices.Values(Rank("", p.o.Candidates(ctx))))
 }
 
 // absences tracks which members are lost, and when to check the pins.
 type absences struct {
-	grace   time.Duration
+	grace   time.Duration         // 0: a member is never lost
 	missing map[peer.ID]time.Time // when each member was first missing
 	present []peer.ID             // members that are not lost
 	due     time.Time
+
+	// The last check left unplaced pins with too few holders. It is repeated when other members
+	// than withRoom have room.
+	unplaced int
+	withRoom []peer.ID
 }
 
 func newAbsences(grace time.Duration) *absences {
@@ -72,7 +88,7 @@ func (r *absences) update(now time.Time, members []peer.ID, connected func(peer.
 			delete(r.missing, id)
 		case !missing:
 			r.missing[id] = now
-		case now.Sub(since) > r.grace:
+		case r.grace > 0 && now.Sub(since) > r.grace:
 			continue
 		}
 		present = append(present, id)
@@ -84,28 +100,36 @@ func (r *absences) update(now time.Time, members []peer.ID, connected func(peer.
 	return !now.Before(r.due)
 }
 
-// repinLost gives new holders to every pin that has too few among the present members.
-func (p *Placement) repinLost(ctx context.Context, present []peer.ID) (moved int, err error) {
+// repinLost gives new holders to every pin that has too few among the present members. It counts
+// the pins that have enough now, and those that do not.
+func (p *Placement) repinLost(ctx context.Context,
+	present []peer.ID) (moved, unplaced int, err error) {
 	pins, err := p.o.Pinset.Pins(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("find pins with lost holders: %w", err)
+		return 0, 0, fmt.Errorf("find pins with lost holders: %w", err)
 	}
 	lost := func(pin api.Pin) bool { return underReplicated(pin, present) }
 	err = consensus.EachPage(ctx, pins, batch, lost, func(page []api.Pin) error {
-		n, err := p.replaceHolders(ctx, page, present)
-		moved += n
+		changed, err := p.replaceHolders(ctx, page, present)
+		for _, pin := range changed {
+			if lost(pin) {
+				unplaced++
+			} else {
+				moved++
+			}
+		}
 		return err
 	})
 	if err != nil {
-		return moved, fmt.Errorf("find pins with lost holders: %w", err)
+		return moved, unplaced, fmt.Errorf("find pins with lost holders: %w", err)
 	}
-	return moved, nil
+	return moved, unplaced, nil
 }
 
 // underReplicated reports whether a pin has too few holders among the present members, and could
 // have more.
 func underReplicated(pin api.Pin, present []peer.ID) bool {
-	if pin.Type != api.DataType || pin.IsPinEverywhere() || len(pin.Allocations) == 0 {
+	if pin.Type != api.DataType || pin.IsPinEverywhere() {
 		return false
 	}
 	held := 0
@@ -117,27 +141,22 @@ func underReplicated(pin api.Pin, present []peer.ID) bool {
 	return held < pin.ReplicationFactorMin && held < len(present)
 }
 
-// replaceHolders gives pins new holders among the present members, and returns their number.
+// replaceHolders gives pins new holders among the present members, and returns the changed pins.
 func (p *Placement) replaceHolders(ctx context.Context, pins []api.Pin,
-	present []peer.ID) (int, error) {
+	present []peer.ID) ([]api.Pin, error) {
 	if len(pins) == 0 {
-		return 0, nil
+		return nil, nil
 	}
 	all := p.o.Candidates(ctx)
-	moved, _, err := p.Reassign(ctx, cidsOf(pins), func(pin api.Pin) []peer.ID {
+	changed, _, err := p.Reassign(ctx, cidsOf(pins), func(pin api.Pin) []peer.ID {
 		return newHolders(pin, Rank(pin.Cid.KeyString(), all), present)
 	})
-	for _, pin := range moved {
-		if len(pin.Allocations) < pin.ReplicationFactorMin {
-			p.o.Logger.Warn("too few peers can hold a pin", "cid", pin.Cid, "holders",
-				len(pin.Allocations), "least", pin.ReplicationFactorMin)
-		}
-	}
-	return len(moved), err
+	return changed, err
 }
 
 // newHolders returns the new holders of a pin: its present holders, then others in the given order,
-// up to its maximum. It returns the current holders if a concurrent change has given it enough.
+// up to its maximum. Lost holders stay while nobody can replace them, because they may return. It
+// returns the current holders if a concurrent change has given it enough.
 func newHolders(pin api.Pin, order, present []peer.ID) []peer.ID {
 	if !underReplicated(pin, present) {
 		return pin.Allocations
@@ -146,6 +165,11 @@ func newHolders(pin api.Pin, order, present []peer.ID) []peer.ID {
 	holders := slices.DeleteFunc(slices.Clone(pin.Allocations), gone)
 	for _, id := range order {
 		if len(holders) < pin.ReplicationFactorMax && !gone(id) && !slices.Contains(holders, id) {
+			holders = append(holders, id)
+		}
+	}
+	for _, id := range pin.Allocations {
+		if len(holders) < pin.ReplicationFactorMin && gone(id) {
 			holders = append(holders, id)
 		}
 	}

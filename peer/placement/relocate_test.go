@@ -1,0 +1,73 @@
+package placement
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/lone"
+)
+
+// A move never leaves a pin with fewer holders, whatever happens while its new holder fetches it.
+func TestMoveCountsAgain(t *testing.T) {
+	a, b, c, d := testID(t), testID(t), testID(t), testID(t)
+	state := lone.Open(t, t.TempDir())
+	<-state.Ready(t.Context())
+	moveB := func(to peer.ID) func(*Placement, api.Pin) error {
+		return func(p *Placement, pin api.Pin) error {
+			return p.relocate(t.Context(), relocation{pin: pin, from: b, to: to})
+		}
+	}
+	assign := func(holders ...peer.ID) func(*Placement, api.Pin) error {
+		return func(p *Placement, pin api.Pin) error {
+			_, _, err := p.Reassign(t.Context(), []api.Cid{pin.Cid},
+				func(api.Pin) []peer.ID { return holders })
+			return err
+		}
+	}
+	for _, test := range []struct {
+		name      string
+		meanwhile func(*Placement, api.Pin) error
+		want      []peer.ID
+	}{
+		{"the other holder moves to the same peer", moveB(c), []peer.ID{b, c}},
+		{"the other holder moves to another peer", moveB(d), []peer.ID{c, d}},
+		{"the new holder is taken off", assign(a, b), []peer.ID{a, b}},
+		{"the other holder is taken off", assign(a, c), []peer.ID{a, c}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			pin := somePins(t, 1)[0]
+			pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Allocations = 2, 2, []peer.ID{a, b}
+			if _, err := state.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
+				t.Fatal(err)
+			}
+			fetched := func(context.Context, peer.ID, api.Pin, uint64) (bool, error) { return false, nil }
+			second := New(Options{Pinset: state, Await: fetched, Logger: slog.New(slog.DiscardHandler)})
+			first := New(second.o)
+			first.o.Await = func(context.Context, peer.ID, api.Pin, uint64) (bool, error) {
+				if err := test.meanwhile(second, pin); !errors.Is(err, errOvertaken) {
+					return false, err
+				}
+				return false, nil
+			}
+			err := first.relocate(t.Context(), relocation{pin: pin, from: a, to: c})
+			if err != nil && !errors.Is(err, errOvertaken) {
+				t.Fatal(err)
+			}
+			pins, err := state.Pins(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			now, err := pins.Get(t.Context(), pin.Cid)
+			if err != nil || !slices.Equal(now.Allocations, test.want) {
+				t.Errorf("the holders are %v, %v, want %v", now.Allocations, err, test.want)
+			}
+		})
+	}
+}
