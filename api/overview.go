@@ -80,6 +80,9 @@ type Copies struct {
 	Incomplete int `json:"incomplete"`
 	// Single pins have one reachable copy.
 	Single int `json:"single"`
+	// BelowMinimum pins have fewer reachable copies than their minimum, and no holder is fetching
+	// the rest. They may be in the other counts too.
+	BelowMinimum int `json:"below_minimum"`
 }
 
 // Alert describes a problem.
@@ -99,6 +102,7 @@ const (
 	AlertDown     = "down"     // a peer is not responding
 	AlertVote     = "vote"     // a peer has no vote
 	AlertPins     = "pins"     // a peer is missing pins
+	AlertCopies   = "copies"   // pins have fewer copies than their minimum
 	AlertDisk     = "disk"     // a disk is full, or will be
 	AlertBlocks   = "blocks"   // blocks are damaged
 	AlertPublic   = "public"   // a peer is cut off from the public network

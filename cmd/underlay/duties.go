@@ -9,7 +9,7 @@ import (
 // management inside package consensus.
 func (d *daemon) duties() []duty.Duty {
 	return append(append(d.peer.Duties(), d.buckets.Duties()...), d.denylist.Purging(),
-		d.pinning.Settling())
+		d.pinning.Settling(), d.copies.Counting())
 }
 
 // resources lists the kinds of things that accounts own. A published name belongs to the owner of

@@ -92,6 +92,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 
 	d.meter.Watch(d.peer)
 	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
+	d.meter.WatchCopies(d.peer.Replicated().Leads, d.copies.BelowMinimum)
 	d.meter.WatchCertificates(d.expiry.all)
 	if d.runFile = d.writeRunFile(); d.runFile != nil {
 		defer joinClose(&err, "run file", d.runFile)

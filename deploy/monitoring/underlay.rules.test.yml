@@ -21,6 +21,7 @@ tests:
       - {series: 'underlay_raft_commit_duration_seconds_bucket{cluster="prod", instance="one", le="+Inf"}', values: '0+60x500'}
       - {series: 'underlay_state_operations_total{cluster="prod", instance="one", outcome="failed"}', values: '0x500'}
       - {series: 'underlay_state_operations_proposed_total{cluster="prod", instance="one"}', values: '0+60x500'}
+      - {series: 'underlay_pins_below_minimum{cluster="prod", instance="one"}', values: '0x100 3x10 0x390'}
       - {series: 'underlay_pins_oldest_unsettled_seconds{cluster="prod", instance="one"}', values: '40x500'}
       - {series: 'underlay_pins_unsettled{cluster="prod", instance="one", state="pin_error"}', values: '0x500'}
       - {series: 'underlay_pins_unsettled{cluster="prod", instance="one", state="pinning"}', values: '9x500'}
@@ -52,6 +53,7 @@ tests:
       - {alertname: UnderlayWritesSlow, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayWritesFail, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayPinsStuck, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayTooFewCopies, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayPinErrors, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayBackupOld, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskFilling, eval_time: 450m, exp_alerts: []}
@@ -225,6 +227,18 @@ tests:
             exp_annotations:
               summary: "A pin has waited for 1h 11m 1s on one."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#pins-make-no-progress
+  - name: UnderlayTooFewCopies
+    interval: 1m
+    input_series:
+      - {series: 'underlay_pins_below_minimum{cluster="prod", instance="one"}', values: '3x20'}
+    alert_rule_test:
+      - alertname: UnderlayTooFewCopies
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, instance: one}
+            exp_annotations:
+              summary: "3 pins have fewer copies than their minimum."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#pins-have-too-few-copies
   - name: UnderlayPinErrors
     interval: 1m
     input_series:

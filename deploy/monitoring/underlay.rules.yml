@@ -106,6 +106,14 @@ groups:
         annotations:
           summary: "A pin has waited for {{ $value | humanizeDuration }} on {{ $labels.instance }}."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#pins-make-no-progress
+      - alert: UnderlayTooFewCopies
+        expr: |
+          underlay_pins_below_minimum > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} pins have fewer copies than their minimum."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#pins-have-too-few-copies
       - alert: UnderlayPinErrors
         expr: |
           underlay_pins_unsettled{state=~"pin_error|unpin_error"} > 0

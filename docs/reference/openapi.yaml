@@ -1092,6 +1092,7 @@ components:
       type: object
       required: [cid, name, created, peer_map]
       properties:
+        minimum: { type: integer, description: "The pin's least number of copies. Present only if it has fewer holders." }
         cid: { type: string }
         name: { type: string }
         created: { type: string, format: date-time }
@@ -1209,7 +1210,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, disk, blocks, public, nodes, setaside, behind, expiry, version, secret] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, behind, expiry, version, secret] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1223,6 +1224,7 @@ components:
             away: { type: integer, description: "Pins that cannot be read, because all their holders are down." }
             incomplete: { type: integer, description: Pins that no peer has fetched completely yet. }
             single: { type: integer, description: Pins with one copy. }
+            below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, counting the copies that are being fetched." }
         verdict:
           type: object
           required: [grade, text, next]

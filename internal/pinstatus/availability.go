@@ -8,8 +8,11 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// AddTo counts the pin if it has fewer than two reachable copies.
+// AddTo counts the pin if it has fewer than two reachable copies, or fewer than its minimum.
 func (s Summary) AddTo(c *wire.Copies) {
+	if s.BelowMinimum() {
+		c.BelowMinimum++
+	}
 	switch held := s.Held(); {
 	case s.Sharded, !s.Pinned:
 	case held == 0 && s.Away > 0:

@@ -16,6 +16,7 @@ type Progress = wire.Progress
 type Status struct {
 	api.GlobalPinInfo
 	Progress map[string]Progress // by peer ID, for peers that are fetching it
+	Minimum  int                 // its least number of copies; below 1 if every member holds it
 }
 
 // Matches reports whether the status of any peer matches the filter.

@@ -35,13 +35,14 @@ type Summary struct {
 	Sharded bool     // it has no holders of its own
 	Holders []Holder // the reachable ones
 	Away    int      // number of holders that are unreachable or have left the cluster
+	Minimum int      // least number of copies; below 1 if every member holds it
 	Need    int      // copies that an acknowledgement requires; only for Safe
 }
 
 // Summarize sums up the statuses of all members, and overwrites that slice. assigned has the IDs of
 // the holders, and is empty if every member is a holder.
-func Summarize(assigned []string, members []Holder) Summary {
-	s := Summary{Holders: members[:0]}
+func Summarize(assigned []string, minimum int, members []Holder) Summary {
+	s := Summary{Holders: members[:0], Minimum: minimum}
 	for _, m := range members {
 		s.Pinned = s.Pinned || m.Status != api.TrackerStatusUnpinned
 		switch {
@@ -67,7 +68,7 @@ func (s Status) Summary() Summary {
 	for id, p := range s.PeerMap {
 		members = append(members, Holder{id, p.Status, p.Error, s.Progress[id]})
 	}
-	return Summarize(api.PeersToStrings(s.Allocations), members)
+	return Summarize(api.PeersToStrings(s.Allocations), s.Minimum, members)
 }
 
 // State returns the most urgent state of the holders.
@@ -81,7 +82,7 @@ func (s Summary) State() State {
 		return Failed
 	case s.Any(api.TrackerStatusPinning):
 		return Fetching
-	case held < len(s.Holders), s.Wanted() == 0:
+	case held < len(s.Holders), len(s.Holders)+s.Away == 0:
 		return Queued
 	case held == 0:
 		return Unreachable
@@ -92,8 +93,15 @@ func (s Summary) State() State {
 // Held returns the number of complete, reachable copies.
 func (s Summary) Held() int { return s.count(api.TrackerStatusPinned) }
 
-// Wanted returns the number of holders.
-func (s Summary) Wanted() int { return len(s.Holders) + s.Away }
+// Wanted returns the number of holders, or the minimum if there are fewer.
+func (s Summary) Wanted() int { return max(len(s.Holders)+s.Away, s.Minimum) }
+
+// BelowMinimum reports whether the pin has fewer copies than its minimum. A holder that is fetching
+// the pin, or is about to, counts as a copy until it fails.
+func (s Summary) BelowMinimum() bool {
+	const coming = api.TrackerStatusPinQueued | api.TrackerStatusPinning
+	return s.Held()+s.count(coming) < s.Minimum
+}
 
 // Safe reports whether the pin is stored, with enough copies for an acknowledgement. An unreachable
 // holder fetches it when it returns.

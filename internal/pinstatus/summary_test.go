@@ -21,7 +21,7 @@ func summaryOf(letters string, assigned ...string) Summary {
 	for i, letter := range letters {
 		members = append(members, Holder{ID: string(rune('a' + i)), Status: statuses[letter]})
 	}
-	return Summarize(assigned, members)
+	return Summarize(assigned, 0, members)
 }
 
 func TestSummarize(t *testing.T) {
@@ -72,6 +72,43 @@ func TestAvailability(t *testing.T) {
 		summaryOf(c.pin).AddTo(&copies)
 		if got := Availability(c.down, 1, &copies); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.pin, got, c.want)
+		}
+	}
+}
+
+// A pin is compared with its minimum, not with the holders that it happens to have.
+func TestBelowMinimum(t *testing.T) {
+	const (
+		held     = api.TrackerStatusPinned
+		fetching = api.TrackerStatusPinning
+		queued   = api.TrackerStatusPinQueued
+		failed   = api.TrackerStatusPinError
+		down     = api.TrackerStatusClusterError
+	)
+	for _, c := range []struct {
+		name    string
+		minimum int
+		holders []api.TrackerStatus
+		below   bool
+		text    string
+	}{
+		{"complete", 2, []api.TrackerStatus{held, held}, false, "2 of 2 peers hold it"},
+		{"too few holders", 2, []api.TrackerStatus{held}, true, "1 of 2 peers hold it"},
+		{"a holder is down", 2, []api.TrackerStatus{held, down}, true, "1 of 2 peers hold it"},
+		{"a holder has failed", 2, []api.TrackerStatus{held, failed}, true, "1 of 2 peers hold it"},
+		{"a new pin", 2, []api.TrackerStatus{fetching, queued}, false, "0 of 2 peers hold it"},
+		{"a spare is down", 1, []api.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
+		{"every peer", -1, []api.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
+	} {
+		var assigned []string
+		var members []Holder
+		for i, status := range c.holders {
+			id := string(rune('a' + i))
+			assigned, members = append(assigned, id), append(members, Holder{ID: id, Status: status})
+		}
+		s := Summarize(assigned, c.minimum, members)
+		if s.BelowMinimum() != c.below || s.String() != c.text {
+			t.Errorf("%s: below its minimum: %t, %q", c.name, s.BelowMinimum(), s)
 		}
 	}
 }

@@ -180,7 +180,7 @@ func merge(pin api.Pin, reports []*report, filter api.TrackerStatus) (pinstatus.
 		Cid: pin.Cid, Name: pin.Name, Allocations: pin.Allocations, Origins: pin.Origins,
 		Created: pin.Timestamp, Metadata: pin.Metadata, PeerMap: make(map[string]api.PinInfoShort,
 			len(reports)),
-	}}
+	}, Minimum: pin.ReplicationFactorMin}
 	matches := false
 	for _, a := range reports {
 		status, fetched := a.of(pin)

@@ -58,6 +58,9 @@ func pinStateOf(s pinstatus.Summary) pinState {
 	case pinstatus.Sharded:
 		return pinState{stateOf(api.TrackerStatusSharded), "", true}
 	case pinstatus.Stored:
+		if s.BelowMinimum() {
+			return pinState{state{"warn", "too few copies"}, "stored " + detail, true}
+		}
 		return pinState{stateOf(api.TrackerStatusPinned), detail, true}
 	case pinstatus.Failed:
 		shown = stateOf(api.TrackerStatusPinError)

@@ -30,6 +30,12 @@ func (o draft) alerts() []wire.Alert {
 			Repair: "Start the peers that are down, or repair the network between them. If most of them " +
 				"are lost for good, run \"underlay recover-majority\" on a remaining one."})
 	}
+	if o.Copies != nil && o.Copies.BelowMinimum > 0 {
+		all = append(all, wire.Alert{Kind: wire.AlertCopies,
+			Text: have(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
+			Repair: "\"underlay pin ls\" shows the copies of each pin. Start the peers that are down, or " +
+				"make room on the full ones. Pins get other holders after cluster.repin_after."})
+	}
 	var otherSecret []string
 	for _, p := range o.Peers {
 		if !p.Answers() {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/wake"
 )
@@ -22,6 +24,8 @@ const (
 	countShare = 20
 	// countTimeout is how long an overview waits for the first count after a peer has come or gone.
 	countTimeout = 500 * time.Millisecond
+	// watchInterval is the pause between the leader's counts for the metrics.
+	watchInterval = 10 * time.Minute
 )
 
 // Statuses reads the states of all pins on all peers.
@@ -29,13 +33,15 @@ type Statuses interface {
 	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
 }
 
-// Counter counts the copies of all pins, but only on demand. It is safe for concurrent use.
+// Counter counts the copies of all pins, on demand and as a duty. It is safe for concurrent use.
 type Counter struct {
 	pins    Statuses
 	logger  *slog.Logger
 	wanted  chan struct{} // signals a call of Copies
 	changed chan struct{} // signals that a peer has come or gone
 	done    wake.All      // signals a new count
+
+	belowMinimum atomic.Int64 // at the last count
 
 	mu      sync.Mutex
 	reach   string // the reachable peers
@@ -95,12 +101,7 @@ func (c *Counter) Serve(ctx context.Context) error {
 		reach := c.reach
 		c.mu.Unlock()
 		begin := time.Now()
-		var found wire.Copies
-		err := c.pins.StatusAll(consensus.WithStale(ctx), api.TrackerStatusUndefined,
-			func(s pinstatus.Status) error {
-				s.Summary().AddTo(&found)
-				return nil
-			})
+		found, err := c.count(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -117,6 +118,37 @@ func (c *Counter) Serve(ctx context.Context) error {
 		}
 	}
 }
+
+// count asks the members for the status of all pins.
+func (c *Counter) count(ctx context.Context) (wire.Copies, error) {
+	var found wire.Copies
+	err := c.pins.StatusAll(consensus.WithStale(ctx), api.TrackerStatusUndefined,
+		func(s pinstatus.Status) error {
+			s.Summary().AddTo(&found)
+			return nil
+		})
+	if err != nil {
+		return wire.Copies{}, err
+	}
+	c.belowMinimum.Store(int64(found.BelowMinimum))
+	return found, nil
+}
+
+// Counting returns the duty that keeps BelowMinimum current while nobody asks for an overview.
+func (c *Counter) Counting() duty.Duty {
+	return duty.Duty{Name: "count the copies of pins", First: time.Minute, Every: watchInterval,
+		Do: func(ctx context.Context) (more bool, err error) {
+			found, err := c.count(ctx)
+			if found.BelowMinimum > 0 {
+				c.logger.Warn("pins have fewer copies than their minimum; see underlay status", "pins",
+					found.BelowMinimum)
+			}
+			return false, err
+		}}
+}
+
+// BelowMinimum returns the number of pins with fewer copies than their minimum, at the last count.
+func (c *Counter) BelowMinimum() int { return int(c.belowMinimum.Load()) }
 
 // save stores a count. It expires, because counting stops without requests.
 func (c *Counter) save(reach string, found wire.Copies, lifetime time.Duration) {

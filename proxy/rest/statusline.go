@@ -40,6 +40,9 @@ func (e *statusEncoder) line(s pinstatus.Status) ([]byte, error) {
 	e.value(`,"origins":`, s.Origins)
 	e.time(`,"created":`, s.Created)
 	e.value(`,"metadata":`, s.Metadata)
+	if s.Minimum > len(s.Allocations) { // otherwise the line is that of IPFS Cluster
+		e.value(`,"minimum":`, s.Minimum)
+	}
 	if s.PeerMap == nil {
 		return append(e.b, `,"peer_map":null}`+"\n"...), e.err
 	}

@@ -168,7 +168,15 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 		s.bar.show("counting pins", uint64(o.Pins.Total), 0, strconv.Itoa(o.Pins.Total))
 		return nil
 	})
-	return o, err
+	if err != nil || seen.Copies != nil {
+		return o, err
+	}
+	// The peer was still counting the copies of the pins, so the alert about them was missing.
+	if seen, err = s.api.Overview(ctx); err != nil {
+		return o, err
+	}
+	o.Alerts = seen.Alerts
+	return o, nil
 }
 
 func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {

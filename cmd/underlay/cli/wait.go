@@ -31,7 +31,7 @@ func summarize(info client.PinStatus) pinstatus.Summary {
 		members = append(members,
 			pinstatus.Holder{ID: id, Status: api.TrackerStatusFromString(string(p.Status))})
 	}
-	return pinstatus.Summarize(info.Holders, members)
+	return pinstatus.Summarize(info.Holders, info.Minimum, members)
 }
 
 // isGone reports whether no reachable peer knows the pin.
