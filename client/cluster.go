@@ -25,9 +25,15 @@ func (c *Client) AddPeer(ctx context.Context, id string) (api.ID, error) {
 	return call[api.ID](ctx, c, route("POST /peers").with(wire.PeerRequest{PeerID: id}))
 }
 
-// RemovePeer removes a member from the cluster.
+// RemovePeer removes a member from the cluster. It returns an [*Error] with status 409 if the
+// member is connected and has the last copy of some content.
 func (c *Client) RemovePeer(ctx context.Context, id string) error {
 	return c.do(ctx, route("DELETE /peers/{}", id))
+}
+
+// ForceRemovePeer removes a member from the cluster, even if content is lost with it.
+func (c *Client) ForceRemovePeer(ctx context.Context, id string) error {
+	return c.do(ctx, route("DELETE /peers/{}", id).flag("force", true))
 }
 
 // Health returns nil if the peer takes part in the cluster. If not, it returns an [*Error] with

@@ -66,7 +66,7 @@ func open(ctx context.Context, o Options) (_ *Peer, err error) {
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
 		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
 		p.openPlacement, p.listenToOthers, p.openFound,
-		p.openCalls, p.openAhead, p.openFiles, p.openQuestions,
+		p.openCalls, p.openAhead, p.openFiles, p.openQuestions, p.openRemovals,
 		p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {

@@ -76,6 +76,7 @@ type Peer struct {
 	placement  *placement.Placement
 	others     *members.Others
 	ask        questions
+	removals   removals
 	tuning     atomic.Pointer[Tuning]
 
 	collections collections

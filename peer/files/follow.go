@@ -164,3 +164,23 @@ func (s *system) catchUp(ctx context.Context, now tree) error {
 		}
 	}
 }
+
+// Whole reports whether this peer has every tree completely, as of the last acknowledged change. It
+// waits for a running fetch like CatchUp.
+func (f *Files) Whole(ctx context.Context) (bool, error) {
+	if err := f.opts.Consensus.Barrier(ctx); err != nil {
+		return false, err
+	}
+	if err := f.CatchUp(ctx); err != nil {
+		return false, err
+	}
+	whole := true
+	err := f.each(func(s *system, _ tree) error {
+		whole = whole && !s.held.isPartial()
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	return whole, nil
+}

@@ -121,8 +121,8 @@ func (p *Others) ClearRemoval(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own.
-func (p *Others) PeerRemove(ctx context.Context, id peer.ID) error {
+// RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own.
+func (p *Others) RemoveMember(ctx context.Context, id peer.ID) error {
 	consensus.Describe(ctx, "remove the member %s", id)
 	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
 		return err

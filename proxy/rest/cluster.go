@@ -30,7 +30,7 @@ type Cluster interface {
 	Members(ctx context.Context) ([]peer.ID, error)
 	Peers(ctx context.Context, f func(api.ID) error) error
 	PeerAdd(ctx context.Context, pid peer.ID) (*api.ID, error)
-	PeerRemove(ctx context.Context, pid peer.ID) error
+	PeerRemove(ctx context.Context, pid peer.ID, force bool) error
 	RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []string, err error)
 
 	pinquery.Source

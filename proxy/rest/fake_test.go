@@ -112,7 +112,7 @@ func (f *fakeCluster) PeerAdd(ctx context.Context, pid peer.ID) (*api.ID, error)
 	return &api.ID{ID: pid}, f.fail
 }
 
-func (f *fakeCluster) PeerRemove(_ context.Context, pid peer.ID) error {
+func (f *fakeCluster) PeerRemove(_ context.Context, pid peer.ID, _ bool) error {
 	f.change("peer remove %s", pid)
 	return f.fail
 }

@@ -103,7 +103,11 @@ func (a *handlers) peerRemove(r *http.Request) error {
 	if err != nil {
 		return badRequest("error decoding Peer ID: %w", err)
 	}
-	return a.Cluster.PeerRemove(r.Context(), pid)
+	force, err := boolParam(r, "force")
+	if err != nil {
+		return err
+	}
+	return a.Cluster.PeerRemove(r.Context(), pid, force)
 }
 
 func (a *handlers) repoGC(r *http.Request, local bool) (any, error) {

@@ -132,19 +132,27 @@ func readmit(ctx context.Context, s *session, id string) (api.ID, error) {
 }
 
 func peersRemoveCommand(g *globals) *cobra.Command {
-	return g.command(&cobra.Command{
+	var force bool
+	cmd := &cobra.Command{
 		Use:   "rm NAME|ID",
 		Short: "Remove a member from the cluster",
 		Long: "Remove a member from the cluster. Its process ends, and cannot join again before " +
-			"\"underlay peers add\" readmits it. The other peers fetch the content that it held.",
+			"\"underlay peers add\" readmits it. The other peers fetch the content that it held. A " +
+			"running member stays if it has the last copy of some content.",
 		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
-	}, func(ctx context.Context, s *session, args []string) error {
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "remove it even if content is lost with it")
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		id, err := findPeer(ctx, s, args[0])
 		if err != nil {
 			return err
 		}
 		self, _ := s.api.ID(ctx) // first, because this peer may be the removed one
-		if err := s.api.RemovePeer(ctx, id); err != nil {
+		remove := s.api.RemovePeer
+		if force {
+			remove = s.api.ForceRemovePeer
+		}
+		if err := remove(ctx, id); err != nil {
 			return err
 		}
 		left := slices.DeleteFunc(self.ClusterPeers, func(p peer.ID) bool { return p.String() == id })

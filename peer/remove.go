@@ -1,0 +1,117 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// removals lists the members whose removal this peer is deciding. A peer announces its own removal
+// before it asks for the others. Of two concurrent removals, one thus knows of the other, and they
+// never rely on each other's copies.
+type removals struct {
+	running   *ask.Question[struct{}, []peer.ID]
+	withFiles *ask.Question[struct{}, bool]
+
+	mu  sync.Mutex
+	ids []peer.ID
+}
+
+func (p *Peer) openRemovals(context.Context) error {
+	r := &p.removals
+	r.running = ask.New(p, "/node/removals", ask.Timeout, r.list)
+	r.withFiles = ask.New(p, "/node/files/whole", ask.Timeout,
+		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
+	// Earlier releases cannot say, and follow the files like all members.
+	r.withFiles.Fallback = func(context.Context, peer.ID, struct{}) (bool, error) { return true, nil }
+	return nil
+}
+
+func (r *removals) list(context.Context, struct{}) ([]peer.ID, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.ids), nil
+}
+
+func (r *removals) announce(id peer.ID) (done func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ids = append(r.ids, id)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		i := slices.Index(r.ids, id)
+		r.ids = slices.Delete(r.ids, i, i+1)
+	}
+}
+
+// PeerRemove removes a member at an operator's request. The peer cannot rejoin on its own. Without
+// force, a connected member stays if it has the last copy of a pin or of the files.
+func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
+	p := a.peer
+	defer p.removals.announce(id)()
+	if !force && p.consensus.IsMember(id) && p.others.Connected(id) {
+		if err := p.checkDispensable(ctx, id); err != nil {
+			return err
+		}
+	}
+	return p.others.RemoveMember(ctx, id)
+}
+
+// checkDispensable returns nil if the other members have all the content of a member.
+func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
+	answers, err := askAll(ctx, p, p.removals.running, struct{}{})
+	if err != nil {
+		return err
+	}
+	name := id.String()
+	var leaving []peer.ID
+	for _, answer := range answers { // one that does not answer cannot finish a removal either
+		leaving = append(leaving, answer.Value...)
+		if answer.ID == id {
+			name = answer.Label()
+		}
+	}
+	if err := p.consensus.Barrier(ctx); err != nil {
+		return err
+	}
+	last, err := p.status.LastCopies(ctx, id, leaving)
+	if err != nil {
+		return keepMember("cannot tell whether %s has the last copy of a pin: %w; try again", name, err)
+	}
+	if last.Count > 0 {
+		return keepMember("no other peer has confirmed a copy of %s on %s, such as %s; wait until "+
+			"their other holders have them, or pin them with more copies",
+			human.Plural(last.Count, "pin"), name, last.Example)
+	}
+	return p.checkFilesElsewhere(ctx, name, leaving)
+}
+
+// checkFilesElsewhere returns nil if a member that stays has the cluster's files.
+func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []peer.ID) error {
+	answers, err := askAll(ctx, p, p.removals.withFiles, struct{}{})
+	if err != nil {
+		return err
+	}
+	for _, answer := range answers {
+		if answer.Value && !slices.Contains(leaving, answer.ID) {
+			return nil
+		}
+	}
+	return keepMember("no peer besides %s has confirmed a copy of the cluster's files; wait until "+
+		"another one has fetched them", name)
+}
+
+// keepMember refuses a removal.
+func keepMember(format string, args ...any) error {
+	return httperr.With(http.StatusConflict,
+		fmt.Errorf(format+", or use force=true to remove it anyway", args...))
+}

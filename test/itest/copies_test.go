@@ -1,0 +1,216 @@
+package itest
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// startTwoCopies starts five peers that keep two copies of each pin.
+func startTwoCopies(t *testing.T, repinAfter string) *Cluster {
+	t.Helper()
+	c := Start(t, "--peers", "5", "--config", settingsFile(t,
+		"cluster: {replication_min: 2, replication_max: 2, repin_after: "+repinAfter+"}\n"))
+	for _, p := range c.Peers {
+		Eventually(t, time.Minute, func() error { return p.knowsRoom(5, 0) })
+	}
+	return c
+}
+
+// knowsRoom returns nil if the peer knows so many members with room, and so many without.
+func (p *Peer) knowsRoom(with, without int) error {
+	var metrics []api.Metric
+	if err := p.get("/monitor/metrics/freespace", &metrics); err != nil {
+		return err
+	}
+	all := len(metrics)
+	full := len(slices.DeleteFunc(metrics, func(m api.Metric) bool { return m.Value != "0" }))
+	if all-full != with || full != without {
+		return fmt.Errorf("%s knows %d members with room and %d without", p.Name, all-full, full)
+	}
+	return nil
+}
+
+// addOn adds content that the given peers hold, as if the cluster had chosen them.
+func (c *Cluster) addOn(content []byte, holders ...*Peer) string {
+	c.t.Helper()
+	cid := holders[0].mustAdd(c.t, content, "pin=false")
+	var ids []string
+	for _, p := range holders {
+		ids = append(ids, p.ID)
+	}
+	pin := fmt.Sprintf("/pins/%s?replication=%d", cid, len(holders))
+	c.must(holders[0].Do(http.MethodPost, pin+"&user-allocations="+strings.Join(ids, ",")))
+	c.must(holders[0].Do(http.MethodPost, pin))
+	c.Acked(cid)
+	Eventually(c.t, time.Minute, func() error { return holders[0].PinnedOn(cid, len(holders)) })
+	return cid
+}
+
+// assignedTo counts the given peers among the holders of a pin.
+func (c *Cluster) assignedTo(cid string, peers ...*Peer) (n int, err error) {
+	pin, err := c.Peers[0].Allocation(cid)
+	for _, p := range peers {
+		if slices.Contains(api.PeersToStrings(pin.Allocations), p.ID) {
+			n++
+		}
+	}
+	return n, err
+}
+
+// limitStorage changes storage.max of running peers.
+func limitStorage(t *testing.T, size string, peers ...*Peer) {
+	t.Helper()
+	for _, p := range peers {
+		reload(t, p, "storage.max", func(s map[string]any) { set(s, "storage", "max", size) })
+	}
+}
+
+// awaitCopiesAlert waits until the overview has the alert about too few copies, or lacks it.
+func (c *Cluster) awaitCopiesAlert(want bool) {
+	c.t.Helper()
+	Eventually(c.t, 2*time.Minute, func() error {
+		var o wire.Overview
+		if err := c.Peers[0].get("/overview", &o); err != nil {
+			return err
+		}
+		got := slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool { return a.Kind == "copies" })
+		if o.Copies == nil || got != want {
+			return fmt.Errorf("the copies are %+v and the alerts %+v", o.Copies, o.Alerts)
+		}
+		return nil
+	})
+}
+
+// No change of a pin takes it from holders that have it, just because they are full.
+func TestFullHoldersKeepTheirPins(t *testing.T) {
+	t.Parallel()
+	c := startTwoCopies(t, "30m")
+	asked, full := c.Peers[0], c.Peers[3:]
+	content := randomContent(4401, 2<<20)
+	cid := c.addOn(content, full...)
+	limitStorage(t, "1MB", full...)
+	Eventually(t, time.Minute, func() error { return asked.knowsRoom(3, 2) })
+	var request PinRequest
+	for _, change := range []struct {
+		name string
+		do   func() (any, error)
+	}{
+		{"a new name", func() (any, error) { return asked.Do(http.MethodPost, "/pins/"+cid+"?name=n") }},
+		{"pin add", func() (any, error) { return asked.RPC("pin/add", cid) }},
+		{"the same upload", func() (any, error) { return asked.Add(content, "") }},
+		{"a second claim", func() (_ any, err error) {
+			request, err = asked.RequestPin(cid, "second")
+			return nil, err
+		}},
+		{"its removal", func() (any, error) { return nil, asked.DeleteRequest(request.RequestID) }},
+	} {
+		c.must(change.do())
+		if n, err := c.assignedTo(cid, full...); err != nil || n != 2 {
+			t.Fatalf("after %s, %d of the two full peers are holders, %v", change.name, n, err)
+		}
+	}
+}
+
+// Both holders of a pin stay away until it has two others, on which it does not fit. Their copies
+// survive their return, a collection and an attempt to remove them, until the others have room.
+func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
+	t.Parallel()
+	c := startTwoCopies(t, "2s")
+	stay, away := c.Peers[:3], c.Peers[3:]
+	content := randomContent(4402, 4<<20)
+	cid := c.addOn(content, away...)
+	c.awaitCopiesAlert(false)
+	limitStorage(t, "3MB", stay...)
+	c.KillAll(away...)
+	Eventually(t, time.Minute, func() error {
+		if n, err := c.assignedTo(cid, stay...); err != nil || n != 2 {
+			return fmt.Errorf("the pin has %d new holders, %v", n, err)
+		}
+		return nil
+	})
+	// A power cut may cost the local pins.
+	if err := os.RemoveAll(filepath.Join(away[1].dir, "data", "ipfs", "underlay-pins")); err != nil {
+		t.Fatal(err)
+	}
+	c.RestartReady(away...)
+	for _, p := range away {
+		Eventually(t, time.Minute, p.collect)
+		if err := p.hasDAG(cid); err != nil {
+			t.Fatalf("%s has dropped a copy that no holder has: %v", p.Name, err)
+		}
+	}
+	c.awaitCopiesAlert(true)
+	if _, err := stay[0].Do(http.MethodDelete, "/peers/"+away[0].ID); !isStatus(err, 409) {
+		t.Fatalf("the removal of a peer with a copy that no holder has: %v, want 409", err)
+	}
+
+	limitStorage(t, "1GB", stay...)
+	c.must(stay[0].Do(http.MethodPost, "/pins/"+cid+"/recover"))
+	Eventually(t, 2*time.Minute, func() error { return stay[0].PinnedOn(cid, 2) })
+	c.awaitCopiesAlert(false)
+	for _, p := range away {
+		Eventually(t, time.Minute, func() error {
+			if err := p.collect(); err != nil || p.hasDAG(cid) == nil {
+				return fmt.Errorf("%s keeps its surplus copy after a collection, %v", p.Name, err)
+			}
+			return nil
+		})
+	}
+	if got, err := away[0].Fetch("/ipfs/" + cid); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("read %d of %d bytes, %v", len(got), len(content), err)
+	}
+}
+
+// A running member with the last copy of a pin is removed only by force, also when two removals
+// rely on each other's copies. Its pins get other holders, although repin_after is off.
+func TestRemovalSparesTheLastCopy(t *testing.T) {
+	t.Parallel()
+	c := startTwoCopies(t, "0s")
+	asked, pair := c.Peers[0], c.Peers[3:]
+	single := c.addOn([]byte("one copy"), c.Peers[2])
+	u := c.shell()
+	if got := u.run("", "peers", "rm", c.Peers[2].Name); got.code == 0 ||
+		!strings.Contains(got.stderr, single) || !strings.Contains(got.stderr, "--force") {
+		t.Fatalf("peers rm of the only holder: %+v", got)
+	}
+
+	double := c.addOn(randomContent(4403, 2<<20), pair...)
+	limitStorage(t, "1MB", c.Peers[:3]...) // nobody can make a third copy
+	errs := make([]error, len(pair))
+	var removals sync.WaitGroup
+	for i, p := range pair {
+		removals.Go(func() { _, errs[i] = c.Peers[i].Do(http.MethodDelete, "/peers/"+p.ID) })
+	}
+	removals.Wait()
+	if !isStatus(errs[0], 409) && !isStatus(errs[1], 409) {
+		t.Fatalf("the removals of both holders: %v, want a 409", errs)
+	}
+	leaving := pair[0]
+	if errs[1] == nil {
+		leaving = pair[1]
+	}
+	c.must(asked.Do(http.MethodDelete, "/peers/"+leaving.ID))
+	c.KillAll(leaving)
+	limitStorage(t, "1GB", c.Peers[:3]...)
+	Eventually(t, 2*time.Minute, func() error {
+		if _, err := asked.Do(http.MethodPost, "/pins/"+double+"/recover"); err != nil {
+			return err
+		}
+		return asked.PinnedOn(double, 2)
+	})
+
+	u.must("peers", "rm", "--force", c.Peers[2].Name)
+	c.KillAll(c.Peers[2])
+}
