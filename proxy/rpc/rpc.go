@@ -110,6 +110,7 @@ func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
 	pins.files, reading.files = o.Files, o.Files
 	own := nodecopy.Of(o.Node)
 	own.Pinning = pins
+	own.DAG = boundSessions{o.Node.DAG}
 	own.Blockstore = pausableStore{o.Node.Blockstore, o.Collect.NoteRemoval}
 	if o.Node.Filestore != nil {
 		own.Blockstore = nocopyStore{own.Blockstore, filepath.Dir(o.Repo)}

@@ -155,6 +155,11 @@ func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte
 	if got, err := p.RPC("cat", cid); err != nil || got != string(content) {
 		t.Errorf("cat on %s: %d bytes of %d, %v", p.Name, len(got), len(content), err)
 	}
+	for _, command := range []string{"dag/stat", "dag/export", "get", "ls", "refs"} {
+		if _, err := p.RPC(command, cid); err != nil {
+			t.Errorf("%s on %s: %v", command, p.Name, err)
+		}
+	}
 	api, err := client.New(client.Options{URL: c.Peers[0].API})
 	c.must(nil, err)
 	defer api.Close()

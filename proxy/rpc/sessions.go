@@ -1,0 +1,32 @@
+package rpc
+
+import (
+	"context"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+// boundSessions is a DAG service whose sessions use their own context for reads that bring none.
+// dag/stat reads every block below its root with context.TODO. Those reads would otherwise outlive
+// their request, and fail on a full peer because they lack its mark.
+type boundSessions struct{ ipld.DAGService }
+
+// Session implements merkledag.SessionMaker.
+func (d boundSessions) Session(ctx context.Context) ipld.NodeGetter {
+	return boundSession{merkledag.NewSession(ctx, d.DAGService), ctx}
+}
+
+type boundSession struct {
+	ipld.NodeGetter
+	ctx context.Context
+}
+
+// Get implements ipld.NodeGetter.
+func (s boundSession) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	if ctx == context.TODO() {
+		ctx = s.ctx
+	}
+	return s.NodeGetter.Get(ctx, c)
+}
