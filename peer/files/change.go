@@ -35,6 +35,12 @@ type writer struct {
 	lost   error              // root's last error when storing a node
 }
 
+// obsolete reports whether a later tree has replaced the writer's base, so that it can commit
+// nothing more. The caller holds the mutex.
+func (w *writer) obsolete(now tree) bool {
+	return w.commit == nil && now.Revision > w.base.Revision
+}
+
 // commit is a running call of publish.
 type commit struct {
 	next  cid.Cid
@@ -132,7 +138,7 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 	s.mu.Lock()
 	w := s.writer
 	// An upload cannot be repeated after a conflict, so it must not begin on an obsolete tree.
-	if w != nil && w.failed == nil && w.commit == nil && now.Revision > w.base.Revision {
+	if w != nil && w.failed == nil && w.obsolete(now) {
 		w.failed = fmt.Errorf("another peer has changed the files: %w", consensus.ErrConflict)
 	}
 	if w != nil && w.failed == nil {

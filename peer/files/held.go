@@ -80,11 +80,13 @@ func (h *held) now() tree {
 	return h.tree
 }
 
-// expect protects blocks from collections.
+// expect protects blocks from collections, unless this peer has a later tree than base already.
 func (h *held) expect(base uint64, cids []cid.Cid) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.expected = append(h.expected, expectation{base, cids, time.Now()})
+	if base >= h.tree.Revision {
+		h.expected = append(h.expected, expectation{base, cids, time.Now()})
+	}
 }
 
 // set records a complete tree, whose blocks are on the disk. After that the previous one may be

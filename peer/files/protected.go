@@ -51,7 +51,7 @@ func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 	roots = append(roots, root, now.Root)
 	s.mu.Lock()
 	w := s.writer
-	if w == nil {
+	if w == nil || w.obsolete(now) {
 		s.mu.Unlock()
 		return roots, single, nil
 	}
