@@ -28,6 +28,20 @@ func (p *Pinset) Here() Here { return Here{p} }
 // Now returns the cluster time (from all members' clocks) used to expire pins.
 func (p Here) Now() time.Time { return p.o.Now() }
 
+// ClaimsRecursively reports whether the owner of ctx has an unexpired recursive claim on a CID. The
+// claims of others do not count, because they may end at any time.
+func (p Here) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error) {
+	entry, err := p.currentEntry(ctx, api.NewCid(c))
+	if errors.Is(err, state.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("read pin of %s: %w", c, err)
+	}
+	own := entry.Of(consensus.OwnerOf(ctx).Name)
+	return own.Defined() && own.MaxDepth != 0 && !own.ExpiredAt(p.o.Now()), nil
+}
+
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
 // missing blocks, unless pause is nil because the caller has just stored them. An existing pin
 // keeps its options except name, mode and expiry. await waits for the holders that an

@@ -61,6 +61,16 @@ func (s *mapPinset) State(ctx context.Context) (state.ReadOnly, error) {
 	return s, nil
 }
 
+func (s *mapPinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error) {
+	if err := s.failure(ctx); err != nil {
+		return false, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p, ok := s.pins[c]
+	return ok && p.MaxDepth != 0 && !p.ExpiredAt(time.Now()), nil
+}
+
 func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 	pause func(context.Context) (resume func())) (func(context.Context) error, error) {
 	if err := s.failure(ctx); err != nil {

@@ -95,9 +95,9 @@ func (p *clusterPinner) pin(ctx context.Context, c cid.Cid, mode pin.Mode, name 
 	case pin.Recursive:
 	case pin.Direct:
 		clusterMode = api.PinModeDirect
-		if old, err := p.lookup(ctx, c); err != nil {
-			return err
-		} else if old == pin.Recursive {
+		if own, err := p.pinset.ClaimsRecursively(ctx, c); err != nil {
+			return NoteFailure(ctx, err)
+		} else if own {
 			return fmt.Errorf("%s already pinned recursively", c)
 		}
 	default:
@@ -175,9 +175,9 @@ func (p *clusterPinner) checkUpdate(ctx context.Context, from, to cid.Cid) (same
 	case from == to:
 		return true, nil
 	}
-	if mode, err = p.lookup(ctx, to); err != nil {
-		return false, err
-	} else if mode == pin.Recursive {
+	if own, err := p.pinset.ClaimsRecursively(ctx, to); err != nil {
+		return false, NoteFailure(ctx, err)
+	} else if own {
 		return false, errors.New("'to' cid was already recursively pinned")
 	}
 	return false, nil

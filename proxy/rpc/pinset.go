@@ -22,6 +22,8 @@ import (
 type Pinset interface {
 	// State returns the pinset with every change acknowledged before the call.
 	State(ctx context.Context) (state.ReadOnly, error)
+	// ClaimsRecursively reports whether the owner of ctx itself has pinned c recursively.
+	ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error)
 	// PinAndCommit commits a pin. If this node may lack some of its blocks, pause releases the pin
 	// lock until resume is called; otherwise pause is nil.
 	PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,

@@ -71,5 +71,39 @@ func TestPinsOfSeveralOwners(t *testing.T) {
 	if _, err := c.Peers[0].Allocation(cid); !isStatus(err, http.StatusNotFound) {
 		t.Errorf("pin after alice's unpin: %v, want status 404", err)
 	}
+	c.pinContentOfOthers(t, alice, bob)
 	c.As(adminToken)
+}
+
+// pinContentOfOthers checks that every kubo command gives bob a claim on alice's content, which
+// outlasts hers.
+func (c *Cluster) pinContentOfOthers(t *testing.T, alice, bob string) {
+	p := c.Peers[0]
+	add := func(option string) func(string) (string, error) {
+		return func(cid string) (string, error) { return p.RPC("pin/add", cid, option) }
+	}
+	update := func(option string) func(string) (string, error) {
+		return func(cid string) (string, error) {
+			return p.RPC("pin/update", p.mustAdd(t, []byte("before "+cid), ""), cid, option)
+		}
+	}
+	for name, pin := range map[string]func(cid string) (string, error){
+		"add":              add("recursive=true"),
+		"add directly":     add("recursive=false"),
+		"update":           update("unpin=true"),
+		"update, and keep": update("unpin=false"),
+	} {
+		c.As(alice)
+		cid := p.mustAdd(t, []byte("alice's, for "+name), "")
+		c.As(bob)
+		if _, err := pin(cid); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		c.As(alice)
+		c.must(p.Do(http.MethodDelete, "/pins/"+cid))
+		c.As(bob)
+		if names, err := p.owners(cid); err != nil || len(names) != 1 {
+			t.Errorf("%s: bob sees the owners %q, %v, want his token", name, names, err)
+		}
+	}
 }
