@@ -31,6 +31,9 @@ type publisher struct {
 	admin, alice, bob context.Context
 }
 
+// unreadableAccount is an account of a publisher that cannot be looked up.
+const unreadableAccount = "carol"
+
 func startPublisher(t *testing.T) publisher {
 	accounts := map[string]consensus.Owner{
 		"alice": {Name: "alice", Confined: true, MaxPins: 3},
@@ -39,6 +42,9 @@ func startPublisher(t *testing.T) publisher {
 	o := testOptions(t.TempDir(), freePorts(t, 1)[0])
 	o.Sites.Domains.Gateway, o.Sites.Domains.Sites = "https://gateway.test", "sites.test"
 	o.Sites.Account = func(_ context.Context, _ records.State, id string) (consensus.Owner, error) {
+		if id == unreadableAccount {
+			return consensus.Owner{}, errors.New("the disk has failed")
+		}
 		return accounts[id], nil
 	}
 	r := startPeer(t, o)

@@ -28,6 +28,7 @@ func TestUnreadableIsNotAbsent(t *testing.T) {
 	shared := startPublisher(t)
 	for name, test := range map[string]func(publisher){
 		"a name that denies content": unreadableNameKeepsItsDenial,
+		"the account of a name":      unreadableAccountKeepsItsQuota,
 		"an entry of the audit log":  unreadableAuditEntryIsShown,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,5 +62,14 @@ func unreadableAuditEntryIsShown(p publisher) {
 		return strings.HasPrefix(e.What, "unreadable entry")
 	}) {
 		p.t.Errorf("the log hides the entry: %+v", entries)
+	}
+}
+
+func unreadableAccountKeepsItsQuota(p publisher) {
+	ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: unreadableAccount, Confined: true})
+	p.change(ctx, "c", wire.NameRequest{Cid: p.content("first")})
+	_, err := p.Published().Change(p.admin, "c", wire.NameRequest{Cid: p.content("second")})
+	if err == nil {
+		p.t.Error("a version was published without the quota of the name's account")
 	}
 }

@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -10,7 +11,9 @@ import (
 
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -88,9 +91,8 @@ func Open(o Options) (*Files, error) {
 			Codec: records.JSON[treeRecord](0)},
 		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
 		blocks: &store{o.Node.Blockstore, ipfs.LocalDAG(o.Node.Blockstore), members}}
-	if own, err := o.Node.FilesRoot.GetDirectory().GetNode(); err == nil &&
-		own.Cid() != unixfs.EmptyDirNode().Cid() {
-		f.kuboRoot = own.Cid()
+	if f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore()); err != nil {
+		return nil, fmt.Errorf("read the root of the node's own files: %w", err)
 	}
 	held, err := loadHeld(context.Background(), o.Node.Repo.Datastore())
 	if err != nil {
@@ -101,6 +103,22 @@ func Open(o Options) (*Files, error) {
 	}
 	f.ctx, f.end = context.WithCancel(context.Background())
 	return f, nil
+}
+
+// readKuboRoot returns the root under kubo's own key, or cid.Undef if there is none or it is empty.
+func readKuboRoot(store datastore.Datastore) (cid.Cid, error) {
+	raw, err := store.Get(context.Background(), node.FilesRootDatastoreKey)
+	if errors.Is(err, datastore.ErrNotFound) {
+		return cid.Undef, nil
+	}
+	if err != nil {
+		return cid.Undef, err
+	}
+	root, err := cid.Cast(raw)
+	if err != nil || root == unixfs.EmptyDirNode().Cid() {
+		return cid.Undef, err
+	}
+	return root, nil
 }
 
 // Close cancels running work and waits for it. It may be called twice.

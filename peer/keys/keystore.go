@@ -47,8 +47,16 @@ func (v view) find(name string) (records.Record[Key], error) {
 	if name == "" {
 		return records.Record[Key]{}, errNoName
 	}
-	r, err := v.keys.get(v.ctx, v.place(name))
-	if err == nil && !v.sees(r) {
+	place, err := v.place(name)
+	if err != nil {
+		return records.Record[Key]{}, err
+	}
+	r, err := v.keys.get(v.ctx, place)
+	if err != nil {
+		return r, err
+	}
+	seen, err := v.sees(r)
+	if err == nil && !seen {
 		return records.Record[Key]{ID: r.ID}, keystore.ErrNoSuchKey // kubo compares with ==
 	}
 	return r, err
@@ -63,7 +71,11 @@ func (v view) Put(name string, private crypto.PrivKey) error {
 	if err != nil {
 		return err
 	}
-	err = v.keys.commit(v.ctx, v.keys.create(v.place(name), key), v.keys.own(v.ctx, key.Name))
+	place, err := v.place(name)
+	if err != nil {
+		return err
+	}
+	err = v.keys.commit(v.ctx, v.keys.create(place, key), v.keys.own(v.ctx, key.Name))
 	if errors.Is(err, consensus.ErrConflict) {
 		return keystore.ErrKeyExists
 	}
@@ -104,12 +116,19 @@ func (v view) release(name string, key Key) (forget []pinset.Op, err error) {
 // others reports whether the same key has another name.
 func (v view) others(name string, key Key) (bool, error) {
 	called, err := v.List()
+	if err != nil {
+		return false, err
+	}
 	for _, other := range called {
-		if r, err := v.find(other); other != name && err == nil && r.Value.Name == key.Name {
+		r, err := v.find(other)
+		if err != nil && !errors.Is(err, keystore.ErrNoSuchKey) {
+			return false, err
+		}
+		if other != name && r.Value.Name == key.Name {
 			return true, nil
 		}
 	}
-	return false, err
+	return false, nil
 }
 
 // List implements keystore.Keystore.
@@ -123,8 +142,14 @@ func (v view) List() ([]string, error) {
 	for _, value := range values {
 		stored := strings.TrimPrefix(value.Key, names)
 		name := strings.TrimPrefix(stored, prefixOf(who.Name))
+		seen := true
+		if who.Apart {
+			if seen, err = v.seesAt(value.Key); err != nil {
+				return nil, err
+			}
+		}
 		switch {
-		case who.Apart && (name == selfName || !v.seesAt(value.Key)): // kubo lists self anyway
+		case !seen, who.Apart && name == selfName: // kubo lists self anyway
 		case name == selfName:
 			called = append(called, stored)
 		default:

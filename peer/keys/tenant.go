@@ -3,7 +3,6 @@ package keys
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -28,38 +27,61 @@ func prefixOf(account string) string {
 
 // place returns the place of the key with a name, or the place for a new one. Accounts keep their
 // keys when tenants are switched on or off.
-func (v view) place(name string) string {
+func (v view) place(name string) (string, error) {
 	who := consensus.OwnerOf(v.ctx)
 	own, shared := names+prefixOf(who.Name)+name, names+name
-	if own == shared || v.seesAt(own) || who.Apart && !v.seesAt(shared) {
-		return own
+	if own == shared {
+		return own, nil
 	}
-	return shared
+	return v.choose(own, shared)
+}
+
+// choose returns the first of an account's own place and the shared one that has a key it may see.
+// If neither has, a tenant gets its own, and others the shared one.
+func (v view) choose(own, shared string) (string, error) {
+	for _, place := range []string{own, shared} {
+		if seen, err := v.seesAt(place); err != nil || seen {
+			return place, err
+		}
+	}
+	if consensus.OwnerOf(v.ctx).Apart {
+		return own, nil
+	}
+	return shared, nil
 }
 
 // seesAt reports whether a place has a key that the owner of the request may see.
-func (v view) seesAt(place string) bool {
+func (v view) seesAt(place string) (bool, error) {
 	r, err := v.keys.get(v.ctx, place)
-	return err == nil && v.sees(r)
+	if err != nil {
+		return false, err
+	}
+	return v.sees(r)
 }
 
-func (v view) sees(r records.Record[Key]) bool {
+func (v view) sees(r records.Record[Key]) (bool, error) {
 	if r.Revision == 0 {
-		return false
+		return false, nil
 	}
 	owner, err := v.keys.Owner(v.ctx, r.Value.Name)
-	return err == nil && consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner.Value)
+	if err != nil {
+		return false, err
+	}
+	return consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner.Value), nil
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
 // cluster's self keeps using it.
 func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
-	who, v := consensus.OwnerOf(ctx), view{ctx, k}
-	own := names + prefixOf(who.Name) + selfName
-	if !who.Apart || who.Name == "" || !v.seesAt(own) && v.seesAt(selfPlace) {
+	who := consensus.OwnerOf(ctx)
+	if !who.Apart || who.Name == "" {
 		return k.self(ctx, selfPlace)
 	}
-	return k.self(ctx, own)
+	place, err := view{ctx, k}.choose(names+prefixOf(who.Name)+selfName, selfPlace)
+	if err != nil {
+		return nil, err
+	}
+	return k.self(ctx, place)
 }
 
 // HandOverAll gives the keys of an account to another one, with the names that they publish, and
@@ -73,11 +95,19 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 	// Select them up front, because one key may have several names and has only one owner.
 	only := consensus.Owner{Name: from, Confined: true, Apart: true}
 	giver := view{consensus.WithOwner(ctx, only), k}
-	values = slices.DeleteFunc(append(values, pinset.Value{Key: selfPlace}),
-		func(v pinset.Value) bool { return !giver.seesAt(v.Key) })
-	for _, value := range values {
+	var given []string
+	for _, value := range append(values, pinset.Value{Key: selfPlace}) {
+		own, err := giver.seesAt(value.Key)
+		if err != nil {
+			return 0, err
+		}
+		if own {
+			given = append(given, value.Key)
+		}
+	}
+	for _, place := range given {
 		done, err := k.values.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-			return view{consensus.WithOwner(ctx, to), k}.take(value.Key, from)
+			return view{consensus.WithOwner(ctx, to), k}.take(place, from)
 		})
 		if err != nil {
 			return moved, err
@@ -98,8 +128,14 @@ func (v view) take(place, from string) ([]pinset.Op, error) {
 		return ops, nil
 	}
 	name := strings.TrimPrefix(strings.TrimPrefix(place, names), prefixOf(from))
-	next := v.place(name)
-	for n := 2; next != place; n++ {
+	for n, as := 2, name; ; n++ {
+		next, err := v.place(as)
+		if err != nil {
+			return nil, err
+		}
+		if next == place {
+			return ops, nil
+		}
 		there, err := v.keys.places.Get(v.ctx, next)
 		if err != nil {
 			return nil, err
@@ -107,7 +143,6 @@ func (v view) take(place, from string) ([]pinset.Op, error) {
 		if there.Revision == 0 && next != names+selfName {
 			return append(ops, v.keys.create(next, r.Value), v.keys.places.Delete(r)), nil
 		}
-		next = v.place(fmt.Sprintf("%s-%d", name, n))
+		as = fmt.Sprintf("%s-%d", name, n)
 	}
-	return ops, nil
 }

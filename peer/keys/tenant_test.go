@@ -2,12 +2,15 @@ package keys
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
@@ -41,4 +44,30 @@ func TestKeysOfTenants(t *testing.T) {
 		t.Errorf("handed over %d keys, %v, want 2", n, err)
 	}
 	wantNames(t, k.open(t), "oidc a/b/site", "oidc a/self", "self-2", "site", "site-2")
+}
+
+// An unreadable key is not a missing one: no other key takes its place, and nothing passes it over.
+func TestUnreadableKeyIsNotAbsent(t *testing.T) {
+	state := lone.Open(t, t.TempDir())
+	k := newKeys(t, state)
+	ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", Confined: true})
+	ann := view{ctx, k}
+	put(t, ann, "site")
+	put(t, ann, "spare")
+	if err := records.Commit(ctx, state, pinset.SetValueOp(names+"ann/site", []byte("?"))); err != nil {
+		t.Fatal(err)
+	}
+	for name, try := range map[string]func() error{
+		"use it":                       func() error { _, err := ann.Get("site"); return err },
+		"remove it":                    func() error { return ann.Delete("site") },
+		"remove what may be its alias": func() error { return ann.Delete("spare") },
+		"hand it over": func() error {
+			_, err := k.HandOverAll(t.Context(), "ann", consensus.Owner{})
+			return err
+		},
+	} {
+		if err := try(); err == nil || !strings.Contains(err.Error(), "ann/site") {
+			t.Errorf("%s: %v, want an error that names the key", name, err)
+		}
+	}
 }

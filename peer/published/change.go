@@ -43,13 +43,17 @@ func (p *Published) Change(ctx context.Context, address string,
 	var warnings []wire.Warning
 	c.edit = func(ctx context.Context, n *wire.Name) (err error) {
 		if n.Plain && (r.Cid != "" || r.configures()) {
-			p.adopt(ctx, n, r.Label)
+			if err := p.adopt(ctx, n, r.Label); err != nil {
+				return err
+			}
 		}
 		if v, err = r.version(*n); err != nil {
 			return err
 		}
-		if r.Return != "" && n.Plain && !p.available(ctx, v) {
-			return conflict("the cluster no longer has %s; add that version again", v.Cid)
+		if r.Return != "" && n.Plain {
+			if err := p.checkAvailable(ctx, v); err != nil {
+				return err
+			}
 		}
 		r.at, r.by = p.now(), consensus.OwnerOf(ctx).Name
 		r.apply(n, v)
@@ -156,12 +160,20 @@ func (p *Published) admit(ctx context.Context, n name, r request) error {
 
 // adopt gives a plain name a readable address, and lets it pin its versions. It forgets earlier
 // versions whose content is gone.
-func (p *Published) adopt(ctx context.Context, n *wire.Name, wanted string) {
+func (p *Published) adopt(ctx context.Context, n *wire.Name, wanted string) error {
 	if n.Plain, n.Label = false, cmp.Or(wanted, n.Label); n.Label == n.IPNS {
 		n.Label = label.Of(fmt.Sprintf("%.50s %s", label.Of(n.Title), n.IPNS[len(n.IPNS)-6:]))
 	}
-	now := n.Current()
-	n.Versions = slices.DeleteFunc(n.Versions, func(v wire.Version) bool {
-		return v != now && !p.pinned(ctx, v)
-	})
+	var kept []wire.Version
+	for _, v := range n.Versions {
+		pinned, err := p.pinned(ctx, v)
+		if err != nil {
+			return fmt.Errorf("look up the pin of version %s: %w", v.Cid, err)
+		}
+		if pinned || v == n.Current() {
+			kept = append(kept, v)
+		}
+	}
+	n.Versions = kept
+	return nil
 }

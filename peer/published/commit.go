@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/domains"
 	"github.com/underlay/underlay/peer/names"
 )
@@ -88,7 +90,8 @@ func (p *Published) ownerAfter(ctx context.Context, c change) (consensus.Owner, 
 		return consensus.Owner{}, nil
 	default:
 		owner, err := p.o.Account(consensus.WithStale(ctx), p.o.State, named)
-		if err != nil && c.request.Account == "" { // the record of the account was removed
+		removed := httperr.Status(err) == http.StatusBadRequest
+		if removed && c.request.Account == "" {
 			return consensus.Owner{Name: named}, nil
 		}
 		return owner, err

@@ -23,20 +23,23 @@ const (
 )
 
 // pinned reports whether some account has pinned a version, or it points to another name.
-func (p *Published) pinned(ctx context.Context, v wire.Version) bool {
+func (p *Published) pinned(ctx context.Context, v wire.Version) (bool, error) {
 	c, err := api.DecodeCid(v.Cid)
 	if err != nil {
-		return true
+		return true, nil
 	}
-	entry, err := p.o.State.Local().Entry(ctx, c)
-	return err == nil && entry.Pin.Defined()
+	return p.o.State.Local().Has(ctx, c)
 }
 
-// available reports whether a version is pinned, or not collected yet.
-func (p *Published) available(ctx context.Context, v wire.Version) bool {
+// checkAvailable refuses a version that is neither pinned nor still stored.
+func (p *Published) checkAvailable(ctx context.Context, v wire.Version) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
-	return p.pinned(ctx, v) || p.root(ctx, v) != nil
+	pinned, err := p.pinned(ctx, v)
+	if err != nil || pinned || p.root(ctx, v) != nil {
+		return err
+	}
+	return conflict("the cluster no longer has %s; add that version again", v.Cid)
 }
 
 // root returns the first block of a version, or nil.

@@ -21,6 +21,7 @@ import (
 // Hooks connects names to parts of the program outside the peer.
 type Hooks struct {
 	// Account returns the account with a name or ID, with its quota.
+	// The error has status 400 if there is none.
 	Account func(ctx context.Context, s records.State, name string) (consensus.Owner, error)
 	// Purge removes content paths and whole hosts from a CDN; nil: there is none.
 	Purge func(ctx context.Context, paths, hosts []string) error

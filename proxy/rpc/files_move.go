@@ -1,8 +1,10 @@
 package rpc
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path"
 	"strings"
 
@@ -10,7 +12,7 @@ import (
 )
 
 // checkMove refuses to move a folder into itself. Kubo would copy the folder to its target, and
-// then delete it together with the copy. It leaves all other errors to kubo.
+// then delete it together with the copy. It leaves a missing source to kubo.
 func checkMove(r *http.Request, root *mfs.Root) error {
 	args := r.URL.Query()["arg"]
 	if commandOf(r) != "files/mv" || len(args) != 2 {
@@ -23,8 +25,12 @@ func checkMove(r *http.Request, root *mfs.Root) error {
 	if !path.IsAbs(from) || !strings.HasPrefix(to+"/", from+"/") {
 		return nil
 	}
-	if node, err := mfs.Lookup(root, from); err != nil || !mfs.IsDir(node) {
+	node, err := mfs.Lookup(root, from)
+	if errors.Is(err, os.ErrNotExist) {
 		return nil
+	}
+	if err != nil || !mfs.IsDir(node) {
+		return err
 	}
 	return fmt.Errorf("cannot move the folder %s into itself; choose a target outside it", from)
 }
