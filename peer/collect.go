@@ -10,7 +10,7 @@ import (
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // DropUnwanted removes the local pins that the pinset no longer assigns to this node, so that a
@@ -45,7 +45,7 @@ type collections struct {
 func (p *Peer) Collection(
 	store blockstore.GCBlockstore) (counted blockstore.GCBlockstore, end func()) {
 	began := time.Now()
-	return countingStore{store, p.pins, &p.collections.freed}, func() {
+	return countingStore{p.pins.Sparing(store), &p.collections.freed}, func() {
 		p.collections.nanoseconds.Add(int64(time.Since(began)))
 		p.collections.runs.Add(1)
 		p.NoteRemoval()
@@ -55,22 +55,12 @@ func (p *Peer) Collection(
 // countingStore counts the bytes of deleted blocks.
 type countingStore struct {
 	blockstore.GCBlockstore
-	pins  *ipfs.Pins
 	freed *atomic.Uint64
-}
-
-// AllKeysChan lists the blocks that the collection may remove.
-func (s countingStore) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error) {
-	all, err := s.GCBlockstore.AllKeysChan(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return s.pins.Removable(ctx, all), nil
 }
 
 // DeleteBlock implements blockstore.Blockstore.
 func (s countingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	size, unknown := s.GetSize(ctx, c)
+	size, unknown := s.GetSize(blocks.ForVisitor(ctx), c) // which does not count as a use
 	err := s.GCBlockstore.DeleteBlock(ctx, c)
 	if err == nil && unknown == nil {
 		s.freed.Add(uint64(size)) // not negative

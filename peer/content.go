@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
@@ -50,7 +51,7 @@ func (a API) exchange(ctx context.Context, owner string, store storing,
 	defer func() { lock.Unlock(ctx) }()
 	ctx, end := a.peer.ahead.Begin(ctx)
 	defer end()
-	roots, err := store(ctx, a.peer.node.DAG)
+	roots, err := a.storeYielding(ctx, lock, store)
 	if err != nil {
 		return nil, err
 	}
@@ -60,10 +61,19 @@ func (a API) exchange(ctx context.Context, owner string, store storing,
 	}, decide)
 }
 
+// storeYielding runs store, which may take hours, and lets collections pass its pin lock meanwhile.
+func (a API) storeYielding(ctx context.Context, lock blockstore.Unlocker,
+	store storing) ([]api.Cid, error) {
+	resume := ipfs.Yield(ctx, lock)
+	defer resume()
+	return store(ctx, a.peer.node.DAG)
+}
+
 // Stage protects store's single root from garbage collection until release is called.
 func (a API) Stage(ctx context.Context, store storing) (release func(), err error) {
-	defer a.peer.node.Blockstore.PinLock(ctx).Unlock(ctx)
-	roots, err := store(ctx, a.peer.node.DAG)
+	lock := a.peer.node.Blockstore.PinLock(ctx)
+	defer lock.Unlock(ctx)
+	roots, err := a.storeYielding(ctx, lock, store)
 	if err != nil {
 		return nil, err
 	}
@@ -98,16 +108,16 @@ func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
 
 // Uploads returns the store for the blocks of an upload, which is this peer's node. The holders
 // fetch blocks that are stored with the returned context while the upload runs. No collection
-// removes them before release is called.
+// removes them before release is called. The caller calls stored before it pins them.
 func (a API) Uploads(ctx context.Context,
-	holders []peer.ID) (_ context.Context, to ipld.DAGService, release func()) {
+	holders []peer.ID) (_ context.Context, to ipld.DAGService, stored, release func()) {
 	node, spread := a.peer.node, *a.peer.ahead
 	spread.Holders = func(context.Context) ([]peer.ID, error) {
 		return a.peer.earlyHolders(holders), nil
 	}
 	lock := node.Blockstore.PinLock(ctx)
 	ctx, end := spread.Begin(ctx)
-	return ctx, node.DAG, sync.OnceFunc(func() {
+	return ctx, node.DAG, ipfs.Yield(ctx, lock), sync.OnceFunc(func() {
 		end()
 		lock.Unlock(ctx)
 	})

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockstore"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
@@ -146,7 +146,7 @@ func TestCollectionDuringAPause(t *testing.T) {
 	resume := lock.(*generationLock).Pause(t.Context())
 	collect := func() {
 		t.Helper()
-		if _, err := conn.Collect(t.Context(), sparing{node.Blockstore, conn.pins}); err != nil {
+		if _, err := conn.Collect(t.Context(), conn.pins.Sparing(node.Blockstore)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -159,15 +159,39 @@ func TestCollectionDuringAPause(t *testing.T) {
 	expect(t, node, during, false, "abandoned")
 }
 
-// sparing is the store for a collection.
-type sparing struct {
-	blockstore.GCBlockstore
-	pins *Pins
-}
-
-func (s sparing) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error) {
-	all, err := s.GCBlockstore.AllKeysChan(ctx)
-	return s.pins.Removable(ctx, all), err
+// A collection passes a lock that yields. It spares an old block that the holder stores again after
+// the listing, and the holder cannot go on before the collection has ended.
+func TestCollectionPassesAYieldingLock(t *testing.T) {
+	t.Parallel()
+	conn, node := newConnector(t)
+	ctx, again, garbage := t.Context(), addTree(t, node, "again"), addTree(t, node, "garbage")
+	if _, err := node.Blockstore.(*generationLocks).next(); err != nil {
+		t.Fatal(err)
+	}
+	upload := node.Blockstore.PinLock(ctx)
+	Yield(ctx, upload)
+	collection := node.Blockstore.GCLock(ctx)
+	store := conn.pins.Sparing(node.Blockstore)
+	keys, err := store.AllKeysChan(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listed []cid.Cid
+	for c := range keys {
+		listed = append(listed, c)
+	}
+	addTree(t, node, "again")
+	var ending sync.WaitGroup
+	ending.Go(func() { upload.Unlock(ctx) })
+	for _, c := range listed {
+		if err := store.DeleteBlock(ctx, c); err != nil {
+			t.Error(err)
+		}
+	}
+	collection.Unlock(ctx)
+	ending.Wait()
+	expect(t, node, garbage, false, "unused")
+	expect(t, node, again, true, "stored again")
 }
 
 // After a failed store the next pin ends the process. Other failures do not.

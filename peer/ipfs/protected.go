@@ -20,11 +20,11 @@ func (p *Pins) ProtectAlso(more Keys) { p.protected = more }
 // ProtectNew protects the blocks that are stored or used from now on, until release is called.
 // Unlike the pin lock, it lets collections run.
 func (p *Pins) ProtectNew(ctx context.Context) (release func()) {
-	lock, resume := p.node.Blockstore.PinLock(ctx), func() {}
+	lock := p.node.Blockstore.PinLock(ctx)
 	if own, ok := lock.(*generationLock); ok {
-		resume = own.Pause(ctx)
+		own.Pause(ctx)
 	}
-	return func() { resume(); lock.Unlock(ctx) }
+	return func() { lock.Unlock(ctx) }
 }
 
 // Adopted returns the node's adopted repositories, or nil if it uses another store.
@@ -96,21 +96,42 @@ func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 	return seen.ForEach(visit)
 }
 
-// Removable filters all down to the blocks that a collection may remove. It omits blocks used under
-// a paused pin lock. The collection holds its own lock, so no other pin lock is held.
-func (p *Pins) Removable(ctx context.Context, all <-chan cid.Cid) <-chan cid.Cid {
+// Sparing returns the store for a collection. It neither lists nor deletes the blocks used under a
+// paused pin lock. The collection holds its own lock, so no pin lock begins or ends meanwhile.
+func (p *Pins) Sparing(store blockstore.GCBlockstore) blockstore.GCBlockstore {
 	locks, ok := p.node.Blockstore.(*generationLocks)
 	if !ok {
-		return all
+		return store
 	}
-	oldest, paused := locks.oldest()
-	if !paused {
-		return all
+	return sparingStore{store, locks}
+}
+
+type sparingStore struct {
+	blockstore.GCBlockstore
+	locks *generationLocks
+}
+
+// AllKeysChan implements blockstore.Blockstore.
+func (s sparingStore) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error) {
+	all, err := s.GCBlockstore.AllKeysChan(ctx)
+	oldest, paused := s.locks.oldest()
+	if err != nil || !paused {
+		return all, err
 	}
 	return filter(ctx, all, func(c cid.Cid) bool {
-		used, err := locks.store.LastUsed(c.Hash())
-		return err != nil || used < oldest
-	})
+		// A block stays if its last use is unknown, as in a store of an earlier release.
+		unused, err := s.locks.store.UnusedSince(c.Hash(), oldest)
+		return unused && err == nil
+	}), nil
+}
+
+// DeleteBlock implements blockstore.Blockstore. An upload may have used the block since it was
+// listed.
+func (s sparingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
+	if oldest, paused := s.locks.oldest(); paused {
+		ctx = blocks.IfUnusedSince(ctx, oldest)
+	}
+	return s.GCBlockstore.DeleteBlock(ctx, c)
 }
 
 // filter passes on the values for which keep returns true, until ctx ends.

@@ -107,12 +107,13 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 	}
 	for !whole && err == nil {
 		var resume func()
-		progress := new(merkledag.ProgressTracker)
+		progress, began := new(merkledag.ProgressTracker), time.Now()
 		err = p.o.Node.Fetch(ctx, pin, progress, func(idle time.Duration) error {
 			if err := p.checkQuota(ctx, progress.ProgressStat().Bytes); err != nil {
 				return err
 			}
-			if resume == nil && idle > maxLockedWait {
+			inTheWay := time.Since(began) > ipfs.YieldAfter && p.o.Node.CollectionWaits(ctx)
+			if resume == nil && (idle > maxLockedWait || inTheWay) {
 				resume = pause(ctx)
 			}
 			return ipfs.GiveUpWhenStalled(idle)

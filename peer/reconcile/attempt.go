@@ -175,8 +175,10 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 // fetchRest fetches the missing blocks of a pin.
 func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
 	progress, began := a.mark(a.cid, api.TrackerStatusPinning), time.Now()
+	resume := ipfs.Yield(ctx, a.lock.held)
 	err := a.pins.Fetch(ctx, pin, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })
+	resume()
 	a.traceFetch(a.cid, began, err)
 	if !a.waiting {
 		return err
@@ -188,6 +190,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
 	}
 	// A collection may have removed fetched blocks while the pin lock was free.
 	a.lock.take(ctx)
+	defer ipfs.Yield(ctx, a.lock.held)()
 	return a.pins.Fetch(ctx, pin, new(merkledag.ProgressTracker), ipfs.GiveUpWhenStalled)
 }
 

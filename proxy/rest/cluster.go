@@ -44,7 +44,7 @@ type Cluster interface {
 
 	Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 	Uploads(ctx context.Context, holders []peer.ID) (_ context.Context, to ipld.DAGService,
-		release func())
+		stored, release func())
 	Whole(ctx context.Context, c api.Cid) (bool, error)
 	PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions, holders []peer.ID) (
 		await func(context.Context) error, err error)

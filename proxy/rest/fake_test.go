@@ -124,8 +124,8 @@ func (f *fakeCluster) Place(context.Context, api.PinOptions) ([]peer.ID, error) 
 
 // Uploads implements Cluster.
 func (f *fakeCluster) Uploads(ctx context.Context,
-	_ []peer.ID) (context.Context, ipld.DAGService, func()) {
-	return ctx, mdtest.Mock(), func() {}
+	_ []peer.ID) (context.Context, ipld.DAGService, func(), func()) {
+	return ctx, mdtest.Mock(), func() {}, func() {}
 }
 
 // Whole implements Cluster.

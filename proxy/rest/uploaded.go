@@ -32,6 +32,7 @@ type uploaded struct {
 	nameRoots bool // unnamed pins get the names of their files and folders
 
 	blocks  *ipld.Batch
+	stored  func() // excludes garbage collections, until release
 	release func()
 	roots   []api.Cid
 	names   map[api.Cid]string // of the roots
@@ -64,9 +65,9 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	if u.params.NoPin {
 		fetching = nil
 	}
-	storing, to, release := u.cluster.Uploads(ctx, fetching)
+	storing, to, stored, release := u.cluster.Uploads(ctx, fetching)
 	defer release()
-	u.blocks, u.release = ipld.NewBatch(storing, to), release
+	u.blocks, u.stored, u.release = ipld.NewBatch(storing, to), stored, release
 	if u.params.Format == "car" {
 		return u.storeCARs(ctx, dir, emit)
 	}
@@ -198,6 +199,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 	if u.params.NoPin {
 		return nil
 	}
+	u.stored()
 	var awaits []func(context.Context) error
 	for _, c := range u.roots {
 		ctx := ctx

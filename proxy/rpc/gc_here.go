@@ -29,8 +29,8 @@ type Collector interface {
 	CollectionPinner() pin.Pinner
 }
 
-// uploadTimeout is how long a collection waits for running uploads and pins. It exceeds the time
-// after which a stalled upload fails.
+// uploadTimeout is how long a collection waits for a pin lock that does not yield. It exceeds the
+// time after which a stalled upload fails.
 const uploadTimeout = upload.Stall + 10*time.Second
 
 // collectHere serves repo/gc for this peer's node.

@@ -34,6 +34,7 @@ func (b pausableStore) PinLock(ctx context.Context) blockstore.Unlocker {
 		lock.stores = a.stores
 		a.lock = lock
 	}
+	lock.yield(ctx)
 	return lock
 }
 
@@ -41,7 +42,26 @@ func (b pausableStore) PinLock(ctx context.Context) blockstore.Unlocker {
 type pinLock struct {
 	of     blockstore.GCLocker
 	held   blockstore.Unlocker
-	stores bool // the command stores blocks under the lock
+	stores bool   // the command stores blocks under the lock
+	resume func() // ends the yielding; nil if the lock does not yield
+}
+
+// yield lets collections pass the lock of an upload, whose client may take hours.
+func (l *pinLock) yield(ctx context.Context) {
+	if own, ok := l.held.(interface {
+		Yield(ctx context.Context) (resume func())
+	}); ok && l.stores {
+		l.resume = own.Yield(ctx)
+	}
+}
+
+// excludeCollections keeps collections from passing the lock, until end is called.
+func (l *pinLock) excludeCollections(ctx context.Context) (end func()) {
+	if l == nil || l.resume == nil {
+		return func() {}
+	}
+	l.resume()
+	return func() { l.yield(ctx) }
 }
 
 // lockOf returns the lock that the command of ctx has taken last.

@@ -64,6 +64,7 @@ func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]p
 // Pin stores and pins the node, with all blocks below it if recursive is set.
 func (p *clusterPinner) Pin(ctx context.Context, node ipld.Node, recursive bool,
 	name string) error {
+	defer lockOf(ctx).excludeCollections(ctx)()
 	if err := p.DAG.Add(ctx, node); err != nil {
 		return err
 	}
@@ -78,6 +79,7 @@ func (p *clusterPinner) Pin(ctx context.Context, node ipld.Node, recursive bool,
 // other commands, blocks below c may be on another peer.
 func (p *clusterPinner) PinWithMode(ctx context.Context, c cid.Cid, mode pin.Mode,
 	name string) error {
+	defer lockOf(ctx).excludeCollections(ctx)()
 	if holdInPause(ctx, p.pinset, c) {
 		return nil
 	}

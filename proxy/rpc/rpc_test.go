@@ -106,7 +106,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 
 // Collection implements Collector.
 func (r *rpcRig) Collection(store blockstore.GCBlockstore) (blockstore.GCBlockstore, func()) {
-	return store, func() {}
+	return r.pins.Sparing(store), func() {}
 }
 
 // DropUnwanted implements Collector.

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// Stall is the longest pause within an upload. An upload may hold the pin lock of the node, which
-	// blocks garbage collections.
+	// Stall is the longest pause within an upload. Garbage collections keep all blocks that were
+	// used since a running upload began.
 	Stall = time.Minute
 	// drainLimit is the limit for Drain, in bytes.
 	drainLimit = 64 << 10

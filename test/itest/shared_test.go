@@ -49,6 +49,7 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"UnpinnedBlocksAreThoseOfTheCluster", testUnpinnedBlocksAreThoseOfTheCluster},
 		{"AddOfManyFilesThroughBalancer", testAddOfManyFilesThroughBalancer},
 		{"TreeThroughStockClients", testTreeThroughStockClients},
+		{"CollectionsDuringUploads", testCollectionsDuringUploads},
 	})
 }
 

@@ -2,6 +2,7 @@ package itest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,52 +74,58 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 	}
 }
 
-// A stalled upload ends after a while and releases the pin lock, for which garbage collections
-// wait.
-func TestStandingUploadLetsCollectionsPass(t *testing.T) {
-	t.Parallel()
-	if !faultMode() {
-		t.Skip("waits for a minute; runs in make fault")
+// Collections run during slow uploads of every kind, keep their blocks, and delay no other add.
+func testCollectionsDuringUploads(t *testing.T, c *Cluster) {
+	p := c.leader() // which receives uploads into the files
+	var ends []func() (root string)
+	seed := seed(t)
+	for i, route := range []string{
+		"/api/v0/add?chunker=size-1024", "/api/v0/add?chunker=size-1024&pin=false&to-files=/slow",
+		"/add?chunker=size-1024", "/api/v0/dag/import", "/add?format=car",
+	} {
+		ends = append(ends, p.beginSlowUpload(t, route, seed+uint64(i)))
 	}
-	c := Start(t)
-	b := c.Balance()
-	done := make(chan error)
-	var pipes []*io.PipeWriter
-	for _, api := range []string{c.Peers[0].API, b.API, b.API, b.API} {
-		body, pipe := io.Pipe()
-		pipes = append(pipes, pipe)
-		form := multipart.NewWriter(pipe)
-		go func() {
-			resp, err := (&http.Client{}).Post(api+"/api/v0/add", form.FormDataContentType(), body)
-			if err == nil {
-				_, err = readAnswer(resp)
-			}
-			done <- err
-		}()
-		part, err := form.CreateFormFile("file", "stands")
-		if err == nil {
-			_, err = part.Write(make([]byte, 1<<20))
+	for name, collect := range map[string]func() error{
+		"RPC":  p.collect,
+		"REST": func() error { _, err := p.Do(http.MethodPost, "/ipfs/gc"); return err },
+	} {
+		if err := collect(); err != nil {
+			t.Fatalf("collect through the %s API: %v", name, err)
 		}
+		p.mustAdd(t, []byte("after a collection through the API of "+name), "")
+	}
+	for _, end := range ends {
+		if err := p.hasDAG(end()); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// beginSlowUpload returns when the peer has stored a part of an upload. end sends the rest.
+func (p *Peer) beginSlowUpload(t *testing.T, route string, seed uint64) (end func() (root string)) {
+	content, root := randomContent(seed, 500_000), ""
+	if !strings.Contains(route, "chunker") {
+		d := dagShape{seed: seed, roots: 1, branches: 1, leaves: 500, size: 1000}
+		top, err := d.root(0)
 		if err != nil {
 			t.Fatal(err)
 		}
+		content, root = d.mustCAR(t), top.Cid().String()
 	}
-	began := time.Now()
-	for _, p := range c.Peers {
-		if err := p.collect(); err != nil {
-			t.Error(err)
-		}
-		if _, err := p.Add([]byte("after the collection on "+p.Name), ""); err != nil {
-			t.Error(err)
-		}
+	before, err := p.blocks()
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Logf("collections and adds on all peers took %s", time.Since(began).Round(time.Second))
-	for _, pipe := range pipes {
-		pipe.CloseWithError(errors.New("enough"))
-		if err := <-done; err == nil {
-			t.Error("a stalled upload succeeds")
+	cut := len(content) - 1000
+	upload := p.beginAdd(t, route, content[:cut])
+	Eventually(t, time.Minute, func() error {
+		now, err := p.blocks()
+		if err == nil && len(now) < len(before)+100 {
+			err = fmt.Errorf("%s has stored %d blocks", route, len(now)-len(before))
 		}
-	}
+		return err
+	})
+	return func() string { return cmp.Or(upload.end(content[cut:]), root) }
 }
 
 // `pin add --progress` reports the fetched blocks, through the balancer too.

@@ -17,6 +17,7 @@ type (
 	noWaitKey  struct{}
 	readerKey  struct{}
 	overKey    struct{}
+	unusedKey  struct{}
 )
 
 // ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
@@ -40,6 +41,12 @@ func WithoutWaiting(ctx context.Context) context.Context {
 // little, and do not wait for room.
 func WithOverdraft(ctx context.Context) context.Context {
 	return context.WithValue(WithoutWaiting(ctx), overKey{}, true)
+}
+
+// IfUnusedSince marks deletions that leave a block alone if it was needed in the given generation
+// or later.
+func IfUnusedSince(ctx context.Context, generation uint32) context.Context {
+	return context.WithValue(ctx, unusedKey{}, generation)
 }
 
 func classOf(ctx context.Context) packs.Class {

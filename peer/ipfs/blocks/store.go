@@ -171,13 +171,16 @@ func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) 
 }
 
 // Delete removes a block if it exists.
-func (s *Store) Delete(_ context.Context, key datastore.Key) error {
+func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 	hash, err := hashOf(key)
 	if err != nil {
 		return err
 	}
 	if err := s.Adopted.refuseDelete(hash); err != nil {
 		return err
+	}
+	if generation, ok := ctx.Value(unusedKey{}).(uint32); ok {
+		return s.DeleteUnused(hash, generation)
 	}
 	return s.older.Remove(hash, s.Store.Delete)
 }

@@ -73,13 +73,18 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	return int(at.length), s.touch(Kept, hash, at)
 }
 
-// LastUsed returns the generation in which a kept block was last needed, or ErrNotFound.
-func (s *Store) LastUsed(hash multihash.Multihash) (generation uint32, err error) {
+// UnusedSince reports whether a block is only cached, or was last needed before a generation. The
+// error is ErrNotFound for a block that is in no pack.
+func (s *Store) UnusedSince(hash multihash.Multihash, generation uint32) (bool, error) {
 	at, err := s.find(hash)
-	if err == nil && at.class != Kept {
-		err = ErrNotFound
+	if err != nil {
+		return false, err
 	}
-	return at.used, err
+	return at.unusedSince(generation), nil
+}
+
+func (at place) unusedSince(generation uint32) bool {
+	return at.class == Cached || at.used < generation
 }
 
 func (s *Store) find(hash multihash.Multihash) (at place, err error) {

@@ -21,6 +21,13 @@ func (s *Store) Delete(hash multihash.Multihash) error {
 	})
 }
 
+// DeleteUnused is Delete for a block that is still unused, see UnusedSince. It keeps any other.
+func (s *Store) DeleteUnused(hash multihash.Multihash, generation uint32) error {
+	return s.edit(func(b batch) error {
+		return b.forgetIf(hash, func(at place) bool { return !at.damaged && at.unusedSince(generation) })
+	})
+}
+
 // Reclaim frees the space of removed blocks. It copies the live blocks out of packs whose share of
 // waste exceeds share, and removes these packs, starting with those that have the least to copy. It
 // returns the number of freed bytes.

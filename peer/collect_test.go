@@ -1,0 +1,50 @@
+package peer
+
+import (
+	"context"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// A collection runs while the content of an object or a website is stored, and keeps its blocks.
+func TestCollectionWhileContentIsStored(t *testing.T) {
+	t.Parallel()
+	r := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
+	r.awaitReady()
+	eventually(t, "the peer may collect", func() bool {
+		done, err := r.API().RepoGCLocal(t.Context())
+		return err == nil && len(done.Keys) == 0
+	})
+	for name, run := range map[string]func(storing) error{
+		"keep": func(store storing) error {
+			return r.API().Keep(t.Context(), "bucket a", store,
+				func(context.Context) ([]records.Use, []pinset.Op, error) { return nil, nil, nil })
+		},
+		"stage": func(store storing) error {
+			_, err := r.API().Stage(t.Context(), store)
+			return err
+		},
+	} {
+		err := run(func(ctx context.Context, dag ipld.DAGService) ([]api.Cid, error) {
+			root, leaf := r.addTree(name)
+			collected := make(chan error, 1)
+			go func() {
+				_, err := r.API().RepoGCLocal(ctx)
+				collected <- err
+			}()
+			eventually(t, name+": the collection ends", func() bool { return len(collected) > 0 })
+			if has, err := r.Node().Blockstore.Has(ctx, leaf.Cid()); !has {
+				t.Fatalf("%s: the collection has removed a new block: %v", name, err)
+			}
+			return []api.Cid{api.NewCid(root.Cid())}, <-collected
+		})
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
