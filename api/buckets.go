@@ -12,6 +12,8 @@ type Bucket struct {
 	Website string `json:"website,omitempty"`
 	// Problem says why the last change was not published.
 	Problem string `json:"problem,omitempty"`
+	// Faults describes stored settings that cannot be applied, such as a policy with NotPrincipal.
+	Faults []string `json:"faults,omitempty"`
 	// Objects and Bytes count the latest versions. Bucket lists omit them.
 	Objects *uint64 `json:"objects,omitempty"`
 	Bytes   *uint64 `json:"bytes,omitempty"`

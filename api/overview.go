@@ -111,6 +111,7 @@ const (
 	AlertBehind   = "behind"   // a peer has not applied the latest changes
 	AlertExpiry   = "expiry"   // a certificate expires soon
 	AlertVersion  = "version"  // peers run different versions
+	AlertBuckets  = "buckets"  // a bucket has a setting that cannot be applied
 	AlertSecret   = "secret"   // a peer's settings lack the current secret
 )
 

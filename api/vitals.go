@@ -37,6 +37,9 @@ type Vitals struct {
 
 	// SecretDiffers reports that the secret in the peer's settings is not the one in use.
 	SecretDiffers bool `json:"secret_differs,omitempty"`
+
+	// FaultyBuckets names the buckets with a stored setting that cannot be applied.
+	FaultyBuckets []string `json:"faulty_buckets,omitempty"`
 }
 
 // Certificate says when a TLS certificate expires.

@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/buckets"
 	"github.com/underlay/underlay/proxy/psa"
+	"github.com/underlay/underlay/proxy/s3"
 )
 
 // tokens are the tokens in the settings. Empty ones are not set.
@@ -128,7 +129,8 @@ func (d *daemon) openAccess() (err error) {
 		return err
 	}
 	d.buckets = buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Names: p.Published(),
-		DAG: p.Node().DAG, Owner: d.registry.Owner, ForReads: blocks.ForVisitor})
+		DAG: p.Node().DAG, Owner: d.registry.Owner, ForReads: blocks.ForVisitor,
+		Documents: s3.NewDocuments()})
 	d.pinning = psa.New(psa.Options{State: p.Replicated(), Cluster: p.API(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API)})
 	terms := accessTerms(conf, d.tokens)

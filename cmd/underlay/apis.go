@@ -75,9 +75,11 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 	if err := d.openS3(); err != nil {
 		return err
 	}
+	d.meter.WatchBuckets(func() ([]string, error) { return d.buckets.Faulty(ctx) })
 	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
 	d.moves = p.NewMoves(s3.Mover{Buckets: d.buckets})
-	vitals := overview.New(self{p, gatewayURL(d.conf.Gateway), d.expiry, d.settings}, p, d.copies)
+	vitals := overview.New(self{p, gatewayURL(d.conf.Gateway), d.expiry, d.settings, d.buckets}, p,
+		d.copies)
 	links := member.NewSurvey(p, "/node/links", time.Second, p.Links)
 	hours := member.NewSurvey(p, "/node/hour", history.Interval/2,
 		func(context.Context) (history.Hour, error) { return d.meter.History.Hour(), nil })
@@ -133,17 +135,19 @@ func (d *daemon) rpcOptions() rpc.Options {
 	return o
 }
 
-// self adds settings and certificate details to this peer's vitals.
+// self adds settings, certificates and buckets to this peer's vitals.
 type self struct {
 	*peer.Peer
 	gateway  string // URL
 	expiry   *expiry
 	settings *settings
+	buckets  *buckets.Store
 }
 
 // Vitals implements overview.Self.
 func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
+	v.FaultyBuckets, _ = s.buckets.Faulty(ctx) // an error must not make this peer look down
 	v.Gateway, v.Expiring = s.gateway, s.expiry.soon()
 	v.SecretDiffers = s.settings.secretDiffers(s.API().Secrets.Network.Current())
 	return v, err

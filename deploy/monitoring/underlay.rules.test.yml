@@ -417,3 +417,17 @@ tests:
             exp_annotations:
               summary: "The gateway on one rejects 2 requests a second, because it is overloaded."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-gateway-is-full
+  - name: UnderlayBucketFaulty
+    interval: 1m
+    input_series:
+      - {series: 'underlay_s3_faulty_buckets{cluster="prod", instance="one"}', values: '2x5'}
+      - {series: 'underlay_s3_faulty_buckets{cluster="prod", instance="two"}', values: '2x5'}
+      - {series: 'underlay_s3_faulty_buckets{cluster="test", instance="one"}', values: '0x5'}
+    alert_rule_test:
+      - alertname: UnderlayBucketFaulty
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: "Buckets with a policy, CORS or lifecycle rules that cannot be applied: 2."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-bucket-has-faulty-settings

@@ -224,3 +224,13 @@ groups:
         annotations:
           summary: "The gateway on {{ $labels.instance }} rejects {{ $value | humanize }} requests a second, because it is overloaded."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-gateway-is-full
+  - name: underlay-s3
+    rules:
+      - alert: UnderlayBucketFaulty
+        expr: |
+          max by (cluster) (underlay_s3_faulty_buckets) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Buckets with a policy, CORS or lifecycle rules that cannot be applied: {{ $value }}."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-bucket-has-faulty-settings

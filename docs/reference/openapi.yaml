@@ -594,6 +594,7 @@ paths:
           description: The result.
           content:
             application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
   /buckets/{name}/snapshot:
     parameters:
@@ -606,6 +607,7 @@ paths:
           description: The result.
           content:
             application/json: { schema: { $ref: "#/components/schemas/Bucket" } }
+        "403": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
         "507": { $ref: "#/components/responses/Error" }
   /buckets/{name}/give:
@@ -1210,7 +1212,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, behind, expiry, version, secret] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, nodes, setaside, buckets, behind, expiry, version, secret] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -1306,6 +1308,7 @@ components:
               name: { type: string, description: "The file, or the gateway's host." }
               end: { type: string, format: date-time }
         secret_differs: { type: boolean, description: The secret in its settings is not the one in use. }
+        faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
         unmet:
           type: array
           description: Names of the peers whose IPFS nodes are out of reach of its own.
@@ -1386,6 +1389,7 @@ components:
         versioning: { type: string, enum: [Enabled, Suspended] }
         website: { type: string, description: IPNS name of the published name that follows it. }
         problem: { type: string, description: Why the last change was not published. }
+        faults: { type: array, items: { type: string }, description: Stored settings that cannot be applied. }
         objects: { type: integer }
         bytes: { type: integer }
         cid: { type: string, description: Of a snapshot. }

@@ -6,7 +6,7 @@
 // `ipfs add --cid-version=1`.
 //
 // Not promised: that a listing is a snapshot, or that the caller may use a bucket. Package s3
-// authorizes its clients, and [Store.OwnBucket] all others.
+// authorizes its clients, and [Store.OwnBucket] with [Bucket.Permission] all others.
 //
 // Start reading at [Bucket.Put]. docs/design/s3.md has the layout of the records.
 package buckets

@@ -48,6 +48,9 @@ func elapsed(days int, since, now time.Time) bool {
 // Expiry returns the time at which the latest version of a key expires, and the ID of that rule.
 // The time is zero for an earlier version, and without a rule.
 func (b *Bucket) Expiry(o Object) (earliest time.Time, rule string) {
+	if len(b.Rules) == 0 || b.Fault(Lifecycle) != nil {
+		return time.Time{}, ""
+	}
 	for _, r := range b.Rules {
 		at := r.Date
 		if r.Days > 0 {
@@ -65,9 +68,9 @@ func (b *Bucket) ExpireSoon(ctx context.Context) error {
 	return records.Commit(ctx, b.s.o.State, b.note(ruleNotes))
 }
 
-// expire applies the rules. It stops when they change.
+// expire applies the rules, unless their document is faulty. It stops when they change.
 func (b *Bucket) expire(ctx context.Context) error {
-	if len(b.Rules) == 0 {
+	if len(b.Rules) == 0 || b.Fault(Lifecycle) != nil {
 		return nil
 	}
 	ctx, now := consensus.WithMaintenance(ctx), b.s.o.Pins.Now()

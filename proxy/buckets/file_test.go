@@ -65,7 +65,7 @@ func TestShardedFolder(t *testing.T) {
 	for _, key := range []string{"empty/", "many", "no//path", "/no"} {
 		put(t, b, Object{Key: key}, "")
 	}
-	got, err := b.Snapshot(t.Context())
+	got, err := b.Snapshot(t.Context(), func(Act) error { return nil })
 	check(t, err)
 	adder, err := coreunix.NewAdder(t.Context(), nil, nil, dagtest.Mock())
 	check(t, err)

@@ -93,10 +93,14 @@ func (f *folders) put(ctx context.Context, o Object) error {
 }
 
 // asFolder returns the step that stores the current objects as a folder. It reads no content.
-func (b *Bucket) asFolder(root *api.Cid) storing {
+// Unless may is nil, it must allow reading each object.
+func (b *Bucket) asFolder(root *api.Cid, may Permission) storing {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{DAGService: to}
 		for o, err := range b.Current(ctx) {
+			if err == nil && may != nil {
+				err = may(Act{Action: GetObject, Key: o.Key})
+			}
 			if err == nil {
 				err = f.put(ctx, o)
 			}
@@ -116,10 +120,14 @@ func (b *Bucket) asFolder(root *api.Cid) storing {
 	}
 }
 
-// Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID.
-func (b *Bucket) Snapshot(ctx context.Context) (root api.Cid, err error) {
+// Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID. may
+// must allow listing and reading all of them.
+func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, err error) {
+	if err := may(Act{Action: ListBucket}); err != nil {
+		return root, err
+	}
 	owner := consensus.OwnerOf(ctx).Name
-	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root),
+	err = b.s.o.Pins.Keep(ctx, owner, b.asFolder(&root, may),
 		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.Of(owner).Defined() {

@@ -69,7 +69,7 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 
 func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 	var root api.Cid
-	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root))
+	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root, nil))
 	if err != nil {
 		return wire.Name{}, err
 	}
@@ -102,10 +102,16 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 		return nil
 	}
 	_, err := b.s.o.Names.Change(b.asOwner(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
-	if permanent(err) { // the name was removed or given away
+	if isLost(err) {
 		return nil
 	}
 	return err
+}
+
+// isLost reports whether err says that the name was removed or given away.
+func isLost(err error) bool {
+	return err != nil && (fault.Status(err) == http.StatusNotFound ||
+		fault.Status(err) == http.StatusForbidden)
 }
 
 // permanent reports whether err is a refusal that a retry does not change.
@@ -123,7 +129,7 @@ func (b *Bucket) republish(ctx context.Context) error {
 	var problem string
 	var later error
 	switch {
-	case permanent(err):
+	case isLost(err):
 		problem, err = `its name was removed, or handed over to another account; "aws s3 website" `+
 			"publishes the bucket again", nil
 	case name.Gone != nil:

@@ -48,18 +48,20 @@ type Options struct {
 	DAG   ipld.NodeGetter                      // reads from all members
 	Owner func(account string) consensus.Owner // returns an account with its quota
 	// ForReads marks reads whose fetched blocks are only cached, so that a full peer can serve them.
-	ForReads func(context.Context) context.Context
+	ForReads  func(context.Context) context.Context
+	Documents Documents
 }
 
 // Store manages a cluster's buckets. It is safe for concurrent use.
 type Store struct {
 	o       Options
 	buckets records.Table[Settings]
+	checked checkedDocuments
 }
 
 // New returns the store.
 func New(o Options) *Store {
-	return &Store{o, records.NewTable[Settings](o.State, space.Bucket+"/named/")}
+	return &Store{o: o, buckets: records.NewTable[Settings](o.State, space.Bucket+"/named/")}
 }
 
 // The states of versioning. It is empty until it is first enabled.
@@ -115,6 +117,7 @@ func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
 }
 
 // OwnBucket is like Bucket, but returns ErrNoBucket unless the owner of ctx may change the bucket.
+// Its policy may still deny that, see [Bucket.Permission].
 func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
 	b, err := s.Bucket(ctx, name)
 	if err == nil && !b.belongsTo(consensus.OwnerOf(ctx)) {
@@ -147,6 +150,9 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 		_, err := s.Bucket(ctx, name)
 		if errors.Is(err, ErrNoBucket) {
 			return fmt.Errorf("%q: %w", name, ErrBadName)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
@@ -270,7 +276,7 @@ func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.I
 // Shown returns the bucket as clients see it.
 func (b *Bucket) Shown() wire.Bucket {
 	shown := wire.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
-		Created: b.Created, Versioning: b.Versioning}
+		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults()}
 	if b.Site.On {
 		shown.Website, shown.Problem = b.Site.IPNS, b.Site.Problem
 	}

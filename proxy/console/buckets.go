@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"mime"
 	"mime/multipart"
 	"net/http"
@@ -65,15 +66,29 @@ func bucketList(c *call) error {
 	return c.show("buckets", "Buckets", d)
 }
 
-func bucketPage(c *call) error {
+// ownBucket returns the bucket of the request, and the decisions of its policy.
+func (c *call) ownBucket() (*buckets.Bucket, buckets.Permission, error) {
 	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
+	if err != nil {
+		return nil, nil, err
+	}
+	may, err := b.Permission(c.r)
+	return b, may, err
+}
+
+func bucketPage(c *call) error {
+	b, may, err := c.ownBucket()
 	if err != nil {
 		return err
 	}
 	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin), Bucket: b,
 		Prefix: c.r.FormValue("prefix"), Above: []link{{Path: bucketsRoot, Title: "Buckets"}}}
-	page, err := b.List(c.ctx, buckets.Query{Prefix: d.Prefix, Delimiter: "/",
-		After: c.r.FormValue("after"), Limit: objectsShown})
+	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
+		Limit: objectsShown}
+	if err := may(buckets.Act{Action: buckets.ListBucket, List: q}); err != nil {
+		return err
+	}
+	page, err := b.List(c.ctx, q)
 	if err != nil {
 		return err
 	}
@@ -88,23 +103,36 @@ func bucketPage(c *call) error {
 		d.Rows = append(d.Rows, objectRow{Name: folder[len(d.Prefix):], Page: bucketPath(b.Name, folder)})
 	}
 	for _, o := range page.Objects {
-		row := objectRow{Name: cmp.Or(o.Key[len(d.Prefix):], "(this folder)"), Key: o.Key,
-			Note: human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now())}
-		row.Link, row.Download = c.links(o.Cid, path.Base(o.Key), false)
-		if o.Imported != "" {
-			row.Link, _ = c.links(o.Imported, "", false)
-		}
-		d.Rows = append(d.Rows, row)
+		d.Rows = append(d.Rows, c.rowOfObject(o, d.Prefix, may))
 	}
 	if page.More {
 		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
 	}
-	if name, err := b.Website(c.ctx); err == nil && b.Site.On {
-		if d.Website = name.Address(c.Gateway()); name.Gone != nil {
-			d.Website, d.TakenDown = "", namePath(name.IPNS)
+	if b.Site.On {
+		switch name, err := b.Website(c.ctx); {
+		case err != nil && fault.Status(err) != http.StatusNotFound:
+			return err
+		case name.Gone != nil:
+			d.TakenDown = namePath(name.IPNS)
+		case err == nil:
+			d.Website = name.Address(c.Gateway())
 		}
 	}
 	return c.show("buckets", title, d)
+}
+
+// rowOfObject returns the row of an object. It has links only if the user may read the object.
+func (c *call) rowOfObject(o buckets.Object, prefix string, may buckets.Permission) objectRow {
+	row := objectRow{Name: cmp.Or(o.Key[len(prefix):], "(this folder)"), Key: o.Key,
+		Note: human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now())}
+	if may(buckets.Act{Action: buckets.GetObject, Key: o.Key}) != nil {
+		return row
+	}
+	row.Link, row.Download = c.links(o.Cid, path.Base(o.Key), false)
+	if o.Imported != "" {
+		row.Link, _ = c.links(o.Imported, "", false)
+	}
+	return row
 }
 
 // bucketOf returns the bucket that is published as a name, if the user sees one.
@@ -129,33 +157,41 @@ func createBucket(c *call) error {
 }
 
 func changeBucket(c *call) error {
-	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
+	b, may, err := c.ownBucket()
 	if err != nil {
 		return err
 	}
 	next := bucketPath(b.Name, c.r.FormValue("prefix"))
+	var act buckets.Act
+	var do func(context.Context) error
 	switch c.r.FormValue("do") {
 	case "publish":
-		err = b.Publish(c.ctx)
+		act.Action, do = buckets.PutBucketWebsite, b.Publish
 	case "unpublish":
-		err = b.Unpublish(c.ctx)
+		act.Action, do = buckets.DeleteBucketWebsite, b.Unpublish
 	case "delete":
-		d := &buckets.Deletion{Key: c.r.FormValue("key")}
-		err = b.Delete(c.ctx, d)
-		err = cmp.Or(err, d.Refused)
+		act = buckets.Act{Action: buckets.DeleteObject, Key: c.r.FormValue("key")}
+		do = func(ctx context.Context) error {
+			d := &buckets.Deletion{Key: act.Key}
+			err := b.Delete(ctx, d)
+			return cmp.Or(err, d.Refused)
+		}
 	case "remove":
-		next, err = bucketsRoot, b.Remove(c.ctx)
+		act.Action, do, next = buckets.DeleteBucket, b.Remove, bucketsRoot
 	default:
-		err = badRequest("the form names no action")
+		return badRequest("the form names no action")
 	}
-	if err != nil {
+	if err := may(act); err != nil {
+		return err
+	}
+	if err := do(c.ctx); err != nil {
 		return err
 	}
 	return c.seeOther(next)
 }
 
 func uploadObjects(c *call) error {
-	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
+	b, may, err := c.ownBucket()
 	if err != nil {
 		return err
 	}
@@ -165,6 +201,9 @@ func uploadObjects(c *call) error {
 			Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), part.Header.Get("Content-Type"))}
 		if part.Header.Get("Content-Type") == emptyFolder {
 			o.Key += "/"
+		}
+		if err := may(buckets.Act{Action: buckets.PutObject, Key: o.Key}); err != nil {
+			return err
 		}
 		_, err := b.Put(c.ctx, o, buckets.FromReader(incoming{part}), func(old buckets.Object) error {
 			if old.Exists() && b.Versioning != "Enabled" {

@@ -54,6 +54,7 @@ func (o draft) alerts() []wire.Alert {
 			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
+	all = append(all, o.bucketAlerts()...)
 	if o.caution != "" {
 		all = append(all, wire.Alert{Kind: wire.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})

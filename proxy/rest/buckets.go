@@ -25,6 +25,13 @@ func (a *handlers) bucketParam(r *http.Request) (*buckets.Bucket, error) {
 }
 
 func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
+	may, err := b.Permission(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := may(buckets.Act{Action: buckets.ListBucket}); err != nil {
+		return nil, err
+	}
 	objects, bytes, err := b.Count(r.Context())
 	shown := b.Shown()
 	shown.Objects, shown.Bytes = &objects, &bytes
@@ -32,7 +39,11 @@ func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 }
 
 func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
-	root, err := b.Snapshot(r.Context())
+	may, err := b.Permission(r)
+	if err != nil {
+		return nil, err
+	}
+	root, err := b.Snapshot(r.Context(), may)
 	shown := b.Shown()
 	shown.Cid = root.String()
 	return shown, err

@@ -12,7 +12,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/versity/versitygw/auth"
-	"github.com/versity/versitygw/s3err"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
@@ -80,13 +79,21 @@ func grantsOf(acl []byte) (string, error) {
 	return string(grants), err
 }
 
-func aclOf(_ *call, b *buckets.Bucket) ([]byte, error) {
+func parsedACL(b *buckets.Bucket) (auth.ACL, error) {
 	acl := auth.ACL{Owner: principal(b.Account)}
 	if err := json.Unmarshal([]byte(cmp.Or(b.Documents[docGrants], "[]")), &acl.Grantees); err != nil {
-		return nil, err
+		return auth.ACL{}, err
 	}
 	acl.Grantees = slices.Insert(acl.Grantees, 0, auth.Grantee{Access: acl.Owner,
 		Permission: auth.PermissionFullControl, Type: types.TypeCanonicalUser})
+	return acl, nil
+}
+
+func aclOf(_ *call, b *buckets.Bucket) ([]byte, error) {
+	acl, err := parsedACL(b)
+	if err != nil {
+		return nil, err
+	}
 	return json.Marshal(acl)
 }
 
@@ -117,72 +124,6 @@ func (store) GetObjectAcl(ctx context.Context,
 	})
 }
 
-// PutObjectAcl accepts only a canned ACL that the object has through its bucket anyway.
-func (store) PutObjectAcl(ctx context.Context, in *s3.PutObjectAclInput) error {
-	return do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		acl := c.acl()
-		_, err := c.object(b, *in.Key, c.query("versionId"))
-		if err != nil || in.ACL == types.ObjectCannedACLBucketOwnerFullControl ||
-			in.ACL == types.ObjectCannedACLPrivate && len(acl.Grantees) == 1 ||
-			in.ACL == types.ObjectCannedACLPublicRead && acl.IsPublic(auth.PermissionRead) {
-			return err
-		}
-		return errUnsupported("An ACL that differs from the bucket's")
-	})
-}
-
 func ownerOf(b *buckets.Bucket) *types.Owner {
 	return &types.Owner{ID: new(principal(b.Account)), DisplayName: new(principal(b.Account))}
-}
-
-// GetBucketPolicy returns the policy that the library evaluates. The library denies everything that
-// a policy does not allow, even to the owner, so the owner gets a statement that allows everything.
-// No other statement applies to the owner's requests for the policy itself.
-func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
-	return within(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
-		stored, owner := b.Documents[docPolicy], principal(b.Account)
-		if c.account().Access != owner ||
-			stored == "" && c.r.Header.Get("X-Amz-Bypass-Governance-Retention") == "" {
-			return getDocument(ctx, name, docPolicy, s3err.ErrNoSuchBucketPolicy)
-		}
-		var policy struct {
-			Version   string `json:",omitempty"`
-			Statement []json.RawMessage
-		}
-		arn := auth.ResourceArnPrefix + name
-		all, err := json.Marshal(map[string]any{"Effect": "Allow", "Principal": owner, "Action": "s3:*",
-			"Resource": []string{arn, arn + "/*"}})
-		if err = errors.Join(err, json.Unmarshal([]byte(cmp.Or(stored, "{}")), &policy)); err != nil {
-			return nil, err
-		}
-		if c.isForPolicy() {
-			policy.Statement = nil
-		}
-		policy.Statement = append(policy.Statement, all)
-		return json.Marshal(policy)
-	})
-}
-
-// isForPolicy reports whether the request reads, replaces or deletes a policy.
-func (c *call) isForPolicy() bool {
-	return c.Target(c.r) == "bucket" && strings.TrimSuffix(c.r.URL.RawQuery, "=") == "policy" &&
-		slices.Contains([]string{http.MethodGet, http.MethodPut, http.MethodDelete}, c.r.Method)
-}
-
-// mayReadVersion authorizes the source of a copy that names a version. The library treats the
-// version as part of the key, and so misses the statements about that key.
-func (c *call) mayReadVersion(b *buckets.Bucket, key string) error {
-	stored, err := aclOf(c, b)
-	acl, unread := auth.ParseACL(stored)
-	return cmp.Or(err, unread, auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: acl,
-		Acc: c.account(), AclPermission: auth.PermissionRead, Bucket: b.Name, Object: key,
-		Actions: []auth.Action{auth.GetObjectVersionAction}}))
-}
-
-func (store) PutBucketPolicy(ctx context.Context, name string, policy []byte) error {
-	return putDocument(ctx, name, docPolicy, string(policy))
-}
-
-func (store) DeleteBucketPolicy(ctx context.Context, name string) error {
-	return putDocument(ctx, name, docPolicy, "")
 }

@@ -74,6 +74,15 @@ func (c *call) amendment() controllers.Controller {
 			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docPolicy,
 				s3err.ErrNoSuchBucketPolicy))
 		}
+	case metrics.ActionPutBucketPolicy:
+		if refused, ok := errors.AsType[s3err.APIError](c.failed); ok && refused.Code == malformedPolicy {
+			return c.reconsiderPolicy()
+		}
+	case metrics.ActionGetBucketCors: // faulty rules can be read
+		if failedWith(s3err.ErrNoSuchCORSConfiguration) {
+			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docCORS,
+				s3err.ErrNoSuchCORSConfiguration))
+		}
 	case metrics.ActionDeleteObjects:
 		if c.failed == nil {
 			return c.dropSuccesses()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"encoding/xml"
 	"errors"
 	"net/http"
 	"strings"
@@ -21,7 +22,7 @@ import (
 const (
 	docCORS      = "cors"
 	docGrants    = "grants"
-	docLifecycle = "lifecycle"
+	docLifecycle = buckets.Lifecycle
 	docLock      = "lock"
 	docOwnership = "ownership"
 	docPolicy    = "policy"
@@ -94,7 +95,8 @@ func (store) CreateBucket(ctx context.Context, in *s3.CreateBucketInput, acl []b
 	}
 	if err = c.o.Buckets.Create(c.ctx, name, with); errors.Is(err, buckets.ErrExists) {
 		if b, err := c.bucket(name); err == nil && b.Account == c.key.Owner.Name {
-			if c.o.Region == "us-east-1" && grants+with.Versioning == "" && tags == nil {
+			ignoresACL := c.wantedACL().limited && b.Documents[docGrants] != ""
+			if c.o.Region == "us-east-1" && grants+with.Versioning == "" && tags == nil && !ignoresACL {
 				return nil // as S3 does in this region, but never for settings that were not applied
 			}
 			return s3err.GetBucketErr(s3err.ErrBucketAlreadyOwnedByYou, name)
@@ -118,8 +120,26 @@ func (store) DeleteBucket(ctx context.Context, name string) error {
 	})
 }
 
+// checkVersioning refuses the parts of a request that the library drops.
+func checkVersioning(document []byte) error {
+	if err := (schema{"": "Status MfaDelete MFADelete"}).check(document); err != nil {
+		return err
+	}
+	var asked struct{ MfaDelete, MFADelete string }
+	if err := xml.Unmarshal(document, &asked); err != nil {
+		return s3err.GetAPIError(s3err.ErrMalformedXML)
+	}
+	if mfa := asked.MfaDelete + asked.MFADelete; mfa != "" && mfa != "Disabled" {
+		return errUnsupported("MfaDelete")
+	}
+	return nil
+}
+
 func (store) PutBucketVersioning(ctx context.Context, name string,
 	status types.BucketVersioningStatus) error {
+	if err := checkVersioning(callOf(ctx).fast.Request.Body()); err != nil {
+		return err
+	}
 	return change(ctx, name, func(s *buckets.Settings) error {
 		if s.Versioning = string(status); s.Versioning == buckets.Suspended &&
 			s.Documents[docLock] != "" {
@@ -170,18 +190,6 @@ func (store) GetBucketOwnershipControls(ctx context.Context,
 
 func (store) DeleteBucketOwnershipControls(ctx context.Context, name string) error {
 	return putDocument(ctx, name, docOwnership, "")
-}
-
-func (store) PutBucketCors(ctx context.Context, name string, rules []byte) error {
-	return putDocument(ctx, name, docCORS, string(rules))
-}
-
-func (store) GetBucketCors(ctx context.Context, name string) ([]byte, error) {
-	return getDocument(ctx, name, docCORS, s3err.ErrNoSuchCORSConfiguration)
-}
-
-func (store) DeleteBucketCors(ctx context.Context, name string) error {
-	return putDocument(ctx, name, docCORS, "")
 }
 
 func (store) PutBucketWebsite(ctx context.Context, name string, settings []byte) error {

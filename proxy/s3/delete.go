@@ -8,6 +8,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3err"
@@ -37,6 +38,9 @@ func deleted(d *buckets.Deletion) types.DeletedObject {
 
 func (store) DeleteObject(ctx context.Context,
 	in *s3.DeleteObjectInput) (*s3.DeleteObjectOutput, error) {
+	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.DeleteObjectVersionAction); err != nil {
+		return nil, err
+	}
 	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
 		d := deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
 		err := b.Delete(c.ctx, d)
@@ -55,6 +59,15 @@ func (store) DeleteObjects(ctx context.Context,
 		}
 		var all []*buckets.Deletion
 		for _, o := range in.Delete.Objects {
+			if version := text(o.VersionId); version != "" && b.Documents[docPolicy] != "" {
+				err := c.mayOnVersion(b, text(o.Key), version, auth.DeleteObjectVersionAction,
+					auth.PermissionWrite)
+				if err != nil {
+					out.Error = append(out.Error,
+						s3err.ObjectDeleteError(o.Key, o.VersionId, c.translate(err, b.Name)))
+					continue
+				}
+			}
 			all = append(all, deletion(o.Key, o.VersionId, o.ETag, o.LastModifiedTime, o.Size))
 		}
 		err = b.Delete(c.ctx, all...)

@@ -6,5 +6,6 @@
 //
 // Not promised: encryption, replication rules, and the rest that docs/reference/s3.md lists.
 //
-// Start reading at handler.go, then call.go. amend.go adds the responses that the library lacks.
+// Start reading at handler.go, then call.go. amend.go adds the responses that the library lacks,
+// and authorize.go the checks.
 package s3

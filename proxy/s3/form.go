@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3api/utils"
 	"github.com/versity/versitygw/s3err"
 )
 
@@ -50,4 +52,10 @@ func (c *call) expandForm() (length int64, _ s3err.S3Error) {
 	head := bytes.Replace(read.Bytes(), []byte(nameVariable), []byte(name), uses) // not in the file
 	c.body = body{from: io.MultiReader(bytes.NewReader(head), c.body.from), left: maxDocument}
 	return length + int64(len(head)-read.Len()), nil
+}
+
+// formFields returns the fields of a form upload by their lowercase names; nil for other requests.
+func (c *call) formFields() map[string]string {
+	form, _ := utils.ContextKeyObjectPostResult.Get(c.routed).(middlewares.PostObjectResult)
+	return form.Fields
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -113,6 +114,9 @@ func (c *call) describe(o buckets.Object, s span) {
 }
 
 func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjectOutput, error) {
+	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.GetObjectVersionAction); err != nil {
+		return nil, err
+	}
 	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (*s3.GetObjectOutput, error) {
 		o, err := c.object(b, *in.Key, text(in.VersionId))
 		if err != nil {
@@ -168,6 +172,10 @@ type countedParts struct {
 func (store) GetObjectAttributes(ctx context.Context, in *s3.GetObjectAttributesInput) (
 	s3response.GetObjectAttributesResponse, error) {
 	var out attributes
+	err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.GetObjectVersionAttributesAction)
+	if err != nil {
+		return out.GetObjectAttributesResponse, err
+	}
 	return out.GetObjectAttributesResponse,
 		do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 			o, err := c.object(b, *in.Key, text(in.VersionId))

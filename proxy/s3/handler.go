@@ -155,12 +155,7 @@ func (c *call) set(name, value string) {
 // metadata from their raw text.
 func (c *call) convert() s3err.S3Error {
 	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	var conn net.Conn = client{from: net.TCPAddrFromAddrPort(from)}
-	if r.TLS != nil {
-		conn = secureClient{conn, r.TLS}
-	}
-	c.fast.Init2(conn, nil, true)
+	c.fast.Init2(connOf(r), nil, true)
 	c.fast.SetUserValue(callKey{}, c)
 	c.fast.Response.Header.SetNoDefaultContentType(true)
 
@@ -184,6 +179,15 @@ func (c *call) convert() s3err.S3Error {
 		fast.Header.Set("Content-Length", "0")
 	}
 	return c.unsupported()
+}
+
+func connOf(r *http.Request) net.Conn {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	conn := client{from: net.TCPAddrFromAddrPort(from)}
+	if r.TLS != nil {
+		return secureClient{conn, r.TLS}
+	}
+	return conn
 }
 
 // client is the part of a connection that policy conditions need.

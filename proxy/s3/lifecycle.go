@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/xml"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/gofiber/fiber/v3"
@@ -57,15 +56,27 @@ func (c *call) lifecycle(ctx fiber.Ctx) (*controllers.Response, error) {
 	return out, c.translate(err, b.Name)
 }
 
-// unknown collects unsupported elements. Ignoring one might delete too much.
-type unknown []struct{ XMLName xml.Name }
+// checkLifecycle refuses unsupported elements. Ignoring one might delete too much.
+func checkLifecycle(document []byte) error {
+	const limits = "Prefix Tag* ObjectSizeGreaterThan ObjectSizeLessThan"
+	return schema{
+		"": "Rule*",
+		"Rule": "ID Status Prefix Filter Expiration NoncurrentVersionExpiration " +
+			"AbortIncompleteMultipartUpload",
+		"Filter":                         limits + " And",
+		"And":                            limits,
+		"Tag":                            "Key Value",
+		"Expiration":                     "Days Date ExpiredObjectDeleteMarker",
+		"NoncurrentVersionExpiration":    "NoncurrentDays NewerNoncurrentVersions",
+		"AbortIncompleteMultipartUpload": "DaysAfterInitiation",
+	}.check(document)
+}
 
 type filter struct {
 	Prefix                                    string
 	Tag                                       []s3response.Tag
 	ObjectSizeGreaterThan, ObjectSizeLessThan *int64
 	And                                       *filter
-	Unknown                                   unknown `xml:",any"`
 }
 
 type lifecycleRule struct {
@@ -78,11 +89,13 @@ type lifecycleRule struct {
 	}
 	NoncurrentVersionExpiration    struct{ NoncurrentDays, NewerNoncurrentVersions *int }
 	AbortIncompleteMultipartUpload struct{ DaysAfterInitiation *int }
-	Unknown                        unknown `xml:",any"`
 }
 
 // parseRules returns the enabled rules of a document.
 func parseRules(document []byte) (rules []buckets.Rule, err error) {
+	if err := checkLifecycle(document); err != nil {
+		return nil, err
+	}
 	var all struct{ Rule []lifecycleRule }
 	if xml.Unmarshal(document, &all) != nil || len(all.Rule) == 0 {
 		return nil, s3err.GetAPIError(s3err.ErrMalformedXML)
@@ -127,19 +140,40 @@ func (l lifecycleRule) parse() (r buckets.Rule, err error) {
 		UploadDays:  number(l.AbortIncompleteMultipartUpload.DaysAfterInitiation),
 	}
 	for f := &l.Filter; f != nil; f = f.And {
-		r.Prefix, l.Unknown = cmp.Or(f.Prefix, r.Prefix), slices.Concat(l.Unknown, f.Unknown)
-		for _, tag := range f.Tag {
-			r.Tags[tag.Key] = tag.Value
+		if !f.narrow(&r) {
+			return r, l.invalid("one prefix, one limit of each kind, and tags with different keys")
 		}
-		r.Above, r.Below = cmp.Or(f.ObjectSizeGreaterThan, r.Above), cmp.Or(f.ObjectSizeLessThan, r.Below)
 	}
 	switch {
-	case len(l.Unknown) > 0:
-		return r, errUnsupported("The element " + l.Unknown[0].XMLName.Local)
+	case r.EarlierKept != 0 && r.EarlierDays == 0:
+		return r, l.invalid("NoncurrentDays beside NewerNoncurrentVersions")
+	case r.UploadDays != 0 && (len(r.Tags) > 0 || r.Above != nil || r.Below != nil):
+		return r, l.invalid("a filter without tags and sizes to abort uploads")
+	case r.Markers && len(r.Tags) > 0:
+		return r, l.invalid("a filter without tags to expire delete markers")
 	case !r.Date.Truncate(24*time.Hour).Equal(r.Date) || r.Days != 0 && !r.Date.IsZero():
 		return r, l.invalid("either days or a date at midnight UTC")
 	case r.Days+r.EarlierDays+r.UploadDays == 0 && r.Date.IsZero() && !r.Markers:
 		return r, l.invalid("an action")
 	}
 	return r, err
+}
+
+// narrow adds a filter to a rule. It returns false if that would replace a part of the rule.
+func (f filter) narrow(r *buckets.Rule) bool {
+	if f.Prefix != "" && r.Prefix != "" && f.Prefix != r.Prefix ||
+		f.ObjectSizeGreaterThan != nil && r.Above != nil ||
+		f.ObjectSizeLessThan != nil && r.Below != nil {
+		return false
+	}
+	r.Prefix = cmp.Or(f.Prefix, r.Prefix)
+	r.Above = cmp.Or(f.ObjectSizeGreaterThan, r.Above)
+	r.Below = cmp.Or(f.ObjectSizeLessThan, r.Below)
+	for _, tag := range f.Tag {
+		if _, repeated := r.Tags[tag.Key]; repeated {
+			return false
+		}
+		r.Tags[tag.Key] = tag.Value
+	}
+	return true
 }

@@ -64,22 +64,36 @@ func (c *call) replyTags(tags map[string]string) map[string]string {
 
 func (store) GetObjectTagging(ctx context.Context, name, key,
 	version string) (map[string]string, error) {
+	if err := mayUseVersion(ctx, name, key, auth.GetObjectVersionTaggingAction); err != nil {
+		return nil, err
+	}
 	o, err := marked(ctx, name, key, version, false)
 	return callOf(ctx).replyTags(o.Tags), err
 }
 
 func (store) PutObjectTagging(ctx context.Context, name, key, version string,
 	tags map[string]string) error {
+	if err := mayUseVersion(ctx, name, key, auth.PutObjectVersionTaggingAction); err != nil {
+		return err
+	}
 	return mark(ctx, name, key, version, false, func(o *buckets.Object) { o.Tags = tags })
 }
 
-func (s store) DeleteObjectTagging(ctx context.Context, name, key, version string) error {
-	return s.PutObjectTagging(ctx, name, key, version, nil)
+func (store) DeleteObjectTagging(ctx context.Context, name, key, version string) error {
+	if err := mayUseVersion(ctx, name, key, auth.DeleteObjectVersionTaggingAction); err != nil {
+		return err
+	}
+	return mark(ctx, name, key, version, false, func(o *buckets.Object) { o.Tags = nil })
 }
 
 // PutObjectLockConfiguration stores no time with the default retention. If it did, the library
 // would count from the settings change instead of from each version's write.
 func (store) PutObjectLockConfiguration(ctx context.Context, name string, document []byte) error {
+	known := schema{"": "ObjectLockEnabled Rule", "Rule": "DefaultRetention",
+		"DefaultRetention": "Mode Days Years"}
+	if err := known.check(callOf(ctx).fast.Request.Body()); err != nil {
+		return err
+	}
 	return change(ctx, name, func(s *buckets.Settings) error {
 		if s.Versioning != buckets.Enabled {
 			return s3err.GetAPIError(s3err.ErrObjectLockConfigurationNotAllowed)

@@ -44,7 +44,7 @@ func (store) CreateMultipartUpload(ctx context.Context, in s3response.CreateMult
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)
-		if err != nil {
+		if err = cmp.Or(err, c.checkACL(b, o.Key)); err != nil {
 			return err
 		}
 		o.Checksum = buckets.Checksum{Algorithm: string(in.ChecksumAlgorithm),

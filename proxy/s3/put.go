@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -120,7 +121,8 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 		}.object(b)
 		size, tooLarge := c.expect(b, *in.ContentLength)
 		content, badSum := sent(&in, in.Body)
-		if err = cmp.Or(err, tooLarge, badSum); err != nil {
+		err = cmp.Or(err, c.mayUpload(b, o), c.checkACL(b, o.Key), tooLarge, badSum)
+		if err != nil {
 			return err
 		}
 		o, err = c.put(b, o, content.source(cmp.Or(content.algorithm, string(in.ChecksumAlgorithm)),
@@ -147,8 +149,8 @@ func (c *call) copySource(source, owner *string,
 	if err == nil {
 		b, err = c.bucket(name)
 	}
-	if err == nil && version != "" {
-		err = c.mayReadVersion(b, key)
+	if err == nil && version != "" { // the library has taken the version for a part of the key
+		err = c.mayOnVersion(b, key, version, auth.GetObjectVersionAction, auth.PermissionRead)
 	}
 	if err == nil {
 		o, err = b.Get(c.ctx, key, version)
@@ -194,7 +196,7 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)
-		if err = cmp.Or(err, invalid); err != nil {
+		if err = cmp.Or(err, invalid, c.checkACL(b, o.Key)); err != nil {
 			return err
 		}
 		if in.MetadataDirective != types.MetadataDirectiveReplace {

@@ -24,6 +24,9 @@ func TestGuards(t *testing.T) {
 		tell func(*testing.T, *cluster, user)
 	}{
 		{"later quota", laterQuota},
+		{"new documents", newDocuments}, {"forms and versions", formsAndVersions},
+		{"private uploads", privateUploads}, {"stored documents", storedDocuments},
+		{"condition keys", conditionKeys}, {"console", consoleObeys},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, c, owner) })
 	}

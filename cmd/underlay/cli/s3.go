@@ -3,6 +3,8 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,9 +46,18 @@ func bucketsCommand(g *globals) *cobra.Command {
 		s.columns("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "WEBSITE")
 		accountName := s.accountNames(ctx)
 		for _, listed := range all {
+			objects, size := "-", "-" // if the policy denies a listing
 			b, err := s.api.Bucket(ctx, listed.Name)
-			if err != nil {
+			switch refused, ok := errors.AsType[*client.Error](err); {
+			case ok && refused.Status == http.StatusForbidden:
+				b = listed
+			case err != nil:
 				return err
+			default:
+				objects, size = strconv.FormatUint(*b.Objects, 10), human.Size(*b.Bytes)
+			}
+			for _, fault := range b.Faults {
+				s.warn("bucket %s: %s", b.Name, printable(fault))
 			}
 			site := "-"
 			if b.Problem != "" {
@@ -56,8 +67,8 @@ func bucketsCommand(g *globals) *cobra.Command {
 					site = n.Address(s.gatewayURL(ctx))
 				}
 			}
-			s.row(b, b.Name, b.Name, accountName(b.Account), strconv.FormatUint(*b.Objects, 10),
-				human.Size(*b.Bytes), cmp.Or(strings.ToLower(b.Versioning), "off"), site)
+			s.row(b, b.Name, b.Name, accountName(b.Account), objects, size,
+				cmp.Or(strings.ToLower(b.Versioning), "off"), site)
 		}
 		return nil
 	})
@@ -209,4 +220,5 @@ aws configure set --profile underlay region {region}
 
 # For "rclone lsd underlay:":
 rclone config create underlay s3 provider=Other endpoint={endpoint} region={region} \
+  acl=bucket-owner-full-control bucket_acl=private \
   access_key_id={id} secret_access_key={secret}`

@@ -137,6 +137,16 @@ func (m *Meter) WatchCertificates(all func() []wire.Certificate) {
 	}))
 }
 
+// WatchBuckets adds the number of faulty buckets, while it is known. It may be called once.
+func (m *Meter) WatchBuckets(faulty func() ([]string, error)) {
+	m.Registry.MustRegister(collector(func(to sink) {
+		if names, err := faulty(); err == nil {
+			to.gauge("underlay_s3_faulty_buckets", float64(len(names)),
+				"Buckets with a stored policy, CORS or lifecycle rules that cannot be applied.")
+		}
+	}))
+}
+
 // scrapesAtOnce bounds concurrent scrapes.
 const scrapesAtOnce = 4
 

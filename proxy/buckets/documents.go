@@ -1,0 +1,123 @@
+package buckets
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Lifecycle is the name of the document that the Rules of a bucket come from.
+const Lifecycle = "lifecycle"
+
+// Documents interprets the documents of buckets, see s3.Documents.
+type Documents interface {
+	// Check returns an error if a document cannot be applied as written.
+	Check(kind, document string) error
+	// Permission implements [Bucket.Permission].
+	Permission(r *http.Request, b *Bucket) (Permission, error)
+}
+
+// Action is the name of an operation in policies.
+type Action string
+
+// The actions that other APIs than S3 offer.
+const (
+	ListBucket          Action = "s3:ListBucket"
+	DeleteBucket        Action = "s3:DeleteBucket"
+	GetObject           Action = "s3:GetObject" // includes learning the CID
+	PutObject           Action = "s3:PutObject"
+	DeleteObject        Action = "s3:DeleteObject"
+	PutBucketWebsite    Action = "s3:PutBucketWebsite"
+	DeleteBucketWebsite Action = "s3:DeleteBucketWebsite"
+)
+
+// Act is an action with its arguments.
+type Act struct {
+	Action Action
+	Key    string // empty: the bucket itself
+	List   Query  // for ListBucket
+}
+
+// Permission returns an error with status 403 if the bucket's policy denies an act.
+type Permission func(Act) error
+
+// Permission returns the policy's decisions about a request to another API than S3. Callers get the
+// bucket from [Store.OwnBucket], and ask before each act.
+func (b *Bucket) Permission(r *http.Request) (Permission, error) {
+	return b.s.o.Documents.Permission(r, b)
+}
+
+// maxChecked bounds the number of buckets whose faults are cached.
+const maxChecked = 10_000
+
+// checkedDocuments caches the faults of buckets, because most requests need them.
+type checkedDocuments struct {
+	mu     sync.Mutex
+	byName map[string]checked
+}
+
+type checked struct {
+	revision uint64
+	faults   map[string]error // by kind of document; never changed
+}
+
+func (b *Bucket) faults() map[string]error {
+	cache := &b.s.checked
+	cache.mu.Lock()
+	known, ok := cache.byName[b.Name]
+	cache.mu.Unlock()
+	if ok && known.revision == b.revision {
+		return known.faults
+	}
+	faults := make(map[string]error)
+	for kind, document := range b.Documents {
+		if document == "" {
+			continue
+		}
+		if err := b.s.o.Documents.Check(kind, document); err != nil {
+			faults[kind] = err
+		}
+	}
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if cache.byName == nil || len(cache.byName) >= maxChecked {
+		cache.byName = make(map[string]checked)
+	}
+	cache.byName[b.Name] = checked{b.revision, faults}
+	return faults
+}
+
+// Fault returns why a stored document cannot be applied as written, or nil. Earlier releases
+// accepted such documents. They must not allow or delete anything.
+func (b *Bucket) Fault(kind string) error { return b.faults()[kind] }
+
+// Faults describes the faults of all documents.
+func (b *Bucket) Faults() (all []string) {
+	faults := b.faults()
+	for _, kind := range slices.Sorted(maps.Keys(faults)) {
+		all = append(all, faults[kind].Error())
+	}
+	return all
+}
+
+// Faulty returns the names of the buckets with a faulty document or an unreadable record, as this
+// peer knows them. It needs no leader.
+func (s *Store) Faulty(ctx context.Context) (names []string, err error) {
+	all, err := s.buckets.Readable(consensus.WithStale(ctx),
+		func(u records.Unreadable) { names = append(names, u.ID) })
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range all {
+		if len(s.bucketOf(r).faults()) > 0 {
+			names = append(names, r.ID)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
