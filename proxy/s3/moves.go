@@ -97,7 +97,7 @@ func (m Mover) AdoptObject(ctx context.Context, as api.PinOptions,
 	}
 	etag := as.Metadata["etag"]
 	absent := func(old buckets.Object) error {
-		if known = old.ETag == etag; old.Exists() {
+		if known = old.Exists() && old.ETag == etag; old.Exists() {
 			return errors.New("the bucket has other content under this key")
 		}
 		return nil
@@ -106,8 +106,10 @@ func (m Mover) AdoptObject(ctx context.Context, as api.PinOptions,
 	switch {
 	case err != nil:
 	case content == nil:
-		old, _ := b.Get(ctx, key, "") // a missing object is zero
-		err = absent(old)
+		var old buckets.Object // zero if it is missing
+		if old, err = b.Get(ctx, key, ""); err == nil || errors.Is(err, buckets.ErrNoKey) {
+			err = absent(old)
+		}
 	default:
 		_, err = b.Put(ctx, o, func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
 			c, err := summed{Reader: content}.source("", -1)(ctx, to)
