@@ -113,6 +113,9 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		},
 	}
 	c.batcher.start(o.InFlight)
+	if o.Frozen {
+		return c, nil
+	}
 	c.background.Go(c.awaitReady)
 	c.background.Go(c.superviseMembers)
 	c.background.Go(c.speedUpElections)
@@ -128,6 +131,9 @@ func (c *Consensus) startRaft() error {
 	transport.hangs = c.disk.hangs
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
+	if c.opts.Frozen { // raft never campaigns under an ID that is not a voter's
+		conf.LocalID += " (frozen)"
+	}
 	conf.Logger = logger
 	conf.LeaderLeaseTimeout = c.opts.Heartbeat / 2
 	conf.HeartbeatTimeout = c.opts.Heartbeat
@@ -175,12 +181,16 @@ func (c *Consensus) awaitReady() {
 	for {
 		err := c.Barrier(c.ctx)
 		if err == nil && c.IsMember(c.id) {
-			close(c.ready)
-			return
+			break
 		}
 		if c.pause(c.ctx, nil) != nil {
 			return
 		}
+	}
+	close(c.ready)
+	if err := c.markComplete(); err != nil && !c.isClosing() {
+		c.log.Warn("cannot record that this peer has caught up; after a restart it needs a leader to "+
+			"serve content", "error", err)
 	}
 }
 

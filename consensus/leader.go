@@ -140,13 +140,16 @@ func askLeader[R any](ctx context.Context, c *Consensus, method string, args any
 	}
 }
 
+// errNoMajority is ErrNoLeader with the remedy.
+var errNoMajority = fmt.Errorf("%w; most of its peers must run and reach each other", ErrNoLeader)
+
 // noLeader returns the error for a failed wait for a leader.
 func (c *Consensus) noLeader(err error) error {
 	if c.isClosing() {
 		return ErrClosed
 	}
 	if errors.Is(err, context.DeadlineExceeded) { // %.0w wraps it without its text
-		return fmt.Errorf("%w; most of its peers must run and reach each other%.0w", ErrNoLeader, err)
+		return fmt.Errorf("%w%.0w", errNoMajority, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNoLeader, err)
 }

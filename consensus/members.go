@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // memberChange is a kind of membership change. Its value is the name of the RPC method.
@@ -72,26 +75,32 @@ func (c *Consensus) Peers(context.Context) ([]peer.ID, error) {
 		member = member || id == c.id
 		ids = append(ids, id)
 	}
-	if member {
+	if member && !c.opts.Frozen {
 		return ids, nil
 	}
-	if err := c.checkInCluster(); err != nil {
+	if err := c.checkInCluster(); errors.Is(err, ErrNotMember) {
 		return nil, err
 	}
 	return nil, ErrNotMember
 }
 
-// checkInCluster returns ErrNotMember with the reason if this peer belongs to no cluster yet.
-// Waiting for a leader could then take forever.
+// checkInCluster returns an error if no leader is known or expected. It is ErrNotMember with the
+// reason if this peer belongs to no cluster yet, and otherwise ErrNoLeader.
 func (c *Consensus) checkInCluster() error {
 	if leader, _ := c.leaders.refresh(); leader != "" {
 		return nil
 	}
 	why := c.opts.Outside()
-	if why == nil || errors.Is(why, ErrNotMember) {
-		return why
+	switch {
+	case errors.Is(why, ErrNotMember):
+	case why != nil:
+		why = fmt.Errorf("%w: %w", ErrNotMember, why)
+	case c.opts.ExpectsNoLeader != nil && c.opts.ExpectsNoLeader():
+		why = errNoMajority
+	default:
+		return nil
 	}
-	return fmt.Errorf("%w: %w", ErrNotMember, why)
+	return httperr.With(http.StatusServiceUnavailable, why)
 }
 
 // AddPeer makes a peer a member. It gets a vote when it has caught up and been stable for

@@ -57,6 +57,12 @@ type Options struct {
 	// leader at any moment. While there is a reason, calls that need a leader fail immediately with
 	// ErrNotMember and the reason. nil: there is none.
 	Outside func() error
+	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. Calls
+	// that need one then fail immediately with ErrNoLeader, until there is one. nil: they always wait.
+	ExpectsNoLeader func() bool
+	// Frozen opens the state for stale reads only. The peer is not a member, and never campaigns. Host
+	// must be unreachable for other peers.
+	Frozen bool
 
 	// Now returns the current time for pin expiry; nil: this machine's clock.
 	Now func() time.Time

@@ -13,7 +13,6 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/raftstore"
 	"github.com/underlay/underlay/internal/corrupt"
-	"github.com/underlay/underlay/internal/database"
 )
 
 // stores are the files of one peer.
@@ -22,6 +21,8 @@ type stores struct {
 	log       logStore
 	terms     *terms // in log
 	snapshots raft.SnapshotStore
+
+	incomplete bool // when it was opened; see complete.go
 }
 
 // logStore holds raft's entries, its term and its vote.
@@ -42,8 +43,7 @@ type storage struct {
 
 // onDisk returns the real file system.
 func onDisk() storage {
-	return storage{fs: vfs.Default, renew: database.Renew, openLog: openLog,
-		openSnapshots: openSnapshots}
+	return storage{fs: vfs.Default, renew: renewState, openLog: openLog, openSnapshots: openSnapshots}
 }
 
 // openStores opens the state, the log and the snapshots, and checks that they are intact and
@@ -64,6 +64,9 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	// The state comes first, because its lock detects another process immediately. The log would block
 	// instead.
 	if err := on.renew(filepath.Join(o.Dir, stateDir), o.Logger); err != nil {
+		return s, err
+	}
+	if s.incomplete, err = isIncomplete(on, o.Dir); err != nil {
 		return s, err
 	}
 	if s.machine, err = pinset.Open(pinset.Options{

@@ -62,7 +62,7 @@ type view struct {
 // Persist implements raft.FSMSnapshot. It first makes the state durable. raft drops log entries
 // after a snapshot, and the state is their second copy.
 func (v *view) Persist(sink raft.SnapshotSink) error {
-	err := v.store.flush()
+	err := v.store.Flush()
 	if err == nil {
 		err = v.stream(sink)
 	}

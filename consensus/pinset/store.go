@@ -154,8 +154,8 @@ func (s *Store) enter() error {
 	return nil
 }
 
-// flush makes everything applied durable.
-func (s *Store) flush() error {
+// Flush makes everything applied durable.
+func (s *Store) Flush() error {
 	if err := s.enter(); err != nil {
 		return err
 	}

@@ -1,0 +1,63 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/underlay/underlay/internal/database"
+	"github.com/underlay/underlay/internal/privatefile"
+)
+
+// A state starts empty on a new disk, and after it was lost or damaged. Until its peer has caught
+// up, it lacks the cluster's credentials and denials, and looks like the state of a cluster without
+// any. A file marks such a state, because the peer may restart before it has caught up. The file
+// marks the incomplete states, so that the states of earlier releases count as complete.
+
+// incompleteFile is the name of that file in Options.Dir.
+const incompleteFile = "incomplete"
+
+// renewState swaps a damaged state for an empty one, and marks an empty one as incomplete.
+func renewState(dir string, log *slog.Logger) error {
+	if err := database.Renew(dir, log); err != nil {
+		return err
+	}
+	exists, err := database.Exists(dir)
+	if err != nil || exists {
+		return err
+	}
+	return privatefile.Write(filepath.Join(filepath.Dir(dir), incompleteFile), nil)
+}
+
+// isIncomplete reports whether the state in dir has the mark.
+func isIncomplete(on storage, dir string) (bool, error) {
+	_, err := on.fs.Stat(filepath.Join(dir, incompleteFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("check whether the state is complete: %w", err)
+	}
+	return true, nil
+}
+
+// Complete reports whether this peer's state has caught up with the cluster, in this run or an
+// earlier one. A complete state may be outdated. Any other may lack changes of any age.
+func (c *Consensus) Complete() bool { return !c.stores.incomplete || c.CaughtUp() }
+
+// markComplete removes the mark from a state that has caught up, once that state is durable.
+func (c *Consensus) markComplete() error {
+	if !c.stores.incomplete {
+		return nil
+	}
+	if err := c.machine.Flush(); err != nil {
+		return err
+	}
+	if err := os.Remove(filepath.Join(c.opts.Dir, incompleteFile)); err != nil {
+		return err
+	}
+	return privatefile.SyncDir(c.opts.Dir)
+}
