@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/peerstate"
 )
 
 // Server limits that are not configurable.
@@ -80,6 +81,8 @@ type Options struct {
 	// ShutdownTimeout is how long running responses may continue after Serve's context has ended.
 	ShutdownTimeout time.Duration
 
+	// State tells whether Policy has the cluster's denials; nil: it always has.
+	State *peerstate.Tracker
 	// Policy denies content. The caller runs its Serve.
 	Policy *policy.Policy
 
@@ -113,9 +116,10 @@ type setup struct {
 // New returns a gateway on the listener l, which it owns from then on. It serves nothing before
 // Serve. Before Open it returns 503 for everything except /healthz. The caller must call Close,
 // even after Serve has returned. New uses only the options Trust, Limits, Unlimited, Observe,
-// ShutdownTimeout and Logger.
+// State, ShutdownTimeout and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	g := &Gateway{refusals: newRefusals()}
+	g.ready.peer = peerstate.OrReady(o.State)
 	g.stopping, g.stop = context.WithCancel(context.Background())
 	g.now.Store(&setup{o, through(http.HandlerFunc(notYet), headers(nil), g.ready.answer), nil})
 	g.serving = httpserver.Options{

@@ -6,24 +6,28 @@ import (
 	"sync/atomic"
 
 	"github.com/underlay/underlay/internal/health"
+	"github.com/underlay/underlay/internal/peerstate"
 )
 
-var (
-	errStarting = errors.New("starting: the node is not open yet")
-	errDraining = errors.New("draining: this peer is about to stop")
-)
+var errDraining = errors.New("draining: this peer is about to stop")
 
-// readiness reports to load balancers whether this gateway accepts requests. It depends only on
-// this process, because immutable content stays available without the other peers.
+// errStarting returns the reason for a refusal before Open.
+func errStarting() error { return (&peerstate.State{Phase: peerstate.Starting}).Public() }
+
+// readiness reports to load balancers whether this gateway accepts requests. It needs the cluster's
+// denials but no leader, because immutable content stays available without the other peers.
 type readiness struct {
 	opened, draining atomic.Bool
+	peer             *peerstate.Tracker
 }
 
 // why returns the reasons why the gateway is not ready, or nil.
 func (r *readiness) why() error {
 	var reasons []error
 	if !r.opened.Load() {
-		reasons = append(reasons, errStarting)
+		reasons = append(reasons, errStarting())
+	} else if s := r.peer.Now(); s.Refuses(peerstate.Rules) {
+		reasons = append(reasons, s.Public())
 	}
 	if r.draining.Load() {
 		reasons = append(reasons, errDraining)
@@ -44,9 +48,22 @@ func (r *readiness) answer(next http.Handler) http.Handler {
 	})
 }
 
+// needRules refuses requests while this peer may not know which content is denied.
+func (r *readiness) needRules(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if s := r.peer.Now(); s.Refuses(peerstate.Rules) {
+			unavailable(w, s.Public())
+			return
+		}
+		next.ServeHTTP(w, req)
+	})
+}
+
 // notYet handles requests before the gateway has content.
-func notYet(w http.ResponseWriter, _ *http.Request) {
+func notYet(w http.ResponseWriter, _ *http.Request) { unavailable(w, errStarting()) }
+
+func unavailable(w http.ResponseWriter, why error) {
 	w.Header().Set("Retry-After", "1")
 	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, "this peer is starting", http.StatusServiceUnavailable)
+	http.Error(w, why.Error(), http.StatusServiceUnavailable)
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/ipfs/boxo/files"
+
+	"github.com/underlay/underlay/internal/peerstate"
 )
 
 // A gateway is alive from the start and ready once it has its content. While it drains it still
@@ -59,7 +61,7 @@ func TestReadiness(t *testing.T) {
 
 // A stopping gateway reports that it is not ready, even on open connections.
 func TestEndOfServeIsNotReady(t *testing.T) {
-	var ready readiness
+	ready := readiness{peer: peerstate.New(peerstate.Ready)}
 	h := ready.answer(http.NotFoundHandler())
 	ready.draining.Store(true)
 	ready.opened.Store(true)

@@ -51,6 +51,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		onOneHost,                        // each host has one canonical name
 		g.ready.answer,                   // health checks work however busy the gateway is
 		c.Pages.Errors,                   // errors have the client's format, and are not cached
+		g.ready.needRules,                // a peer that may not know the denials serves nothing
 		limit.Clients,                    // each client has limits
 		o.Domains,                        // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup.

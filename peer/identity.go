@@ -1,23 +1,42 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 
+	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/secrets"
 )
 
 // A peer whose consensus data is damaged may have forgotten its vote, or entries that it has
 // acknowledged. It must not take part as the same member again: with its help others could elect a
 // leader that lacks these entries. Nor can a peer with foreign entries undo them. Such a peer asks
 // the other members to remove it, and joins them under a new identity. Until they have committed
-// that, nothing changes on its disk: its data may be the last copy.
+// that, it keeps its data unchanged, which may be the last copy.
+//
+// The others need a majority for that, and have none if most disks are copies. A peer whose data is
+// intact then opens as restored: it reads its data, and has no connection to the cluster.
+
+// ErrReplaced ends Serve of a restored peer when the other members have replaced it. Succeed then
+// prepares it to join them at the next Open.
+var ErrReplaced = errors.New("the other members have replaced this peer with a new member")
+
+// The reasons why a peer waits for its replacement.
+var (
+	errRestored   = errors.New("this peer runs on a restored disk" + awaitsMajority)
+	errUnreadable = errors.New("the consensus data of this peer is damaged" + awaitsMajority)
+)
+
+const awaitsMajority = ", and waits for a majority of the other members to replace it; if they " +
+	"are lost, see \"A majority is lost for good\" in docs/operate/backup.md"
 
 // replaceIdentity gives the data directory a new identity as soon as the other members have removed
 // the old one.
@@ -35,26 +54,65 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	if err != nil {
 		return err
 	}
-	next, err := dir.PrepareSuccession(old.ID)
-	if err != nil {
-		return err
-	}
 	known, err := openSecrets(dir, o)
 	if err != nil {
 		return err
 	}
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
-	if err := members.Retire(ctx, members.Options{Discovery: o.Discovery, Key: old.PrivateKey,
-		Secrets: known.Network, Logger: o.Logger}, next); err != nil {
+	if err := retire(ctx, o, dir, old, known); err != nil {
 		return errors.Join(err, damage)
+	}
+	return succeed(dir, o.Logger)
+}
+
+// retire returns nil when the other members have replaced an identity with its successor.
+func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig.Identity,
+	known *secrets.Secrets) error {
+	next, err := dir.PrepareSuccession(old.ID)
+	if err != nil {
+		return err
+	}
+	return members.Retire(ctx, members.Options{Discovery: o.Discovery, Key: old.PrivateKey,
+		Secrets: known.Network, Logger: o.Logger}, next)
+}
+
+// awaitReplacement is the only work of a restored peer. It neither pins nor collects, because its
+// pinset is outdated.
+func (p *Peer) awaitReplacement(ctx context.Context) error {
+	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets)
+	if ctx.Err() != nil {
+		return nil // the next start asks again
+	}
+	return cmp.Or(err, ErrReplaced)
+}
+
+// Succeed gives a closed peer its new identity, after Serve has returned ErrReplaced.
+func Succeed(root string, logger *slog.Logger) (err error) {
+	dir, err := datadir.Open(root)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, dir.Close()) }()
+	return succeed(dir, logger)
+}
+
+// succeed sets the consensus data aside, and puts the next identity in its place.
+func succeed(dir *datadir.Dir, logger *slog.Logger) error {
+	old, err := dir.Identity()
+	if err != nil {
+		return err
+	}
+	next, err := dir.PrepareSuccession(old.ID)
+	if err != nil {
+		return err
 	}
 	kept, err := dir.SetAside()
 	if err != nil {
 		return err
 	}
-	o.Logger.Warn("this peer joins the cluster as a new member; its old data is kept", "old",
-		old.ID, "new", next, "directory", kept)
+	logger.Warn("this peer joins the cluster as a new member; its old data is kept", "old", old.ID,
+		"new", next, "directory", kept)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
+	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,6 +19,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/privatefile"
 	"github.com/underlay/underlay/peer/certs"
 	"github.com/underlay/underlay/peer/datadir"
@@ -38,22 +41,36 @@ import (
 
 // Open starts a peer on its data directory. It locks the directory, and starts serving other peers.
 // It takes part in the cluster when Serve runs. A peer with damaged consensus data waits for the
-// others; cancelling ctx ends only that wait.
+// others; cancelling ctx ends only that wait. A peer on a copied disk waits only briefly, and then
+// opens apart from the cluster.
 func Open(ctx context.Context, o Options) (*Peer, error) {
-	p, err := open(ctx, o)
-	if !errors.Is(err, datadir.ErrDamaged) {
-		return p, err
+	o.State = cmp.Or(o.State, peerstate.New(peerstate.Starting))
+	p, damage := open(ctx, o, false)
+	if !errors.Is(damage, datadir.ErrDamaged) {
+		return p, damage
 	}
-	if err := replaceIdentity(ctx, o, err); err != nil {
+	brief, cancel := context.WithTimeout(ctx, leaderPatience(o))
+	defer cancel()
+	err := replaceIdentity(brief, o, damage)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		if p, err := open(ctx, o, true); !errors.Is(err, datadir.ErrDamaged) {
+			return p, err
+		}
+		o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: errUnreadable})
+		err = replaceIdentity(ctx, o, damage)
+	}
+	if err != nil {
 		return nil, err
 	}
-	return open(ctx, o)
+	o.State.Set(peerstate.State{Phase: peerstate.Starting})
+	return open(ctx, o, false)
 }
 
-func open(ctx context.Context, o Options) (_ *Peer, err error) {
+// open opens the parts of a peer. A restored peer only reads its consensus data.
+func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	p := &Peer{
 		opts: o, logger: o.Logger, requests: logging.Named(o.Logger, logging.Requests),
-		started: time.Now(), foreign: make(chan error, 1),
+		started: time.Now(), foreign: make(chan error, 1), restored: restored,
 	}
 	p.Tune(o.Tuning)
 	defer func() {
@@ -138,10 +155,14 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 
 func (p *Peer) openHost(context.Context) (err error) {
 	p.bandwidth = metrics.NewBandwidthCounter()
-	p.host, err = link.OpenHost(link.HostOptions{
-		Listen: p.opts.Listen, Announce: p.opts.Announce, Key: p.identity.PrivateKey,
-		Secrets: p.secrets.Network, Bandwidth: p.bandwidth,
-	})
+	if p.restored { // no other peer may reach it under its old identity
+		p.host, err = link.OpenCaller(libp2p.Identity(p.identity.PrivateKey), p.secrets.Network)
+	} else {
+		p.host, err = link.OpenHost(link.HostOptions{
+			Listen: p.opts.Listen, Announce: p.opts.Announce, Key: p.identity.PrivateKey,
+			Secrets: p.secrets.Network, Bandwidth: p.bandwidth,
+		})
+	}
 	if err != nil {
 		return err
 	}
@@ -150,7 +171,7 @@ func (p *Peer) openHost(context.Context) (err error) {
 }
 
 func (p *Peer) openConsensus(context.Context) (err error) {
-	if err := p.dir.CheckOriginal(); err != nil {
+	if err := p.dir.CheckOriginal(); err != nil && !p.restored {
 		return err
 	}
 	p.consensus, err = consensus.Open(consensus.Options{
@@ -166,11 +187,13 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 			bytes, known, err := p.pins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},
-		Outside: p.whyOutside,
-		Now:     p.Now,
-		Observe: p.opts.Observe,
-		Tracer:  p.opts.Tracer,
-		Fatal:   p.endConsensus,
+		Outside:         p.whyOutside,
+		ExpectsNoLeader: p.expectsNoLeader,
+		Frozen:          p.restored,
+		Now:             p.Now,
+		Observe:         p.opts.Observe,
+		Tracer:          p.opts.Tracer,
+		Fatal:           p.endConsensus,
 	})
 	if errors.Is(err, consensus.ErrCorrupt) || errors.Is(err, consensus.ErrForeign) {
 		err = fmt.Errorf("%w: %w", datadir.ErrDamaged, err)

@@ -9,6 +9,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/certs"
 	"github.com/underlay/underlay/peer/domains"
@@ -44,6 +45,9 @@ type Options struct {
 	// Slot is the place in the cluster that this peer fills; empty: none in particular.
 	Slot     string
 	Machines members.Machines // facts about the peers' machines; may be nil
+
+	// State receives this peer's state, see Peer.FollowState; nil: nobody asks for it.
+	State *peerstate.Tracker
 
 	// Stays keeps this peer in an empty cluster, see members.ErrMoves.
 	Stays bool

@@ -91,6 +91,9 @@ func (o leadership) Leads() bool { return o.State.Leads() && o.others.KnowsTime(
 // whyOutside returns the reason why this peer has not joined a cluster since its start, or nil if
 // it has.
 func (p *Peer) whyOutside() error {
+	if p.restored {
+		return errRestored
+	}
 	why := p.waiting.Load()
 	if why == nil || p.consensus.CaughtUp() { // nil while the consensus is being opened
 		return nil

@@ -85,6 +85,7 @@ type Peer struct {
 	localSettings *settings.Local
 	settings      *settings.Settings
 
+	restored     bool       // runs on a copied disk, apart from the cluster; see identity.go
 	startedEmpty bool       // started without cluster data
 	foreign      chan error // gets a consensus.ErrForeign
 
@@ -103,8 +104,12 @@ type closer struct {
 
 // Serve finds the other peers, founds or rejoins the cluster and follows its pinset until ctx ends.
 // It returns an error when the configuration makes that impossible. After consensus.ErrForeign, the
-// next Open makes this peer a new member. The peer keeps serving other peers until Close.
+// next Open makes this peer a new member; after ErrReplaced, Succeed does. The peer keeps serving
+// other peers until Close.
 func (p *Peer) Serve(ctx context.Context) error {
+	if p.restored {
+		return p.awaitReplacement(ctx)
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.others.Serve(ctx) })
 	g.Go(func() error { return p.awaitForeign(ctx) })

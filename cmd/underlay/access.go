@@ -142,7 +142,7 @@ func (d *daemon) openAccess() (err error) {
 		Registry: d.registry, Kubo: d.node.API.Authorizations, Terms: terms, OIDC: provider,
 		S3: access.S3{Sealer: p.API().Secrets, Region: conf.S3.Region,
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
-		Resources: d.resources(), Logger: d.log(logging.Access),
+		Resources: d.resources(), State: d.state, Logger: d.log(logging.Access),
 	})
 	p.Replicated().NameAccounts(d.guard.AccountName)
 	if d.guard.LocksOut(terms) {

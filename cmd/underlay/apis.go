@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -17,6 +15,7 @@ import (
 	"github.com/underlay/underlay/internal/health"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/metrics/history"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -67,7 +66,13 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 		if ending.Err() != nil {
 			return errEnding
 		}
-		return p.Ready()
+		if err := p.Ready(); err != nil {
+			return err
+		}
+		if s := d.state.Now(); s.Refuses(peerstate.Leader) {
+			return s.Private()
+		}
+		return nil
 	}
 	if d.rpc, err = rpc.New(d.rpcOptions()); err != nil {
 		return err
@@ -153,7 +158,7 @@ func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
 	return v, err
 }
 
-// openS3 creates the S3 API with health checks, unless it is off.
+// openS3 creates the S3 API, unless it is off.
 func (d *daemon) openS3() error {
 	if d.listeners.s3 == nil {
 		return nil
@@ -163,16 +168,7 @@ func (d *daemon) openS3() error {
 	if err != nil {
 		return err
 	}
-	counted := d.meter.S3(api.Target, api)
-	checked := health.Handler(d.ready, counted)
-	d.s3 = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// On a bucket's host name, /healthz is a key. PUT /healthz creates a bucket.
-		if api.Target(r) == "object" || r.Method == http.MethodPut {
-			counted.ServeHTTP(w, r)
-		} else {
-			checked.ServeHTTP(w, r)
-		}
-	})
+	d.s3 = d.meter.S3(api.Target, api)
 	return nil
 }
 
@@ -186,19 +182,9 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	return webui.Handler(blocks, webui.Release(), console.Root)
 }
 
-// servers returns a server for each listener, except gateway.listen. The private APIs get health
-// checks for load balancers.
-func (d *daemon) servers() (servers []task) {
-	var secure *tls.Config
-	if d.certs != nil {
-		secure = d.certs.Config()
-	}
-	add := func(l net.Listener, name string, public bool, h http.Handler) {
-		if l != nil {
-			servers = append(servers, proxy.NewServer(l, secure, d.requests(name, public, h),
-				d.conf.ShutdownTimeout/2, d.log(logging.HTTP)).Serve)
-		}
-	}
+// handOver gives the running servers their handlers. It returns their tasks, and that of the
+// gateway's HTTPS listener. The private APIs get health checks for load balancers.
+func (d *daemon) handOver(s *apiServers) []task {
 	guarded := func(h http.Handler) http.Handler {
 		return d.guard.Wrap(health.Handler(d.ready, h), console.Dialect(access.Private))
 	}
@@ -207,15 +193,12 @@ func (d *daemon) servers() (servers []task) {
 		WebUI: webUI(d.conf, d.peer), Debug: d.debugging(),
 		Metrics: d.meter.Handler(d.logger), REST: d.rest,
 	})
-	add(d.listeners.api, "api", false, d.meter.Private(d.guard, console.FromRoot(guarded(own))))
-	add(d.listeners.rest, "api", false, d.meter.Private(d.guard, guarded(d.rest)))
-	add(d.listeners.psa, "api", false, d.meter.Pinning(d.guard,
-		d.guard.WrapPinning(health.Handler(d.ready, d.pinning.Handler()))))
-	if d.s3 != nil {
-		add(d.listeners.s3, "s3", true, d.s3)
+	s.api = d.meter.Private(d.guard, console.FromRoot(guarded(own)))
+	s.rest = d.meter.Private(d.guard, guarded(d.rest))
+	s.psa = d.meter.Pinning(d.guard, d.guard.WrapPinning(health.Handler(d.ready, d.pinning.Handler())))
+	s.s3 = d.s3
+	if d.listeners.tls == nil {
+		return s.serves
 	}
-	if d.listeners.tls != nil {
-		servers = append(servers, d.gateway.Secure(d.listeners.tls, d.peer.TLS()).Serve)
-	}
-	return servers
+	return append(s.serves, d.gateway.Secure(d.listeners.tls, d.peer.TLS()).Serve)
 }

@@ -54,6 +54,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Tags:           c.Cluster.Tags,
 		Slot:           c.Cluster.Slot,
 		Public:         c.PublicNetwork,
+		State:          d.state,
 		Stays:          d.stays,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		ConfigureIPFS:  func(base *kuboconfig.Config) error { return nodeSettings(c, base) },
@@ -236,6 +237,7 @@ func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 	return gateway.Options{
 		Trust: gateway.Trust{Proxies: config.Prefixes(c.Gateway.TrustedProxies),
 			Headers: c.Gateway.TrustedHeaders},
+		State:           d.state,
 		Limits:          c.Gateway.Limits,
 		Unlimited:       config.Prefixes(c.Gateway.UnlimitedClients),
 		CacheBytes:      int64(c.Gateway.CacheMiB) << 20,

@@ -132,6 +132,13 @@ func (pr *process) serveAndRejoin(ctx context.Context) error {
 		if errors.Is(err, consensus.ErrForeign) && ctx.Err() == nil {
 			continue
 		}
+		if errors.Is(err, peer.ErrReplaced) {
+			err := peer.Succeed(pr.settings.now.Load().DataDir, pr.logger)
+			if err != nil || ctx.Err() != nil {
+				return err
+			}
+			continue
+		}
 		if !errors.Is(err, members.ErrMoves) {
 			return err
 		}

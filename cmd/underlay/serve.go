@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
@@ -33,6 +34,7 @@ type daemon struct {
 	tokens    tokens
 	certs     *tlsfiles.Watched // nil: no TLS
 	listeners *listenerSet
+	state     *peerstate.Tracker
 	meter     *meter.Meter
 	gateway   *gateway.Gateway
 	peer      *peer.Peer
@@ -49,11 +51,12 @@ type task = func(context.Context) error
 // serve runs one peer with its gateway and APIs until ctx ends or one of them fails.
 //
 // It opens the listeners first, so that a port in use changes nothing on disk. Until the peer is
-// open, the gateway reports that it is starting. When ctx ends, the health checks fail for the
+// open, they report that it is starting. When ctx ends, the health checks fail for the
 // drain delay, so that load balancers choose other peers. Then the servers drain, and the peer
 // hands over leadership and closes. pr.fatal must end the process.
 func (pr *process) serve(ctx context.Context) (err error) {
-	d := &daemon{process: pr, conf: *pr.settings.now.Load(), meter: meter.New(version())}
+	d := &daemon{process: pr, conf: *pr.settings.now.Load(), meter: meter.New(version()),
+		state: peerstate.New(peerstate.Starting)}
 	if err := d.readSecrets(); err != nil {
 		return cli.UsageError{Err: err}
 	}
@@ -69,6 +72,8 @@ func (pr *process) serve(ctx context.Context) (err error) {
 
 	d.gateway = gateway.New(d.listeners.gateway, d.gatewayListenerOptions(d.conf))
 	gatewayServes := begin(ctx, d.gateway.Serve)
+	servers := d.startServers(ctx)
+	defer joinClose(&err, "servers", servers)
 	if err := d.openPeer(ctx); err != nil {
 		return errors.Join(err, d.gateway.Close())
 	}
@@ -97,7 +102,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	if d.runFile = d.writeRunFile(); d.runFile != nil {
 		defer joinClose(&err, "run file", d.runFile)
 	}
-	inside, clients := d.tasks(ending), append(d.servers(), gatewayServes)
+	inside, clients := d.tasks(ending), append(d.handOver(servers), gatewayServes)
 	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
 		"data", d.conf.DataDir, "gateway", d.conf.Gateway.Listen, "api", d.conf.API.Listen,
 		"rest", d.conf.API.RESTListen, "psa", d.conf.PSA.Listen, "s3", d.conf.S3.Listen)
@@ -115,11 +120,12 @@ func (d *daemon) tasks(ending context.Context) []task {
 	tasks := []task{
 		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.registry.Serve,
 		d.expiry.Serve, d.copies.Serve, d.moves.Serve, d.greet, d.keepAnnounced,
+		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {
 			return duty.Serve(ctx, p.Leadership(), d.logger,
 				d.duties()...)
 		},
-		proxy.NewServer(calls, nil, d.requests("members", false, members),
+		proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),
 			d.conf.ShutdownTimeout/4, d.logger).Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
 		func(ctx context.Context) error { return d.settings.Serve(ctx, d.hangups, d.prepareReload) },
@@ -129,6 +135,21 @@ func (d *daemon) tasks(ending context.Context) []task {
 			func(ctx context.Context) error { return d.watch.Serve(ctx, d.stop, p.Yield) })
 	}
 	return tasks
+}
+
+// enforceRules puts the rules into force that the peer has received while catching up. Kubo's own
+// authorizations are settings, which a peer with a new disk did not have at its start.
+func (d *daemon) enforceRules(ctx context.Context) error {
+	// This fails on a full disk, where the API must still work to free space.
+	if err := d.peer.Settings().Enforce(ctx); err != nil {
+		d.logger.Error("the settings made through the API are not in force", "error", err)
+	}
+	node, err := d.peer.Node().Repo.Config()
+	if err != nil {
+		return fmt.Errorf("read the node's settings: %w", err)
+	}
+	d.guard.UseKubo(node.API.Authorizations)
+	return d.denylist.Enforce(ctx)
 }
 
 // requests adds logs, traces and recovery from panics to h.

@@ -55,7 +55,7 @@ func purgeTable(s records.State) records.Table[wire.DenyRule] {
 // Open loads and enforces the rules that this peer knows.
 func Open(o Options) (*Denylist, error) {
 	d := &Denylist{o: o, rules: ruleTable(o.State), pendingPurges: purgeTable(o.State)}
-	if err := d.apply(consensus.WithStale(context.Background())); err != nil {
+	if err := d.Enforce(context.Background()); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}
 	return d, nil
@@ -63,10 +63,11 @@ func Open(o Options) (*Denylist, error) {
 
 // Serve enforces rule changes made through other peers. It returns nil when ctx ends.
 func (d *Denylist) Serve(ctx context.Context) error {
-	return records.Follow(ctx, d.o.State, space.Deny, d.o.Logger, func(ctx context.Context) error {
-		return d.apply(consensus.WithStale(ctx))
-	})
+	return records.Follow(ctx, d.o.State, space.Deny, d.o.Logger, d.Enforce)
 }
+
+// Enforce puts the rules that this peer has applied into force, without waiting for Serve.
+func (d *Denylist) Enforce(ctx context.Context) error { return d.apply(consensus.WithStale(ctx)) }
 
 // apply enforces the acknowledged rules, or this peer's cached ones if ctx is stale.
 func (d *Denylist) apply(ctx context.Context) error {

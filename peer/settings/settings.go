@@ -67,6 +67,15 @@ func (s *Settings) Sync(ctx context.Context) error {
 	return s.refresh(ctx)
 }
 
+// Enforce gives the node the settings that this peer has applied, without waiting for Serve.
+func (s *Settings) Enforce(ctx context.Context) error {
+	if err := s.lock.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.lock.Release(1)
+	return s.refresh(consensus.WithStale(ctx))
+}
+
 // refresh applies the cluster's settings to the node. The caller holds the lock.
 func (s *Settings) refresh(ctx context.Context) error {
 	values, err := s.o.Cluster.Values(ctx, prefix)

@@ -13,6 +13,7 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/internal/adding"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/origin"
 )
 
@@ -22,6 +23,7 @@ const peerHeader = "X-Underlay-Peer"
 // Options configure a Guard. Registry is required.
 type Options struct {
 	Registry *Registry
+	State    *peerstate.Tracker // nil: the peer is always ready
 	S3       S3
 	Kubo     map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
 	Terms
@@ -55,8 +57,9 @@ type terms struct {
 // Guard authorizes requests to the private APIs. It is safe for concurrent use.
 type Guard struct {
 	registry  *Registry
+	state     *peerstate.Tracker
 	s3        S3
-	kubo      []kuboUser
+	kubo      atomic.Pointer[[]kuboUser]
 	terms     atomic.Pointer[terms]
 	logger    *slog.Logger
 	needs     *routeIndex
@@ -71,11 +74,12 @@ type Guard struct {
 // New returns a guard.
 func New(o Options) *Guard {
 	g := &Guard{
-		registry: o.Registry, kubo: newKuboUsers(o.Kubo), logger: o.Logger, s3: o.S3,
+		registry: o.Registry, logger: o.Logger, s3: o.S3,
 		needs: newNeeds(), passwords: newPasswords(), attempts: newAttempts(time.Now),
-		provider: newProvider(o.OIDC), resources: o.Resources,
+		provider: newProvider(o.OIDC), resources: o.Resources, state: peerstate.OrReady(o.State),
 	}
 	g.Use(o.Terms)
+	g.UseKubo(o.Kubo)
 	g.api = newAPI(g)
 	return g
 }
@@ -102,7 +106,7 @@ func (g *Guard) Configured() bool {
 }
 
 // hasCredentials reports whether there is a credential besides the ones in the terms.
-func (g *Guard) hasCredentials() bool { return len(g.kubo) > 0 || g.registry.exist() }
+func (g *Guard) hasCredentials() bool { return len(g.kuboUsers()) > 0 || g.registry.exist() }
 
 // LocksOut reports whether these terms would lock out everybody: a credential is needed, but this
 // peer knows of none.
@@ -136,6 +140,10 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			next.ServeHTTP(w, r)
 			return
 		}
+		if fault := g.checkState(r, row); fault != nil {
+			g.refuse(dialect, w, r, fault)
+			return
+		}
 		who, fault := g.admit(r, need)
 		if fault == nil && row.Shared && g.registry.tenants() { // admit has refreshed the registry
 			if need = Admin; !who.May(r.URL.Path, need) {
@@ -152,10 +160,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 				http.Redirect(w, r, to, http.StatusSeeOther)
 				return
 			}
-			if strings.HasPrefix(r.URL.Path, apiPath) {
-				w.Header().Set(peerHeader, g.registry.peers.ID().String())
-			}
-			dialect.refuse(w, r, fault)
+			g.refuse(dialect, w, r, fault)
 			return
 		}
 		r = withoutCredential(r.WithContext(g.callerContext(r, who, row.audited())))
@@ -169,10 +174,20 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			next.ServeHTTP(w, r) // ending a session must not abort that request's response
 		case who.credential != nil:
 			g.serve(next, w, r, who.credential, need)
+		case who.Kind == KindAnybody, who.Kind == KindCertificate:
+			g.serveAnybody(next, w, r)
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// refuse sends a refusal. As in every response to a command of kubo, it names this peer.
+func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, f *refusal) {
+	if strings.HasPrefix(r.URL.Path, apiPath) {
+		w.Header().Set(peerHeader, g.registry.peers.ID().String())
+	}
+	dialect.refuse(w, r, f)
 }
 
 // API returns the credentials API, for requests that are already authorized.
@@ -219,7 +234,7 @@ func (g *Guard) preflight(r *http.Request) bool {
 	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
 		return false
 	}
-	return len(g.kubo) == 0 || !strings.HasPrefix(r.URL.Path, apiPath)
+	return len(g.kuboUsers()) == 0 || !strings.HasPrefix(r.URL.Path, apiPath)
 }
 
 // admit authenticates and authorizes a request.
@@ -238,7 +253,7 @@ func (g *Guard) admit(r *http.Request, need Scopes) (Identity, *refusal) {
 	}
 	denied := fault != nil && (fault.status == http.StatusUnauthorized ||
 		fault.status == http.StatusForbidden)
-	if denied && len(g.kubo) > 0 && strings.HasPrefix(r.URL.Path, apiPath) {
+	if denied && len(g.kuboUsers()) > 0 && strings.HasPrefix(r.URL.Path, apiPath) {
 		fault = &refusal{status: http.StatusForbidden, text: kuboRefusal, kubo: true}
 	}
 	return who, fault
@@ -262,7 +277,7 @@ func (g *Guard) identify(r *http.Request) (Identity, *refusal) {
 		return Identity{}, refuse(http.StatusUnauthorized, "a credential is required: a token "+
 			"(Authorization: Bearer), or a user and password (basic authentication)")
 	}
-	if u := kuboUserOf(g.kubo, header); u != nil {
+	if u := kuboUserOf(g.kuboUsers(), header); u != nil {
 		return Identity{Kind: KindKubo, Name: u.name, kubo: u}, nil
 	}
 	user, secret, basic := r.BasicAuth()

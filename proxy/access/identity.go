@@ -107,6 +107,13 @@ type kuboUser struct {
 	paths  []string // prefixes of allowed paths
 }
 
+// UseKubo replaces kubo's own authorizations for new requests.
+func (g *Guard) UseKubo(authorizations map[string]*kuboconfig.RPCAuthScope) {
+	g.kubo.Store(new(newKuboUsers(authorizations)))
+}
+
+func (g *Guard) kuboUsers() []kuboUser { return *g.kubo.Load() }
+
 func newKuboUsers(authorizations map[string]*kuboconfig.RPCAuthScope) []kuboUser {
 	var users []kuboUser
 	for name, scope := range authorizations {

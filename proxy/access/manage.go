@@ -71,7 +71,7 @@ func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wi
 	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, strings.Join(c.scopeNames(), " and "))
 	err := g.registry.change(ctx, func(e *edit) error {
 		terms := g.terms.Load()
-		first := !e.exists && terms.open && terms.admin == nil && len(g.kubo) == 0
+		first := !e.exists && terms.open && terms.admin == nil && len(g.kuboUsers()) == 0
 		switch {
 		case e.byKey[c.key] != nil:
 			return refuse(http.StatusConflict, "%s already exists", c)

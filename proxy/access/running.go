@@ -24,6 +24,7 @@ type running struct {
 }
 
 type inFlight struct {
+	anybody bool // has no credential, because the cluster had none
 	key     string
 	hash    []byte
 	need    Scopes
@@ -34,6 +35,9 @@ type inFlight struct {
 
 // mayContinue reports whether the request may continue. Expiry and tenancy stop only endless ones.
 func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
+	if q.anybody {
+		return !b.exists
+	}
 	c := b.find(q.key)
 	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.allows(q.need) &&
 		!(q.endless && (c.expired(now) || q.seesAll && b.tenancy.on() && c.owner().Confined))
@@ -43,9 +47,14 @@ func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
 // call end after the request; end reports whether that happened.
 func (r *Registry) begin(ctx context.Context, c *credential, need Scopes,
 	endless bool) (_ context.Context, end func() (cut bool)) {
+	return r.track(ctx, &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless,
+		seesAll: !consensus.OwnerOf(ctx).Apart})
+}
+
+// track is begin for any request.
+func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, end func() bool) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	q := &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless, cut: cancel,
-		seesAll: !consensus.OwnerOf(ctx).Apart}
+	q.cut = cancel
 	r.running.mu.Lock()
 	r.running.requests[q] = struct{}{}
 	r.running.mu.Unlock()

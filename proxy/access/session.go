@@ -13,6 +13,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy/origin"
 )
 
@@ -147,7 +148,7 @@ func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refus
 	switch {
 	case err == nil:
 		return b, false, nil
-	case reads:
+	case reads && !g.state.Now().Refuses(peerstate.Rules):
 		return g.registry.cached(), true, nil
 	}
 	return nil, false, unavailable(err)

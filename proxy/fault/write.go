@@ -17,8 +17,9 @@ import (
 
 // WriteJSON sends a JSON value.
 func WriteJSON(w http.ResponseWriter, status int, v any) {
-	if status == http.StatusServiceUnavailable && w.Header().Get("Retry-After") == "" {
-		w.Header().Set("Retry-After", RetryAfter)
+	if status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", cmp.Or(w.Header().Get("Retry-After"), RetryAfter))
+		w.Header().Set("Cache-Control", "no-store")
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)

@@ -119,6 +119,7 @@ func (a *heldResponse) sendHeader() {
 	}
 	if a.status == http.StatusServiceUnavailable {
 		a.Header().Set("Retry-After", fault.RetryAfter)
+		a.Header().Set("Cache-Control", "no-store")
 	}
 	a.ResponseWriter.WriteHeader(a.status)
 }

@@ -123,6 +123,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if resp.StatusCode() == http.StatusServiceUnavailable {
 		c.set("Retry-After", fault.RetryAfter)
+		c.set("Cache-Control", "no-store")
 	}
 	content := resp.BodyStream()
 	if content == nil && r.Method != http.MethodHead {

@@ -15,12 +15,12 @@ import (
 func inline() string { return "/ipfs/" + itest.InlineCID("inline") }
 
 // awaitFoundPeers waits until an instance's peer has no cluster and reports how many peers it has
-// found. Its gateway must serve, and its private APIs must refuse requests.
+// found. Its gateway and its private APIs must refuse requests.
 func (c *cluster) awaitFoundPeers(i *instance, have int) {
 	c.t.Helper()
 	want := fmt.Sprintf("waiting for 3 peers, have %d", have)
 	itest.Eventually(c.t, patience, func() error {
-		if _, err := c.get(i.gateway("/readyz")); err != nil {
+		if _, err := c.get(i.gateway("/healthz")); err != nil {
 			return err
 		}
 		if _, err := c.get(i.api("/health")); statusOf(err) != http.StatusServiceUnavailable ||
@@ -37,22 +37,18 @@ func (c *cluster) awaitFoundPeers(i *instance, have int) {
 				i.slot, err, want)
 		}
 	}
-	if got, err := c.get(i.gateway(inline())); err != nil || string(got) != "inline" {
-		c.t.Errorf("read inline content through the gateway of slot %s: got %q, %v", i.slot, got, err)
+	if _, err := c.get(i.gateway(inline())); statusOf(err) != http.StatusServiceUnavailable {
+		c.t.Errorf("gateway of slot %s without a cluster: got %v, want 503", i.slot, err)
 	}
 }
 
 // TestTwoOfThreeBoot boots two of three machines. They must wait for the third before they form a
-// cluster, and serve public content meanwhile.
+// cluster, and refuse requests meanwhile.
 func TestTwoOfThreeBoot(t *testing.T) {
 	c := newCluster(t)
 	a, b := c.launch("a"), c.launch("b")
 	c.awaitFoundPeers(a, 2)
 	c.awaitFoundPeers(b, 2)
-	itest.Eventually(t, patience, func() error {
-		_, err := c.get(gatewayURL + inline())
-		return err
-	})
 	if _, err := c.get(restURL + "/pins"); statusOf(err) != http.StatusServiceUnavailable {
 		t.Errorf("GET /pins through the balancer without a cluster: got %v, want 503", err)
 	}

@@ -139,7 +139,7 @@ func (p *Peer) pose(q question) (*http.Response, []byte, error) {
 }
 
 // With two of three peers running there is no cluster yet. Every API says so at once in its error
-// format, and requests that need no cluster succeed. After the third peer has started, all work.
+// format, and requests about the peer itself succeed. After the third peer has started, all work.
 func TestTwoOfThreeStarted(t *testing.T) {
 	t.Parallel()
 	c := prepareThree(t)
@@ -171,14 +171,14 @@ func TestTwoOfThreeStarted(t *testing.T) {
 				t.Errorf("%s: %v", url, err)
 			}
 		}
-		for _, command := range []string{"version", "id", "commands", "swarm/peers", "repo/stat",
-			"cat?arg=" + InlineCID("forming")} {
+		for _, command := range []string{"version", "id", "commands", "swarm/peers", "repo/stat"} {
 			if _, err := p.Do(http.MethodPost, p.API+"/api/v0/"+command); err != nil {
 				t.Errorf("%s: %v", command, err)
 			}
 		}
-		if got, err := p.Fetch("/ipfs/" + InlineCID("forming")); err != nil || string(got) != "forming" {
-			t.Errorf("gateway of %s without a cluster: %q, %v, want forming", p.Name, got, err)
+		_, err := p.Fetch("/ipfs/" + InlineCID("forming"))
+		if !isStatus(err, http.StatusServiceUnavailable) {
+			t.Errorf("gateway of %s without a cluster: %v, want status 503", p.Name, err)
 		}
 	}
 

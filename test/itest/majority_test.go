@@ -67,8 +67,11 @@ func TestWithoutMajority(t *testing.T) {
 		}
 	})
 	d := dagShape{seed: 5, roots: 2, branches: 1, leaves: 2, size: 1000}
-	if _, err := alone.importDAG(d, ""); strings.Count(fmt.Sprint(err), "no leader") != d.roots {
-		t.Errorf("dag import without a leader: %v, want an error for each of %d roots", err, d.roots)
+	// The answer is a refusal or, just after the loss of the leader, an error for each root.
+	if _, err := alone.importDAG(d, ""); !isStatus(err, http.StatusServiceUnavailable) &&
+		strings.Count(fmt.Sprint(err), "no leader") != d.roots {
+		t.Errorf("dag import without a leader: %v, want 503 or an error for each of %d roots", err,
+			d.roots)
 	}
 	asking.Wait()
 	c.must(nil, alone.reads("floodsub", "config", "Pubsub.Router", "consistency=stale"))

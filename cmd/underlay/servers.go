@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+
+	"github.com/underlay/underlay/internal/health"
+	"github.com/underlay/underlay/internal/httpserver"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/proxy"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/console"
+	"github.com/underlay/underlay/proxy/s3"
+)
+
+// apiServers serve the private APIs and S3. They start before the peer is open, because that may
+// wait for other peers, and a client must learn why.
+type apiServers struct {
+	all    []*httpserver.Server
+	serves []task
+	// The handlers are set before the peer's state leaves peerstate.Starting, and unused until then.
+	api, rest, psa, s3 http.Handler
+}
+
+// refuser sends the refusal of a state in the form of an API.
+type refuser func(http.ResponseWriter, *http.Request, *peerstate.State)
+
+// startServers starts a server for each listener, except the gateway's. The caller must close them.
+func (d *daemon) startServers(ctx context.Context) *apiServers {
+	s := &apiServers{}
+	var secure *tls.Config
+	if d.certs != nil {
+		secure = d.certs.Config()
+	}
+	start := func(l net.Listener, name string, public bool, h http.Handler) {
+		if l == nil {
+			return
+		}
+		server := proxy.NewServer(l, secure, d.requests(name, public, h), d.conf.ShutdownTimeout/2,
+			d.log(logging.HTTP))
+		s.all = append(s.all, server)
+		s.serves = append(s.serves, begin(ctx, server.Serve))
+	}
+	private := console.Dialect(access.Private).Unavailable
+	start(d.listeners.api, "api", false, d.onceOpen(&s.api, private))
+	start(d.listeners.rest, "api", false, d.onceOpen(&s.rest, private))
+	start(d.listeners.psa, "api", false, d.onceOpen(&s.psa,
+		access.Dialect(access.Pinning).Unavailable))
+	start(d.listeners.s3, "s3", true, d.s3Listener(&s.s3))
+	return s
+}
+
+// onceOpen passes requests to *next once the peer is open. Until then it answers health checks, and
+// refuses other requests.
+func (d *daemon) onceOpen(next *http.Handler, refuse refuser) http.Handler {
+	admitting := d.admit(peerstate.Self, next, refuse)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch s := d.state.Now(); {
+		case !s.Refuses(peerstate.Self):
+			(*next).ServeHTTP(w, r)
+		case r.URL.Path == "/health":
+			refuse(w, r, s)
+		default:
+			health.Handler(s.Private, admitting).ServeHTTP(w, r)
+		}
+	})
+}
+
+// s3Listener answers health checks, and passes other requests to *next once the peer has its rules.
+func (d *daemon) s3Listener(next *http.Handler) http.Handler {
+	admitting := d.admit(peerstate.Rules, next, s3.Unavailable)
+	checked := health.Handler(func() error {
+		if s := d.state.Now(); s.Refuses(peerstate.Rules) {
+			return s.Public()
+		}
+		return d.ready()
+	}, admitting)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s3.IsHealthCheck(r, d.conf.S3.Domain) {
+			checked.ServeHTTP(w, r)
+		} else {
+			admitting.ServeHTTP(w, r)
+		}
+	})
+}
+
+// admit passes requests to *next if the peer's state meets their need.
+func (d *daemon) admit(need peerstate.Need, next *http.Handler, refuse refuser) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s := d.state.Admit(r.Context(), need); s != nil {
+			refuse(w, r, s)
+			return
+		}
+		(*next).ServeHTTP(w, r)
+	})
+}
+
+// Close ends the servers that still run.
+func (s *apiServers) Close() error {
+	var errs []error
+	for _, server := range s.all {
+		errs = append(errs, server.Close())
+	}
+	return errors.Join(errs...)
+}

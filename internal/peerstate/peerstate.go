@@ -1,0 +1,146 @@
+// Package peerstate decides which requests a peer may answer in each of its states. Every listener
+// asks it.
+//
+// Promise: a peer that does not know the cluster's credentials and denials answers only requests
+// about itself. A peer that knows them keeps serving content without a majority.
+//
+// Start reading at [State.Refuses]; peer/state.go determines the state.
+package peerstate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/underlay/underlay/internal/wake"
+)
+
+// Phase is the name of a state. Each phase answers at least the requests of those before it.
+type Phase int
+
+// The phases.
+const (
+	Starting   Phase = iota // the data directory is not open yet
+	Joining                 // has never caught up on this disk, and has no leader
+	CatchingUp              // may have missed changes, and expects to get them soon
+	Restored                // runs on a copied disk, and no majority can replace it
+	NoMajority              // has known no leader for longer than an election takes
+	Electing                // has just lost its leader
+	Ready
+)
+
+// Need is the knowledge that a request needs for a correct answer.
+type Need int
+
+// The needs.
+const (
+	// Self is enough for requests about this peer, such as its status and metrics.
+	Self Need = iota
+	// Rules are the cluster's credentials and denials, as this peer last knew them. They are enough
+	// for content and for stale reads.
+	Rules
+	// Leader is needed for changes and consistent reads. They wait for an election.
+	Leader
+)
+
+// State is a peer's state at one moment.
+type State struct {
+	Phase Phase
+	// Why explains the phase to the operator, and may name addresses and files. Without it, a phase
+	// before Restored is expected to end within moments.
+	Why error
+}
+
+// Refuses reports whether a peer in this state must refuse requests with this need.
+func (s *State) Refuses(need Need) bool {
+	switch need {
+	case Self:
+		return s.Phase < Joining
+	case Rules:
+		return s.Phase < Restored
+	}
+	return s.Phase < Electing
+}
+
+// Public returns the reason for a refusal, without details about the cluster.
+func (s *State) Public() error {
+	reason := "the cluster has no leader"
+	switch s.Phase {
+	case Starting:
+		reason = "starting: this peer is not open yet"
+	case Joining:
+		reason = "starting: this peer has not joined its cluster yet"
+	case CatchingUp:
+		reason = "starting: this peer is catching up with the cluster"
+	case Restored:
+		reason = "this peer runs on a restored disk"
+	}
+	return errors.New(reason + "; " + advice)
+}
+
+// Private returns the reason for a refusal, for the private APIs.
+func (s *State) Private() error {
+	if s.Why == nil {
+		return s.Public()
+	}
+	return fmt.Errorf("%w; %s", s.Why, advice)
+}
+
+const advice = "use another peer, or retry later"
+
+// Tracker holds a peer's current state. Any goroutine may call its methods.
+type Tracker struct {
+	now     atomic.Pointer[State]
+	changed wake.All
+}
+
+// New returns a tracker in the given phase.
+func New(phase Phase) *Tracker {
+	t := &Tracker{}
+	t.Set(State{Phase: phase})
+	return t
+}
+
+// OrReady returns t or, if it is nil, a tracker that is always ready.
+func OrReady(t *Tracker) *Tracker { return cmp.Or(t, New(Ready)) }
+
+// Now returns the current state with one atomic load. The caller must not change it.
+func (t *Tracker) Now() *State { return t.now.Load() }
+
+// Set replaces the state.
+func (t *Tracker) Set(s State) {
+	t.now.Store(&s)
+	t.changed.Wake()
+}
+
+// holdFor bounds how long a request waits for a phase that is about to end.
+const holdFor = 3 * time.Second
+
+// Admit returns nil if the peer may answer a request with this need, and otherwise the state that
+// refuses it. It waits briefly while the peer starts normally, so that a script can send its first
+// request as soon as the port is open.
+func (t *Tracker) Admit(ctx context.Context, need Need) (refusing *State) {
+	if !t.Now().Refuses(need) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, holdFor)
+	defer cancel()
+	for {
+		changed := t.changed.Next()
+		s := t.Now()
+		if !s.Refuses(need) {
+			return nil
+		}
+		if s.Why != nil || !s.Refuses(Rules) {
+			return s
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return s
+		}
+	}
+}

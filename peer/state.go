@@ -1,0 +1,106 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
+)
+
+const (
+	// stateInterval is how often a peer determines its state.
+	stateInterval = 100 * time.Millisecond
+	// leastPatience is the shortest wait for a leader before a peer assumes that there is no majority.
+	leastPatience = 5 * time.Second
+)
+
+// leaderPatience is how long a peer waits for a leader before it assumes that there is no majority.
+func leaderPatience(o Options) time.Duration { return max(leastPatience, 5*o.Heartbeat) }
+
+// facts decide the phase of an open peer.
+type facts struct {
+	restored   bool // runs on a copied disk
+	complete   bool // has caught up on this disk, perhaps in an earlier run
+	caughtUp   bool // has caught up in this run
+	leader     bool // knows a leader
+	leaderless bool // has known none for longer than its patience
+}
+
+// after returns the phase that follows another one.
+func (f facts) after(before peerstate.Phase) peerstate.Phase {
+	switch {
+	case !f.complete && !f.leader:
+		return peerstate.Joining
+	case !f.complete:
+		return peerstate.CatchingUp
+	case f.restored:
+		return peerstate.Restored
+	case f.caughtUp && f.leader:
+		return peerstate.Ready
+	case f.leaderless, before == peerstate.NoMajority: // the return of a leader must not stop content
+		return peerstate.NoMajority
+	case f.caughtUp:
+		return peerstate.Electing
+	}
+	return peerstate.CatchingUp
+}
+
+// errNeverCaughtUp explains why a member with an incomplete state refuses requests.
+var errNeverCaughtUp = fmt.Errorf("%w, and this peer has not caught up with it on this disk; most "+
+	"of its peers must run and reach each other", consensus.ErrNoLeader)
+
+// FollowState keeps Options.State up to date until ctx ends. The caller runs it alongside Serve, as
+// soon as its listeners can answer. enforce must put this peer's applied rules into force. It is
+// called once, after the peer has caught up and before it is ready.
+func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) error) error {
+	tick := time.NewTicker(stateInterval)
+	defer tick.Stop()
+	catchesUp := p.consensus.Ready(ctx)
+	// Rounds are counted instead of time, so that a suspended process is still patient afterwards.
+	for waited := time.Duration(0); ; {
+		f := facts{restored: p.restored, complete: p.consensus.Complete(),
+			caughtUp: p.consensus.CaughtUp(), leader: p.consensus.Status().Leader != ""}
+		if f.leader {
+			waited = 0
+		}
+		f.leaderless = waited >= leaderPatience(p.opts)
+		if f.caughtUp && catchesUp != nil {
+			if err := enforce(context.WithoutCancel(ctx)); err != nil {
+				return fmt.Errorf("enforce the cluster's rules: %w", err)
+			}
+			catchesUp = nil
+		}
+		p.setState(f)
+		select {
+		case <-tick.C:
+			waited += stateInterval
+		case <-catchesUp:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// setState publishes the state that follows from the facts.
+func (p *Peer) setState(f facts) {
+	before := p.opts.State.Now().Phase
+	now := peerstate.State{Phase: f.after(before)}
+	if now.Phase == peerstate.Joining || now.Phase == peerstate.Restored {
+		now.Why = p.whyOutside()
+	}
+	if now.Phase == peerstate.Joining && now.Why == nil && f.leaderless {
+		now.Why = errNeverCaughtUp
+	}
+	if now.Phase == peerstate.NoMajority && before == peerstate.CatchingUp {
+		p.logger.Warn("found no leader; serving content by the rules that this peer last knew")
+	}
+	p.opts.State.Set(now)
+}
+
+// expectsNoLeader reports whether calls that need a leader should fail instead of waiting for one.
+func (p *Peer) expectsNoLeader() bool {
+	s := p.opts.State.Now()
+	return !s.Refuses(peerstate.Rules) && s.Refuses(peerstate.Leader)
+}

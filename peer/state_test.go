@@ -1,0 +1,29 @@
+package peer
+
+import (
+	"testing"
+
+	"github.com/underlay/underlay/internal/peerstate"
+)
+
+// These are the changes of phase that a cluster test cannot hold still.
+func TestPhaseAfter(t *testing.T) {
+	for name, c := range map[string]struct {
+		facts        facts
+		before, want peerstate.Phase
+	}{
+		"a new disk gets the log": {facts{leader: true}, peerstate.Joining, peerstate.CatchingUp},
+		"it loses the leader":     {facts{leaderless: true}, peerstate.CatchingUp, peerstate.Joining},
+		"a copy of such a disk":   {facts{restored: true}, peerstate.Starting, peerstate.Joining},
+		"an old disk gets the log": {facts{complete: true, leader: true},
+			peerstate.CatchingUp, peerstate.CatchingUp},
+		"it has served without a majority": {facts{complete: true, leader: true},
+			peerstate.NoMajority, peerstate.NoMajority},
+		"an election begins": {facts{complete: true, caughtUp: true},
+			peerstate.Ready, peerstate.Electing},
+	} {
+		if got := c.facts.after(c.before); got != c.want {
+			t.Errorf("%s: phase %d, want %d", name, got, c.want)
+		}
+	}
+}
