@@ -101,7 +101,9 @@ func TestFullHoldersKeepTheirPins(t *testing.T) {
 	content := randomContent(4401, 2<<20)
 	cid := c.addOn(content, full...)
 	limitStorage(t, "1MB", full...)
-	Eventually(t, time.Minute, func() error { return asked.knowsRoom(3, 2) })
+	for _, p := range c.Peers {
+		Eventually(t, time.Minute, func() error { return p.knowsRoom(3, 2) })
+	}
 	var request PinRequest
 	for _, change := range []struct {
 		name string
@@ -109,6 +111,7 @@ func TestFullHoldersKeepTheirPins(t *testing.T) {
 	}{
 		{"a new name", func() (any, error) { return asked.Do(http.MethodPost, "/pins/"+cid+"?name=n") }},
 		{"pin add", func() (any, error) { return asked.RPC("pin/add", cid) }},
+		{"pin add through a holder", func() (any, error) { return full[0].RPC("pin/add", cid) }},
 		{"the same upload", func() (any, error) { return asked.Add(content, "") }},
 		{"a second claim", func() (_ any, err error) {
 			request, err = asked.RequestPin(cid, "second")
