@@ -724,6 +724,8 @@ paths:
     put:
       operationId: changeToken
       summary: Change the given fields on all peers at once; `null` removes the end or a limit.
+      parameters:
+        - { name: force, in: query, description: Also weaken the last credential with the scope admin., schema: { type: boolean } }
       requestBody:
         required: true
         content:
@@ -735,6 +737,7 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Credential" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
     delete:
       operationId: revokeToken
       summary: Revoke it on all peers at once. Its pins stay.
@@ -864,6 +867,8 @@ paths:
     put:
       operationId: changeUser
       summary: Change the given fields on all peers at once; `null` removes the end or a limit.
+      parameters:
+        - { name: force, in: query, description: Also weaken the last credential with the scope admin., schema: { type: boolean } }
       requestBody:
         required: true
         content:
@@ -875,6 +880,7 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Credential" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
     delete:
       operationId: revokeUser
       summary: Revoke it on all peers at once. Its pins stay.

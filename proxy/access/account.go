@@ -26,6 +26,8 @@ const newAccount = "account "
 // fields are stored.
 type account struct {
 	Name string `json:"name"` // display name
+	// Issuer is the OpenID Connect provider of a person. Records of earlier releases have none.
+	Issuer string `json:"issuer,omitempty"`
 	limits
 	id       string // as in claims; [consensus.ByCluster] is the operator's
 	revision uint64 // of the limits
@@ -141,7 +143,14 @@ func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	for _, key := range []string{c.key, accountKeys + old.id} {
+		if e.unreadable[key] {
+			return refuse(http.StatusConflict, "%s exists, but this peer cannot read it; upgrade the peer",
+				strings.TrimPrefix(key, prefix))
+		}
+	}
 	next := *old
+	next.Issuer = cmp.Or(next.Issuer, c.issuer)
 	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
 		return err
 	}
@@ -189,7 +198,9 @@ const maxAccounts = 20_000
 func (e *edit) sweep(now time.Time) {
 	if excess := len(e.accounts) - maxAccounts; excess > 0 {
 		inUse := e.inUse(time.Time{})
-		left := e.accountsWhere(func(a *account) bool { return a.revision > 0 && !inUse[a.id] })
+		left := e.accountsWhere(func(a *account) bool {
+			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" // or another issuer could get it
+		})
 		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
 		for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
 			e.delete(accountKeys + a.id)

@@ -22,7 +22,7 @@ const (
 	prefix    = space.Access + "/"
 	tokenKeys = prefix + "token/" // followed by the ID of a token
 	userKeys  = prefix + "user/"  // followed by the name of a user
-	// personKeys is followed by the subject of a person who signs in with OpenID Connect.
+	// personKeys is followed by the ID of a person who signs in with OpenID Connect; see personID.
 	personKeys = prefix + "oidc/"
 	// changeKey is set with every change. Its revision detects concurrent ones.
 	changeKey = prefix + "change"
@@ -35,10 +35,11 @@ const version = 1
 type credential struct {
 	key      string // the prefix, the kind, a slash and the ID
 	revision uint64
+	issuer   string // of a person who is signing in; the account stores it
 
 	Name      string    `json:"name"`
 	Scopes    Scopes    `json:"scopes"`
-	Hash      []byte    `json:"hash"` // SHA-256 of a token, bcrypt of a password
+	Hash      []byte    `json:"hash"` // SHA-256 of a token, bcrypt of a password, or random
 	Created   time.Time `json:"created"`
 	CreatedBy string    `json:"created_by"`
 	Expires   time.Time `json:"expires,omitzero"`
@@ -78,11 +79,12 @@ func (c *credential) expired(now time.Time) bool {
 
 // snapshot holds all credentials of the cluster at one moment. It is immutable.
 type snapshot struct {
-	byKey    map[string]*credential
-	accounts map[string]*account // by ID
-	exists   bool                // there is a credential, readable or not
-	revision uint64              // of changeKey
-	tenancy  tenancy
+	byKey      map[string]*credential
+	accounts   map[string]*account // by ID
+	exists     bool                // there is a credential, readable or not
+	revision   uint64              // of changeKey
+	tenancy    tenancy
+	unreadable map[string]bool // the keys of the records that this build cannot read
 }
 
 // newSnapshot decodes credentials and accounts. It returns an error for each one that this build
@@ -91,9 +93,11 @@ func newSnapshot(values []pinset.Value) (*snapshot, []error) {
 	b := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
 		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
 	}}
+	b.unreadable = make(map[string]bool)
 	var faults []error
 	for _, v := range values {
 		if err := b.add(v); err != nil {
+			b.unreadable[v.Key] = true
 			faults = append(faults, fmt.Errorf("%s cannot be read: %w", v.Key, err))
 		}
 	}
@@ -159,14 +163,16 @@ func (b *snapshot) token(secret string) *credential {
 	return nil
 }
 
-// hasOtherAdmin reports whether a credential with the scope admin is left, besides a given one.
-func (b *snapshot) hasOtherAdmin(now time.Time, without string) bool {
-	for key, c := range b.byKey {
-		if key != without && c.Parent == "" && !c.isS3() && c.Scopes.allows(Admin) && !c.expired(now) {
-			return true
-		}
-	}
-	return false
+// administers reports whether a credential is a valid one with the scope admin. Issued tokens do
+// not count, because they end with their parent.
+func (c *credential) administers(now time.Time) bool {
+	return c.Parent == "" && !c.isS3() && c.Scopes.allows(Admin) && !c.expired(now)
+}
+
+// succeeds reports whether a credential administers the cluster for as long as another one would.
+func (c *credential) succeeds(other *credential, now time.Time) bool {
+	return c.administers(now) &&
+		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))
 }
 
 // RestoreFilter returns a function that reports whether a restore should write a key. here lists

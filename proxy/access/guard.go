@@ -78,6 +78,7 @@ func New(o Options) *Guard {
 		needs: newNeeds(), passwords: newPasswords(), attempts: newAttempts(time.Now),
 		provider: newProvider(o.OIDC), resources: o.Resources, state: peerstate.OrReady(o.State),
 	}
+	g.registry.issuer.Store(&o.OIDC.Issuer)
 	g.Use(o.Terms)
 	g.UseKubo(o.Kubo)
 	g.api = newAPI(g)
@@ -133,6 +134,10 @@ func (g *Guard) WrapPinning(next http.Handler) http.Handler {
 func (g *Guard) wrap(next http.Handler, dialect Dialect,
 	find func(*http.Request) (Row, bool)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := origin.ForbidEmbedding(w, r); err != nil {
+			dialect.refuse(w, r, refuse(http.StatusForbidden, "%s", err))
+			return
+		}
 		r = g.allowHosts(r)
 		row, _ := find(r)
 		need := row.Needs
@@ -156,10 +161,6 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			}
 		}
 		if fault != nil {
-			if to := g.signInFor(r, fault); to != "" {
-				http.Redirect(w, r, to, http.StatusSeeOther)
-				return
-			}
 			g.refuse(dialect, w, r, fault)
 			return
 		}
@@ -182,8 +183,16 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 	})
 }
 
-// refuse sends a refusal. As in every response to a command of kubo, it names this peer.
+// refuse sends a refusal, or redirects a browser to where it gets in. As in every response to a
+// command of kubo, it names this peer.
 func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, f *refusal) {
+	if f.planted {
+		RemovePlanted(w, r)
+	}
+	if to := g.signInFor(r, f); to != "" {
+		http.Redirect(w, r, to, http.StatusSeeOther)
+		return
+	}
 	if strings.HasPrefix(r.URL.Path, apiPath) {
 		w.Header().Set(peerHeader, g.registry.peers.ID().String())
 	}
@@ -205,9 +214,13 @@ func (g *Guard) allowHosts(r *http.Request) *http.Request {
 // withoutCredential returns the request without its credential.
 func withoutCredential(r *http.Request) *http.Request {
 	if r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != "" {
+		zones := r.CookiesNamed(ZoneCookie)
 		r.Header = maps.Clone(r.Header)
 		r.Header.Del("Authorization")
 		r.Header.Del("Cookie")
+		for _, zone := range zones {
+			r.AddCookie(zone)
+		}
 	}
 	return r
 }
@@ -270,8 +283,8 @@ func (g *Guard) identify(r *http.Request) (Identity, *refusal) {
 		return who, nil
 	}
 	header := r.Header.Get("Authorization")
-	if c, err := r.Cookie(sessionCookie); err == nil && header == "" {
-		return g.session(r, c.Value)
+	if header == "" && len(cookies(r, sessionCookie)) > 0 {
+		return g.session(r)
 	}
 	if header == "" {
 		return Identity{}, refuse(http.StatusUnauthorized, "a credential is required: a token "+

@@ -169,7 +169,7 @@ func (g *Guard) update(r *http.Request, key string,
 		changed = &next
 		consensus.Describe(r.Context(), "change %s %q: %s, for %s, new password: %t", old, old.Name,
 			next.Scopes, cmp.Or(w.For, old.Account), w.Password != "")
-		if !next.Scopes.allows(Admin) {
+		if !next.succeeds(old, g.now()) {
 			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
 				return err
 			}
@@ -183,6 +183,11 @@ func (k collection) remove(r *http.Request) (any, error) {
 	key, absent := k.prefix+r.PathValue("id"), false
 	err := k.registry.change(r.Context(), func(e *edit) error {
 		c := e.byKey[key]
+		if e.unreadable[key] {
+			consensus.Describe(r.Context(), "revoke the unreadable %s", &credential{key: key})
+			e.delete(key)
+			return nil
+		}
 		if absent = c == nil; absent {
 			// An earlier attempt may have removed it without a response. An empty change still waits until
 			// all peers have applied the removal.
@@ -223,17 +228,24 @@ func (k collection) refuseName(b *snapshot, name string) error {
 		strings.Join(ids, " or "))
 }
 
-// checkLastAdmin refuses to remove the last credential with the scope admin, unless the request
-// has force.
+// checkLastAdmin refuses to end an administrator's credential early, unless another one lasts as
+// long or the request has force.
 func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
-	if force, _ := strconv.ParseBool(r.URL.Query().Get("force")); force ||
-		g.terms.Load().admin != nil || c.Parent != "" {
+	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // false if it is invalid
+	now := g.now()
+	if force || g.terms.Load().admin != nil || !c.administers(now) {
 		return nil
 	}
-	now := g.now()
-	if c.isS3() || !c.Scopes.allows(Admin) || c.expired(now) || b.hasOtherAdmin(now, c.key) {
-		return nil
+	advice := "create another one first"
+	for _, other := range b.byKey {
+		switch {
+		case other.key == c.key:
+		case other.succeeds(c, now):
+			return nil
+		case other.administers(now):
+			advice = "the others expire before it, so create one that lasts as long first"
+		}
 	}
 	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; "+
-		"create another one first, or use force=true to remove it", c)
+		"%s, or use force=true to go ahead", c, advice)
 }

@@ -10,21 +10,17 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/proxy/origin"
 )
 
 const (
-	// loginCookie holds the sealed state of a pending sign-in, so that any peer can finish it.
-	loginCookie = "underlay_login"
 	// loginFor is how long people have to sign in at their provider.
 	loginFor = 10 * time.Minute
 	// providerTimeout limits each request to the provider.
@@ -68,6 +64,7 @@ type login struct {
 	State, Nonce, Verifier string
 	Next                   string // the page to open afterwards
 	End                    time.Time
+	Replaces               []string // those who were signed in at the beginning
 }
 
 // Provider returns the host of the OpenID Connect provider, or "" if there is none.
@@ -92,8 +89,12 @@ func (g *Guard) BeginLogin(r *http.Request, next string) (string, *http.Cookie, 
 	if err != nil {
 		return "", nil, err
 	}
+	signedIn, err := g.signedIn(r)
+	if err != nil {
+		return "", nil, err
+	}
 	l := login{State: oauth2.GenerateVerifier(), Nonce: oauth2.GenerateVerifier(),
-		Verifier: oauth2.GenerateVerifier(), Next: next, End: g.now().Add(loginFor)}
+		Verifier: oauth2.GenerateVerifier(), Next: next, End: g.now().Add(loginFor), Replaces: signedIn}
 	plain, err := json.Marshal(l)
 	if err != nil {
 		return "", nil, fmt.Errorf("encode the state of a sign-in: %w", err)
@@ -114,9 +115,15 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, session *http.Cookie,
 	if err != nil {
 		return "", nil, err
 	}
+	if err := g.checkReplaces(r, l); err != nil {
+		return "", nil, err
+	}
 	who, err := g.provider.person(r, l)
 	if err != nil {
 		return "", nil, err
+	}
+	if who.scopes == 0 {
+		return "", nil, g.refusePerson(r.Context(), who)
 	}
 	c, err := g.admitPerson(r.Context(), who)
 	if err != nil {
@@ -126,23 +133,32 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, session *http.Cookie,
 	return l.Next, session, err
 }
 
-// admitPerson stores the credential of a person, with the scopes of the current groups.
-func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error) {
-	if who.scopes == 0 {
-		return nil, refuse(http.StatusForbidden, "%s is in no group that may use this cluster; an "+
-			"administrator can add one in access.oidc.groups", who.name)
+// signedIn names those whose sessions a request has.
+func (g *Guard) signedIn(r *http.Request) (names []string, err error) {
+	all, fault := g.sessions(r)
+	if fault != nil {
+		return nil, fault
 	}
-	now := g.now().UTC().Truncate(time.Millisecond)
-	key, c := personKeys+who.subject, new(credential)
-	err := g.registry.change(ctx, func(e *edit) error {
-		*c = credential{key: key, Created: now, CreatedBy: KindOIDC + " " + who.subject}
-		if old := e.byKey[key]; old != nil {
-			*c = *old
+	for _, who := range all {
+		names = append(names, who.String())
+	}
+	return names, nil
+}
+
+// checkReplaces refuses to replace a session that the browser did not have when the sign-in began.
+// A page could otherwise plant the cookie of its author's sign-in, and have the browser finish it.
+func (g *Guard) checkReplaces(r *http.Request, l login) error {
+	signedIn, err := g.signedIn(r)
+	if err != nil {
+		return err
+	}
+	for _, name := range signedIn {
+		if !slices.Contains(l.Replaces, name) {
+			return invalid("this sign-in began in another browser, or before the present session; " +
+				"sign in again")
 		}
-		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionFor)
-		return e.store(c, wire.GrantRequest{}, now)
-	})
-	return c, err
+	}
+	return nil
 }
 
 // config returns the OAuth 2.0 configuration. It runs provider discovery only once.
@@ -166,30 +182,23 @@ func (p *provider) config(r *http.Request) (*oauth2.Config, *oidc.Provider, erro
 }
 
 // login returns the state of the sign-in that a request finishes.
-func (p *provider) login(r *http.Request, now time.Time) (l login, err error) {
-	expired := invalid("this sign-in took too long, or began in another " +
-		"browser; sign in again")
-	c, err := r.Cookie(loginCookie)
-	if err != nil {
-		return l, expired
+func (p *provider) login(r *http.Request, now time.Time) (login, error) {
+	query := r.URL.Query()
+	for _, c := range cookies(r, loginCookie) {
+		var l login
+		sealed, _ := base64.RawURLEncoding.DecodeString(c.Value) // Open refuses invalid Base64
+		plain, err := p.sealer.Open(loginCookie, sealed)
+		if err != nil || json.Unmarshal(plain, &l) != nil || now.After(l.End) ||
+			subtle.ConstantTimeCompare([]byte(l.State), []byte(query.Get("state"))) != 1 {
+			continue
+		}
+		if refused := query.Get("error"); refused != "" {
+			return l, refuse(http.StatusForbidden, "the provider did not sign you in: %s %s", refused,
+				query.Get("error_description"))
+		}
+		return l, nil
 	}
-	sealed, _ := base64.RawURLEncoding.DecodeString(c.Value) // Open refuses invalid Base64
-	plain, err := p.sealer.Open(loginCookie, sealed)
-	if err != nil || json.Unmarshal(plain, &l) != nil || now.After(l.End) ||
-		subtle.ConstantTimeCompare([]byte(l.State), []byte(r.URL.Query().Get("state"))) != 1 {
-		return l, expired
-	}
-	if refused := r.URL.Query().Get("error"); refused != "" {
-		return l, refuse(http.StatusForbidden, "the provider did not sign you in: %s %s", refused,
-			r.URL.Query().Get("error_description"))
-	}
-	return l, nil
-}
-
-// person is a human user who signs in.
-type person struct {
-	subject, name string
-	scopes        Scopes
+	return login{}, invalid("this sign-in took too long, or began in another browser; sign in again")
 }
 
 // person exchanges the request's authorization code for the person's identity.
@@ -221,31 +230,4 @@ func (p *provider) person(r *http.Request, l login) (who person, err error) {
 		return who, invalid("the provider's answer belongs to another sign-in")
 	}
 	return p.personOf(id.Subject, claims)
-}
-
-func (p *provider) personOf(subject string, claims map[string]any) (who person, err error) {
-	invisible := func(c rune) bool { return c <= ' ' || c > '~' }
-	if subject == "" || len(subject) > 255 || strings.ContainsFunc(subject, invisible) {
-		return who, refuse(http.StatusBadGateway, "the provider's subject %q is not 1 to 255 visible "+
-			"ASCII characters", subject)
-	}
-	who = person{subject: subject, name: subject}
-	for _, claim := range []string{"email", "preferred_username", "name"} {
-		if name, _ := claims[claim].(string); name != "" && checkName(name, tokenNames) == nil {
-			who.name = name
-			break
-		}
-	}
-	for group, scopes := range p.Groups {
-		if hasGroup(claims[p.GroupsClaim], group) {
-			who.scopes |= scopes
-		}
-	}
-	return who, nil
-}
-
-// hasGroup reports whether a claim names a group. The claim is a list or a single name.
-func hasGroup(claim any, group string) bool {
-	list, _ := claim.([]any)
-	return claim == group || slices.Contains(list, any(group))
 }

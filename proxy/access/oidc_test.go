@@ -23,11 +23,15 @@ func loginRigs(t *testing.T) (p *idp, rigs []*rig) {
 	return p, rigs
 }
 
-// begin sends a browser to the provider, and returns the request with which it comes back.
-func (r *rig) beginLogin() *http.Request {
+// beginLogin sends a browser with some cookies to the provider, and returns the request with which
+// it comes back.
+func (r *rig) beginLogin(cookies ...*http.Cookie) *http.Request {
 	r.t.Helper()
-	to, state, err := r.guard.BeginLogin(httptest.NewRequest("GET", "http://cluster.example/ui/sign-in",
-		nil), "/ui/files")
+	first := httptest.NewRequest("GET", "http://cluster.example/ui/sign-in", nil)
+	for _, c := range cookies {
+		first.AddCookie(c)
+	}
+	to, state, err := r.guard.BeginLogin(first, "/ui/files")
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -44,7 +48,9 @@ func (r *rig) beginLogin() *http.Request {
 		r.t.Fatalf("the provider answers %s and sends to %q", resp.Status, back)
 	}
 	req := httptest.NewRequest("GET", back, nil)
-	req.AddCookie(state)
+	for _, c := range append(cookies, state) {
+		req.AddCookie(c)
+	}
 	return req
 }
 

@@ -16,10 +16,11 @@ import (
 
 // refusal is an error with a status.
 type refusal struct {
-	status int
-	text   string
-	wait   time.Duration // for Retry-After
-	kubo   bool          // has the form of kubo's own errors
+	status  int
+	text    string
+	wait    time.Duration // for Retry-After
+	kubo    bool          // has the form of kubo's own errors
+	planted bool          // the request has a session cookie that another page has set
 }
 
 func (f *refusal) Error() string { return f.text }

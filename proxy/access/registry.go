@@ -63,8 +63,9 @@ type Registry struct {
 	running running
 	applied *ask.Question[logIndex, struct{}]
 
-	asks    atomic.Bool   // this peer's settings ask for tenants
-	compare chan struct{} // signals Serve to compare that with the cluster's record
+	issuer  atomic.Pointer[string] // of this peer's OpenID Connect provider
+	asks    atomic.Bool            // this peer's settings ask for tenants
+	compare chan struct{}          // signals Serve to compare both with the cluster's records
 }
 
 // known is a snapshot and the start of its lease.
@@ -97,7 +98,7 @@ func (r *Registry) Serve(ctx context.Context) error {
 			return err
 		})
 	})
-	g.Go(func() error { return r.shareSetting(ctx) })
+	g.Go(func() error { return r.shareSettings(ctx) })
 	g.Go(func() error { return r.renew(ctx) })
 	g.Go(func() error { return r.expire(ctx) })
 	return g.Wait()

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,8 +32,6 @@ const (
 const (
 	// sessionFor is the maximum lifetime of a browser session.
 	sessionFor = 12 * time.Hour
-	// sessionCookie holds a token like those that POST /token issues.
-	sessionCookie = "underlay_session"
 	// readTimeout is how long a console page waits for the leader to confirm a credential.
 	readTimeout = time.Second
 )
@@ -115,24 +114,53 @@ func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Coo
 
 // session authenticates a browser by its cookie. Browsers send it whichever page makes the request,
 // so cross-site requests are refused here, for every API.
-func (g *Guard) session(r *http.Request, secret string) (Identity, *refusal) {
+func (g *Guard) session(r *http.Request) (Identity, *refusal) {
 	if err := origin.Check(r); err != nil {
 		return Identity{}, refuse(http.StatusForbidden, "%s", err)
 	}
-	if admin := g.terms.Load().admin; admin != nil && isOwnSession(admin, secret, g.now()) {
-		return Identity{Kind: KindSettings, Scopes: Admin, Session: true}, nil
-	}
-	b, stale, fault := g.snapshot(r)
+	all, fault := g.sessions(r)
 	if fault != nil {
 		return Identity{}, fault
 	}
-	c := b.token(secret)
-	if c == nil || c.Parent == "" || c.expired(g.now()) {
+	if len(all) == 0 {
 		return Identity{}, refuse(http.StatusUnauthorized, "your session has ended; sign in again")
 	}
-	who := identityOf(b.byKey[c.Parent])
-	who.Scopes, who.credential, who.Session, who.Stale = c.Scopes, c, true, stale
-	return who, nil
+	if slices.ContainsFunc(all, func(who Identity) bool { return who.String() != all[0].String() }) {
+		return Identity{}, &refusal{status: http.StatusForbidden, planted: true,
+			text: "this browser has the sessions of several users, because another page has set a " +
+				"cookie; try again, or delete the browser's cookies for this site"}
+	}
+	return all[0], nil
+}
+
+// sessions returns the valid sessions among the cookies of a request.
+func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
+	var tokens []string
+	admin := g.terms.Load().admin
+	for _, c := range cookies(r, sessionCookie) {
+		if looksLikeToken(c.Value) {
+			tokens = append(tokens, c.Value)
+		} else if admin != nil && isOwnSession(admin, c.Value, g.now()) {
+			valid = append(valid, Identity{Kind: KindSettings, Scopes: Admin, Session: true})
+		}
+	}
+	if len(tokens) == 0 { // sessions of the admin token need no leader
+		return valid, nil
+	}
+	b, stale, fault := g.snapshot(r)
+	if fault != nil {
+		return nil, fault
+	}
+	for _, secret := range tokens {
+		c := b.token(secret)
+		if c == nil || c.Parent == "" || c.expired(g.now()) {
+			continue
+		}
+		who := identityOf(b.byKey[c.Parent])
+		who.Scopes, who.credential, who.Session, who.Stale = c.Scopes, c, true, stale
+		valid = append(valid, who)
+	}
+	return valid, nil
 }
 
 // snapshot returns the credentials for a check. Without a leader, the last known ones are enough to
@@ -166,13 +194,15 @@ func opensPage(r *http.Request) bool {
 // fromScript reports whether a page's script sent the request. An authentication challenge would
 // make the browser open a login dialog over the page.
 func fromScript(r *http.Request) bool {
-	_, err := r.Cookie(sessionCookie)
-	return !opensPage(r) && (err == nil || r.Header.Get("HX-Request") != "")
+	return !opensPage(r) && (len(cookies(r, sessionCookie)) > 0 || r.Header.Get("HX-Request") != "")
 }
 
 // signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader no
 // session can start, so the browser prompts for the password itself.
 func (g *Guard) signInFor(r *http.Request, f *refusal) string {
+	if f.planted { // the browser's own session is enough
+		return againWithoutPlanted(r)
+	}
 	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {
 		return ""
 	}
@@ -180,12 +210,6 @@ func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 		return ""
 	}
 	return SignInPath + "?" + url.Values{"next": {r.URL.RequestURI()}}.Encode()
-}
-
-// cookie returns a cookie that scripts cannot read, and other sites cannot use for changes.
-func cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cookie {
-	return &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: int(lasts.Seconds()),
-		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: origin.Scheme(r) == "https"}
 }
 
 // ownSession returns the session cookie for the configured admin token. Neither the token nor its

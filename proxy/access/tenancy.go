@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -40,36 +41,43 @@ func (r *Registry) askForTenants(asks bool) {
 	wake.One(r.compare)
 }
 
-// shareSetting keeps this peer's setting in the cluster's record, until ctx ends. It waits for the
-// first credential, because a new cluster must stay empty.
-func (r *Registry) shareSetting(ctx context.Context) error {
-	self := r.peers.ID()
+// shareSettings keeps this peer's settings in the cluster's records, until ctx ends.
+func (r *Registry) shareSettings(ctx context.Context) error {
 	for {
 		select {
 		case <-r.compare:
 		case <-ctx.Done():
 			return nil
 		}
-		b, asks := r.cached(), r.asks.Load()
-		if asks == slices.Contains(b.tenancy.Peers, self) || asks && !b.exists {
-			continue
-		}
-		what := fmt.Sprintf("access.tenants: %t", asks)
-		action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
-		err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
-			if t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self }); asks {
-				t.Peers = append(t.Peers, self)
-			}
-			return nil
-		})
-		if err == nil {
-			r.logger.Info("access.tenants holds for the whole cluster while any peer has it", "here", asks,
-				"cluster", r.tenants())
-		} else if pause.For(ctx, unavailableWait) {
-			r.logger.Debug("could not share access.tenants; retrying", "error", err)
+		err := errors.Join(r.shareTenants(ctx), r.bindAccounts(ctx))
+		if err != nil && pause.For(ctx, unavailableWait) {
+			r.logger.Debug("could not share the access settings; retrying", "error", err)
 			wake.One(r.compare)
 		}
 	}
+}
+
+// shareTenants records this peer's setting. It waits for the first credential, because a new
+// cluster must stay empty.
+func (r *Registry) shareTenants(ctx context.Context) error {
+	self, b, asks := r.peers.ID(), r.cached(), r.asks.Load()
+	if asks == slices.Contains(b.tenancy.Peers, self) || asks && !b.exists {
+		return nil
+	}
+	what := fmt.Sprintf("access.tenants: %t", asks)
+	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
+	err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
+		if t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self }); asks {
+			t.Peers = append(t.Peers, self)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	r.logger.Info("access.tenants holds for the whole cluster while any peer has it", "here", asks,
+		"cluster", r.tenants())
+	return nil
 }
 
 // changeTenancy commits a change of the record, and forgets the peers that have left.

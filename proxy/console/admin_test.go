@@ -225,7 +225,7 @@ func TestFailedAdminForms(t *testing.T) {
 // The console cannot force a revocation, so it does not advise that.
 func TestLastAdminStays(t *testing.T) {
 	c := newConsole(t, withLeader(&clusterAPI{t: t,
-		refuse: "create another one first, or use force=true to remove it"}))
+		refuse: "create another one first, or use force=true to go ahead"}))
 	w := postForm(c, "/ui/admin/revoke", url.Values{"id": {"7"}})
 	if w.Code != http.StatusConflict ||
 		!strings.Contains(w.Body.String(), "Error: create another one first<") {

@@ -101,6 +101,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// With no-referrer, browsers would send forms without the Origin that origin.Check needs.
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin") // caches keep pictures for all clients
 	err := origin.Check(r)
 	if err == nil {
 		err = origin.CheckHost(r)

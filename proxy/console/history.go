@@ -7,6 +7,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -96,16 +97,15 @@ func periods(now time.Time) []period {
 
 func periodPath(name string) string { return historyRoot + "?period=" + name }
 
-// zoneCookie holds the browser's offset from UTC in minutes. console.js sets it.
-const zoneCookie = "zone"
-
-// zoneOf returns the time zone of the browser, or UTC if it is unknown.
+// zoneOf returns the time zone of the browser, or UTC if it is unknown. console.js sets the cookie,
+// but other pages may have set more of them.
 func zoneOf(r *http.Request) *time.Location {
-	cookie, err := r.Cookie(zoneCookie)
-	if err != nil {
+	all := r.CookiesNamed(access.ZoneCookie)
+	differs := func(c *http.Cookie) bool { return c.Value != all[0].Value }
+	if len(all) == 0 || slices.ContainsFunc(all, differs) {
 		return time.UTC
 	}
-	minutes, err := strconv.Atoi(cookie.Value)
+	minutes, err := strconv.Atoi(all[0].Value)
 	if err != nil || minutes == 0 || minutes < -24*60 || minutes > 24*60 {
 		return time.UTC
 	}

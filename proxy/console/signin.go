@@ -48,6 +48,9 @@ func toProvider(c *call) error {
 // fromProvider begins the session of a user who returns from the provider.
 func fromProvider(c *call) error {
 	next, session, err := c.o.Sessions.FinishLogin(c.r)
+	if err != nil { // a planted session would block the next attempt too
+		access.RemovePlanted(c.w, c.r)
+	}
 	return c.enter(nextPage(next), session, err)
 }
 

@@ -6,6 +6,7 @@ package origin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -29,6 +30,25 @@ func Check(r *http.Request) error {
 	}
 	if fromBrowser(r) {
 		return CheckHost(r)
+	}
+	return nil
+}
+
+// ForbidEmbedding keeps pages of other origins from loading a response as a picture, script or
+// frame, which would tell them whether it exists. It refuses the requests that browsers mark as
+// such. Without TLS they mark none, so it also sets the headers that make them drop the response.
+// Links and CORS requests pass.
+func ForbidEmbedding(w http.ResponseWriter, r *http.Request) error {
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if !reads || !fromBrowser(r) || r.Header.Get("Origin") != "" {
+		return nil
+	}
+	w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
+	w.Header().Set("X-Frame-Options", "DENY")
+	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
+	embeds := mode == "no-cors" || mode == "navigate" && r.Header.Get("Sec-Fetch-Dest") != "document"
+	if embeds && (site == "cross-site" || site == "same-site") {
+		return errors.New("pages of other sites may not embed this API; open the address directly")
 	}
 	return nil
 }
