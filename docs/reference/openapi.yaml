@@ -141,7 +141,7 @@ paths:
   /deny:
     get:
       operationId: denied
-      summary: List the cluster's rules for denied content, the oldest first.
+      summary: List the cluster's rules for denied content, the oldest first. Reasons need the scope admin.
       responses:
         "200":
           description: All rules.

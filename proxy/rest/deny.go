@@ -21,9 +21,19 @@ type Denylist interface {
 // denyBytes is the limit of the body of POST /deny.
 const denyBytes = 64 << 10
 
+// denied lists the rules. Only those who may make rules see the reasons, which may name people.
 func (a *handlers) denied(r *http.Request) (any, error) {
 	rules, err := a.Denylist.List(r.Context())
-	return append([]wire.DenyRule{}, rules...), err
+	if err != nil {
+		return nil, err
+	}
+	shown := append([]wire.DenyRule{}, rules...)
+	if !access.IdentityOf(r.Context()).May(r.URL.Path, access.Admin) {
+		for i := range shown {
+			shown[i].Reason = ""
+		}
+	}
+	return shown, nil
 }
 
 func (a *handlers) deny(r *http.Request) (any, error) {

@@ -94,6 +94,30 @@ func TestDeny(t *testing.T) {
 	u.must("restore", "--force", file)
 	c.awaitGateways(content, 451)
 	denyReportedPage(t, c, u.must)
+	hidesReason(t, c, content, "court order")
+}
+
+// hidesReason checks that only administrators see the reason of a rule. It closes the cluster.
+func hidesReason(t *testing.T, c *Cluster, content, reason string) {
+	p := c.Peers[0]
+	admin := mustToken(t, p, `"admin"`)
+	c.As(admin)
+	editor := mustToken(t, p, `"add", "pin"`)
+	for _, url := range []string{p.REST + "/deny", p.API + "/deny"} {
+		for token, sees := range map[string]bool{admin: true, editor: false} {
+			_, body, err := p.tryBody("GET", url, token)
+			if err != nil || !strings.Contains(body, content) || strings.Contains(body, reason) != sees {
+				t.Errorf("%s, as an administrator: %t: %s, %v", url, sees, body, err)
+			}
+		}
+	}
+	for _, url := range []string{p.Gateway + content, "/audit", "/overview", "/history/names",
+		"/backup", "/debug/diag", p.API + "/metrics", p.API + "/ui/", p.API + "/ui/history",
+		p.API + "/ui/events", p.API + "/ui/pins/" + strings.TrimPrefix(content, "/ipfs/")} {
+		if _, body, err := p.tryBody("GET", url, editor); err != nil || strings.Contains(body, reason) {
+			t.Errorf("%s shows the reason: %v", url, err)
+		}
+	}
 }
 
 // denyReportedPage denies an address as a security report writes it, with the page's own CID.
