@@ -93,7 +93,7 @@ func (p *Pages) render(ctx context.Context, name string, data any) ([]byte, erro
 	if err := p.templates.ExecuteTemplate(&out, name, data); err != nil {
 		return nil, fmt.Errorf("make page %s: %w", name, err)
 	}
-	return out.Bytes(), nil
+	return marks.ShowInPage(out.Bytes()), nil
 }
 
 // yieldEvery is the number of bytes between yields: a fraction of a millisecond of work.

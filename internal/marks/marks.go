@@ -3,7 +3,9 @@
 package marks
 
 import (
+	"bytes"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 )
@@ -16,14 +18,38 @@ const (
 
 // Show replaces every invisible character of a name by a code such as [U+202E]. It keeps joiners
 // where languages and emoji need them.
-func Show(name string) string {
-	if strings.IndexFunc(name, hidden) < 0 {
-		return name
+func Show(name string) string { return show(name, hidden) }
+
+// verbatim matches the parts of a page that must keep their text: the values of form fields, and
+// elements with the attribute data-verbatim. Templates escape quotes and brackets in all data.
+var verbatim = regexp.MustCompile(
+	`(?s) value="[^"]*"|<textarea.*?</textarea>|<[a-z]+ data-verbatim[^>]*>[^<]*`)
+
+// ShowInPage is Show for all that a page of html/template displays, so that no template can forget
+// it. It keeps line breaks and tabs.
+func ShowInPage(page []byte) []byte {
+	hides := func(r rune) bool { return r != '\n' && r != '\r' && r != '\t' && hidden(r) }
+	if !bytes.ContainsFunc(page, hides) {
+		return page
+	}
+	var shown []byte
+	done := 0
+	for _, kept := range verbatim.FindAllIndex(page, -1) {
+		shown = append(shown, show(string(page[done:kept[0]]), hides)...)
+		shown = append(shown, page[kept[0]:kept[1]]...)
+		done = kept[1]
+	}
+	return append(shown, show(string(page[done:]), hides)...)
+}
+
+func show(text string, hides func(rune) bool) string {
+	if !strings.ContainsFunc(text, hides) {
+		return text
 	}
 	var shown strings.Builder
 	last := rune(0)
-	for _, r := range name {
-		if hidden(r) && !joins(last, r) {
+	for _, r := range text {
+		if hides(r) && !joins(last, r) {
 			fmt.Fprintf(&shown, "[U+%04X]", r)
 		} else {
 			shown.WriteRune(r)
@@ -33,8 +59,12 @@ func Show(name string) string {
 	return shown.String()
 }
 
-// hidden reports whether a character may be invisible. Some fillers count as letters.
+// hidden reports whether a character may be invisible. Some fillers count as letters. The
+// console's events.js follows the same rules.
 func hidden(r rune) bool {
+	if r < unicode.MaxASCII {
+		return r < ' '
+	}
 	switch r {
 	case '\u115f', '\u1160', '\u3164', '\uffa0', '\u2028', '\u2029', '\u2800':
 		return true

@@ -1,6 +1,7 @@
 package marks_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/underlay/underlay/internal/marks"
@@ -20,5 +21,14 @@ func TestShow(t *testing.T) {
 		if got := marks.Show(name); got != want {
 			t.Errorf("%q is shown as %q, want %q", name, got, want)
 		}
+	}
+}
+
+func TestShowInPage(t *testing.T) {
+	const page = "<p title=\"%[1]s\">\n\t%[1]s<input value=\"%[2]s\">%[1]s" +
+		"<textarea>\n%[2]s</textarea><pre data-verbatim class=\"a\">%[2]s</pre><pre>%[1]s</pre>"
+	got := marks.ShowInPage(fmt.Appendf(nil, page, "a\u202eb", "a\u202eb"))
+	if want := fmt.Sprintf(page, "a[U+202E]b", "a\u202eb"); string(got) != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/underlay/underlay/internal/marks"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -47,8 +48,8 @@ func Dialect(others access.Dialect) access.Dialect {
 			text = "you are signed out" // instead of advice for programs
 		}
 		title, advice := explain(status)
-		_ = page.Execute(w, map[string]any{"Title": title, "Text": sentence(text), "Advice": advice,
-			"Links": waysOut(status)}) // fails only if the browser has disconnected
+		_ = page.Execute(w, map[string]any{"Title": title, "Text": marks.Show(sentence(text)),
+			"Advice": advice, "Links": waysOut(status)}) // fails only if the browser has disconnected
 	}
 }
 

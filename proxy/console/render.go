@@ -17,6 +17,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/marks"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -158,7 +159,7 @@ func (c *call) show(name, title string, data any) error {
 		http.Error(c.w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
 		return nil
 	}
-	return c.send(c.status, "text/html; charset=utf-8", "no-store", html.Bytes())
+	return c.send(c.status, "text/html; charset=utf-8", "no-store", marks.ShowInPage(html.Bytes()))
 }
 
 // userText describes the user and their permissions in the footer.

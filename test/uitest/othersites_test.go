@@ -141,6 +141,12 @@ func escapesLiveEvents(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, `#events tr[data-kind="pinned"]`, hostile)
 	says(b, live, `#events tr[data-kind="status"] [data-label="Peer"]`, hostile)
 	counts(b, 0, 0, "[onerror], [onload], img[src=x]")
+	const family = "👩\u200d👧"
+	if _, err := p.Do(http.MethodPost, "/pins/"+itest.InlineCID("marks")+"?name="+
+		url.QueryEscape(family+"invoice-\u202egnp.exe")); err != nil {
+		b.T.Fatal(err)
+	}
+	says(b, live, `#events tr[data-kind="pinned"]`, family+"invoice-[U+202E]gnp.exe")
 }
 
 // rename restarts a peer with another name.

@@ -37,6 +37,16 @@
     td.append(...content)
   }
 
+  // showMarks makes invisible characters visible, by the rules of the server's package marks.
+  const invisible = /[\p{Cc}\p{Cf}\u115f\u1160\u3164\uffa0\u2028\u2029\u2800]/u
+  const joining = /[^\0-\xff\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}][\u200c\u200d]/u
+  const flag = /[\u{1f3f4}\u{e0020}-\u{e007f}][\u{e0020}-\u{e007f}]/u
+  const showMarks = text => [...text].map((c, i, all) => {
+    const pair = (all[i - 1] ?? '') + c
+    if (!invisible.test(c) || joining.test(pair) || flag.test(pair)) return c
+    return `[U+${c.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}]`
+  }).join('')
+
   const element = (tag, text, attributes) =>
     Object.assign(document.createElement(tag), { textContent: text, ...attributes })
 
@@ -49,15 +59,16 @@
     cell(row, 'Time', element('time', at.toLocaleTimeString(), time))
     cell(row, 'Type', event.type)
     cell(row, 'Change', changes[event.type] ?? event.status ?? '',
-      ...(event.error ? [element('small', event.error)] : []))
+      ...(event.error ? [element('small', showMarks(event.error))] : []))
     const pin = element('span', event.cid ? '' : '–')
-    if (event.cid && event.name) pin.append(element('bdi', event.name))
+    if (event.cid && event.name) pin.append(element('bdi', showMarks(event.name)))
     if (event.cid) {
       const href = `/ui/pins/${encodeURIComponent(event.cid)}`
       pin.append(element('a', event.cid, { className: 'id', href }))
     }
     cell(row, 'Pin', pin)
-    cell(row, 'Peer', event.peer ? names.get(event.peer) ?? (event.name || event.peer) : '–')
+    const peer = event.peer ? names.get(event.peer) ?? (event.name || event.peer) : '–'
+    cell(row, 'Peer', showMarks(peer))
     row.hidden = !isShown(row.dataset)
     body.prepend(row)
     document.getElementById('none').hidden = true
