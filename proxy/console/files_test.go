@@ -22,6 +22,9 @@ type commands struct {
 	names []string       // entries of the root with invalid names
 	fails string         // error of all changes
 	asked []string
+	// unreadable is a path whose files/stat fails after a number of answers.
+	unreadable string
+	answers    int
 
 	content string // output of add and cat
 	onCat   func() // optional; runs before cat responds
@@ -31,6 +34,12 @@ type commands struct {
 func (c *commands) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name, q := strings.TrimPrefix(r.URL.Path, "/api/v0/"), r.URL.Query()
 	kind, there := c.tree[q.Get("arg")]
+	if name == "files/stat" && q.Get("arg") == c.unreadable {
+		if c.answers--; c.answers < 0 {
+			http.Error(w, `{"Message":"input/output error"}`, http.StatusInternalServerError)
+			return
+		}
+	}
 	switch {
 	case name == "files/stat" && q.Get("arg") == "/", name == "files/stat" && there && kind == 1:
 		fmt.Fprintf(w, `{"Hash":%q,"Type":"directory","CumulativeSize":9}`,

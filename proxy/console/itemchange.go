@@ -128,7 +128,11 @@ func uploadInto(c *call, pl place, p string) (next string, err error) {
 
 // replaceItem replaces a file or folder with an upload.
 func replaceItem(c *call, pl place, p string) (next string, err error) {
-	if old, err := pl.stat(p); err == nil && old.isFolder() && c.isOneFile() {
+	old, err := pl.stat(p)
+	if err != nil {
+		return "", err
+	}
+	if old.isFolder() && c.isOneFile() {
 		return "", badRequest("%q is a folder; choose a folder to replace it, or add the file to it",
 			pl.nameAt(p))
 	}

@@ -39,8 +39,9 @@ func (c *call) addNames(d *pinsData) error {
 	}
 	c.sortNames(all, d.Sort)
 	if d.Top = !d.Searches(); d.Text != "" {
-		found, complete := c.findFiles(c.ctx, c.foldersToSearch(all, d.hidden), d.Text)
-		if d.Files = c.rows(found...); !complete {
+		folders, allKnown := c.foldersToSearch(all, d.hidden)
+		found, complete := c.findFiles(c.ctx, folders, d.Text)
+		if d.Files = c.rows(found...); !allKnown || !complete {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}
@@ -102,22 +103,26 @@ func (c *call) sortNames(names []wire.Name, sort string) {
 	})
 }
 
-// foldersToSearch returns the readable folders that a search opens.
-func (c *call) foldersToSearch(names []wire.Name, hidden map[api.Cid]bool) []located {
-	tops := c.tops(names)
-	latest, _, _ := pinquery.Collect(c.ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
+// foldersToSearch returns the folders that a search opens. complete is false if a read has failed.
+func (c *call) foldersToSearch(names []wire.Name,
+	hidden map[api.Cid]bool) (tops []located, complete bool) {
+	tops = c.tops(names)
+	latest, _, err := pinquery.Collect(c.ctx, c.o.Pins, pinquery.Query{ByDate: true, Backward: true,
 		Limit: searchedPins, Keep: func(p api.Pin) bool { return !hidden[p.Cid] }})
+	complete = err == nil
 	for _, p := range latest {
 		tops = append(tops, c.pinTop(nameOr(p.Name, p.Cid), p.Cid))
 	}
 	known := c.describe(c.ctx, hashes(tops)...)
 	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
 	if files := c.filesPlace(); !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
-		if root, err := files.stat("/"); err == nil {
-			tops = append(tops, located{root, files, "/"})
+		root, err := files.stat("/")
+		if err != nil {
+			return tops, false
 		}
+		tops = append(tops, located{root, files, "/"})
 	}
-	return tops
+	return tops, complete
 }
 
 // nameStates returns the states of names, with the copies of their current versions.

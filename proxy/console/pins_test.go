@@ -30,6 +30,7 @@ import (
 
 // pins is a fake pinset with the states of its pins.
 type pins struct {
+	away      bool // no peer with content answers
 	all       []api.Pin
 	revisions map[api.Cid]uint64
 	status    map[api.Cid]api.TrackerStatus // on the only peer; default: pinned
@@ -121,8 +122,11 @@ func (f *pins) at(c api.Cid) api.TrackerStatus {
 }
 
 // Describe is the option Contents.
-func (*pins) Describe(_ context.Context, cids []api.Cid) map[api.Cid]contents.About {
+func (f *pins) Describe(_ context.Context, cids []api.Cid) map[api.Cid]contents.About {
 	all := make(map[api.Cid]contents.About)
+	if f.away {
+		return all
+	}
 	for _, c := range cids {
 		all[c] = contents.About{Bytes: 5 << 20, Kind: "file"}
 	}

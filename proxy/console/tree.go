@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -14,6 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 const (
@@ -65,7 +67,11 @@ func (c filesTree) move(from, to string, moved entry) error {
 		return err
 	}
 	// Between folders of the same name, such as /a/x/f and /b/x/f, kubo copies instead of moving.
-	if left, err := c.stat(from); err == nil && left.Hash == moved.Hash {
+	left, err := c.stat(from)
+	switch {
+	case err != nil && fault.Status(err) != http.StatusNotFound:
+		return fmt.Errorf("check that no copy is left at %s: %w", from, err)
+	case err == nil && left.Hash == moved.Hash:
 		return c.remove(from, true)
 	}
 	return nil
@@ -127,8 +133,12 @@ type version struct {
 
 func (v version) stat(p string) (entry, error) {
 	e := entry{Name: v.at.File, Hash: v.at.Cid}
-	if isFolder(v.c.describe(v.c.ctx, e.Hash)[e.Hash].Kind) {
+	switch kind := v.c.describe(v.c.ctx, e.Hash)[e.Hash].Kind; {
+	case isFolder(kind):
 		e.Type = folderType
+	case kind == "" && p != "/":
+		return entry{}, fault.Errorf(http.StatusServiceUnavailable,
+			"cannot look up %s, because no reachable peer has the folder; try again later", p)
 	}
 	for name := range strings.FieldsFuncSeq(v.below()+p, func(r rune) bool { return r == '/' }) {
 		if !e.isFolder() {
