@@ -22,11 +22,15 @@ func (v *visit) serveFile(p place, h http.Header) error {
 	if err := v.checkSize(p.Size); err != nil {
 		return err
 	}
-	name, saved := v.file, cmp.Or(v.query.Get("filename"), v.file)
+	asked := v.query.Get("filename")
+	name, saved := v.file, cmp.Or(asked, v.file)
 	if all := append(v.root[2:len(v.root):len(v.root)], p.below...); len(all) > 0 {
-		name, saved = all[len(all)-1], v.query.Get("filename")
+		name, saved = all[len(all)-1], asked
 	}
-	kind, certain, err := v.typeOf(p, cmp.Or(saved, name))
+	if asked != "" && (!v.isOfWebsite(p) || isPassive(typeByName(asked))) {
+		name = asked
+	}
+	kind, certain, err := v.typeOf(p, name)
 	if err != nil {
 		return unreadable(err)
 	}
@@ -56,6 +60,13 @@ func (v *visit) serveFile(p place, h http.Header) error {
 		defer v.o.Cache.Keep(v.key(), a, v.generation)
 	}
 	return v.send(a, false)
+}
+
+// isOfWebsite reports whether a file is served as a part of a website. Anybody can link to it with
+// ?filename, and must not get scripts into the website that way. Other origins are shared by all
+// content, or consist of the one file.
+func (v *visit) isOfWebsite(p place) bool {
+	return v.isPublished() || v.origin.Own != "" && (v.path.Mutable() || len(p.below) > 0)
 }
 
 func (v *visit) checkSize(size int64) error {

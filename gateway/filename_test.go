@@ -1,0 +1,49 @@
+package gateway
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ipfs/boxo/files"
+)
+
+// A link cannot give a file a type that runs with the rights of a website.
+func TestFilenameRunsNothingOnAWebsite(t *testing.T) {
+	const text = "<script>alert(1)</script>"
+	s := newShop(t)
+	id := s.publish(t, folder(map[string]string{"index.html": "<home>", "question.txt": text,
+		"log": "Somebody wrote " + text, "_redirects": "/faq /question.txt 200\n"}), version{})
+	check := func(file string) {
+		for _, name := range []string{"a.html", "a.HTM", "a.xhtml", "a.svg", "a.xml", "a.rss", "a.js",
+			"a.css", "a.wasm", "a.html%3Fv=1", "a.unknown", "a", "a.html&download=true"} {
+			s.expect(t, file+"?filename="+name, "200 OK", "Content-Type: text/plain", `filename="a`)
+		}
+		s.expect(t, file+"?filename=a.csv", "Content-Type: text/csv")
+	}
+	for _, site := range []string{"shop.test", "my-shop.ipns.localhost", "127.0.0.1/ipns/my-shop",
+		id + ".ipfs.localhost"} {
+		for _, file := range []string{"/question.txt", "/log", "/faq"} {
+			check(site + file)
+		}
+		s.expect(t, site+"/log?filename=a.html&format=json", "200 OK", "Content-Type: text/plain")
+		s.expect(t, site+"/log?filename=a.html&format=raw", "Content-Type: application/vnd.ipld.raw")
+		s.expect(t, site+"/?filename=a.html", "Content-Type: text/html")
+		s.expect(t, site+"/?filename=a.txt", "Content-Type: text/plain")
+	}
+	// These origins belong to no website.
+	s.expect(t, "127.0.0.1/ipfs/"+id+"/question.txt?filename=a.html", "Content-Type: text/html")
+	single := s.publish(t, files.NewBytesFile([]byte(text)), version{File: "question.txt"})
+	s.expect(t, single+".ipfs.localhost/?filename=a.svg", "Content-Type: image/svg+xml")
+	check("shop.test/")
+	check("shop.test/question.txt")
+}
+
+// An error page shows the marks in a path.
+func TestMarksInErrors(t *testing.T) {
+	s := newShop(t)
+	id := s.publish(t, folder(map[string]string{"a": "a"}), version{})
+	got := ask(t, "GET", s.url+"/ipfs/"+id+"/invoice-%E2%80%AEgnp.exe", "Accept", "text/html")
+	if page := string(got.body); got.StatusCode != 404 || strings.Contains(page, "\u202e") {
+		t.Errorf("%s %s", got.Status, page)
+	}
+}
