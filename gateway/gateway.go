@@ -41,7 +41,7 @@ type Options struct {
 
 	// Published returns the published name for a label, a host name or a key. The node's name system
 	// must resolve the same addresses.
-	Published func(ctx context.Context, address string) (Name, bool)
+	Published func(ctx context.Context, address string) (Name, bool, error)
 	// IsSite reports whether a host name is reserved for a published name.
 	IsSite func(host string) bool
 

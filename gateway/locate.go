@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	boxo "github.com/ipfs/boxo/gateway"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/boxo/path"
@@ -26,9 +27,18 @@ type Name = content.Name
 type locator struct {
 	boxo.IPFSBackend
 	hosts     hostRules
-	published func(ctx context.Context, address string) (Name, bool)
+	published func(ctx context.Context, address string) (Name, bool, error)
 	isSite    func(host string) bool
-	others    http.Handler // for requests that are not for content
+	others    http.Handler                 // for requests that are not for content
+	websites  *lru.Cache[string, struct{}] // the hosts that had a DNSLink at their last lookup
+}
+
+// knownWebsites is the number of hosts with a DNSLink that a gateway remembers.
+const knownWebsites = 10_000
+
+func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, others http.Handler) locator {
+	websites, _ := lru.New[string, struct{}](knownWebsites) // fails only if the size is 0
+	return locator{backend, hosts, o.Published, o.IsSite, others, websites}
 }
 
 type originKey struct{}
@@ -80,7 +90,11 @@ func (l locator) locate(next http.Handler) http.Handler {
 			w.(*translation).passed = r.Context()
 		}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		address, moved := l.name(r)
+		address, moved, err := l.name(r)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
 		if moved != "" {
 			w.Header().Set("Cache-Control", "public, max-age=10") // names change
 			http.Redirect(w, r, cmp.Or(r.Header.Get(forwarded.Proto), "http")+"://"+moved,
@@ -134,38 +148,48 @@ func (t *translation) WriteHeader(status int) {
 
 // name returns the address of the published name that owns the request's host. Alternatively it
 // returns the URL, without a scheme, at which a published name serves the request.
-func (l locator) name(r *http.Request) (address, moved string) {
-	has := func(address string) bool {
-		_, ok := l.published(r.Context(), address)
-		return ok
-	}
-	hasLabel := func(label, gateway string) bool {
-		rule, named := l.hosts.of(gateway)
-		return named && rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, "/ipns") &&
-			!strings.Contains(label, ".") && label == strings.ToLower(label) && has(label)
-	}
-	if label, gateway, ok := strings.Cut(r.Host, ".ipns."); ok && hasLabel(label, gateway) {
-		return label, ""
+func (l locator) name(r *http.Request) (address, moved string, err error) {
+	if label, gateway, ok := strings.Cut(r.Host, ".ipns."); ok {
+		if has, err := l.hasLabel(r.Context(), label, gateway); has || err != nil {
+			return label, "", err
+		}
 	}
 	if rest, ok := strings.CutPrefix(r.URL.Path, "/ipns/"); ok {
-		if label, below, _ := strings.Cut(rest, "/"); hasLabel(label, r.Host) {
+		label, below, _ := strings.Cut(rest, "/")
+		if has, err := l.hasLabel(r.Context(), label, r.Host); has || err != nil {
 			to := url.URL{Path: "/" + below, RawQuery: r.URL.RawQuery}
-			return "", label + ".ipns." + r.Host + to.RequestURI()
+			return "", label + ".ipns." + r.Host + to.RequestURI(), err
 		}
 	}
 	host := hostOnly(r.Host)
+	if l.isReserved(host) {
+		return "", "", nil
+	}
+	if _, has, err := l.published(r.Context(), host); has || err != nil {
+		return host, "", err
+	}
 	twin, hadWWW := strings.CutPrefix(r.Host, "www.")
 	if !hadWWW {
 		twin = "www." + r.Host
 	}
-	switch {
-	case l.isReserved(host):
-	case has(host):
-		return host, ""
-	case !isContentPath(r.URL.Path) && strings.Contains(twin, ".") && has(hostOnly(twin)):
-		return "", twin + r.URL.RequestURI()
+	if isContentPath(r.URL.Path) || !strings.Contains(twin, ".") {
+		return "", "", nil
 	}
-	return "", ""
+	if _, has, err := l.published(r.Context(), hostOnly(twin)); !has || err != nil {
+		return "", "", err
+	}
+	return "", twin + r.URL.RequestURI(), nil
+}
+
+// hasLabel reports whether a published name has a label, and a gateway serves it as a subdomain.
+func (l locator) hasLabel(ctx context.Context, label, gateway string) (bool, error) {
+	rule, named := l.hosts.of(gateway)
+	if !named || !rule.UseSubdomains || !rule.DeserializedResponses || !hasPath(rule, "/ipns") ||
+		strings.Contains(label, ".") || label != strings.ToLower(label) {
+		return false, nil
+	}
+	_, has, err := l.published(ctx, label)
+	return has, err
 }
 
 // isReserved reports whether a host is off limits to published names. Otherwise the label "gateway"
@@ -176,14 +200,26 @@ func (l locator) isReserved(host string) bool {
 		isContentHost(host)
 }
 
-// GetDNSLinkRecord implements boxo.IPFSBackend. A host stays a website while its content is denied.
+// GetDNSLinkRecord implements boxo.IPFSBackend, whose callers take any error for "no website". A
+// host stays a website while its content is denied, and while DNS fails. A host that was none is
+// served as a gateway then, because a gateway must work without DNS.
 func (l locator) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
-	if _, ok := l.published(ctx, host); ok && l.isReserved(host) {
+	_, published, err := l.published(ctx, host)
+	if err != nil {
+		return nil, err // locate has refused the request, unless the host is reserved
+	}
+	if published && l.isReserved(host) {
 		return nil, namesys.ErrMissingDNSLinkRecord
 	}
 	p, err := l.IPFSBackend.GetDNSLinkRecord(ctx, host)
-	if _, denied := errors.AsType[*policy.Denied](err); denied {
+	_, denied := errors.AsType[*policy.Denied](err)
+	switch {
+	case errors.Is(err, namesys.ErrMissingDNSLinkRecord):
+		l.websites.Remove(host)
+	case denied, err != nil && l.websites.Contains(host):
 		return path.NewPath("/ipns/" + host) // which the content handler refuses
+	case err == nil && !published:
+		l.websites.Add(strings.Clone(host), struct{}{})
 	}
 	return p, err
 }

@@ -108,7 +108,7 @@ func complete(o Options) Options {
 		o.NamesOver = func(n namesys.NameSystem) namesys.NameSystem { return n }
 	}
 	if o.Published == nil {
-		o.Published = func(context.Context, string) (Name, bool) { return Name{}, false }
+		o.Published = func(context.Context, string) (Name, bool, error) { return Name{}, false, nil }
 	}
 	if o.IsSite == nil {
 		o.IsSite = func(string) bool { return false }

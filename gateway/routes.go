@@ -41,7 +41,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		return nil, nil, err
 	}
 	hosts := newHostRules(cfg.Gateway, o.Hosts)
-	names := locator{c.Backend, hosts, o.Published, o.IsSite, others}
+	names := newLocator(o, c.Backend, hosts, others)
 	files, limit := content.New(c), g.limits(o)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 

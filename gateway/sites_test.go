@@ -49,9 +49,10 @@ type version struct {
 type shop struct {
 	*running
 	namesys.NameSystem
-	node    *core.IpfsNode
-	policy  *policy.Policy
-	current atomic.Pointer[version] // nil: taken down
+	node       *core.IpfsNode
+	policy     *policy.Policy
+	current    atomic.Pointer[version] // nil: taken down
+	unreadable atomic.Bool             // the name resolves, but its record cannot be read
 }
 
 func newShop(t *testing.T) *shop {
@@ -72,12 +73,15 @@ func (s *shop) publish(t *testing.T, content files.Node, v version) string {
 	return v.Cid
 }
 
-func (s *shop) at(_ context.Context, address string) (Name, bool) {
+func (s *shop) at(_ context.Context, address string) (Name, bool, error) {
+	if s.unreadable.Load() {
+		return Name{}, false, errors.New("the record is damaged")
+	}
 	n := Name{Title: "My shop", Addresses: []string{"my-shop", "shop.test"}}
 	if v := s.current.Load(); v != nil {
 		n.Files, n.Preview = map[string]string{v.Cid: v.File}, v.Preview
 	}
-	return n, slices.Contains(n.Addresses, address)
+	return n, slices.Contains(n.Addresses, address), nil
 }
 
 type takenDown struct{ error }
@@ -86,7 +90,7 @@ func (takenDown) HTTPStatus() int { return http.StatusGone }
 
 func (s *shop) Resolve(ctx context.Context, p path.Path,
 	_ ...namesys.ResolveOption) (r namesys.Result, err error) {
-	if _, ok := s.at(ctx, p.Segments()[1]); !ok {
+	if _, ok, err := s.at(ctx, p.Segments()[1]); !ok && err == nil {
 		return r, &net.DNSError{Err: "no server"}
 	}
 	v := s.current.Load()

@@ -285,7 +285,7 @@ func TestNameOfKubosCommands(t *testing.T) {
 	p.undo(" rolled back site")
 	p.leads(second+"/docs", n.IPNS)
 	p.counts("alice", 0)
-	if _, public := p.IPNS().At(p.admin, "site"); public {
+	if _, public, err := p.IPNS().At(p.admin, "site"); public || err != nil {
 		t.Error("the name of the key has become an address")
 	}
 

@@ -219,17 +219,17 @@ func siteHosts(g config.Gateway) func(host string) bool {
 }
 
 // publishedName looks up a published name for the gateway.
-func (d *daemon) publishedName(ctx context.Context, address string) (gateway.Name, bool) {
-	n, ok := d.peer.IPNS().At(ctx, address)
-	if !ok {
-		return gateway.Name{}, false
+func (d *daemon) publishedName(ctx context.Context, address string) (gateway.Name, bool, error) {
+	n, ok, err := d.peer.IPNS().At(ctx, address)
+	if err != nil || !ok {
+		return gateway.Name{}, false, err
 	}
 	files := make(map[string]string)
 	for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
 		files[v.Cid] = v.File
 	}
 	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
-		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true
+		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true, nil
 }
 
 // gatewayListenerOptions returns the options that the gateway needs before the peer is open.

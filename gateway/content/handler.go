@@ -45,7 +45,7 @@ type Options struct {
 	Pages   *pages.Pages
 
 	// Published returns the name for a label, a host name or a key.
-	Published func(ctx context.Context, address string) (Name, bool)
+	Published func(ctx context.Context, address string) (Name, bool, error)
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
 
 	Entries int         // on one page of a listing; 0: 10,000
@@ -226,7 +226,11 @@ func (v *visit) resolve() error {
 	}
 	v.caching = fmt.Sprintf("public, max-age=%d", int(ttl.Seconds()))
 	v.aliases = []string{address}
-	if n, ok := v.o.Published(v.ctx, address); ok {
+	n, published, err := v.o.Published(v.ctx, address)
+	if err != nil { // its headers and the rules for its other addresses would not apply
+		return refuse(http.StatusServiceUnavailable, "%w", err)
+	}
+	if published {
 		v.aliases = append(v.aliases, n.Addresses...)
 		v.title, v.file, v.caching = n.Title, n.Files[all[1]], untilChanged
 		if n.Preview {

@@ -57,7 +57,7 @@ type Options struct {
 	Settings
 	State  records.State
 	Sealer records.Sealer
-	Serves func(ctx context.Context, host string) bool
+	Serves func(ctx context.Context, host string) (bool, error)
 	Now    func() time.Time
 	Logger *slog.Logger
 }
@@ -129,9 +129,14 @@ func (c *Certs) Close() error {
 // Wrap answers HTTP challenges.
 func (c *Certs) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !certmagic.LooksLikeHTTPChallenge(r) ||
-			!c.o.Serves(r.Context(), (&url.URL{Host: r.Host}).Hostname()) ||
-			!c.issuer.HandleHTTPChallenge(w, r) {
+		if !certmagic.LooksLikeHTTPChallenge(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		served, err := c.o.Serves(r.Context(), (&url.URL{Host: r.Host}).Hostname())
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		} else if !served || !c.issuer.HandleHTTPChallenge(w, r) {
 			next.ServeHTTP(w, r)
 		}
 	})
@@ -148,8 +153,8 @@ func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ctx, cancel := context.WithTimeout(hello.Context(), handshakeWait)
 	defer cancel()
 	host := strings.ToLower(hello.ServerName)
-	if !c.o.Serves(ctx, host) {
-		return nil, nil // the client gets the alert "unrecognized name"
+	if served, err := c.o.Serves(ctx, host); err != nil || !served {
+		return nil, err // without an error, the client gets the alert "unrecognized name"
 	}
 	if slices.Equal(hello.SupportedProtos, []string{challengeProtocol}) {
 		return c.magic.GetCertificateWithContext(ctx, hello)

@@ -99,7 +99,11 @@ func (c *Certs) order(ctx context.Context, host string) error {
 	if err != nil || r.Revision == 0 || c.o.Now().Before(r.Value.Due) {
 		return err
 	}
-	if !c.o.Serves(ctx, host) || r.Value.Failures >= maxFailures && c.o.Now().After(r.Value.End) {
+	served, err := c.o.Serves(ctx, host)
+	if err != nil {
+		return err
+	}
+	if !served || r.Value.Failures >= maxFailures && c.o.Now().After(r.Value.End) {
 		return records.Commit(ctx, c.o.State, c.hosts.Delete(r))
 	}
 	issued, err := c.issue(ctx, host)

@@ -58,7 +58,7 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 	if slices.ContainsFunc(c.want.addrs, netip.Addr.IsUnspecified) {
 		return errors.New("the cluster does not know its public address; set gateway.public_url")
 	}
-	zone, server := c.zoneOf(ctx, host)
+	zone, server, zoneErr := c.zoneOf(ctx, host)
 	if c.suggest(zone == host || strings.Count(host, ".") == 1); err != nil {
 		return err
 	}
@@ -68,6 +68,8 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 		return err
 	case c.isRight(seen):
 		c.checkGateway(ctx, seen)
+	case zoneErr != nil: // the advice depends on the zone
+		return zoneErr
 	case c.isRight(c.uncached(ctx, server, host)):
 		c.report(wire.DomainCached, "The record is right, but DNS resolvers still have the old "+
 			"answer. Wait up to %.0f minutes.", cmp.Or(seen.ttl, time.Hour).Minutes()+1)

@@ -2,6 +2,7 @@ package domains
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -11,8 +12,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/miekg/dns"
+
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/test/dnstest"
 )
@@ -24,8 +28,11 @@ func (authority) Has(context.Context, string) bool          { return true }
 func (authority) Order(context.Context, string) error       { return nil }
 func (authority) Issuers(context.Context) ([]string, error) { return []string{"ca.test"}, nil }
 
-func shop(_ context.Context, host string) (wire.Name, bool) {
-	return wire.Name{IPNS: "k51shop"}, within(host, "shop.test")
+func shop(_ context.Context, host string) (wire.Name, bool, error) {
+	if within(host, "unreadable.test") {
+		return wire.Name{}, false, errors.New("the record is damaged")
+	}
+	return wire.Name{IPNS: "k51shop"}, within(host, "shop.test"), nil
 }
 
 // web is a gateway at 127.0.0.1, and other servers on the same port.
@@ -114,12 +121,56 @@ func TestAdmitSparesOtherWebsites(t *testing.T) {
 			`_dnslink.mine.test TXT "dnslink=/ipns/k51mine"`).Addr}})
 	user := consensus.WithOwner(t.Context(), consensus.Owner{Name: "alice", Confined: true})
 	for host, want := range map[string]bool{"theirs.test": false, "a.gw.test": false,
-		"mine.test": true, "new.test": true} {
+		"www.theirs.test": false, // theirs.test would redirect to it
+		"mine.test":       true, "www.mine.test": true, "new.test": true} {
 		if err := d.Admit(user, host, "k51mine"); (err == nil) != want {
 			t.Errorf("%s for a user: %v", host, err)
 		}
 		if err := d.Admit(t.Context(), host, "k51mine"); err != nil {
 			t.Errorf("%s for an administrator: %v", host, err)
 		}
+	}
+}
+
+// A resolver that cannot tell does not say that there is no record.
+func TestFailingResolver(t *testing.T) {
+	w := startWeb(t)
+	w.resolver.Set("gw.test A 127.0.0.1")
+	user := consensus.WithOwner(t.Context(), consensus.Owner{Name: "alice", Confined: true})
+	for name, spoil := range map[string]func(*dns.Msg){
+		"SERVFAIL":     func(m *dns.Msg) { m.Rcode = dns.RcodeServerFailure },
+		"REFUSED":      func(m *dns.Msg) { m.Rcode = dns.RcodeRefused },
+		"no recursion": func(m *dns.Msg) { m.Authoritative, m.RecursionAvailable = false, false },
+	} {
+		for _, question := range []string{"_dnslink.shop.test. TXT", "_dnslink.www.shop.test. TXT",
+			"shop.test. NS", "shop.test. A", "shop.test. AAAA"} {
+			w.resolver.Spoil(func(m *dns.Msg) {
+				if q := m.Question[0]; q.Name+" "+dns.TypeToString[q.Qtype] == question {
+					spoil(m)
+				}
+			})
+			if strings.HasSuffix(question, "TXT") {
+				err := w.Admit(user, "shop.test", "k51shop")
+				if httperr.Status(err) != http.StatusServiceUnavailable {
+					t.Errorf("%s for %s: admitted with %v", name, question, err)
+				}
+			} else if got := w.Check(t.Context(), "shop.test", "k51shop"); got.State != wire.DomainUnknown {
+				t.Errorf("%s for %s: %+v", name, question, got)
+			}
+		}
+	}
+}
+
+// A host whose name cannot be read keeps its certificate, and its visitors are not sent on.
+func TestUnreadableName(t *testing.T) {
+	d := New(Options{NameAt: shop, Certs: authority{}})
+	if _, err := d.Serves(t.Context(), "unreadable.test"); err == nil {
+		t.Error("the host counts as unused")
+	}
+	w := httptest.NewRecorder()
+	visit := httptest.NewRequest("GET", "http://unreadable.test/", nil)
+	d.Wrap(http.NotFoundHandler()).ServeHTTP(w, visit)
+	if w.Code != http.StatusServiceUnavailable {
+		t.Errorf("a visitor without HTTPS gets %d", w.Code)
 	}
 }

@@ -41,6 +41,9 @@ func (d *Domains) query(ctx context.Context, server, name string, kind uint16) (
 		switch {
 		case err != nil:
 			failure = errors.New("the DNS server does not answer")
+		case reply.Rcode == dns.RcodeSuccess && len(reply.Answer) == 0 && !reply.Authoritative &&
+			!reply.RecursionAvailable: // a referral
+			failure = errors.New("the DNS server does not resolve this name")
 		case reply.Rcode == dns.RcodeSuccess || reply.Rcode == dns.RcodeNameError:
 			return reply.Answer, nil
 		default:
@@ -111,16 +114,19 @@ func withParents(host string) (names []string) {
 }
 
 // zoneOf returns the zone of a host and one of its name servers, or empty names.
-func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string) {
+func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string, err error) {
 	for _, zone := range withParents(host) {
-		records, _ := d.query(ctx, "", zone, dns.TypeNS) // the check reports a failing resolver
+		records, err := d.query(ctx, "", zone, dns.TypeNS)
+		if err != nil {
+			return "", "", err
+		}
 		for _, ns := range only[*dns.NS](records) {
 			if normalize(ns.Hdr.Name) == zone { // not an alias's zone
-				return zone, normalize(ns.Ns)
+				return zone, normalize(ns.Ns), nil
 			}
 		}
 	}
-	return "", ""
+	return "", "", nil
 }
 
 // uncached asks the name server of a host's zone where it leads. On failure the route is empty.

@@ -21,6 +21,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/label"
 	"github.com/underlay/underlay/internal/reach"
 )
@@ -46,7 +47,7 @@ type Certificates interface {
 // Options configure Domains.
 type Options struct {
 	Settings
-	NameAt func(ctx context.Context, host string) (wire.Name, bool)
+	NameAt func(ctx context.Context, host string) (wire.Name, bool, error)
 	Certs  Certificates // nil: a balancer terminates TLS, or there is none
 	Dials  reach.Rule
 }
@@ -113,21 +114,28 @@ func (d *Domains) own() []string {
 }
 
 // Serves reports whether a domain belongs to the gateway or a name, or is its www counterpart.
-func (d *Domains) Serves(ctx context.Context, host string) bool {
+func (d *Domains) Serves(ctx context.Context, host string) (bool, error) {
 	if valid, ok := label.Host(host); !ok || valid != host {
-		return false
+		return false, nil
 	}
-	if _, ok := d.o.NameAt(ctx, host); ok || slices.Contains(d.own(), host) {
-		return true
+	if slices.Contains(d.own(), host) {
+		return true, nil
 	}
-	n, _ := d.o.NameAt(ctx, WWWCounterpart(host))
-	return slices.Contains(n.Hosts, WWWCounterpart(host))
+	if _, ok, err := d.o.NameAt(ctx, host); ok || err != nil {
+		return ok, err
+	}
+	n, _, err := d.o.NameAt(ctx, WWWCounterpart(host))
+	if err != nil {
+		return false, err
+	}
+	return slices.Contains(n.Hosts, WWWCounterpart(host)), nil
 }
 
 func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
 
 // Admit returns an error if the owner of ctx may not assign host to the given IPNS name. A name
-// must not capture the visitors of the gateway, of other names, or of a DNSLink website.
+// must not capture the visitors of the gateway, of other names, or of a DNSLink website. The error
+// has the status 503 if DNS fails, and none otherwise.
 func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	if within(host, d.o.Sites) {
 		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
@@ -146,7 +154,22 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	links, _ := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT) // no record means no website
+	if err := d.checkDNSLink(ctx, host, name); err != nil {
+		return err
+	}
+	if twin := WWWCounterpart(host); strings.Contains(twin, ".") { // it would redirect to host
+		return d.checkDNSLink(ctx, twin, name)
+	}
+	return nil
+}
+
+// checkDNSLink returns an error unless a host certainly has no DNSLink record for other content.
+func (d *Domains) checkDNSLink(ctx context.Context, host, name string) error {
+	links, err := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT)
+	if err != nil {
+		return httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot tell whether %s has "+
+			"another website: %w; try again later, or ask an administrator", host, err))
+	}
 	for _, txt := range only[*dns.TXT](links) {
 		to, ok := strings.CutPrefix(strings.Join(txt.Txt, ""), "dnslink=")
 		if ok && strings.TrimSuffix(to, "/") != "/ipns/"+name {
@@ -170,7 +193,9 @@ func (d *Domains) Wrap(next http.Handler) http.Handler {
 			return
 		}
 		host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
-		switch n, ok := d.o.NameAt(r.Context(), host); {
+		switch n, ok, err := d.o.NameAt(r.Context(), host); {
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		case ok && r.URL.Path == probePath:
 			w.Header().Set("Cache-Control", "no-store")
 			_, _ = io.WriteString(w, n.IPNS) // the client is gone if this fails

@@ -3,6 +3,7 @@ package names
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -33,13 +34,19 @@ func Addresses(s records.State) records.Table[Address] {
 // At returns the published name at a label, a host name or an IPNS name, from this peer's applied
 // state. At a preview's label, the preview is the current version. It does not find plain names,
 // which visitors see as in kubo. The caller must not change the slices of the result.
-func (n *Names) At(ctx context.Context, address string) (wire.Name, bool) {
+func (n *Names) At(ctx context.Context, address string) (_ wire.Name, found bool, err error) {
 	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
-	if err != nil || !known {
-		return wire.Name{}, false
+	if err != nil {
+		return wire.Name{}, false, fmt.Errorf("look up the address %s: %w", address, err)
 	}
-	found, _, err := n.shownAt(ctx, name, address)
-	return found, err == nil && found.Label != "" && !found.Plain
+	if !known {
+		return wire.Name{}, false, nil
+	}
+	shown, _, err := n.shownAt(ctx, name, address)
+	if err != nil {
+		return wire.Name{}, false, fmt.Errorf("read the name at %s: %w", address, err)
+	}
+	return shown, shown.Label != "" && !shown.Plain, nil
 }
 
 // label returns the label in a host name below the domain for labels, and other addresses

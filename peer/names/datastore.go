@@ -58,7 +58,10 @@ func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	if name, ok := publisherName(key); ok {
 		// Offline publishers record no owner, so a plain name without one stays open to them.
-		_, pins := s.names.At(ctx, name.String())
+		_, pins, err := s.names.At(ctx, name.String())
+		if err != nil {
+			return s.names.o.Note(ctx, err)
+		}
 		if _, err := s.names.o.Keys.MayPublish(ctx, name, pins); err != nil {
 			return s.names.o.Note(ctx, err)
 		}

@@ -13,6 +13,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/label"
 	"github.com/underlay/underlay/peer/keys"
 )
@@ -151,7 +152,11 @@ func (p *Published) admit(ctx context.Context, n name, r request) error {
 		if slices.Contains(n.Hosts, host) {
 			continue
 		}
-		if err := p.o.Domains.Admit(ctx, host, n.IPNS); err != nil {
+		err := p.o.Domains.Admit(ctx, host, n.IPNS)
+		if httperr.Status(err) != 0 {
+			return err
+		}
+		if err != nil {
 			return conflict("%s", err)
 		}
 	}

@@ -16,6 +16,7 @@ type Server struct {
 
 	t       testing.TB
 	records atomic.Pointer[[]dns.RR]
+	spoil   atomic.Pointer[func(reply *dns.Msg)]
 }
 
 // Start starts a server with records as in Set.
@@ -57,11 +58,17 @@ func (s *Server) Set(lines ...string) {
 	s.records.Store(&records)
 }
 
+// Spoil makes the server pass each reply to a function before it is sent.
+func (s *Server) Spoil(change func(reply *dns.Msg)) { s.spoil.Store(&change) }
+
 // ServeDNS implements dns.Handler.
 func (s *Server) ServeDNS(w dns.ResponseWriter, question *dns.Msg) {
 	reply := new(dns.Msg).SetReply(question)
 	reply.Authoritative, reply.RecursionAvailable = true, true
 	reply.Answer = s.find(question.Question[0].Name, question.Question[0].Qtype)
+	if change := s.spoil.Load(); change != nil {
+		(*change)(reply)
+	}
 	_ = w.WriteMsg(reply) // the client times out
 }
 
