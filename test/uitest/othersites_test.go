@@ -55,6 +55,23 @@ func refusesOtherSites(b *browser.Tab, c *itest.Cluster) {
 		t.Fatalf("the administrator gets %d", status)
 	}
 	t.Run("signed in", func(t *testing.T) { tryFromAnotherSite(b.In(t), p, site, kept) })
+	t.Run("planted cookie", func(t *testing.T) { plantSession(b.In(t), p, other.URL) })
+}
+
+// plantSession lets a page on another port set a reader's session. The administrator keeps hers.
+func plantSession(b *browser.Tab, p *itest.Peer, site string) {
+	_, reader, err := p.MakeToken("reader", `"read"`)
+	if err != nil {
+		b.T.Fatal(err)
+	}
+	b.Goto(p.API+"/ui/account", wide, "light")
+	session := browser.Evaluate[string](b, fmt.Sprintf(`fetch(%q, {method: "POST", credentials: "omit",
+		headers: {Authorization: "Bearer %s"}}).then(r => r.json()).then(r => r.token)`,
+		"/token", reader))
+	b.Goto(site, narrow, "light")
+	browser.Evaluate[string](b, `document.cookie = "underlay_session=`+session+`; path=/ui"`)
+	b.Goto(p.API+"/ui/account", wide, "light")
+	says(b, live, "footer", "(admin)")
 }
 
 func tryFromAnotherSite(b *browser.Tab, p *itest.Peer, site, kept string) {
@@ -97,6 +114,10 @@ func tryFromAnotherSite(b *browser.Tab, p *itest.Peer, site, kept string) {
 		f.src = %q; document.body.append(f) })`, p.API+"/ui/"))
 	if frames {
 		t.Error("the page can look into the console in a frame")
+	}
+	if browser.Evaluate[bool](b, fmt.Sprintf(`new Promise(done => Object.assign(new Image(),
+		{onload: () => done(true), onerror: () => done(false), src: %q}))`, p.API+"/ui/static/icon.svg")) {
+		t.Error("the page can load a picture of the console")
 	}
 	if after := stateOf(t, p); after != before {
 		t.Errorf("another site has changed\n%s\nto\n%s", before, after)
