@@ -237,17 +237,15 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 	if err := c.protectPinned(ctx, ops); err != nil {
 		return Commit{}, err
 	}
-	account := PayerOf(ctx)
-	if account.Limited() {
-		ops = c.charge(ctx, account, ops)
+	charged, err := c.charge(ctx, atomic, ops)
+	if err != nil {
+		return Commit{}, fmt.Errorf("read the charges of the pins: %w", err)
 	}
 	signed := attribution(ctx, ops)
-	if len(signed) > 0 {
-		ops = append(signed, ops...)
-	}
+	ops = slices.Concat(signed, charged.extra, charged.ops)
 	entry, action, audited := c.audit(ctx)
 	if audited {
-		ops = append(slices.Clip(ops), entry)
+		ops = append(ops, entry)
 	}
 	body, err := pinset.EncodeCall(atomic, ops...)
 	if err != nil {
@@ -266,13 +264,13 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 	done, err := c.await(ctx, outer, call)
 	if last := len(done.Errs) - 1; audited && last >= 0 {
 		action.stored.Store(done.Errs[last] == nil)
-		ops, done.Errs = ops[:last], done.Errs[:last]
+		done.Errs = done.Errs[:last]
 	}
 	if len(done.Errs) > 0 {
-		ops, done.Errs = ops[len(signed):], done.Errs[len(signed):]
+		done.Errs = charged.results(done.Errs[len(signed):])
 	}
-	if account.Limited() && err == nil {
-		c.explainQuotaErrors(ctx, account, ops, done)
+	if account := PayerOf(ctx); account.Limited() && err == nil {
+		c.explainQuotaErrors(ctx, account, charged.ops, done)
 	}
 	return done, err
 }

@@ -88,8 +88,8 @@ func WithMaintenance(ctx context.Context) context.Context {
 
 // protect prevents the quotas of accounts other than ctx's from removing pins. Callers that rely on
 // an existing pin need it; operations that pin call it themselves. A quota removes a pin only while
-// its size is unknown, so protect settles these pins with 0 bytes. A pin that Local has after
-// protect is safe.
+// its size is unknown, so protect settles these pins with 0 bytes, provisionally. A pin that Local
+// has after protect is safe.
 func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	account := OwnerOf(ctx)
 	var ops []pinset.Op
@@ -101,7 +101,11 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 		if slices.ContainsFunc(counted, func(c pinset.Counted) bool {
 			return c.Account != account.Name && !c.Settled
 		}) {
-			ops = append(ops, pinset.SettleOp(cid, 0))
+			notes, err := c.provisionalOps(cid, counted)
+			if err != nil {
+				return err
+			}
+			ops = append(append(ops, notes...), pinset.SettleOp(cid, 0))
 		}
 	}
 	if len(ops) == 0 {
@@ -109,7 +113,7 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 	}
 	// A failed operation found its pin gone, or already settled.
 	if _, err := c.Commit(ctx, ops...); err != nil {
-		return fmt.Errorf("protect %d pins from the quotas of other accounts: %w", len(ops), err)
+		return fmt.Errorf("protect pins from the quotas of other accounts: %w", err)
 	}
 	return nil
 }
@@ -126,40 +130,6 @@ func (c *Consensus) protectPinned(ctx context.Context, ops []pinset.Op) error {
 		}
 	}
 	return c.protect(ctx, cids...)
-}
-
-// charge charges the pins among the operations to an account.
-func (c *Consensus) charge(ctx context.Context, account Owner, ops []pinset.Op) []pinset.Op {
-	ops = slices.Clone(ops)
-	for i, op := range ops {
-		if !op.Chargeable() {
-			continue
-		}
-		charge := pinset.Charge{Account: account.Name, MaxPins: account.MaxPins,
-			MaxBytes: account.MaxBytes}
-		if account.MaxBytes > 0 && c.opts.PinSize != nil && !c.chargeUnchanged(ctx, account, op) {
-			charge.Bytes, charge.Known = c.opts.PinSize(ctx, op.Pin, account.MaxBytes)
-		}
-		ops[i].Bytes = charge.Bytes
-		ops[i] = ops[i].WithCharge(charge)
-	}
-	return ops
-}
-
-// chargeUnchanged reports whether the pin's charge stays the same, so that its size need not be
-// computed.
-func (c *Consensus) chargeUnchanged(ctx context.Context, account Owner, op pinset.Op) bool {
-	old, err := c.machine.Get(ctx, op.Pin.Cid)
-	if err != nil || old.Mode != op.Pin.Mode {
-		return false
-	}
-	counted, err := c.machine.Counted(op.Pin.Cid)
-	if err != nil || slices.ContainsFunc(counted, func(c pinset.Counted) bool { return !c.Settled }) {
-		return false
-	}
-	return !op.Recounts() || slices.ContainsFunc(counted, func(c pinset.Counted) bool {
-		return c.Account == account.Name
-	})
 }
 
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError.

@@ -53,6 +53,13 @@ func startPublisher(t *testing.T) publisher {
 		consensus.WithOwner(t.Context(), accounts["bob"])}
 }
 
+// in returns the publisher for a subtest.
+func (p publisher) in(t *testing.T) publisher {
+	r := *p.running
+	p.running, r.t = &r, t
+	return p
+}
+
 func (p publisher) content(text string) string {
 	root, _ := p.addTree(text)
 	return root.Cid().String()

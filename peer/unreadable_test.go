@@ -31,11 +31,7 @@ func TestUnreadableIsNotAbsent(t *testing.T) {
 		"the account of a name":      unreadableAccountKeepsItsQuota,
 		"an entry of the audit log":  unreadableAuditEntryIsShown,
 	} {
-		t.Run(name, func(t *testing.T) {
-			p, r := shared, *shared.running
-			p.running, r.t = &r, t
-			test(p)
-		})
+		t.Run(name, func(t *testing.T) { test(shared.in(t)) })
 	}
 }
 

@@ -130,6 +130,29 @@ func (e Entry) Counting(counted []Counted) []Op {
 	return ops
 }
 
+// Recharging splits an OpPin, so that a charge replaces the one that an account has for the pin.
+// drop has the condition of o, and ends the old charge. add stores the pin, and takes the new
+// charge. They belong in one atomic call, in this order.
+func (o Op) Recharging(account string) (drop, add Op) {
+	o.recount = true
+	drop, add = o, o
+	add.hasCondition = false // drop changes the revision
+	// The account keeps a claim that does not count, or it would see an event that unpins.
+	kept := Claim{Owner: account}
+	drop.charge, drop.claims = nil, nil
+	for _, c := range o.claims {
+		if c.payer() == account {
+			kept.Pin = Strictest(kept.Pin, c.Pin)
+		} else {
+			drop.claims = append(drop.claims, c)
+		}
+	}
+	if kept.Pin.Defined() {
+		drop.claims = append(drop.claims, kept)
+	}
+	return drop, add
+}
+
 // Strictest returns a pin that satisfies both a and b, with the larger number of copies. It takes
 // name and metadata from a. An undefined pin asks for nothing.
 func Strictest(a, b api.Pin) api.Pin {

@@ -66,7 +66,6 @@ type Op struct {
 	charge       *Charge
 	claims       []Claim
 	recount      bool
-	releases     bool   // see Releasing; not part of the log entry
 	failure      error  // see FailedOp
 	encoded      []byte // of Pin with its claims, in a decoded operation
 }
@@ -117,15 +116,8 @@ func (o Op) WithCharge(c Charge) Op {
 	return o
 }
 
-// Releasing returns o, marked as giving up content. It gets no charge, so no quota refuses it, even
-// if the pin is older than the quota and has never been counted.
-func (o Op) Releasing() Op {
-	o.releases = true
-	return o
-}
-
-// Chargeable reports whether the operation is a pin that may count toward a quota.
-func (o Op) Chargeable() bool { return o.Kind == OpPin && !o.releases }
+// Claims returns the claims that an OpPin stores. There are none if only the cluster has one.
+func (o Op) Claims() []Claim { return o.claims }
 
 // Recounts reports whether the operation may charge an existing pin to another account.
 func (o Op) Recounts() bool { return o.recount }

@@ -47,6 +47,7 @@ const (
 	PSA       = "psa"        // requests of the pinning service
 	Public    = "public"     // public network nodes that members have seen
 	Purge     = "purge"      // changed names that the CDN may still have cached
+	Quota     = "quota"      // charges that lack a size, and requests that a quota has refused
 	Record    = "record"     // IPNS records that clients have stored
 	Removed   = "removed"    // pins whose removal can be undone
 	Secret    = "secret"     // the data keys, sealed with the secret
@@ -76,6 +77,7 @@ func All() []Space {
 		{Name: PSA},
 		{Name: Public},
 		{Name: Purge, Overwritten: true, Unsaved: true},
+		{Name: Quota, Overwritten: true},
 		{Name: Record},
 		{Name: Removed, Overwritten: true},
 		{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},

@@ -286,6 +286,12 @@ func TestTenantsAndQuotas(t *testing.T) {
 	if err := r.put(limited, "c", "small"); !strings.Contains(fmt.Sprint(err), "over quota") {
 		t.Errorf("an account with a quota enlarges the shared files: %v", err)
 	}
+	must(t, r.put(tenant, "c", "removed above the quota"))
+	lowered := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
+		MaxBytes: 1})
+	root, end, err := r.Begin(lowered)
+	must(t, err)
+	must(t, errors.Join(root.GetDirectory().Unlink("c"), end()(lowered)))
 	r.expect(ctx, "a")
 	r.expect(tenant, "a b")
 

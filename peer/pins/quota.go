@@ -3,11 +3,11 @@ package pins
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -26,12 +26,18 @@ const (
 	sizeBatch = 256
 )
 
-// checkQuota returns a QuotaError if bytes exceeds the whole quota of the owner of ctx.
+// checkQuota returns a QuotaError if bytes exceeds the whole quota of the owner of ctx, and all
+// content that they could replace.
 func (p *Pinset) checkQuota(ctx context.Context, bytes uint64) error {
-	if a := consensus.OwnerOf(ctx); a.MaxBytes > 0 && bytes > a.MaxBytes {
-		return p.o.Consensus.OverBytes(a, bytes)
+	a := consensus.OwnerOf(ctx)
+	if a.MaxBytes == 0 || bytes <= a.MaxBytes {
+		return nil
 	}
-	return nil
+	usage, err := p.o.Consensus.Usage(consensus.WithStale(ctx), a.Name)
+	if err != nil || bytes <= usage.Bytes {
+		return err
+	}
+	return p.o.Consensus.OverBytes(a, bytes)
 }
 
 // settleSizes measures pins that count toward a quota but were committed with an unknown size,
@@ -39,7 +45,8 @@ func (p *Pinset) checkQuota(ctx context.Context, bytes uint64) error {
 func (p *Pinset) settleSizes(ctx context.Context) error {
 	for {
 		began := time.Now()
-		if err := p.settleAll(ctx); err != nil && ctx.Err() == nil {
+		err := errors.Join(p.settleAll(ctx), p.correctAll(ctx))
+		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not measure some pins; retrying", "error", err)
 		}
 		if !pause.For(ctx, max(sizeRound, sizeShare*time.Since(began))) {
@@ -55,76 +62,94 @@ func (p *Pinset) settleAll(ctx context.Context) error {
 			return err
 		}
 		after = cids[len(cids)-1]
-		ops, err := p.sizeOps(ctx, cids)
-		if err != nil {
+		if err := p.settle(ctx, cids); err != nil {
 			return err
-		}
-		done, err := p.o.Consensus.Commit(ctx, ops...)
-		if err != nil {
-			return err
-		}
-		for i, err := range done.Errs {
-			if errors.Is(err, consensus.ErrOverBytes) {
-				p.o.Logger.Info("removed a pin that exceeds its account's quota", "cid",
-					ops[i].Pin.Cid, "bytes", ops[i].Bytes)
-			}
 		}
 	}
 }
 
-// sizeOps returns the operations that set the sizes of pins. It measures the pins for which this
-// peer is responsible. It also reports running fetches that are already too large.
-func (p *Pinset) sizeOps(ctx context.Context, cids []api.Cid) (ops []pinset.Op, err error) {
-	fetching := make(map[cid.Cid]uint64) // bytes so far, of pins that are not held yet
-	err = p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
-		func(pin api.PinInfo, fetched pinstatus.Progress) error {
-			fetching[pin.Cid.Cid] = fetched.Bytes
-			return nil
-		}, func(api.Cid) error { return nil })
+// settle sets the sizes of the pins for which this peer is responsible, and of running fetches that
+// are already too large.
+func (p *Pinset) settle(ctx context.Context, cids []api.Cid) error {
+	fetching, err := p.fetching(ctx, cids)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	var ops []pinset.Op
+	var claims [][]pinset.Claim // of each operation's pin
 	for _, c := range cids {
-		pin, err := p.o.Consensus.Local().Get(ctx, c)
-		if errors.Is(err, state.ErrNotFound) {
-			continue
-		}
+		entry, err := p.o.Consensus.Local().Entry(ctx, c)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		most, err := p.allowance(ctx, c)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		bytes, unsettled := fetching[c.Cid]
-		known := bytes > most
-		if !unsettled && reconcile.IdleStatus(pin, p.o.ID) == api.TrackerStatusPinned && p.measures(pin) {
-			bytes, known, err = p.o.Node.Size(ctx, pin, 0)
-		}
-		if known && err == nil {
-			ops = append(ops, pinset.SettleOp(c, bytes))
+		bytes, whole, err := p.measure(ctx, entry.Pin, fetching)
+		if err == nil && (whole || bytes > most) { // the next round retries after an error
+			ops, claims = append(ops, pinset.SettleOp(c, bytes)), append(claims, entry.Claims)
 		}
 	}
-	return ops, nil
+	done, err := p.o.Consensus.Commit(ctx, ops...)
+	if err != nil {
+		return err
+	}
+	var refused []pinset.Op
+	for i, err := range done.Errs {
+		if errors.Is(err, consensus.ErrOverBytes) {
+			p.o.Logger.Info("removed a pin that exceeds its account's quota", "cid",
+				ops[i].Pin.Cid, "bytes", ops[i].Bytes)
+			refused = append(refused, refusals(claims[i], func(pinset.Claim) bool { return true })...)
+		}
+	}
+	_, err = p.o.Consensus.Commit(ctx, refused...)
+	return err
+}
+
+// fetches has the bytes fetched so far, for pins that this peer does not hold yet.
+type fetches map[cid.Cid]uint64
+
+func (p *Pinset) fetching(ctx context.Context, cids []api.Cid) (fetches, error) {
+	found := make(fetches)
+	err := p.o.Reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
+		func(pin api.PinInfo, fetched pinstatus.Progress) error {
+			found[pin.Cid.Cid] = fetched.Bytes
+			return nil
+		}, func(api.Cid) error { return nil })
+	return found, err
+}
+
+// measure returns the size of a pin if this peer is responsible for it and has all its blocks.
+// Otherwise whole is false, and bytes is a lower bound.
+func (p *Pinset) measure(ctx context.Context, pin api.Pin,
+	fetching fetches) (bytes uint64, whole bool, err error) {
+	if bytes, running := fetching[pin.Cid.Cid]; running || !pin.Defined() {
+		return bytes, false, nil
+	}
+	if reconcile.IdleStatus(pin, p.o.ID) != api.TrackerStatusPinned || !p.measures(pin) {
+		return 0, false, nil
+	}
+	return p.o.Node.Size(ctx, pin, 0)
 }
 
 // allowance returns the bytes that are left in the account of a pin without a size.
 func (p *Pinset) allowance(ctx context.Context, c api.Cid) (uint64, error) {
-	const all = ^uint64(0)
 	counted, err := p.o.Consensus.Counted(c)
 	open := slices.IndexFunc(counted, func(c pinset.Counted) bool { return !c.Settled })
 	if err != nil || open < 0 {
-		return all, err
+		return math.MaxUint64, err
 	}
 	usage, err := p.o.Consensus.Usage(consensus.WithStale(ctx), counted[open].Account)
-	switch {
-	case err != nil, usage.MaxBytes == 0:
-		return all, err
-	case usage.Bytes > usage.MaxBytes:
-		return 0, nil
-	default:
-		return usage.MaxBytes - usage.Bytes, nil
+	return roomOf(usage), err
+}
+
+// roomOf returns the bytes that are left in an account.
+func roomOf(usage pinset.Account) uint64 {
+	if usage.MaxBytes == 0 {
+		return math.MaxUint64
 	}
+	return usage.MaxBytes - min(usage.Bytes, usage.MaxBytes)
 }
 
 // measures reports whether this peer should measure a pin that it holds. That is the leader, or

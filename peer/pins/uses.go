@@ -136,11 +136,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue
 		}
-		op := next.Counting(nil)[0] // for the accounts of its claims
-		if more[c] < 0 {
-			op = op.Releasing()
-		}
-		ops = append(ops, op)
+		ops = append(ops, next.Counting(nil)...) // for the accounts of its claims
 	}
 	return ops, nil
 }

@@ -208,5 +208,9 @@ func (d *draft) remove(r record, successor api.Cid) error {
 	on.ended, on.successor = append(on.ended, r.request), successor
 	d.ops = append(d.ops, pinset.DelValueOp(r.key()).IfRevision(r.revision),
 		pinset.DelValueOp(r.indexKey()))
-	return nil
+	refusal, err := d.refused.Get(d.ctx, r.owner())
+	if refusal.Revision != 0 {
+		d.ops = append(d.ops, d.refused.Delete(refusal))
+	}
+	return err
 }

@@ -127,9 +127,13 @@ func (d *draft) claim(on *cidDraft, r request) (err error) {
 
 // restore adds the missing claims of all requests for a CID. They are missing if the pin was
 // removed through another API, or if an earlier build made the requests. It also rewrites the
-// records, so that deleting a request concurrently causes a conflict.
+// records, so that deleting a request concurrently causes a conflict. A request that a quota has
+// refused gets no claim.
 func (d *draft) restore(on *cidDraft) error {
 	err := d.eachRecord(d.ctx, query{cids: []api.Cid{on.Cid}}, each(func(r record) error {
+		if refusal, err := d.refused.Get(d.ctx, r.owner()); err != nil || refusal.Revision != 0 {
+			return err
+		}
 		r, err := r.whole()
 		if err == nil && !slices.ContainsFunc(on.ended, func(e request) bool { return e.id == r.id }) {
 			err = d.store(r.request, r.revision)

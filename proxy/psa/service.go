@@ -62,13 +62,16 @@ type Service struct {
 	logger  *slog.Logger
 	headers map[string][]string
 	notes   records.Table[[]byte] // by CID, see waitSpace
+	refused records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
 	orphans orphans
 }
 
 // New returns a pinning service.
 func New(o Options) *Service {
 	return &Service{state: o.State, cluster: o.Cluster, logger: o.Logger, headers: o.HTTPHeaders,
-		notes: records.Table[[]byte]{State: o.State, Prefix: waitSpace, Codec: records.Bytes()}}
+		notes: records.Table[[]byte]{State: o.State, Prefix: waitSpace, Codec: records.Bytes()},
+		refused: records.Table[[]byte]{State: o.State, Prefix: consensus.RefusedKeys,
+			Codec: records.Bytes()}}
 }
 
 type route struct {
@@ -190,7 +193,7 @@ func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := tracker.load(ctx, found.pin.Cid); err != nil {
+	if err := tracker.load(ctx, found.request); err != nil {
 		return nil, err
 	}
 	return tracker.showOne(ctx, found)

@@ -94,17 +94,26 @@ type tracker struct {
 	pins consensus.Pins
 	// unheld has the CIDs that are not known to be held. An outcome is empty until ask sets it.
 	unheld map[api.Cid]outcome
+	// overQuota has the owners of the requests that a quota has refused. Others may hold their CIDs.
+	overQuota map[string]bool
 }
 
 // newTracker returns a tracker that sees all changes that were acknowledged before the call. With
 // the returned context, further reads see them too, without another query to the leader.
 func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, error) {
 	pins, err := s.state.Pins(ctx)
-	return consensus.WithStale(ctx), &tracker{s, pins, make(map[api.Cid]outcome)}, err
+	return consensus.WithStale(ctx), &tracker{s, pins, make(map[api.Cid]outcome),
+		make(map[string]bool)}, err
 }
 
-// load loads the state of one CID.
-func (t *tracker) load(ctx context.Context, c api.Cid) error {
+// load loads the state of one request.
+func (t *tracker) load(ctx context.Context, r request) error {
+	refusal, err := t.refused.Get(ctx, r.owner())
+	if err != nil {
+		return err
+	}
+	t.overQuota[r.owner()] = refusal.Revision != 0
+	c := r.pin.Cid
 	note, failed := t.notes.Get(ctx, c.String())
 	pinned, err := t.pins.Has(ctx, c)
 	if !pinned {
@@ -117,6 +126,13 @@ func (t *tracker) load(ctx context.Context, c api.Cid) error {
 
 // loadAll loads the state of all CIDs.
 func (t *tracker) loadAll(ctx context.Context) error {
+	refusals, err := t.refused.All(ctx)
+	if err != nil {
+		return err
+	}
+	for _, refusal := range refusals {
+		t.overQuota[refusal.ID] = true
+	}
 	gone, err := t.orphansNow(ctx)
 	if err != nil {
 		return err
@@ -152,6 +168,10 @@ func (t *tracker) ask(ctx context.Context, requests []record) error {
 
 // outcome returns the outcome of a request, after ask.
 func (t *tracker) outcome(r record) outcome {
+	if len(t.overQuota) > 0 && t.overQuota[r.owner()] {
+		return outcome{statusFailed, map[string]string{"status_details": "the content exceeds the " +
+			"account's quota (max_bytes); make room, and request it again"}}
+	}
 	if o, ok := t.unheld[r.pin.Cid]; ok {
 		return o
 	}

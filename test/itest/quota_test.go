@@ -259,6 +259,7 @@ func TestQuotaOfWhatIsFetched(t *testing.T) {
 	}
 	c.fetchOverQuota(t, large)
 	c.As(adminToken)
+	c.secondClaims(t)
 }
 
 // fetchOverQuota pins a DAG with a missing block and one of 900 bytes, which exceeds the quota. The

@@ -47,7 +47,7 @@ func laterQuota(t *testing.T, c *cluster, _ user) {
 	} {
 		c.do(t, u, r.line, r.body)
 	}
-	status(t, "a copy", c.ask(t, u, "PUT /early/copy", "", "X-Amz-Copy-Source: early/kept"), "507")
+	status(t, "other content", c.ask(t, u, "PUT /early/more", content+"more"), "507")
 	must(expire(t, u, new("early"), "old"))(t)
 	itest.Eventually(t, 30*time.Second, func() error {
 		if !strings.HasPrefix(c.ask(t, u, "GET /early/old", ""), "404") {

@@ -1,0 +1,190 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// bill is a call with its charges, and with the operations that keep the accounts right.
+type bill struct {
+	ops   []pinset.Op // the caller's
+	extra []pinset.Op // these come first in the call
+	of    []int       // for each extra operation, the index of the one that needs it
+}
+
+// precede adds an operation that the caller's operation i needs.
+func (b *bill) precede(i int, op pinset.Op) {
+	b.extra = append(b.extra, op)
+	b.of = append(b.of, i)
+}
+
+// results returns the results of the caller's operations, from those of the whole call.
+func (b *bill) results(errs []error) []error {
+	own := errs[len(b.extra):]
+	for i, err := range errs[:len(b.extra)] {
+		if err != nil && !errors.Is(err, ErrNotApplied) {
+			own[b.of[i]] = err
+		}
+	}
+	return own
+}
+
+// charge charges the pins among the operations to the payer of ctx, if it has a quota.
+func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*bill, error) {
+	b, payer := &bill{ops: slices.Clone(ops)}, PayerOf(ctx)
+	changes := make(map[int]pinChange)
+	frees := false
+	for i, op := range ops {
+		frees = frees || op.Kind == pinset.OpUnpin
+		if op.Kind != pinset.OpPin || !payer.Limited() && !op.Recounts() {
+			continue
+		}
+		change, err := c.changeOf(ctx, op, payer.Name)
+		if err != nil {
+			return nil, err
+		}
+		if err := c.noteUnsettled(b, i, change); err != nil {
+			return nil, err
+		}
+		frees = frees || change.releases()
+		if payer.Limited() && !change.releases() {
+			changes[i] = change
+		}
+	}
+	if atomic && frees && len(changes) > 0 {
+		usage, err := c.machine.Account(payer.Name)
+		if err != nil {
+			return nil, err
+		}
+		payer = payer.atLeast(usage)
+	}
+	for i := range ops {
+		if change, ok := changes[i]; ok {
+			c.chargePin(ctx, b, i, change, payer, atomic)
+		}
+	}
+	return b, nil
+}
+
+// atLeast raises the limits of an account that exceeds them to its usage. It can then replace
+// content with less, but not with more.
+func (o Owner) atLeast(usage pinset.Account) Owner {
+	if o.MaxPins > 0 {
+		o.MaxPins = max(o.MaxPins, usage.Pins)
+	}
+	if o.MaxBytes > 0 {
+		o.MaxBytes = max(o.MaxBytes, usage.Bytes)
+	}
+	return o
+}
+
+// noteUnsettled makes the charges provisional that a recount settles without a size.
+func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
+	if !change.op.Recounts() {
+		return nil
+	}
+	notes, err := c.provisionalOps(change.op.Pin.Cid, change.counted)
+	for _, op := range notes {
+		b.precede(i, op)
+	}
+	return err
+}
+
+// chargePin charges the operation i of a bill.
+func (c *Consensus) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner,
+	atomic bool) {
+	op := b.ops[i]
+	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
+	measured := payer.MaxBytes > 0 && c.opts.PinSize != nil && change.needsSize()
+	if measured {
+		charge.Bytes, charge.Known = c.opts.PinSize(ctx, op.Pin, payer.MaxBytes)
+	}
+	stale := change.keepsCharge()
+	switch {
+	case !measured, stale && charge.Known && charge.Bytes <= change.own.Bytes:
+	case stale && charge.Known && atomic:
+		var drop pinset.Op
+		drop, op = op.Recharging(payer.Name)
+		b.precede(i, drop)
+	case stale, op.Recounts() && !charge.Known:
+		b.precede(i, noteProvisional(op.Pin.Cid, payer.Name))
+	}
+	op.Bytes = charge.Bytes
+	b.ops[i] = op.WithCharge(charge)
+}
+
+// pinChange is the effect of an operation on the pin that this peer has applied, for one account.
+type pinChange struct {
+	op          pinset.Op
+	account     string
+	old         pinset.Entry
+	counted     []pinset.Counted
+	own         pinset.Counted // the account's charge; zero if there is none
+	provisional bool           // own lacks the size, although it is settled
+}
+
+func (c *Consensus) changeOf(ctx context.Context, op pinset.Op, account string) (pinChange, error) {
+	change := pinChange{op: op, account: account}
+	var err error
+	if change.old, err = c.machine.Entry(ctx, op.Pin.Cid); err != nil || !change.old.Pin.Defined() {
+		return change, err
+	}
+	if change.counted, err = c.machine.Counted(op.Pin.Cid); err != nil {
+		return change, err
+	}
+	for _, counted := range change.counted {
+		if counted.Account == account {
+			change.own = counted
+			change.provisional, err = c.isProvisional(ctx, op.Pin.Cid, account)
+		}
+	}
+	return change, err
+}
+
+// gains reports whether the account gets its first claim, or its first recursive one.
+func (c pinChange) gains() bool { return c.depth(c.op.Claims()) > c.depth(c.old.Claims) }
+
+// depth returns how much of the content the account's claims need: 0 for none, 1 for the root, and
+// 2 for all of it.
+func (c pinChange) depth(claims []pinset.Claim) (depth int) {
+	for _, claim := range claims {
+		switch {
+		case AccountOf(claim) != c.account:
+		case claim.Pin.Mode == api.PinModeRecursive:
+			return 2
+		default:
+			depth = 1
+		}
+	}
+	return depth
+}
+
+// releases reports whether the account only gives up claims, or claims content that it has had
+// since before its quota. No quota may refuse that, so it gets no charge.
+func (c pinChange) releases() bool {
+	return c.op.Recounts() && !c.gains() &&
+		(c.own.Account == "" || len(c.op.Claims()) < len(c.old.Claims))
+}
+
+// needsSize reports whether the operation may change the bytes that the account pays for.
+func (c pinChange) needsSize() bool {
+	switch {
+	case !c.old.Pin.Defined(), c.old.Pin.Mode != c.op.Pin.Mode:
+		return true
+	case c.own.Account == "":
+		return c.op.Recounts()
+	default:
+		return !c.own.Settled || c.provisional || c.gains()
+	}
+}
+
+// keepsCharge reports whether the state machine would leave the account's bytes as they are,
+// whatever size the operation brings.
+func (c pinChange) keepsCharge() bool {
+	return c.own.Account != "" && (c.op.Recounts() || c.own.Settled && c.old.Pin.Mode == c.op.Pin.Mode)
+}

@@ -1,0 +1,95 @@
+package consensus
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// The state machine waits for the size of a pin only while the pin has one claim, because it
+// removes the whole pin if that is too large. With more claims it settles unknown sizes at 0 bytes.
+// A value marks each such charge as provisional, until a peer has measured the pin and corrected
+// the charge.
+
+const (
+	// provisionalKeys is followed by a hash of the value, which is a CID, a space and an account.
+	provisionalKeys = space.Quota + "/provisional/"
+	// RefusedKeys is followed by the owner of a request's claim that a quota has removed. The value
+	// is empty.
+	RefusedKeys = space.Quota + "/refused/"
+)
+
+// Provisional is a charge that may lack the size of its pin.
+type Provisional struct {
+	Cid     api.Cid
+	Account string
+	note    pinset.Value
+}
+
+// Done returns the operation that marks the charge as final, unless it was marked again meanwhile.
+func (p Provisional) Done() pinset.Op {
+	return pinset.DelValueOp(p.note.Key).IfRevision(p.note.Revision)
+}
+
+// Provisionals returns up to limit provisional charges that this peer has applied. They follow
+// after, which is zero for the first ones.
+func (c *Consensus) Provisionals(ctx context.Context, after Provisional,
+	limit int) ([]Provisional, error) {
+	from := max(provisionalKeys, after.note.Key+"\x00")
+	notes, err := c.machine.ValuesBetween(ctx, from, provisionalKeys+"\x7f", limit)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]Provisional, len(notes))
+	for i, note := range notes {
+		text, account, _ := strings.Cut(string(note.Data), " ")
+		pinned, err := api.DecodeCid(text)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", note.Key, err)
+		}
+		all[i] = Provisional{Cid: pinned, Account: account, note: note}
+	}
+	return all, nil
+}
+
+// noteProvisional returns the operation that marks an account's charge for a pin as provisional.
+func noteProvisional(c api.Cid, account string) pinset.Op {
+	data := []byte(c.String() + " " + account)
+	return pinset.SetValueOp(fmt.Sprintf("%s%x", provisionalKeys, sha256.Sum256(data)), data)
+}
+
+func (c *Consensus) isProvisional(ctx context.Context, pinned api.Cid,
+	account string) (bool, error) {
+	_, err := c.machine.Value(ctx, noteProvisional(pinned, account).Value.Key)
+	if errors.Is(err, state.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// provisionalOps returns the operations that mark the unsettled charges of a pin as provisional,
+// for accounts with a limit on bytes.
+func (c *Consensus) provisionalOps(pinned api.Cid, counted []pinset.Counted) ([]pinset.Op, error) {
+	var ops []pinset.Op
+	for _, charge := range counted {
+		if charge.Settled {
+			continue
+		}
+		usage, err := c.machine.Account(charge.Account)
+		if err != nil {
+			return nil, err
+		}
+		if usage.MaxBytes > 0 {
+			ops = append(ops, noteProvisional(pinned, charge.Account))
+		}
+	}
+	return ops, nil
+}

@@ -1,0 +1,131 @@
+package pins
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// correctAll corrects the provisional charges whose size this peer knows. It continues after a
+// failure.
+func (p *Pinset) correctAll(ctx context.Context) (failed error) {
+	for after := (consensus.Provisional{}); ; {
+		open, err := p.o.Consensus.Provisionals(ctx, after, sizeBatch)
+		if err != nil || len(open) == 0 {
+			return errors.Join(failed, err)
+		}
+		after = open[len(open)-1]
+		cids := make([]api.Cid, len(open))
+		for i, charge := range open {
+			cids[i] = charge.Cid
+		}
+		fetching, err := p.fetching(ctx, cids)
+		if err != nil {
+			return errors.Join(failed, err)
+		}
+		for _, charge := range open {
+			failed = errors.Join(failed, p.correct(ctx, charge, fetching))
+		}
+	}
+}
+
+// correct charges the size of a pin to an account, or removes its claims if it has no room. Other
+// accounts keep theirs.
+func (p *Pinset) correct(ctx context.Context, open consensus.Provisional, fetching fetches) error {
+	ctx = consensus.WithMaintenance(consensus.WithStale(ctx))
+	entry, paid, due, err := p.chargeOf(ctx, open)
+	if err != nil {
+		return err
+	}
+	if !due {
+		return records.Commit(ctx, p.o.Consensus, open.Done())
+	}
+	usage, err := p.o.Consensus.Usage(ctx, open.Account)
+	if err != nil {
+		return err
+	}
+	usage.Bytes -= min(paid, usage.Bytes)
+	bytes, whole, err := p.measure(ctx, entry.Pin, fetching)
+	if err != nil {
+		return err
+	}
+	tooLarge := bytes > max(paid, roomOf(usage))
+	switch unpaid := unpaidClaims(open.Account, paid); {
+	case tooLarge && slices.ContainsFunc(entry.Claims, unpaid):
+		return p.refuseClaims(ctx, entry, unpaid, bytes)
+	case !whole:
+		return nil
+	case bytes <= paid:
+		return records.Commit(ctx, p.o.Consensus, open.Done())
+	case tooLarge: // the claims of names and buckets stay, and count beyond the limit
+		usage.MaxBytes = usage.Bytes + bytes
+	}
+	drop, add := entry.Op().Recharging(open.Account)
+	return records.Commit(ctx, p.o.Consensus, open.Done(), drop, add.WithCharge(
+		pinset.Charge{Account: open.Account, MaxBytes: usage.MaxBytes, Bytes: bytes, Known: true}))
+}
+
+// chargeOf returns the pin of a provisional charge and the bytes that count so far. due is false if
+// the account has no claim left that could need more.
+func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
+	entry pinset.Entry, paid uint64, due bool, err error) {
+	if entry, err = p.o.Consensus.Local().Entry(ctx, open.Cid); err != nil {
+		return entry, 0, false, err
+	}
+	counted, err := p.o.Consensus.Counted(open.Cid)
+	if err != nil {
+		return entry, 0, false, err
+	}
+	i := slices.IndexFunc(counted, func(c pinset.Counted) bool { return c.Account == open.Account })
+	if i < 0 || !counted[i].Settled { // settleAll measures an unsettled one
+		return entry, 0, false, nil
+	}
+	paid = counted[i].Bytes
+	return entry, paid, slices.ContainsFunc(entry.Claims, func(c pinset.Claim) bool {
+		return exceedsPaid(c, open.Account, paid)
+	}), nil
+}
+
+// exceedsPaid reports whether a claim of an account may need more than the bytes that it has paid.
+// Any bytes cover a direct claim.
+func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
+	return c.Account == account && (paid == 0 || c.Pin.Mode == api.PinModeRecursive)
+}
+
+// unpaidClaims selects the claims that an account loses if it has no room for a pin.
+func unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
+	return func(c pinset.Claim) bool {
+		return exceedsPaid(c, account, paid) && !isVersion(c) &&
+			!strings.HasPrefix(c.Owner, consensus.ForBucket)
+	}
+}
+
+// refuseClaims removes the selected claims, which exceed a quota with so many bytes.
+func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
+	refused func(pinset.Claim) bool, bytes uint64) error {
+	ops := append(refusals(entry.Claims, refused), p.TrimHolders(ctx, entry.Without(refused)).Op())
+	if err := records.Commit(ctx, p.o.Consensus, ops...); err != nil {
+		return err
+	}
+	p.o.Logger.Info("removed a claim that exceeds its account's quota", "cid", entry.Cid,
+		"bytes", bytes)
+	return nil
+}
+
+// refusals returns the operations that tell the pinning service which of its requests a quota has
+// refused.
+func refusals(claims []pinset.Claim, refused func(pinset.Claim) bool) (ops []pinset.Op) {
+	for _, c := range claims {
+		if refused(c) && strings.HasPrefix(c.Owner, consensus.ForRequest) {
+			ops = append(ops, pinset.SetValueOp(consensus.RefusedKeys+c.Owner, nil))
+		}
+	}
+	return ops
+}
