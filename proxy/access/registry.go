@@ -122,13 +122,13 @@ func (r *Registry) renew(ctx context.Context) error {
 func (r *Registry) cached() *snapshot { return r.known.Load().snapshot }
 
 // exist reports whether this peer has applied any credential. It does not wait for Serve, because
-// the first one must end open access immediately.
+// the first one must end open access immediately. So does a failed read.
 func (r *Registry) exist() bool {
 	if r.cached().exists {
 		return true
 	}
 	now, err := r.read(context.Background(), time.Time{})
-	return err == nil && now.exists
+	return err != nil || now.exists
 }
 
 // current returns credentials with all revocations that were acknowledged before the call.

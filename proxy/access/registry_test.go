@@ -1,6 +1,8 @@
 package access
 
 import (
+	"context"
+	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
 // All peers know a new token at once, and refuse it as soon as its revocation is acknowledged. The
@@ -189,4 +192,25 @@ func TestFirstCredentialClosesAtOnce(t *testing.T) {
 	late.want(http.StatusNotFound, "GET", "/id", "", "")
 	r.token("", `"admin"`)
 	late.want(http.StatusUnauthorized, "GET", "/id", "", "")
+}
+
+// damagedValues can no longer tell whether the credentials have changed.
+type damagedValues struct{ *sharedlog.Member }
+
+func (damagedValues) NextValues(context.Context, string, uint64) (uint64, error) {
+	return 0, io.ErrUnexpectedEOF
+}
+
+// A peer that cannot read the credentials does not take the cluster for an open one.
+func TestFailedReadIsNotOpen(t *testing.T) {
+	r := newRigs(t, 1, nil)[0]
+	registry, err := OpenRegistry(r.values, r, r.guard.logger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.token("", `"admin"`)
+	registry.values = damagedValues{r.values}
+	guard := New(Options{Registry: registry, Terms: Terms{Open: true}, Logger: r.guard.logger})
+	r.handler = guard.Wrap(http.NotFoundHandler(), Private)
+	r.want(http.StatusUnauthorized, "GET", "/pins", "", "")
 }
