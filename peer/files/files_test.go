@@ -239,6 +239,19 @@ func TestUploadIntoAReplacedTreeFails(t *testing.T) {
 	r.expect(ctx, "other own")
 }
 
+// The client must repeat an upload whose commit has a conflict, so it gets the same error.
+func TestUploadWithAConflictAsksForARetry(t *testing.T) {
+	r, ctx := newRig(t), t.Context()
+	root, commit, err := r.Join(ctx)
+	must(t, err)
+	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
+	must(t, r.another().put(ctx, "other", "two"))
+	if err := commit(ctx); !errors.Is(err, errReplaced) {
+		t.Errorf("got %v, want %v", err, errReplaced)
+	}
+	r.expect(ctx, "other")
+}
+
 func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 	r := newRig(t)
 	tenant := consensus.WithOwner(t.Context(),

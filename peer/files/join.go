@@ -7,12 +7,14 @@ import (
 
 	"github.com/ipfs/boxo/mfs"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
 // errReplaced reports that the tree was replaced during an upload into it.
 var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
-	"the leader changed during the upload, so its content is not in the files; try again"))
+	"the leader changed during the upload, or another change failed, so its content is not in the "+
+		"files; try again"))
 
 // Join lets a long upload add nodes to root concurrently with other changes. Each node is added
 // atomically. At the end the caller calls commit, which returns when all of them are acknowledged.
@@ -57,5 +59,9 @@ func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root) er
 	await := s.finish(ctx, w)
 	lock.Unlock(ctx)
 	s.giveTurn()
-	return await(ctx)
+	err = await(ctx)
+	if errors.Is(err, consensus.ErrConflict) { // only the client can repeat an upload
+		return errReplaced
+	}
+	return err
 }
