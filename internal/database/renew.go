@@ -1,13 +1,18 @@
 package database
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/underlay/underlay/internal/corrupt"
@@ -44,17 +49,21 @@ func check(dir string) error {
 	return errors.Join(corrupt.Of(readAll(dir, lock)), lock.Close())
 }
 
-// readAll reads every value, so that Pebble verifies all checksums.
+// readAll reads every value and every filter, so that Pebble verifies all checksums.
 func readAll(dir string, lock *pebble.Lock) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("read database %s: %v", dir, p)
 		}
 	}()
-	db, err := pebble.Open(dir, &pebble.Options{
+	filter := bloom.FilterPolicy(10) // any size reads the filters of all sizes
+	options := &pebble.Options{
 		ReadOnly: true, Lock: lock, Logger: silent{},
+		Filters:       map[string]pebble.FilterPolicy{filter.Name(): filter},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
-	})
+	}
+	options.EnsureDefaults()
+	db, err := pebble.Open(dir, options)
 	if err != nil {
 		return fmt.Errorf("open database %s: %w", dir, err)
 	}
@@ -71,7 +80,40 @@ func readAll(dir string, lock *pebble.Lock) (err error) {
 	if err = errors.Join(err, all.Error(), all.Close()); err != nil {
 		return fmt.Errorf("read database %s: %w", dir, err)
 	}
+	levels, err := db.SSTables()
+	if err != nil {
+		return fmt.Errorf("list the tables of database %s: %w", dir, err)
+	}
+	for _, table := range slices.Concat(levels...) {
+		file := filepath.Join(dir, table.BackingSSTNum.String()+".sst")
+		if err := readFilter(file, table.Smallest.UserKey, options.MakeReaderOptions()); err != nil {
+			return fmt.Errorf("read the filter of %s: %w", file, err)
+		}
+	}
 	return nil
+}
+
+// readFilter looks a key up in one table. Unlike a scan, that reads the table's filter.
+func readFilter(file string, key []byte, o sstable.ReaderOptions) error {
+	f, err := vfs.Default.Open(file)
+	if err != nil {
+		return err
+	}
+	readable, err := sstable.NewSimpleReadable(f)
+	if err != nil {
+		return errors.Join(err, f.Close())
+	}
+	table, err := sstable.NewReader(context.Background(), readable, o)
+	if err != nil {
+		return errors.Join(err, readable.Close())
+	}
+	defer table.Close()
+	keys, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return err
+	}
+	keys.SeekPrefixGE(key, key, 0)
+	return errors.Join(keys.Error(), keys.Close())
 }
 
 // silent drops Pebble's log lines during the check, because its result has the same information.

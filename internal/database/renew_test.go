@@ -1,6 +1,7 @@
 package database
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
 )
 
 func TestRenew(t *testing.T) {
@@ -129,6 +132,76 @@ func harmFiles(t *testing.T, dir string, harm func(string, []byte) []byte) {
 		}
 		if err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+// Only lookups read the filter of a table, so reading all values does not show its damage.
+func TestRenewWithADamagedFilter(t *testing.T) {
+	dir, options := filepath.Join(t.TempDir(), "data"), &pebble.Options{Logger: silent{}}
+	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+	db, err := pebble.Open(dir, options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(db.Set([]byte("key"), nil, nil), db.Flush(), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	log := slog.New(slog.DiscardHandler)
+	if err := Renew(dir, log); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(dir); err != nil {
+		t.Fatalf("the intact database: %v", err)
+	}
+	harmFiles(t, dir, func(file string, content []byte) []byte {
+		if strings.HasSuffix(file, ".sst") {
+			content[filterOffset(t, content)] ^= 1
+		}
+		return content
+	})
+	if err := Renew(dir, log); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(dir + ".damaged"); err != nil {
+		t.Errorf("the damaged database was not moved away: %v", err)
+	}
+}
+
+// filterOffset returns where the filter of a table begins.
+func filterOffset(t *testing.T, table []byte) uint64 {
+	t.Helper()
+	r, err := sstable.NewMemReader(table, sstable.ReaderOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	layout, err := r.Layout()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return layout.Filter[0].Offset
+}
+
+// The check of the filters accepts tables of every format, also those that only delete keys.
+func TestRenewKeepsIntactTables(t *testing.T) {
+	for _, format := range []pebble.FormatMajorVersion{pebble.FormatMinSupported,
+		pebble.FormatTableFormatV6, pebble.FormatNewest} {
+		dir := filepath.Join(t.TempDir(), "data")
+		options := &pebble.Options{Logger: silent{}, FormatMajorVersion: format,
+			DisableAutomaticCompactions: true}
+		options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+		db, err := pebble.Open(dir, options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a, b := []byte("a"), []byte("b")
+		if err := errors.Join(db.Set(a, b, nil), db.Flush(), db.DeleteRange(a, b, nil), db.Flush(),
+			db.Delete(b, nil), db.Flush(), db.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if err := check(dir); err != nil {
+			t.Errorf("format %s: %v", format, err)
 		}
 	}
 }
