@@ -95,18 +95,25 @@ func (l *Log) open() (*wal.WAL, error) {
 	if err := l.meta.removeUnallocated(); err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
-	vfs := l.opts.vfs
-	if vfs == nil {
-		vfs = fs.New()
+	if err := l.unsealTail(); err != nil && !isFull(err) { // then the first append retries it
+		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
 	w, err := wal.Open(l.opts.Dir,
 		wal.WithLogger(l.opts.Logger), wal.WithSegmentSize(l.opts.SegmentBytes),
 		wal.WithMetaStore(l.meta),
-		wal.WithSegmentFiler(segment.NewFiler(l.opts.Dir, vfs)))
+		wal.WithSegmentFiler(l.files()))
 	if err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
 	return w, nil
+}
+
+// files gives access to raft-wal's files.
+func (l *Log) files() *segment.Filer {
+	if l.opts.vfs != nil {
+		return segment.NewFiler(l.opts.Dir, l.opts.vfs)
+	}
+	return segment.NewFiler(l.opts.Dir, fs.New())
 }
 
 // Arm makes later failures fatal. Until then, they are returned to the caller that starts raft.

@@ -1,0 +1,85 @@
+package raftstore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
+)
+
+// copySlack is the free space in the copy of a file, so that copying does not seal it again.
+const copySlack = 64 << 10
+
+// unsealTail replaces the last file of the log with a copy that takes appends, if it is sealed.
+//
+// raft-wal seals a full file, and then lists the next one. A crash or a full disk in between leaves
+// a sealed file at the end, and raft-wal refuses every later append. The seal itself may be
+// incomplete, so the file cannot be listed as sealed.
+func (l *Log) unsealTail() error {
+	state, err := l.meta.Load(l.opts.Dir)
+	if err != nil || len(state.Segments) == 0 {
+		return err
+	}
+	last := len(state.Segments) - 1
+	tail, files := state.Segments[last], l.files()
+	from, err := files.RecoverTail(tail)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // raft-wal creates it
+	}
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	if sealed, _, err := from.Sealed(); err != nil || !sealed {
+		return err
+	}
+	stat, err := os.Stat(filepath.Join(l.opts.Dir, segment.FileName(tail)))
+	if err != nil {
+		return err
+	}
+	entries, err := readEntries(from, tail.MinIndex)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", segment.FileName(tail), err)
+	}
+	tail.ID, tail.BaseIndex = state.NextSegmentID, tail.MinIndex
+	indexBytes := 4 * len(entries) // a torn seal may lack them
+	tail.SizeLimit = uint32(stat.Size()) + uint32(indexBytes) + copySlack
+	if err := writeSegment(files, tail, entries); err != nil {
+		return fmt.Errorf("write %s: %w", segment.FileName(tail), err)
+	}
+	state.Segments = append(slices.Clone(state.Segments[:last]), tail)
+	state.NextSegmentID++
+	return l.meta.CommitState(state) // raft-wal deletes the old file, which is no longer listed
+}
+
+// readEntries returns the complete entries of the last file, from an index on.
+func readEntries(from types.SegmentWriter, first uint64) ([]types.LogEntry, error) {
+	var entries []types.LogEntry
+	for index := first; index <= from.LastIndex(); index++ {
+		data, err := from.GetLog(index)
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, types.LogEntry{Index: index, Data: slices.Clone(data.Bs)})
+		data.Close()
+	}
+	return entries, nil
+}
+
+// writeSegment creates a file of the log with its entries, and syncs it.
+func writeSegment(files *segment.Filer, info types.SegmentInfo, entries []types.LogEntry) error {
+	// An earlier attempt may have left a part of it.
+	if err := files.Delete(info.BaseIndex, info.ID); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	to, err := files.Create(info)
+	if err != nil {
+		return err
+	}
+	return errors.Join(to.Append(entries), to.Close())
+}
