@@ -2,12 +2,8 @@ package consensus
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
-
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -106,86 +102,4 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		eventually(t, m.disk.hasRoom)
 	}
 	mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
-}
-
-// This test needs FULL_DISK_DIR, a directory on a small file system. It fills that to the last
-// byte, in spite of the reserve, first on the leader and then on a follower.
-func TestReallyFullDisk(t *testing.T) {
-	small := os.Getenv("FULL_DISK_DIR")
-	if small == "" {
-		t.Skip("FULL_DISK_DIR is not set")
-	}
-	n := 0
-	tc := startCluster(t, 3, func(o *Options) {
-		if n++; n == 1 {
-			o.Dir = filepath.Join(small, "peer")
-		}
-		// Switch the reserve off.
-		o.SegmentBytes, o.freeBytes = 1<<20, func(string) (int64, error) { return 1 << 40, nil }
-		o.SnapshotEntries, o.TrailingEntries = 200, 50
-		o.SnapshotInterval = 200_000_000
-	})
-	first := tc.peers[0]
-	for round, leads := range []bool{true, false, true} {
-		eventually(t, func() bool {
-			leader, _ := tc.leader()
-			if (leader == first) == leads {
-				return true
-			}
-			if err := leader.Handover(limit(t)); err != nil {
-				t.Error(err)
-			}
-			return false
-		})
-		ballast := filepath.Join(small, "ballast")
-		fillDisk(t, ballast)
-		acked := map[api.Cid]bool{}
-		for i := range 600 {
-			var ops []pinset.Op
-			for j := range 40 {
-				p := plainPin(round*100_000 + i*100 + j)
-				p.Name = "some name that takes space"
-				ops = append(ops, pinset.PinOp(p))
-			}
-			done, err := tc.peers[1+i%2].Commit(limit(t), ops...)
-			if err != nil {
-				t.Fatalf("round %d, call %d: %v, %+v", round, i, err, first.Status())
-			}
-			_ = done
-			acked[ops[0].Pin.Cid] = true
-		}
-		t.Logf("round %d: leader before %v, now %v; the full peer is %+v", round, leads,
-			tc.peers[1].Status().Leader == first.Status().ID, first.Status())
-		if pins, err := first.Pins(WithStale(t.Context())); err != nil {
-			t.Error(err)
-		} else if _, err := pins.Len(t.Context()); err != nil {
-			t.Error(err)
-		}
-		if err := os.Remove(ballast); err != nil {
-			t.Fatal(err)
-		}
-		mustCommit(t, first, pinset.PinOp(plainPin(900_000+round)))
-		for c := range acked {
-			if has, err := first.Local().Has(t.Context(), c); !has || err != nil {
-				t.Fatalf("an acknowledged pin is missing: %v", err)
-			}
-		}
-		tc.check()
-	}
-}
-
-// fillDisk writes until the disk is full.
-func fillDisk(t *testing.T, path string) {
-	t.Helper()
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for size := 1 << 20; size > 0; {
-		if _, err := f.Write(make([]byte, size)); err != nil {
-			size /= 2
-		}
-	}
-	_ = f.Sync()
-	_ = f.Close()
 }

@@ -1,0 +1,111 @@
+package consensus
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// smallDisk mounts a file system of 128 MiB until the test ends, and returns its directory.
+func smallDisk(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=128m")
+	if errors.Is(err, syscall.EPERM) {
+		t.Skip("needs root, to mount a file system")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
+}
+
+// A disk fills to the last byte, in spite of the reserve, on the leader and on a follower. The
+// others keep committing, and the peer catches up when it has room again.
+func TestReallyFullDisk(t *testing.T) {
+	small := smallDisk(t)
+	n := 0
+	tc := startCluster(t, 3, func(o *Options) {
+		if n++; n == 1 {
+			o.Dir = filepath.Join(small, "peer")
+		}
+		// Switch the reserve off.
+		o.SegmentBytes, o.freeBytes = 256<<10, func(string) (int64, error) { return 1 << 40, nil }
+		o.SnapshotEntries, o.TrailingEntries = 200, 50
+		o.SnapshotInterval = 200 * time.Millisecond
+	})
+	first := tc.peers[0]
+	for round, leads := range []bool{true, false, true} {
+		eventually(t, func() bool {
+			leader, _ := tc.leader()
+			if (leader == first) == leads {
+				return true
+			}
+			if err := leader.Handover(limit(t)); err != nil {
+				t.Error(err)
+			}
+			return false
+		})
+		ballast := filepath.Join(small, "ballast")
+		fillDisk(t, ballast)
+		acked := map[api.Cid]bool{}
+		for i := range 150 {
+			var ops []pinset.Op
+			for j := range 40 {
+				p := plainPin(round*100_000 + i*100 + j)
+				p.Name = "some name that takes space"
+				ops = append(ops, pinset.PinOp(p))
+			}
+			if _, err := tc.peers[1+i%2].Commit(limit(t), ops...); err != nil {
+				t.Fatalf("round %d, call %d: %v, %+v", round, i, err, first.Status())
+			}
+			acked[ops[0].Pin.Cid] = true
+		}
+		if full, other := first.Status(), tc.peers[1].Status(); full.LastIndex >= other.LastIndex {
+			t.Fatalf("round %d: the full disk has taken all entries: %+v", round, full)
+		}
+		if pins, err := first.Pins(WithStale(t.Context())); err != nil {
+			t.Error(err)
+		} else if _, err := pins.Len(t.Context()); err != nil {
+			t.Error(err)
+		}
+		if err := os.Remove(ballast); err != nil {
+			t.Fatal(err)
+		}
+		mustCommit(t, first, pinset.PinOp(plainPin(900_000+round)))
+		for c := range acked {
+			if has, err := first.Local().Has(t.Context(), c); !has || err != nil {
+				t.Fatalf("an acknowledged pin is missing: %v", err)
+			}
+		}
+		tc.check()
+	}
+}
+
+// fillDisk writes until the disk is full.
+func fillDisk(t *testing.T, path string) {
+	t.Helper()
+	f, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for size := 1 << 20; size > 0; {
+		if _, err := f.Write(make([]byte, size)); err != nil {
+			size /= 2
+		}
+	}
+	_ = f.Sync()
+	_ = f.Close()
+}
