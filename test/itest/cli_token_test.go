@@ -11,9 +11,6 @@ func TestCommandLineTokens(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	u := c.shell()
-	if out := u.run("", "token", "self"); strings.Contains(out.stderr, "does not support this") {
-		t.Skip("the peers do not support credentials")
-	}
 	open := append([]string(nil), u.env...)
 	admin := strings.TrimSpace(u.must("token", "create", "-q", "--scope=admin", "me"))
 	if out := u.run("", "pin", "ls"); out.code != 5 ||
