@@ -48,13 +48,13 @@ func (m *manual) whole() {
 func (m *manual) readme(p *page) {
 	h := m.laptop
 	p.skip("it needs the source or the Internet", "go install", "docker build", "make build",
-		"make test", "make check")
+		"make dev")
 	apt, _, _ := strings.Cut(p.take("apt install"), "\nsudo dnf")
 	h.sh(apt)
 	interrupt := h.terminal(p.take("underlay dev"))
 	h.await("sudo journalctl -u terminal", "gateway http")
 	for _, item := range p.rest() {
-		h.sh(item)
+		h.sh(strings.ReplaceAll(item, "bin/underlay", "underlay")) // the package has installed it
 	}
 	h.await("curl -fsSL http://127.0.0.1:8080/ipns/holiday/", "Holiday")
 	interrupt()
