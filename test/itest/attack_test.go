@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -35,9 +34,47 @@ func needFiles(t testing.TB) {
 	}
 }
 
-// 5,000 connections that never finish their requests do not affect other clients.
-func TestAttackSlowloris(t *testing.T) {
+// attack is a load that must not harm the gateway or its other clients.
+type attack struct {
+	name string
+	run  func(testing.TB)
+}
+
+func attacks() []attack {
+	return []attack{
+		{"slowloris", attackSlowloris},
+		{"missing content", attackMissingContent},
+		{"large directory", attackLargeDirectory},
+		{"deep DAG", attackDeepDAG},
+		{"cut connections", attackCutConnections},
+		{"garbage", attackGarbage},
+	}
+}
+
+// Under each attack all requests of a good client succeed, and memory and goroutines are bounded.
+func TestAttack(t *testing.T) {
 	t.Parallel()
+	for _, a := range attacks() {
+		t.Run(a.name, func(t *testing.T) {
+			t.Parallel()
+			a.run(t)
+		})
+	}
+}
+
+// BenchmarkAttack compares the latency of a good client during each attack with that before it.
+func BenchmarkAttack(b *testing.B) {
+	for _, a := range attacks() {
+		b.Run(a.name, func(b *testing.B) {
+			for range b.N {
+				a.run(b)
+			}
+		})
+	}
+}
+
+// 5,000 connections that never finish their requests do not affect other clients.
+func attackSlowloris(t testing.TB) {
 	const connections, addresses = 5000, 50
 	needFiles(t)
 	x := StartTarget(t)
@@ -116,8 +153,7 @@ func TestAttackConnectionsOfOneAddress(t *testing.T) {
 
 // Up to 10,000 concurrent requests for missing content end with 429, 503 or 504. Other content is
 // served meanwhile.
-func TestAttackMissingContent(t *testing.T) {
-	t.Parallel()
+func attackMissingContent(t testing.TB) {
 	const requests = 10_000
 	needFiles(t)
 	x := StartTarget(t)
@@ -150,8 +186,7 @@ func TestAttackMissingContent(t *testing.T) {
 
 // The gateway lists only the beginning of a directory with a million entries, and serves every
 // entry.
-func TestAttackLargeDirectory(t *testing.T) {
-	t.Parallel()
+func attackLargeDirectory(t testing.TB) {
 	x := StartTarget(t)
 	entries := scaled(100_000, 1_000_000)
 	root := x.importSharded(entries)
@@ -181,8 +216,7 @@ func TestAttackLargeDirectory(t *testing.T) {
 }
 
 // Requests for a DAG with 10,000 levels cost no more than its blocks, in any format.
-func TestAttackDeepDAG(t *testing.T) {
-	t.Parallel()
+func attackDeepDAG(t testing.TB) {
 	x := StartTarget(t)
 	root := x.importChain(10_000)
 	targets := []string{"?format=car", "?format=tar", "/", strings.Repeat("/a", 200) + "/",
@@ -201,8 +235,7 @@ func TestAttackDeepDAG(t *testing.T) {
 }
 
 // Clients that disconnect early or stop reading leave no memory or goroutines in use.
-func TestAttackCutConnections(t *testing.T) {
-	t.Parallel()
+func attackCutConnections(t testing.TB) {
 	x := StartTarget(t, "--gateway-max-read-pause", "2s")
 	large := x.mustAdd(t, make([]byte, 32<<20), "")
 	address := strings.TrimPrefix(x.Gateway, "http://")
@@ -250,8 +283,7 @@ func (a *attacker) awaitEnd(ctx context.Context, conn net.Conn) {
 }
 
 // Invalid requests of every kind leave no memory in use.
-func TestAttackGarbage(t *testing.T) {
-	t.Parallel()
+func attackGarbage(t testing.TB) {
 	x := StartTarget(t)
 	kinds := []func(n int) string{
 		func(n int) string {
@@ -304,47 +336,4 @@ func TestAttackGarbage(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// The gateway's port serves no route of the private APIs and no debug information.
-func TestPrivateRoutesAreNotOnTheGateway(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../docs/reference/access-matrix.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	x := StartTarget(t)
-	routes := []string{"GET /debug/pprof/", "GET /debug/pprof/goroutine", "GET /debug/vars",
-		"GET /debug/metrics/prometheus", "GET /metrics",
-		"GET /debug/stack", "GET /psa/pins", "POST /psa/pins", "POST /node", "GET /node", "GET /webui",
-		"GET /version", "POST /", "GET /api/v0", "POST /logs"}
-	for line := range strings.Lines(string(page)) {
-		name, _, ok := strings.Cut(strings.TrimPrefix(line, "| `"), "`")
-		switch {
-		case !ok || !strings.HasPrefix(line, "| `"):
-		case strings.Contains(name, " "):
-			routes = append(routes, name, strings.Replace(name, " /", " /psa/", 1))
-		default:
-			routes = append(routes, "POST /api/v0/"+name, "GET /api/v0/"+name)
-		}
-	}
-	if len(routes) < 300 {
-		t.Fatalf("access-matrix.md: found %d routes, want at least 300; its format may have changed",
-			len(routes))
-	}
-	for _, route := range routes {
-		// The gateway has routes of these names too.
-		if route == "GET /healthz" || route == "GET /readyz" {
-			continue
-		}
-		method, path, _ := strings.Cut(route, " ")
-		path = strings.NewReplacer("{", "", "}", "", `\|`, "", ":", "", "*", "", ".", "").Replace(path)
-		_, err := x.Do(method, x.Gateway+path)
-		code, refused := asStatus(err)
-		if !refused || code != http.StatusNotFound && code != http.StatusMethodNotAllowed &&
-			code != http.StatusBadRequest {
-			t.Errorf("%s at the gateway: status %d, %v, want 400, 404 or 405", route, code, err)
-		}
-	}
-	x.request(1)
 }

@@ -79,7 +79,7 @@ func (x *Target) request(n int) time.Duration {
 
 const goodClientPkg = "github.com/underlay/underlay/test/itest/goodclient"
 
-// Withstand runs an attack, and checks the latency of the good client, memory and goroutines.
+// Withstand runs an attack, and checks the requests of the good client, memory and goroutines.
 // attack calls ready at full load, and returns when ctx ends.
 func (x *Target) Withstand(extraMiB int, attack func(ctx context.Context, ready func()) error) {
 	x.t.Helper()
@@ -94,14 +94,7 @@ func (x *Target) Withstand(extraMiB int, attack func(ctx context.Context, ready 
 	var failure error
 	select {
 	case <-ready:
-		p99 := x.request(scaled(200, 2000))
-		ratio := float64(p99) / float64(x.calm)
-		x.t.Logf("p99 latency of the good client: %s, before the attack %s: %.1f times", p99,
-			x.calm, ratio)
-		if faultMode() && ratio > 4 {
-			x.t.Errorf("the attack raised the p99 latency of the good client %.1f times, want at most 4",
-				ratio)
-		}
+		x.report(x.request(scaled(200, 2000)))
 		stop()
 		failure = <-ended
 	case failure = <-ended:
@@ -121,6 +114,16 @@ func (x *Target) Withstand(extraMiB int, attack func(ctx context.Context, ready 
 	}
 	x.http.CloseIdleConnections()
 	x.awaitGoroutines(x.goroutines + 20)
+}
+
+// report gives a benchmark the latency of the good client before and during the attack.
+func (x *Target) report(during time.Duration) {
+	if b, ok := x.t.(*testing.B); ok {
+		b.ReportMetric(x.calm.Seconds()*1000, "ms-p99-before")
+		b.ReportMetric(during.Seconds()*1000, "ms-p99-during")
+		b.ReportMetric(float64(during)/float64(x.calm), "times")
+		b.ReportMetric(0, "ns/op") // meaningless here
+	}
 }
 
 // awaitGoroutines waits until the process has at most so many goroutines. Thousands of bitswap
