@@ -39,7 +39,7 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 	cd internal/tools/cluster && $(BUILD) -o $(CURDIR)/bin/ipfs-cluster-ctl github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
 
 test: build stock ## run the unit tests and the tests with real clusters
-	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects
+	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects test-week
 
 test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check and a moment of fuzzing
 	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check fuzz FUZZ='2 600'
@@ -48,7 +48,7 @@ test-more: build stock ## run the rest of make check: browsers, stock programs, 
 BROWSERS := ./test/uitest ./test/browser
 COMPARISONS := ./test/restdiff ./test/rpcdiff
 STOCK := ./test/stock ./test/monitoring
-CLUSTERS := ./test/itest ./test/s3test
+CLUSTERS := ./test/itest ./test/s3test ./test/week
 CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools)$$'
 # These have targets of their own.
 ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./bench
@@ -59,6 +59,8 @@ test-clusters:
 	$(TEST_PROGRAMS) -parallel $$(($(CORES) + 3)) -skip $(CLIENTS) ./test/itest
 test-objects:
 	$(TEST_PROGRAMS) -skip $(CLIENTS) ./test/s3test
+test-week:
+	$(TEST_PROGRAMS) -parallel 2 ./test/week
 test-units:
 	$(TEST) -p $$(($(CORES) / 2 + 1)) $(UNITS)
 test-browsers:
@@ -83,6 +85,7 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 
 fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, power cuts (UNDERLAY_SEED=n replays)
 	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 180m ./test/itest
+	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 90m ./test/week
 	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./consensus/...
 	internal/tools/fuzz.sh 600 7200
 

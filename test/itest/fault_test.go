@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -99,7 +97,7 @@ func (row faultRow) play(t *testing.T, c *Cluster, seed uint64) {
 }
 
 // faultMode reports whether the long versions of fault tests run, as in `make fault`.
-func faultMode() bool { return os.Getenv("UNDERLAY_FAULT") == "1" }
+func faultMode() bool { return FaultMode() }
 
 // scaled returns long in fault mode, else usual.
 func scaled(usual, long int) int {
@@ -110,18 +108,7 @@ func scaled(usual, long int) int {
 }
 
 // seed returns the seed of a randomised test, and logs how to reuse it.
-func seed(t testing.TB) uint64 {
-	t.Helper()
-	n := rand.Uint64()
-	if given := os.Getenv("UNDERLAY_SEED"); given != "" {
-		var err error
-		if n, err = strconv.ParseUint(given, 10, 64); err != nil {
-			t.Fatalf("UNDERLAY_SEED: %v", err)
-		}
-	}
-	t.Logf("replay with UNDERLAY_SEED=%d", n)
-	return n
-}
+func seed(t testing.TB) uint64 { t.Helper(); return Seed(t) }
 
 // outcome is the result of a request, as its client knows it.
 type outcome int

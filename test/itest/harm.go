@@ -1,0 +1,71 @@
+package itest
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// FaultMode reports whether the long versions of fault tests run, as in `make fault`.
+func FaultMode() bool { return os.Getenv("UNDERLAY_FAULT") == "1" }
+
+// Seed returns the seed of a randomised test, and logs how to reuse it.
+func Seed(t testing.TB) uint64 {
+	t.Helper()
+	n := rand.Uint64()
+	if given := os.Getenv("UNDERLAY_SEED"); given != "" {
+		var err error
+		if n, err = strconv.ParseUint(given, 10, 64); err != nil {
+			t.Fatalf("UNDERLAY_SEED: %v", err)
+		}
+	}
+	t.Logf("replay with UNDERLAY_SEED=%d", n)
+	return n
+}
+
+// As returns a client of the peer that sends a token with each request, or none if it is empty. It
+// has only the peer's name and addresses, so other goroutines may use it while the peer restarts.
+func (p *Peer) As(token string) *Peer {
+	other := &Peer{Name: p.Name, Gateway: p.Gateway, API: p.API, REST: p.REST, PSA: p.PSA, S3: p.S3,
+		http: newClient()}
+	if token != "" {
+		other.http.Transport = bearing{other.http.Transport, token}
+	}
+	return other
+}
+
+// RPCOn is NodeRPC for the peer with this name or ID.
+func (p *Peer) RPCOn(node, command string, args ...string) (string, error) {
+	body, _, err := p.callNode(node, command, args...)
+	return body, err
+}
+
+// RestartEmpty starts a peer that has ended with an empty disk, and waits until it has its new ID.
+func (c *Cluster) RestartEmpty(p *Peer) {
+	c.t.Helper()
+	if err := os.RemoveAll(filepath.Join(p.dir, "data")); err != nil {
+		c.t.Fatal(err)
+	}
+	c.Restart(p)
+	Eventually(c.t, 3*time.Minute, func() error {
+		status, err := p.consensus()
+		if err != nil {
+			return err
+		}
+		p.ID = status.ID
+		return nil
+	})
+}
+
+// Reconfigure changes a setting of a running peer. It does not wait until the peer has applied it.
+func (c *Cluster) Reconfigure(p *Peer, section, name string, value any) {
+	c.t.Helper()
+	changeSettings(c.t, p, func(settings map[string]any) { set(settings, section, name, value) })
+	if err := syscall.Kill(p.PID, syscall.SIGHUP); err != nil {
+		c.t.Fatalf("send SIGHUP to %s: %v", p.Name, err)
+	}
+}

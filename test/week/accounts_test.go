@@ -1,0 +1,136 @@
+package week
+
+import (
+	"fmt"
+	"net/http"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// accounts is the account itself: its usage, its quota, and the transfer of all its resources.
+type accounts struct {
+	stateless
+	*account
+}
+
+func newAccounts(a *account) feature { return &accounts{account: a} }
+
+func (f *accounts) steps() []step {
+	return []step{{2, f.toggleQuota}, {1, f.exceedQuota}, {1, f.give}, {3, f.omitCredential},
+		{2, func() { f.account.check(5) }}}
+}
+
+// toggleQuota leaves the account room for one more pin, or lifts that limit.
+func (f *accounts) toggleQuota() {
+	if f.tight() {
+		f.limit(plenty)
+	} else {
+		f.limit(len(f.claims()) + 1)
+	}
+}
+
+func (a *account) limit(pins int) {
+	a.admin.insist(fmt.Sprint("quota ", a.name, " ", pins), func(p peer) error {
+		return errorOf(p.api.ChangeAccount(p.ctx, a.name,
+			wire.AccountRequest{MaxPins: wire.Limit(uint64(pins))}))
+	})
+	a.maxPins = pins
+}
+
+// exceedQuota checks that a full quota refuses new content.
+func (f *accounts) exceedQuota() {
+	file := f.draw()
+	used := f.claims()
+	if len(used) == 0 || used[file.cid] != nil {
+		return
+	}
+	before := f.maxPins
+	f.limit(len(used))
+	f.expectRefusal("add-over-quota "+f.name+" "+file.cid, addFile(file), func(err error) bool {
+		return outcomeOf(err) == overQuota
+	})
+	has := featureOf[*pins](f.account).has(file.cid)
+	expect(f.caller, f.name+" has a claim on "+file.cid, false, has)
+	f.limit(before)
+}
+
+// omitCredential checks that no peer lets a client without a credential remove a pin.
+func (f *accounts) omitCredential() {
+	cid, ok := pick(f.worker, f.claims())
+	if !ok {
+		return
+	}
+	caller{f.worker, f.anonymous}.expectRefusal("unpin-without-credential "+cid,
+		func(p peer) error { return errorOf(p.api.Unpin(p.ctx, cid)) },
+		func(err error) bool { return statusOf(err) == http.StatusUnauthorized })
+}
+
+// expectRefusal repeats a write until it has a definite answer, which must be the right refusal.
+func (c caller) expectRefusal(what string, write func(peer) error, right func(error) bool) {
+	c.until(what, func() error {
+		through, err := c.try(write)
+		c.notef("%s through %s: %v", what, through, err)
+		if right(err) {
+			c.journal.count(what)
+			return nil
+		}
+		if o := outcomeOf(err); o != unsent && o != unknown && o != noRoom {
+			c.failf("%s through %s: want it refused for that reason, but it is %s (error: %v)", what,
+				through, o, err)
+		}
+		return err
+	})
+}
+
+// give transfers all resources to the worker's other account.
+func (f *accounts) give() {
+	to := f.partner()
+	if to.tight() {
+		to.limit(plenty)
+	}
+	f.admin.insist("give "+f.name+" "+to.name, func(p peer) error {
+		return errorOf(p.api.Give(p.ctx, f.name, to.name))
+	})
+	for i, from := range f.features {
+		from.giveTo(to.features[i])
+	}
+	f.account.check(0)
+	to.check(0)
+}
+
+func (f *accounts) holdings() []holding { return nil }
+
+func (f *accounts) check() {
+	var want wire.Usage
+	sizes := make(map[string]uint64)
+	for cid := range f.claims() {
+		sizes[cid] = f.admin.dagSize(cid)
+		want.Pins++
+		want.Bytes += sizes[cid]
+	}
+	usage := func(p peer) (wire.Usage, error) {
+		self, err := p.api.Self(p.ctx)
+		if self.Used == nil {
+			return wire.Usage{}, err
+		}
+		return *self.Used, err
+	}
+	what := fmt.Sprintf("the usage of %s, which has %v", f.name, sizes)
+	expect(f.caller, what+": its number of pins", want.Pins, func(p peer) (uint64, error) {
+		used, err := usage(p)
+		return used.Pins, err
+	})
+	// The size of content that a peer had to fetch is recorded in the background.
+	await(f.caller, what, want, usage)
+}
+
+// listUsage lists the accounts that have any usage.
+func listUsage(p peer) (lines []string, err error) {
+	all, err := p.api.Accounts(p.ctx)
+	for _, a := range all {
+		if a.Used != nil && *a.Used != (wire.Usage{}) {
+			lines = append(lines, fmt.Sprintf("%s %s %v %+v", a.Name, a.ID, a.Credentials, *a.Used))
+		}
+	}
+	return lines, err
+}

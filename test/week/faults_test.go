@@ -1,0 +1,243 @@
+package week
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/test/itest"
+)
+
+// fault strikes a cluster whose content has all its copies. It destroys one copy at most, so every
+// loss is the product's fault. All peers run again when it returns, but need not be ready.
+type fault func(*run)
+
+// kill kills a peer, and restarts it after a while.
+func kill(r *run) {
+	p := r.victim("kill", 50)
+	r.cluster.Kill(p)
+	r.outage(p)
+	r.cluster.Restart(p)
+}
+
+// wipe kills a peer, and restarts it with an empty disk.
+func wipe(r *run) {
+	p := r.victim("wipe", 30)
+	r.cluster.Kill(p)
+	r.outage(p)
+	r.cluster.RestartEmpty(p)
+}
+
+// freeze suspends a peer, which then goes on with an outdated view of the cluster.
+func freeze(r *run) {
+	p := r.victim("freeze", 70)
+	r.cluster.Pause(p)
+	defer r.cluster.Resume(p)
+	r.outage(p)
+}
+
+// victim returns the leader in so many of a hundred calls, and otherwise any peer. The workers
+// hurry meanwhile, so that the fault interrupts many requests.
+func (r *run) victim(fault string, leaderPercent int) *itest.Peer {
+	r.rush.Store(true)
+	defer r.rush.Store(false)
+	r.awaitSteps(10)
+	p := r.cluster.Peers[r.operator.choices.IntN(r.peers)]
+	leader := r.overview().Leader
+	if i := r.indexOf(leader); r.operator.chance(leaderPercent) && i >= 0 {
+		p = r.cluster.Peers[i]
+	}
+	r.journal.count("[" + fault + "]")
+	r.operator.notef("%s %s; it leads: %t", fault, p.Name, p.ID == leader)
+	return p
+}
+
+func (r *run) indexOf(id string) int {
+	return slices.IndexFunc(r.cluster.Peers, func(p *itest.Peer) bool { return p.ID == id })
+}
+
+func (r *run) overview() wire.Overview {
+	o, _ := ask(r.operator, "overview", func(p peer) (wire.Overview, error) {
+		return p.api.Overview(p.ctx)
+	})
+	return o
+}
+
+// outage keeps a peer down for one to five seconds. Its length is the fault, not a wait.
+func (r *run) outage(p *itest.Peer) {
+	r.down.Store(int64(r.indexOf(p.ID)))
+	defer r.down.Store(anyPeer)
+	pause.For(r.ctx, time.Duration(1000+r.operator.choices.IntN(4000))*time.Millisecond)
+	r.operator.notef("%s returns", p.Name)
+}
+
+const (
+	smallDisk = 400 << 10
+	// roomReports is the time in which all members learn that a peer is full.
+	roomReports = 15 * time.Second
+	// ampleRoom is more than a member needs to take over the pins of a full one.
+	ampleRoom = 5 << 30
+)
+
+// shrinkDisks leaves both holders of a new pin less room than the pin needs, until they have handed
+// it over. It also pins it again, which must not cost a copy.
+func shrinkDisks(r *run) {
+	o := r.operator
+	witness := o.newFile(r.noise(o.choices.Uint64(), smallDisk+1))
+	r.addThroughNextDue(witness)
+	full := r.holders(witness.cid)[:2] // a move may have added a third
+	r.shrunk.Store(true)
+	r.journal.count("[shrink]")
+	for _, p := range full {
+		o.notef("shrink the disk of %s, which holds %s", p.Name, witness)
+		r.cluster.Reconfigure(p, "storage", "max", fmt.Sprint(smallDisk, "B"))
+	}
+	r.awaitRoom(full, false)
+	pause.For(r.ctx, roomReports)
+	o.insist("rename-pin "+witness.cid, renamePin(witness.cid, "witness"))
+	r.awaitHandOver(witness.cid, full)
+	o.insist("collect all peers", collectAll)
+	o.expectServed("the pin of full peers", "/ipfs/"+witness.cid, witness)
+	for _, p := range full {
+		o.notef("enlarge the disk of %s", p.Name)
+		r.cluster.Reconfigure(p, "storage", "max", "90%")
+	}
+	r.awaitRoom(full, true)
+	r.awaitCopies(o, witness.cid)
+	o.insist("unpin "+witness.cid, func(p peer) error {
+		return allow(http.StatusNotFound, errorOf(p.api.Unpin(p.ctx, witness.cid)))
+	})
+}
+
+// addThroughNextDue makes the peer that will next look for pins to hand over a holder of a file.
+// Peers look once a minute from their start, so the choice shortens the test.
+func (r *run) addThroughNextDue(file *content) {
+	phase := func(p wire.PeerOverview) time.Duration {
+		return (time.Since(p.Started) + 3*time.Second) % time.Minute
+	}
+	next := slices.MaxFunc(r.overview().Peers, func(a, b wire.PeerOverview) int {
+		return cmp.Compare(phase(a), phase(b))
+	})
+	r.operator.only = r.indexOf(next.ID)
+	r.operator.insist("add "+file.cid, addFile(file))
+	r.operator.only = anyPeer
+}
+
+// holders returns the peers that a pin is assigned to.
+func (r *run) holders(cid string) (peers []*itest.Peer) {
+	status, through := ask(r.operator, "status of "+cid, statusOfPin(cid))
+	if len(status.Holders) < r.copies {
+		r.operator.failf("holders of %s: want %d, but %s shows %v", cid, r.copies, through,
+			status.Holders)
+	}
+	for _, id := range status.Holders {
+		i := r.indexOf(id)
+		if i < 0 {
+			r.operator.failf("holders of %s: want members, but %s shows %s", cid, through, id)
+		}
+		peers = append(peers, r.cluster.Peers[i])
+	}
+	return peers
+}
+
+// awaitRoom waits until peers report that they have more room than a small disk, or less.
+func (r *run) awaitRoom(peers []*itest.Peer, large bool) {
+	for _, p := range peers {
+		r.operator.until("the size of the disk of "+p.Name, func() error {
+			state, _ := r.overview().Peer(p.ID)
+			if !state.Answers() || (state.Disk.Free > smallDisk) != large {
+				return fmt.Errorf("%+v %s", state.Disk, state.Error)
+			}
+			return nil
+		})
+	}
+}
+
+// awaitHandOver waits until one of the full peers is no holder of a pin any more.
+func (r *run) awaitHandOver(cid string, full []*itest.Peer) {
+	roomy := func(p wire.PeerOverview) bool { return !p.Answers() || p.Disk.Free > ampleRoom }
+	if !slices.ContainsFunc(r.overview().Peers, roomy) {
+		r.t.Log("no pins are handed over, because this machine has less than 5 GiB free")
+		return
+	}
+	r.operator.until("full peers hand over "+cid, func() error {
+		holders := r.holders(cid)
+		for _, p := range full {
+			if !slices.Contains(holders, p) {
+				r.operator.notef("%s has handed over %s", p.Name, cid)
+				return nil
+			}
+		}
+		return fmt.Errorf("%s and %s hold it", full[0].Name, full[1].Name)
+	})
+}
+
+// awaitWhole waits until all peers vote, and all content has its copies.
+func (r *run) awaitWhole() {
+	o := r.operator
+	o.throughEachPeer(func() {
+		await(o, "a peer takes part", "a voter without a caution", func(p peer) (string, error) {
+			c, err := p.api.Consensus(p.ctx)
+			if err != nil || !c.Voter || c.Caution != "" {
+				return fmt.Sprintf("%+v", c), err
+			}
+			return "a voter without a caution", p.api.Health(p.ctx)
+		})
+	})
+	pinned, _ := ask(o, "the pinset", pinnedCIDs)
+	for _, cid := range pinned {
+		r.awaitCopies(o, cid)
+	}
+	r.awaitTrees()
+	o.notef("the cluster is whole")
+}
+
+func statusOfPin(cid string) func(peer) (client.PinStatus, error) {
+	return func(p peer) (client.PinStatus, error) { return p.api.Status(p.ctx, cid) }
+}
+
+// awaitCopies waits until a pin is removed, or enough peers hold it and have all its blocks.
+func (r *run) awaitCopies(admin caller, cid string) {
+	want := r.copies
+	if want == everyPeer {
+		want = r.peers
+	}
+	admin.until("copies of "+cid, func() error {
+		status, through := ask(admin, "status of "+cid, statusOfPin(cid))
+		copies := 0
+		var others []string
+		for _, on := range status.Peers {
+			switch {
+			case on.Status != client.Pinned:
+				others = append(others, fmt.Sprint(on.Name, ": ", on.Status, " ", on.Error))
+			case admin.hasDAG(on.Name, cid):
+				copies++
+			default:
+				others = append(others, on.Name+": pinned, but it lacks blocks")
+			}
+		}
+		if copies >= want {
+			return nil
+		}
+		if pinned, _ := ask(admin, "the pinset", pinnedCIDs); !slices.Contains(pinned, cid) {
+			return nil
+		}
+		return fmt.Errorf("want %d, but %s shows %d, and %q", want, through, copies, others)
+	})
+}
+
+// hasDAG reports whether the peer with this name has all blocks of a DAG on its own disk.
+func (c caller) hasDAG(name, cid string) bool {
+	for _, p := range c.clients {
+		if p.Name == name {
+			_, err := p.RPCOn(name, "dag/stat", cid, "offline=true", "progress=false")
+			return err == nil
+		}
+	}
+	return false
+}

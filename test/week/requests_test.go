@@ -1,0 +1,105 @@
+package week
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/underlay/underlay/test/itest"
+)
+
+// requests are the account's requests to the pinning service.
+type requests struct {
+	*account
+	made map[string]request // by ID
+}
+
+type request struct {
+	name    string
+	content *content
+}
+
+func newRequests(a *account) feature { return &requests{a, make(map[string]request)} }
+
+func (f *requests) steps() []step { return []step{{3, f.request}, {4, f.removeAny}} }
+
+// request asks for a pin. Each attempt that takes effect is a request of its own.
+func (f *requests) request() {
+	file, ok := f.held()
+	if !ok {
+		return
+	}
+	name := f.fresh("request")
+	var latest itest.PinList
+	perform(f.caller, change[[]string]{what: "request " + name + " " + file.cid,
+		overQuota: f.lacksRoom(file),
+		apply:     func(cids []string) []string { return append(slices.Clip(cids), file.cid) },
+		send:      func(p peer) error { return errorOf(p.RequestPin(file.cid, name)) },
+		look: func(p peer) (cids []string, err error) {
+			latest, err = p.PinRequests("name="+name, "limit=1000")
+			for _, r := range latest.Results {
+				cids = append(cids, r.Pin.Cid)
+			}
+			return cids, err
+		}})
+	for _, r := range latest.Results {
+		f.made[r.RequestID] = request{name, file}
+		// The content is promised only from this status on.
+		await(f.caller, "status of "+name+" "+file.cid, "pinned", func(p peer) (string, error) {
+			now, err := p.PinRequest(r.RequestID)
+			return now.Status, err
+		})
+	}
+}
+
+func (f *requests) removeAny() {
+	if id, ok := pick(f.worker, f.made); ok {
+		f.remove(id)
+	}
+}
+
+func (f *requests) remove(id string) {
+	r := f.made[id]
+	_, done := perform(f.caller, change[bool]{what: "remove-request " + r.name + " " + r.content.cid,
+		before: true, apply: becomes(false),
+		send: func(p peer) error { return p.DeleteRequest(id) },
+		look: func(p peer) (bool, error) {
+			list, err := p.PinRequests("name="+r.name, "limit=1000")
+			return slices.ContainsFunc(list.Results,
+				func(r itest.PinRequest) bool { return r.RequestID == id }), err
+		}})
+	if done {
+		delete(f.made, id)
+	}
+}
+
+func (f *requests) holdings() (all []holding) {
+	for _, id := range sorted(f.made) {
+		all = append(all, holding{what: f.made[id].name, content: f.made[id].content, claim: id})
+	}
+	return all
+}
+
+func (f *requests) check() {
+	var want []string
+	for _, id := range sorted(f.made) {
+		want = append(want, fmt.Sprint(id, " ", f.made[id].name, " ", f.made[id].content, " pinned"))
+	}
+	expect(f.caller, "the requests of "+f.name, want, listRequests)
+}
+
+func (f *requests) giveTo(other feature) { move(f.made, other.(*requests).made) }
+
+func (f *requests) clear() {
+	for _, id := range sorted(f.made) {
+		f.remove(id)
+	}
+}
+
+func listRequests(p peer) (lines []string, err error) {
+	list, err := p.PinRequests("limit=1000", "status=queued,pinning,pinned,failed")
+	for _, r := range list.Results {
+		lines = append(lines, fmt.Sprint(r.RequestID, " ", r.Pin.Name, " ", r.Pin.Cid, " ", r.Status))
+	}
+	slices.Sort(lines)
+	return lines, err
+}
