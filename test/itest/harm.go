@@ -44,13 +44,17 @@ func (p *Peer) RPCOn(node, command string, args ...string) (string, error) {
 	return body, err
 }
 
-// RestartEmpty starts a peer that has ended with an empty disk, and waits until it has its new ID.
-func (c *Cluster) RestartEmpty(p *Peer) {
+// Wipe empties the disk of a peer that has ended. After its restart it has a new ID.
+func (c *Cluster) Wipe(p *Peer) {
 	c.t.Helper()
 	if err := os.RemoveAll(filepath.Join(p.dir, "data")); err != nil {
 		c.t.Fatal(err)
 	}
-	c.Restart(p)
+}
+
+// AwaitID waits until a peer answers, and updates its ID.
+func (c *Cluster) AwaitID(p *Peer) {
+	c.t.Helper()
 	Eventually(c.t, 3*time.Minute, func() error {
 		status, err := p.consensus()
 		if err != nil {

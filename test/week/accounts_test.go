@@ -46,27 +46,29 @@ func (f *accounts) exceedQuota() {
 	}
 	before := f.maxPins
 	f.limit(len(used))
-	f.expectRefusal("add-over-quota "+f.name+" "+file.cid, addFile(file), func(err error) bool {
-		return outcomeOf(err) == overQuota
-	})
+	f.expectRefusal("add-over-quota "+f.name+" "+file.cid, addFile(file), "the quota as its reason",
+		func(err error) bool { return outcomeOf(err) == overQuota })
 	has := featureOf[*pins](f.account).has(file.cid)
 	expect(f.caller, f.name+" has a claim on "+file.cid, false, has)
 	f.limit(before)
 }
 
-// omitCredential checks that no peer lets a client without a credential remove a pin.
 func (f *accounts) omitCredential() {
-	cid, ok := pick(f.worker, f.claims())
-	if !ok {
-		return
+	if cid, ok := pick(f.worker, f.claims()); ok {
+		f.expectNoAnonymousUnpin(cid)
 	}
-	caller{f.worker, f.anonymous}.expectRefusal("unpin-without-credential "+cid,
-		func(p peer) error { return errorOf(p.api.Unpin(p.ctx, cid)) },
+}
+
+// expectNoAnonymousUnpin checks that a client without a credential cannot remove a pin.
+func (w *worker) expectNoAnonymousUnpin(cid string) {
+	caller{w, w.anonymous}.expectRefusal("unpin-without-credential "+cid,
+		func(p peer) error { return errorOf(p.api.Unpin(p.ctx, cid)) }, "the status 401",
 		func(err error) bool { return statusOf(err) == http.StatusUnauthorized })
 }
 
 // expectRefusal repeats a write until it has a definite answer, which must be the right refusal.
-func (c caller) expectRefusal(what string, write func(peer) error, right func(error) bool) {
+func (c caller) expectRefusal(what string, write func(peer) error, reason string,
+	right func(error) bool) {
 	c.until(what, func() error {
 		through, err := c.try(write)
 		c.notef("%s through %s: %v", what, through, err)
@@ -75,8 +77,8 @@ func (c caller) expectRefusal(what string, write func(peer) error, right func(er
 			return nil
 		}
 		if o := outcomeOf(err); o != unsent && o != unknown && o != noRoom {
-			c.failf("%s through %s: want it refused for that reason, but it is %s (error: %v)", what,
-				through, o, err)
+			c.failf("%s through %s: want a refusal with %s, but it is %s (status %d, error: %v)",
+				what, through, reason, o, statusOf(err), err)
 		}
 		return err
 	})

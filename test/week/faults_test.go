@@ -30,7 +30,13 @@ func wipe(r *run) {
 	p := r.victim("wipe", 30)
 	r.cluster.Kill(p)
 	r.outage(p)
-	r.cluster.RestartEmpty(p)
+	r.cluster.Wipe(p)
+	r.cluster.Restart(p)
+	// The peer knows no credential yet, and must not take that for an open cluster.
+	r.operator.only = r.indexOf(p.ID)
+	r.operator.expectNoAnonymousUnpin(r.operator.draw().cid)
+	r.operator.only = anyPeer
+	r.cluster.AwaitID(p)
 }
 
 // freeze suspends a peer, which then goes on with an outdated view of the cluster.
