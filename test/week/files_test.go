@@ -2,8 +2,11 @@ package week
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/underlay/underlay/test/itest"
 )
 
 // files are the account's entries in `ipfs files`. A tenant has its own tree. Otherwise the
@@ -33,7 +36,14 @@ func (f *files) write() {
 		verb = "files-write"
 		command = "files/write?create=true&cid-version=1&raw-leaves=true&arg=/" + name
 	}
-	f.create(verb, name, file, func(p peer) error { return errorOf(p.Upload(command, file.data)) })
+	f.create(verb, name, file, func(p peer) error {
+		_, err := p.Upload(command, file.data)
+		if err != nil && strings.Contains(err.Error(), "already has entry") {
+			// add refuses in its trailer, where an error has no status.
+			return &itest.StatusError{Code: http.StatusInternalServerError, Body: err.Error()}
+		}
+		return err
+	})
 }
 
 func (f *files) link() {

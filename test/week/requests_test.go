@@ -82,9 +82,13 @@ func (f *requests) holdings() (all []holding) {
 func (f *requests) check() {
 	var want []string
 	for _, id := range sorted(f.made) {
-		want = append(want, fmt.Sprint(id, " ", f.made[id].name, " ", f.made[id].content, " pinned"))
+		want = append(want, fmt.Sprint(id, " ", f.made[id].name, " ", f.made[id].content))
 	}
 	expect(f.caller, "the requests of "+f.name, want, listRequests)
+	// A recent request shows another status again while a holder is away, or a new one fetches.
+	await(f.caller, "the pinned requests of "+f.name, want, func(p peer) ([]string, error) {
+		return requestsIn(p, "pinned")
+	})
 }
 
 func (f *requests) giveTo(other feature) { move(f.made, other.(*requests).made) }
@@ -95,10 +99,12 @@ func (f *requests) clear() {
 	}
 }
 
-func listRequests(p peer) (lines []string, err error) {
-	list, err := p.PinRequests("limit=1000", "status=queued,pinning,pinned,failed")
+func listRequests(p peer) ([]string, error) { return requestsIn(p, "queued,pinning,pinned,failed") }
+
+func requestsIn(p peer, statuses string) (lines []string, err error) {
+	list, err := p.PinRequests("limit=1000", "status="+statuses)
 	for _, r := range list.Results {
-		lines = append(lines, fmt.Sprint(r.RequestID, " ", r.Pin.Name, " ", r.Pin.Cid, " ", r.Status))
+		lines = append(lines, fmt.Sprint(r.RequestID, " ", r.Pin.Name, " ", r.Pin.Cid))
 	}
 	slices.Sort(lines)
 	return lines, err
