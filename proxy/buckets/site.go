@@ -49,24 +49,31 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	return records.Commit(ctx, b.s.o.State, b.note(siteNotes)) // for writes in the meantime
 }
 
-// checkFree refuses a name that shows other content, or follows another bucket.
+// checkFree refuses a name that follows another bucket.
 func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
 	all, err := b.s.List(b.asOwner(ctx))
-	taken := name.IPNS != "" && name.IPNS != b.Site.IPNS && name.Gone == nil
+	if err != nil {
+		return err
+	}
 	for _, other := range all {
-		taken = taken || other.ID != b.ID && other.Site.On && other.Site.IPNS == name.IPNS
+		if other.ID != b.ID && other.Site.On && other.Site.IPNS == name.IPNS {
+			return inUse(name)
+		}
 	}
-	if taken {
-		return fault.Errorf(http.StatusConflict, "the published name %s is in use; take "+
-			"that website down, or choose another bucket", name.Label)
-	}
-	return err
+	return nil
+}
+
+func inUse(name wire.Name) error {
+	return fault.Errorf(http.StatusConflict, "the published name %s is in use; take "+
+		"that website down, or choose another bucket", name.Label)
 }
 
 func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 	return b.Change(ctx, func(s *Settings) error { edit(&s.Site); return nil })
 }
 
+// publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
+// content. One that shows the same may be left from a request whose outcome was unknown.
 func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 	var root api.Cid
 	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root, nil))
@@ -74,6 +81,10 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 		return wire.Name{}, err
 	}
 	defer release()
+	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
+	if foreign && as.Current().Cid != root.String() {
+		return wire.Name{}, inUse(as)
+	}
 	address, change := as.IPNS, wire.NameRequest{Cid: root.String()}
 	if address == "" {
 		address, change.Over = label.Of(b.Name), wire.OverNothing

@@ -193,6 +193,11 @@ func website(t *testing.T, c *cluster, u user) {
 func websiteName(t *testing.T, c *cluster, u user) {
 	c.underlay(t, "publish", "--name=by-hand", itest.InlineCID("mine"))
 	refused(u.publish(t, u.makeBucket(t, "by-hand")))(t, "in use")
+	// A request that failed after it had published the name leaves this state, and can be repeated.
+	again := u.makeBucket(t, "half-done")
+	must(u.put(t, again, "index.html", []byte("half done")))(t)
+	c.underlay(t, "publish", "--name=half-done", c.underlay(t, "s3", "snapshot", "s3://half-done"))
+	must(u.publish(t, again))(t)
 	b, twin := u.makeBucket(t, "my-web"), u.makeBucket(t, "my.web")
 	must(u.publish(t, b))(t)
 	must(u.publish(t, b))(t)
