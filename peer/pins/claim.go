@@ -105,20 +105,11 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 	}
 	// A full holder is replaced only if the pin did not fit on it.
 	candidates := slices.DeleteFunc(p.o.Candidates(ctx), func(c placement.Candidate) bool {
-		return c.Share == 0 && slices.Contains(pin.Allocations, c.ID) && p.lacks(ctx, c.ID, pin)
+		return c.Share == 0 && slices.Contains(pin.Allocations, c.ID) &&
+			p.o.Holdings.Lacks(ctx, c.ID, pin.Cid)
 	})
 	return placement.Choose(pin.Cid.KeyString(), pin.PinOptions, pin.Allocations, preferred,
 		candidates)
-}
-
-// lacks reports whether a member is known not to hold a pin. This peer reads its own local pins,
-// because the reconciler would wait for the lock of the CID, which the caller may hold.
-func (p *Pinset) lacks(ctx context.Context, id peer.ID, pin api.Pin) bool {
-	if id != p.o.ID {
-		return p.o.Holdings.Lacks(ctx, id, pin.Cid)
-	}
-	held, err := p.o.Node.Has(ctx, pin)
-	return err == nil && !held
 }
 
 // isVersion reports whether a claim belongs to a published name. It lasts as long as the version.

@@ -71,10 +71,11 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	}
 }
 
-// lookUp reports whether the pinset wants c here, and whether this node holds it. The CID's lock
-// keeps it from confirming a copy that giveUp is about to remove.
+// lookUp reports whether the pinset wants c here, and whether this node holds it. It does not take
+// the CID's lock, because a commit that holds it may be asking.
 func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) {
-	defer r.pins.Lock(c)()
+	r.dropping.RLock()
+	defer r.dropping.RUnlock()
 	pin, wanted, err := r.wanted(ctx, c)
 	if err != nil {
 		return AwaitReply{}, err

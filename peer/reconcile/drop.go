@@ -38,6 +38,8 @@ func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 func (r *Reconciler) dropUnwanted(ctx context.Context, c cid.Cid) error {
 	defer r.node.Blockstore.PinLock(ctx).Unlock(ctx)
 	defer r.pins.Lock(c)()
+	r.dropping.Lock()
+	defer r.dropping.Unlock()
 	pin, wanted, err := r.wanted(ctx, c)
 	switch {
 	case wanted || err != nil:

@@ -71,7 +71,10 @@ type Reconciler struct {
 
 	surplus   *surplus
 	confirmed func(context.Context, api.Pin, uint64) bool
-	log       *slog.Logger
+	// dropping is held from the decision to remove a copy until it is removed, so that lookUp does
+	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
+	dropping sync.RWMutex
+	log      *slog.Logger
 
 	rescan   chan struct{} // has a token when any pin may have changed
 	scanning atomic.Bool

@@ -146,6 +146,8 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	}
 	defer r.node.Blockstore.PinLock(ctx).Unlock(ctx)
 	defer r.pins.Lock(c)()
+	r.dropping.Lock()
+	defer r.dropping.Unlock()
 	now, err := r.feed.Local().Entry(ctx, api.NewCid(c))
 	if err != nil {
 		return fmt.Errorf("read pin %s: %w", c, err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -127,5 +128,23 @@ func TestFailedReadIsNoRemoval(t *testing.T) {
 	reply, err := g.Await(t.Context(), AwaitRequest{Cid: pin.Cid, Timeout: patience})
 	if !errors.Is(err, g.feed.broken) || reply != (AwaitReply{}) {
 		t.Errorf("got %+v, %v, want only the error", reply, err)
+	}
+}
+
+// A commit asks the holders of its pin while it has the lock of the CID.
+func TestAnswerDoesNotWaitForACommit(t *testing.T) {
+	g := newRig(t)
+	close(g.feed.ready)
+	pin := g.addTree("locked").pinOn(self)
+	g.pinLocally(pin)
+	g.feed.set(pin)
+	defer g.pins.Lock(pin.Cid.Cid)()
+	select {
+	case reply := <-g.asking(pin, g.feed.index()):
+		if !reply.Held {
+			t.Errorf("got %+v", reply)
+		}
+	case <-time.After(patience):
+		t.Error("no answer")
 	}
 }
