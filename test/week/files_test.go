@@ -37,13 +37,17 @@ func (f *files) write() {
 		command = "files/write?create=true&cid-version=1&raw-leaves=true&arg=/" + name
 	}
 	f.create(verb, name, file, func(p peer) error {
-		_, err := p.Upload(command, file.data)
-		if err != nil && strings.Contains(err.Error(), "already has entry") {
-			// add refuses in its trailer, where an error has no status.
-			return &itest.StatusError{Code: http.StatusInternalServerError, Body: err.Error()}
-		}
-		return err
+		return refusalInTrailer("already has entry", errorOf(p.Upload(command, file.data)))
 	})
+}
+
+// refusalInTrailer gives an error with this text the status of a refusal. Kubo's commands report it
+// after their response has begun, where an error has no status.
+func refusalInTrailer(text string, err error) error {
+	if err != nil && statusOf(err) == 0 && strings.Contains(err.Error(), text) {
+		return &itest.StatusError{Code: http.StatusInternalServerError, Body: err.Error()}
+	}
+	return err
 }
 
 func (f *files) link() {
@@ -101,7 +105,9 @@ func (f *files) remove(name string) {
 	_, done := perform(f.writer(), change[[]string]{
 		what:   "files-rm " + name + " " + f.entries[name].cid,
 		before: []string{name}, apply: becomes([]string{}), look: existing(name),
-		send: func(p peer) error { return errorOf(p.RPC("files/rm", "/"+name)) }})
+		send: func(p peer) error {
+			return refusalInTrailer("can't remove some files", errorOf(p.RPC("files/rm", "/"+name)))
+		}})
 	if done {
 		delete(f.entries, name)
 	}
