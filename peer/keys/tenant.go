@@ -117,6 +117,24 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 	return moved, nil
 }
 
+// HandOver returns the operations that give one key of an account to another one. A key among the
+// giver's own moves to the receiver's own, because the receiver would not find it otherwise.
+func (k *Keys) HandOver(ctx context.Context, key Key, from, to string) ([]pinset.Op, error) {
+	stays := []pinset.Op{k.SetOwner(key.Name, to)}
+	if from == "" || from == to || !strings.HasPrefix(key.Called, prefixOf(from)) {
+		return stays, nil
+	}
+	now, err := k.ByName(ctx, key.Called)
+	if err != nil {
+		return nil, err
+	}
+	if now.Name != key.Name { // it has just been renamed
+		return stays, nil
+	}
+	receiver := consensus.Owner{Name: to, Confined: true, Apart: true}
+	return view{consensus.WithOwner(ctx, receiver), k}.take(placeOf(key.Called), from)
+}
+
 // take returns the operations that make the owner of the view the owner of another account's key.
 func (v view) take(place, from string) ([]pinset.Op, error) {
 	r, err := v.keys.places.Get(v.ctx, place)

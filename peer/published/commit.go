@@ -147,12 +147,18 @@ func (p *Published) exchange(ctx context.Context, c change,
 // storeKey stores a new key, and a new owner.
 func (p *Published) storeKey(ctx context.Context, s *step) error {
 	key := s.of.key
-	if s.newKey || s.request.Account != "" {
-		s.add(p.o.Keys.SetOwner(key.Name, s.after.Account))
-	}
 	if !s.newKey {
+		if s.request.Account == "" {
+			return nil
+		}
+		ops, err := p.o.Keys.HandOver(ctx, key, s.before.Account, s.after.Account)
+		if err != nil {
+			return err
+		}
+		s.add(ops...)
 		return nil
 	}
+	s.add(p.o.Keys.SetOwner(key.Name, s.after.Account))
 	if other, err := p.o.Keys.ByName(ctx, key.Called); err != nil || other.Private != nil {
 		return cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
 			"publish again", key.Called))
