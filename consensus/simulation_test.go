@@ -25,7 +25,7 @@ const (
 )
 
 // seeds returns the schedules that a test runs: the usual number of fixed ones, fault new ones with
-// UNDERLAY_FAULT, or the one of UNDERLAY_SEED.
+// UNDERLAY_FAULT, or the one of UNDERLAY_SEED. With -short it runs only the first fixed one.
 func seeds(t *testing.T, usual, fault uint64) (first, count uint64) {
 	t.Helper()
 	switch {
@@ -37,6 +37,8 @@ func seeds(t *testing.T, usual, fault uint64) (first, count uint64) {
 		return first, 1
 	case os.Getenv("UNDERLAY_FAULT") != "":
 		return uint64(time.Now().Unix()) * 10000, fault
+	case testing.Short():
+		return 1, 1
 	}
 	return 1, usual
 }
@@ -104,6 +106,9 @@ func TestSimulation(t *testing.T) {
 
 // The checks must notice each kind of sabotage.
 func TestSimulationNotices(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs many schedules")
+	}
 	for name, broke := range map[string]simSabotage{
 		"reads without barrier":    {staleReads: true},
 		"retries that are not one": {freshRetry: true},
