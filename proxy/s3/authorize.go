@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
@@ -48,14 +49,19 @@ func (c *call) may(b *buckets.Bucket, key string, action auth.Action, by auth.Pe
 	return auth.VerifyPublicAccess(c.routed, fixedPolicy{policy: policy}, action, by, b.Name, key)
 }
 
-// mayUseVersion authorizes an anonymous request that names a version. The library has checked only
-// the action for the latest one.
+// mayUseVersion authorizes a request with the parameter versionId, for the action on a version. The
+// library has checked an anonymous request only for the latest version. It has checked a signed one
+// only for a version, although an empty parameter means the latest.
 func mayUseVersion(ctx context.Context, name, key string, action auth.Action) error {
 	return do(ctx, name, func(c *call, b *buckets.Bucket) error {
-		switch {
-		case !c.isAnonymous() || c.query("versionId") == "":
-			return nil
-		case c.r.Method == http.MethodGet || c.r.Method == http.MethodHead:
+		named := c.query("versionId") != ""
+		if !c.fast.QueryArgs().Has("versionId") || named != c.isAnonymous() {
+			return nil // the library has checked the right action
+		}
+		if !named {
+			action = auth.Action(strings.Replace(string(action), "Version", "", 1))
+		}
+		if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
 			return c.may(b, key, action, auth.PermissionRead)
 		}
 		return c.may(b, key, action, auth.PermissionWrite)

@@ -95,6 +95,13 @@ func formsAndVersions(t *testing.T, c *cluster, u user) {
 	status(t, "a version without a grant", c.ask(t, user{}, "GET /open/key?versionId=null", ""), "403")
 	c.do(t, u, "PUT /open?acl", "", "X-Amz-Acl: public-read")
 	c.do(t, user{}, "GET /open/key?versionId=null", "")
+
+	c.do(t, u, "PUT /open?policy", policyOf(statement("Deny", "GetObject", "open/*"),
+		statement("Deny", "DeleteObject", "open/*"), statement("Deny", "GetObjectTagging", "open/*")))
+	for _, line := range []string{"GET /open/key?", "HEAD /open/key?", "GET /open/key?tagging&",
+		"DELETE /open/key?"} {
+		status(t, line+" with an empty version", c.ask(t, u, line+"versionId=", ""), "403")
+	}
 }
 
 // conditionKeys checks that a condition sees the values that the operation uses, and no others.
