@@ -52,6 +52,19 @@ func (c *Consensus) OverBytes(account Owner, bytes uint64) *QuotaError {
 		name: c.accountLabel(account.Name)}
 }
 
+// CheckSize refuses content early if no commit could charge it to the account: it exceeds the whole
+// quota, and all content that it could replace. The error is a QuotaError.
+func (c *Consensus) CheckSize(account Owner, bytes uint64) error {
+	if account.MaxBytes == 0 || bytes <= account.MaxBytes {
+		return nil
+	}
+	usage, err := c.machine.Account(account.Name)
+	if err != nil || bytes <= usage.Bytes {
+		return err
+	}
+	return c.OverBytes(account, bytes)
+}
+
 // NameAccounts sets the function that maps an account ID to its name, or to the ID itself if it is
 // unknown. Without one, quota errors show IDs.
 func (c *Consensus) NameAccounts(name func(id string) string) { c.accountName.Store(&name) }

@@ -109,7 +109,8 @@ func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
 		var resume func()
 		progress, began := new(merkledag.ProgressTracker), time.Now()
 		err = p.o.Node.Fetch(ctx, pin, progress, func(idle time.Duration) error {
-			if err := p.checkQuota(ctx, progress.ProgressStat().Bytes); err != nil {
+			fetched := progress.ProgressStat().Bytes
+			if err := p.o.Consensus.CheckSize(consensus.OwnerOf(ctx), fetched); err != nil {
 				return err
 			}
 			inTheWay := time.Since(began) > ipfs.YieldAfter && p.o.Node.CollectionWaits(ctx)

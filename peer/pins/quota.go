@@ -26,20 +26,6 @@ const (
 	sizeBatch = 256
 )
 
-// checkQuota returns a QuotaError if bytes exceeds the whole quota of the owner of ctx, and all
-// content that they could replace.
-func (p *Pinset) checkQuota(ctx context.Context, bytes uint64) error {
-	a := consensus.OwnerOf(ctx)
-	if a.MaxBytes == 0 || bytes <= a.MaxBytes {
-		return nil
-	}
-	usage, err := p.o.Consensus.Usage(consensus.WithStale(ctx), a.Name)
-	if err != nil || bytes <= usage.Bytes {
-		return err
-	}
-	return p.o.Consensus.OverBytes(a, bytes)
-}
-
 // settleSizes measures pins that count toward a quota but were committed with an unknown size,
 // until ctx ends. The next round retries failed measurements.
 func (p *Pinset) settleSizes(ctx context.Context) error {

@@ -79,12 +79,9 @@ func (b *Bucket) storing(from Source, c *Content, isCAR bool) storing {
 	}
 }
 
-// Fits returns an error if the given size exceeds the whole quota of the bucket's account.
+// Fits returns an error if the bucket's account has no way to store content of the given size.
 func (b *Bucket) Fits(bytes int64) error {
-	if who := b.s.o.Owner(b.Account); who.MaxBytes > 0 && uint64(max(bytes, 0)) > who.MaxBytes {
-		return b.s.o.State.OverBytes(who, uint64(bytes))
-	}
-	return nil
+	return b.s.o.State.CheckSize(b.s.o.Owner(b.Account), uint64(max(bytes, 0)))
 }
 
 // push makes o the latest version. Unless versioning is enabled, it replaces the one called Null.

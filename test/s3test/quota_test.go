@@ -56,5 +56,9 @@ func laterQuota(t *testing.T, c *cluster, _ user) {
 		return nil
 	})
 	c.do(t, u, "PUT /early/new", "what is left of the quota is still free")
+	c.do(t, u, "PUT /early/shrinks", strings.Repeat("s", 40))
+	must(c.api.ChangeAccount(t.Context(), "early", wire.AccountRequest{MaxBytes: wire.Limit(10)}))(t)
+	c.do(t, u, "PUT /early/shrinks", strings.Repeat("s", 30)) // less, but more than the quota
+	status(t, "more again", c.ask(t, u, "PUT /early/shrinks", strings.Repeat("s", 35)), "507")
 	same(t, "the other object", c.ask(t, u, "GET /early/kept", ""), "200 "+content)
 }
