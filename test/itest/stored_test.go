@@ -10,9 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -23,16 +23,17 @@ import (
 // give the answers of that build.
 func TestStoredBefore(t *testing.T) {
 	t.Parallel()
-	for build, ports := range map[string]int{"c2083a9": 46000, "9726211": 14000} {
+	for build, ports := range map[string]int{"c2083a9": 46000, "9726211": 14000, "7bb47a7b": 0} {
 		t.Run(build, func(t *testing.T) {
 			c := startStored(t, filepath.Join("testdata", "stored-by-"+build+".tar.gz"), ports)
 			want := readAnswers(t, filepath.Join(c.Dir, "answers.txt"))
+			keys := readStoredKeys(t, filepath.Join(c.Dir, "credentials.json"))
 			for _, p := range c.Peers {
-				Eventually(t, time.Minute, func() error { return p.answersAsBefore(want) })
+				Eventually(t, time.Minute, func() error { return p.answersAsBefore(want, keys) })
 			}
 			Eventually(t, time.Minute, func() error { return c.movedToPacks() })
 			for _, p := range c.Peers {
-				if err := p.answersAsBefore(want); err != nil {
+				if err := p.answersAsBefore(want, keys); err != nil {
 					t.Errorf("after the move of the blocks into packs: %v", err)
 				}
 			}
@@ -40,11 +41,33 @@ func TestStoredBefore(t *testing.T) {
 	}
 }
 
-// startStored starts the three peers of an archive on free ports. Its own began at ports.
+// startStored starts the three peers of an archive on free ports. Its own began at ports, which is
+// 0 if the archive has no settings.
 func startStored(t *testing.T, archive string, ports int) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Dir: t.TempDir(), acked: make(map[string]bool)}
 	unpack(t, archive, c.Dir)
+	if ports != 0 {
+		c.prepareStored(t, ports)
+	} else {
+		for _, p := range c.prepareThree() {
+			addr := freeAddress(t)
+			p.S3, p.env = "http://"+addr, []string{"UNDERLAY_S3_LISTEN=" + addr}
+		}
+	}
+	t.Cleanup(c.close)
+	c.RestartReady(c.Peers...)
+	token, err := os.ReadFile(filepath.Join(c.Dir, "admin.token"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.As(string(bytes.TrimSpace(token)))
+	return c
+}
+
+// prepareStored adds three peers with their stored settings, whose ports began at ports.
+func (c *Cluster) prepareStored(t *testing.T, ports int) {
+	t.Helper()
 	base := FreePorts(t)
 	for i := range 3 {
 		p := &Peer{Name: fmt.Sprintf("peer%d", i+1), http: newClient()}
@@ -61,14 +84,6 @@ func startStored(t *testing.T, archive string, ports int) *Cluster {
 			t.Fatal(err)
 		}
 	}
-	t.Cleanup(c.close)
-	c.RestartReady(c.Peers...)
-	token, err := os.ReadFile(filepath.Join(c.Dir, "admin.token"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.As(string(bytes.TrimSpace(token)))
-	return c
 }
 
 // relocate changes the directory and the ports in stored settings.
@@ -138,6 +153,7 @@ func readAnswers(t *testing.T, path string) map[string][]string {
 		line = strings.TrimSpace(line)
 		if name, ok := strings.CutPrefix(line, "# "); ok {
 			section = name
+			answers[section] = nil // a section without lines needs a check too
 		} else if line != "" {
 			answers[section] = append(answers[section], line)
 		}
@@ -148,51 +164,73 @@ func readAnswers(t *testing.T, path string) map[string][]string {
 	return answers
 }
 
-// answersAsBefore returns nil if a peer gives the stored answers of an earlier build.
-func (p *Peer) answersAsBefore(want map[string][]string) error {
-	rpc := func(command string, args ...string) func() ([]byte, error) {
-		return func() ([]byte, error) {
-			answer, err := p.RPC(command, args...)
-			return []byte(answer), err
+// answersAsBefore returns nil if a peer gives the stored answers of an earlier build. A section
+// without a check is an error.
+func (p *Peer) answersAsBefore(want map[string][]string, keys storedKeys) error {
+	checks := p.basicChecks(want["keys"])
+	maps.Copy(checks, storedPeer{p, keys}.checks())
+	var errs []error
+	for _, section := range slices.Sorted(maps.Keys(want)) {
+		err := errors.New("the test has no check for this section")
+		if check, ok := checks[section]; ok {
+			err = check(want[section])
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s of %s: %w", section, p.Name, err))
 		}
 	}
-	get := func(url string) func() ([]byte, error) {
-		return func() ([]byte, error) { return p.Do("GET", url) }
+	return errors.Join(errs...)
+}
+
+// sectionCheck returns nil if a peer answers with the lines of a section.
+type sectionCheck func(want []string) error
+
+// basicChecks returns the checks of the sections that every archive has. keys is one of them.
+func (p *Peer) basicChecks(keys []string) map[string]sectionCheck {
+	rpc := func(within, command string, args ...string) sectionCheck {
+		return func(want []string) error {
+			answer, err := p.RPC(command, args...)
+			if err != nil {
+				return err
+			}
+			return holds([]byte(answer), within, want)
+		}
+	}
+	get := func(within, url string) sectionCheck {
+		return func(want []string) error { return p.answerHolds(url, within, want) }
 	}
 	var blog struct{ ID string }
-	for _, key := range want["keys"] {
+	for _, key := range keys {
 		if strings.Contains(key, `"blog"`) {
 			_ = json.Unmarshal([]byte(key), &blog) // holds reports a broken line
 		}
 	}
-	for _, q := range []struct {
-		section string
-		ask     func() ([]byte, error)
-		within  string // field with the list of objects, if any
-	}{
-		{"allocations", get("/allocations"), ""},
-		{"pins", rpc("pin/ls", "type=recursive", "stream=true", "names=true"), ""},
-		{"keys", rpc("key/list"), "Keys"},
-		{"name", rpc("name/resolve", blog.ID), ""},
-		{"files", rpc("files/stat", "/"), ""},
-		{"setting", rpc("config", "Import.CidVersion"), ""},
-		{"denied", get("/deny"), ""},
-		{"service", get(p.PSA + "/pins"), "results"},
-		{"tokens", get("/access/tokens"), ""},
-	} {
-		answer, err := q.ask()
-		if err == nil {
-			err = holds(answer, q.within, want[q.section])
-		}
-		if err != nil {
-			return fmt.Errorf("%s of %s: %w", q.section, p.Name, err)
-		}
+	return map[string]sectionCheck{
+		"allocations": get("", "/allocations"),
+		"pins":        rpc("", "pin/ls", "type=recursive", "stream=true", "names=true"),
+		"keys":        rpc("Keys", "key/list"),
+		"name":        rpc("", "name/resolve", blog.ID),
+		"files":       rpc("", "files/stat", "/"),
+		"setting":     rpc("", "config", "Import.CidVersion"),
+		"denied":      get("", "/deny"),
+		"service":     get("results", p.PSA+"/pins"),
+		"tokens":      get("", "/access/tokens"),
+		"content":     p.hasContent,
 	}
-	return p.hasContent(want["content"])
+}
+
+// answerHolds is holds for the answer to a GET request.
+func (p *Peer) answerHolds(url, within string, want []string) error {
+	answer, err := p.Do("GET", url)
+	if err != nil {
+		return err
+	}
+	return holds(answer, within, want)
 }
 
 // holds checks the objects in an answer, which is a list or lines of JSON. There must be as many as
 // wanted, each with the wanted fields. Wanted lines that are no objects are values in the answer.
+// within is the field with the list of objects, if any.
 func holds(answer []byte, within string, want []string) error {
 	var wanted []string
 	for _, line := range want {
@@ -249,20 +287,21 @@ func objects(answer []byte, within string) (all []map[string]any, err error) {
 	}
 }
 
-// includes reports whether an object has these fields with the same values.
-func includes(object, fields map[string]any) bool {
-	for name, want := range fields {
-		got := object[name]
-		if a, ok := got.(map[string]any); ok {
-			if b, ok := want.(map[string]any); ok && includes(a, b) {
-				continue
-			}
+// includes reports whether a JSON value is the wanted one. Its objects may have further fields.
+func includes(got, want any) bool {
+	switch want := want.(type) {
+	case map[string]any:
+		object, ok := got.(map[string]any)
+		for name, field := range want {
+			ok = ok && includes(object[name], field)
 		}
-		if !reflect.DeepEqual(got, want) {
-			return false
-		}
+		return ok
+	case []any:
+		list, ok := got.([]any)
+		return ok && slices.EqualFunc(list, want, includes)
+	default:
+		return got == want
 	}
-	return true
 }
 
 // hasContent reads CIDs through the peer. Each line has a CID and the beginning of its SHA-256.
@@ -273,11 +312,17 @@ func (p *Peer) hasContent(want []string) error {
 		if err != nil {
 			return err
 		}
-		if sum := sha256.Sum256([]byte(content)); !strings.HasPrefix(hex.EncodeToString(sum[:]), hash) {
+		if shortHash(content) != hash {
 			return fmt.Errorf("%s through %s has the wrong hash", cid, p.Name)
 		}
 	}
 	return nil
+}
+
+// shortHash returns the beginning of a SHA-256, as the stored answers have it.
+func shortHash(content string) string {
+	sum := sha256.Sum256([]byte(content))
+	return hex.EncodeToString(sum[:8])
 }
 
 // movedToPacks returns an error while a peer still has blocks in an earlier format.
