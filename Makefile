@@ -18,7 +18,7 @@ LANES := --no-print-directory --output-sync -k -o build BUILT_PROGRAMS='underlay
 CORES = $(shell getconf _NPROCESSORS_ONLN)
 DEV_FLAGS ?=
 FUZZ ?= 10 60
-PREVIOUS ?= 68e77c9 # the previous release, for test-boot
+PREVIOUS ?= 7bb47a7b # the previous release, for test-boot
 BOOT ?=
 VULNDB ?= https://vuln.go.dev
 

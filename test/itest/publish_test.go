@@ -213,9 +213,9 @@ func TestNamesInBackups(t *testing.T) {
 	}
 }
 
-// A member of the previous release knows names only by their IPNS records.
-func TestNamesWithThePreviousRelease(t *testing.T) {
-	program, c := previousProgram(t), newCluster(t)
+// A member of the early release knows names only by their IPNS records.
+func TestNamesWithTheEarlyRelease(t *testing.T) {
+	program, c := releaseProgram(t, earlyRelease), newCluster(t)
 	old := c.prepareThree()[0]
 	old.program = program
 	t.Cleanup(c.close)

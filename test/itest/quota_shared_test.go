@@ -19,7 +19,10 @@ type claimed struct {
 
 // secondClaims checks that content counts for an account, however many claims it has got while its
 // size was unknown. The account loses its claims if it has no room, and others keep theirs.
-func (c *Cluster) secondClaims(t *testing.T) {
+func (c *Cluster) secondClaims(t *testing.T) { c.settleClaims(t, c.claimMissing(t)) }
+
+// claimMissing claims content that no peer has, in many ways, through the second peer.
+func (c *Cluster) claimMissing(t *testing.T) []claimed {
 	p := c.Peers[1]
 	_, bob := p.makeLimited(t, `"max_bytes": 1000000`)
 	var all []claimed
@@ -51,6 +54,12 @@ func (c *Cluster) secondClaims(t *testing.T) {
 		}
 	}
 	c.As(adminToken)
+	return all
+}
+
+// settleClaims provides the content of claims, and checks who pays for it and who loses it.
+func (c *Cluster) settleClaims(t *testing.T, all []claimed) {
+	p := c.Peers[1]
 	for _, one := range all {
 		p.mustPut(t, []byte(one.content))
 	}

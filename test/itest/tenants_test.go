@@ -80,22 +80,15 @@ func TestTenants(t *testing.T) {
 	}
 }
 
-// A leader of the previous release never writes a tenant's file into the shared tree. A peer that
+// A leader of the early release never writes a tenant's file into the shared tree. A peer that
 // goes back to that release can still show its history.
 func TestTenantsDuringAnUpgrade(t *testing.T) {
-	c, old := startPrevious(t)
-	for _, p := range c.Peers {
-		c.must(nil, p.get("/id", &struct{ ID *string }{&p.ID}))
-	}
+	c, old := startRelease(t, earlyRelease)
+	c.learnIDs()
 	admin := mustToken(t, c.Peers[0], `"admin"`)
 	c.As(admin)
-	run := func(p *Peer, program string) {
-		c.Stop(p)
-		p.program = program
-		c.RestartReady(p)
-	}
 	p := c.others(c.leader())[0]
-	run(p, "")
+	c.switchTo(p, "")
 	c.must(p.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on": true}`), ""))
 	c.As(mustToken(t, p, `"add", "pin"`))
 	c.add(p, []byte("a tenant's pin"), "")
@@ -106,6 +99,6 @@ func TestTenantsDuringAnUpgrade(t *testing.T) {
 	if text, err := p.ReadFile("/private"); err == nil {
 		t.Errorf("the shared tree has %q", text)
 	}
-	run(p, old)
+	c.switchTo(p, old)
 	c.must(p.Do(http.MethodGet, p.API+"/ui/history"))
 }

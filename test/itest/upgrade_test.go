@@ -11,22 +11,26 @@ import (
 	"time"
 )
 
-// previousRelease is the commit whose peers must form one cluster with those of this tree.
-const previousRelease = "9726211"
+// Commits whose peers must form one cluster with those of this tree.
+const (
+	previousRelease = "7bb47a7b"
+	// earlyRelease has no objects, published names or tenants, and needs package compat.
+	earlyRelease = "9726211"
+)
 
-// previousProgram builds the previous release from the history, unless bin has it.
-func previousProgram(t *testing.T) string {
-	out := filepath.Join(root(), "bin", "underlay-"+previousRelease)
+// releaseProgram builds a release from the history, unless bin has it.
+func releaseProgram(t *testing.T, release string) string {
+	out := filepath.Join(root(), "bin", "underlay-"+release)
 	if _, err := os.Stat(out); err == nil {
 		return out
 	}
 	if !faultMode() {
-		t.Skip("builds the previous release: only in fault mode (UNDERLAY_FAULT=1)")
+		t.Skip("builds an earlier release: only in fault mode (UNDERLAY_FAULT=1)")
 	}
 	dir := t.TempDir()
 	if msg, err := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, root(),
-		previousRelease, dir).CombinedOutput(); err != nil {
-		t.Fatalf("check out %s: %v: %s", previousRelease, err, msg)
+		release, dir).CombinedOutput(); err != nil {
+		t.Fatalf("check out %s: %v: %s", release, err, msg)
 	}
 	if err := compile(dir, underlayPkg, out); err != nil {
 		t.Fatal(err)
@@ -34,21 +38,44 @@ func previousProgram(t *testing.T) string {
 	return out
 }
 
-// startPrevious starts three peers of the previous release, and returns its program too.
-func startPrevious(t *testing.T) (c *Cluster, program string) {
-	program, c = previousProgram(t), newCluster(t)
+// startRelease starts three peers of a release, and returns its program too. env has further
+// settings, in the form name=value.
+func startRelease(t *testing.T, release string, env ...string) (c *Cluster, program string) {
+	program, c = releaseProgram(t, release), newCluster(t)
 	for _, p := range c.prepareThree() {
-		p.program = program
+		p.program, p.env = program, env
 	}
 	t.Cleanup(c.close)
 	c.RestartReady(c.Peers...)
 	return c, program
 }
 
-// Peers of the previous release are replaced one by one, and one goes back in between. A token and
+// learnIDs asks the peers for their IDs, which the test does not know of prepared peers.
+func (c *Cluster) learnIDs() {
+	c.t.Helper()
+	for _, p := range c.Peers {
+		c.must(nil, p.get("/id", &struct{ ID *string }{&p.ID}))
+	}
+}
+
+// switchTo restarts a peer with another program. An empty one is the binary under test.
+func (c *Cluster) switchTo(p *Peer, program string) {
+	c.t.Helper()
+	c.Stop(p)
+	p.program = program
+	c.RestartReady(p)
+}
+
+// Peers of an earlier release are replaced one by one, and one goes back in between. A token and
 // a user of that release work all the time, through old and new peers, and keep their things.
 func TestRollingUpgrade(t *testing.T) {
-	c, old := startPrevious(t)
+	for _, release := range []string{previousRelease, earlyRelease} {
+		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
+	}
+}
+
+func rollingUpgrade(t *testing.T, release string) {
+	c, old := startRelease(t, release)
 	c.As(mustToken(t, c.Peers[0], `"admin"`))
 	token := mustToken(t, c.Peers[0], `"add", "pin"`)
 	const password = "the password of anna"
@@ -64,10 +91,7 @@ func TestRollingUpgrade(t *testing.T) {
 		peer    int
 		program string
 	}{{0, ""}, {1, ""}, {0, old}, {0, ""}, {2, ""}} {
-		p := c.Peers[step.peer]
-		c.Stop(p)
-		p.program = step.program
-		c.RestartReady(p)
+		c.switchTo(c.Peers[step.peer], step.program)
 		l.awaitAcks(12, 2)
 		if n == 0 {
 			c.checkQuestions(things[0].cid)

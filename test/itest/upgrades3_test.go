@@ -16,10 +16,10 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-// Members of the previous release know no objects, and stop at a state key of more than 512 bytes.
+// Members of the early release know no objects, and stop at a state key of more than 512 bytes.
 // They replicate objects all the same, also as the leader, and serve them after their upgrade.
 func TestObjectsDuringUpgrade(t *testing.T) {
-	c, _ := startPrevious(t)
+	c, _ := startRelease(t, earlyRelease)
 	ctx, bucket := t.Context(), new("kept")
 	c.As(mustToken(t, c.Peers[0], `"admin"`))
 	var key wire.S3Key
