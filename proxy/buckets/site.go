@@ -127,8 +127,7 @@ func isLost(err error) bool {
 
 // permanent reports whether err is a refusal that a retry does not change.
 func permanent(err error) bool {
-	return err != nil && (fault.Status(err) < 500 ||
-		fault.Status(err) == http.StatusInsufficientStorage)
+	return err != nil && fault.Status(err) < http.StatusInternalServerError
 }
 
 // republish makes the name show the current objects. It records a refusal for the bucket's owner.
@@ -150,6 +149,8 @@ func (b *Bucket) republish(ctx context.Context) error {
 		if _, full := errors.AsType[*consensus.QuotaError](err); full {
 			problem, err, later = fmt.Sprintf(`%s; each kept version of the website counts, so run `+
 				`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), nil, errNoRoom
+		} else if err != nil && fault.Status(err) == http.StatusInsufficientStorage {
+			problem, err, later = err.Error(), nil, errNoRoom
 		} else if permanent(err) {
 			problem, err = err.Error(), nil
 		}
