@@ -219,7 +219,7 @@ func (l *Log) DeleteRange(first, last uint64) error {
 				return err
 			}
 		}
-		return w.DeleteRange(first, last)
+		return l.deleteRange(w, first, last)
 	})
 }
 

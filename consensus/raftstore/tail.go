@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 )
@@ -55,6 +56,30 @@ func (l *Log) unsealTail() error {
 	state.Segments = append(slices.Clone(state.Segments[:last]), tail)
 	state.NextSegmentID++
 	return l.meta.CommitState(state) // raft-wal deletes the old file, which is no longer listed
+}
+
+// deleteRange removes entries. If it cannot remove the last ones for lack of space, it lists the
+// files as they were. raft-wal has listed the shorter log by then, but raft still counts on the
+// longer one.
+func (l *Log) deleteRange(w *wal.WAL, first, last uint64) error {
+	oldest, err := w.FirstIndex()
+	if err != nil {
+		return err
+	}
+	before, err := l.meta.Load(l.opts.Dir)
+	if err != nil {
+		return err
+	}
+	failure := w.DeleteRange(first, last)
+	if first <= oldest || !isFull(failure) {
+		return failure
+	}
+	now, err := l.meta.Load(l.opts.Dir)
+	if err != nil {
+		return err
+	}
+	now.Segments = before.Segments
+	return errors.Join(failure, l.meta.CommitState(now))
 }
 
 // readEntries returns the complete entries of the last file, from an index on.

@@ -80,3 +80,25 @@ func tearEnd(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 }
+
+// Removing the last entries needs a new file. If the disk has no room for it, the log is as before.
+func TestTruncationOnAFullDisk(t *testing.T) {
+	dir, d := t.TempDir(), newDisk()
+	l, fatal := testLog(t, dir, d)
+	if err := appendEntries(l, 1, 100); err != nil {
+		t.Fatal(err)
+	}
+	for _, first := range []uint64{100, 20} { // within the last file, and before it
+		full := error(syscall.ENOSPC)
+		d.create.Store(&full)
+		if err := l.DeleteRange(first, 100); !errors.Is(err, syscall.ENOSPC) {
+			t.Fatalf("remove entries from %d on without room: %v", first, err)
+		}
+		d.create.Store(nil)
+		err := errors.Join(appendEntries(l, 101, 101), readAll(l, 1, 101), l.DeleteRange(first, 101),
+			appendEntries(l, first, 100), readAll(l, 1, 100))
+		if err != nil || len(*fatal) > 0 {
+			t.Fatalf("after room has returned: %v; fatal: %v", err, *fatal)
+		}
+	}
+}
