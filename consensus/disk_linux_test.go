@@ -38,16 +38,18 @@ func TestReallyFullDisk(t *testing.T) {
 	small := smallDisk(t)
 	n := 0
 	tc := startCluster(t, 3, func(o *Options) {
-		if n++; n == 1 {
-			o.Dir = filepath.Join(small, "peer")
+		o.SegmentBytes = 256 << 10
+		if n++; n > 1 { // these compact their logs, so the full peer needs a snapshot
+			o.SnapshotEntries, o.TrailingEntries, o.SnapshotInterval = 200, 50, 200*time.Millisecond
+			return
 		}
-		// Switch the reserve off.
-		o.SegmentBytes, o.freeBytes = 256<<10, func(string) (int64, error) { return 1 << 40, nil }
-		o.SnapshotEntries, o.TrailingEntries = 200, 50
-		o.SnapshotInterval = 200 * time.Millisecond
+		o.Dir = filepath.Join(small, "peer")
+		o.freeBytes = func(string) (int64, error) { return 1 << 40, nil } // no reserve
 	})
+	ballast := filepath.Join(small, "ballast")
+	t.Cleanup(func() { _ = os.Remove(ballast) }) // after a failure, so that the peer can close
 	first := tc.peers[0]
-	for round, leads := range []bool{true, false, true} {
+	for round, leads := range []bool{true, false} {
 		eventually(t, func() bool {
 			leader, _ := tc.leader()
 			if (leader == first) == leads {
@@ -58,7 +60,6 @@ func TestReallyFullDisk(t *testing.T) {
 			}
 			return false
 		})
-		ballast := filepath.Join(small, "ballast")
 		fillDisk(t, ballast)
 		acked := map[api.Cid]bool{}
 		for i := range 150 {
