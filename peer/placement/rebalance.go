@@ -99,8 +99,13 @@ func (p *Placement) relocate(ctx context.Context, m relocation) error {
 	if err != nil || len(pins) == 0 {
 		return err
 	}
-	if gone, err := p.o.Await(ctx, m.to, pins[0], index); err != nil || gone {
-		return err
+	gone, err := p.o.Await(ctx, m.to, pins[0], index)
+	if err != nil { // the target must not count as a holder
+		_, _, undo := p.step(context.WithoutCancel(ctx), m, m.reversed().withoutOldHolder)
+		return errors.Join(err, undo)
+	}
+	if gone {
+		return nil
 	}
 	_, _, err = p.step(ctx, m, m.withoutOldHolder)
 	return err
@@ -122,6 +127,8 @@ func (p *Placement) step(ctx context.Context, m relocation,
 	}
 	return pins, index, err
 }
+
+func (m relocation) reversed() relocation { return relocation{pin: m.pin, from: m.to, to: m.from} }
 
 // withNewHolder adds the target of the move. It refuses a target that another move has added.
 func (m relocation) withNewHolder(pin api.Pin) (_ []peer.ID, ok bool) {

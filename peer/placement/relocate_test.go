@@ -10,9 +10,44 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
+
+// A failed move takes its target off the pin again. It would count as a holder without a copy.
+func TestFailedMoveIsUndone(t *testing.T) {
+	state := lone.Open(t, t.TempDir())
+	<-state.Ready(t.Context())
+	pin, holders := somePins(t, 1)[0], []peer.ID{testID(t), testID(t)}
+	pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Allocations = 2, 2, holders
+	if _, err := state.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
+		t.Fatal(err)
+	}
+	noRoom := errors.New("no room")
+	p := New(Options{Pinset: state,
+		Await: func(context.Context, peer.ID, api.Pin, uint64) (bool, error) { return false, noRoom }})
+	err := p.relocate(t.Context(), relocation{pin: pin, from: holders[0], to: testID(t)})
+	if !errors.Is(err, noRoom) {
+		t.Errorf("got %v, want the target's error", err)
+	}
+	if got := currentHolders(t, state, pin); !slices.Equal(got, holders) {
+		t.Errorf("the holders are %v, want %v", got, holders)
+	}
+}
+
+func currentHolders(t *testing.T, state *consensus.Consensus, pin api.Pin) []peer.ID {
+	t.Helper()
+	pins, err := state.Pins(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	now, err := pins.Get(t.Context(), pin.Cid)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return now.Allocations
+}
 
 // A move never leaves a pin with fewer holders, whatever happens while its new holder fetches it.
 func TestMoveCountsAgain(t *testing.T) {
@@ -60,13 +95,8 @@ func TestMoveCountsAgain(t *testing.T) {
 			if err != nil && !errors.Is(err, errOvertaken) {
 				t.Fatal(err)
 			}
-			pins, err := state.Pins(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			now, err := pins.Get(t.Context(), pin.Cid)
-			if err != nil || !slices.Equal(now.Allocations, test.want) {
-				t.Errorf("the holders are %v, %v, want %v", now.Allocations, err, test.want)
+			if got := currentHolders(t, state, pin); !slices.Equal(got, test.want) {
+				t.Errorf("the holders are %v, want %v", got, test.want)
 			}
 		})
 	}
