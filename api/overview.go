@@ -80,8 +80,8 @@ type Copies struct {
 	Incomplete int `json:"incomplete"`
 	// Single pins have one reachable copy.
 	Single int `json:"single"`
-	// BelowMinimum pins have fewer reachable copies than their minimum, and no holder is fetching
-	// the rest. They may be in the other counts too.
+	// BelowMinimum pins have fewer reachable copies than their minimum, and are not just being
+	// pinned. They may be in the other counts too.
 	BelowMinimum int `json:"below_minimum"`
 }
 

@@ -1232,7 +1232,7 @@ components:
             away: { type: integer, description: "Pins that cannot be read, because all their holders are down." }
             incomplete: { type: integer, description: Pins that no peer has fetched completely yet. }
             single: { type: integer, description: Pins with one copy. }
-            below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, counting the copies that are being fetched." }
+            below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, except new ones that are being fetched." }
         verdict:
           type: object
           required: [grade, text, next]

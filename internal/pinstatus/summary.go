@@ -3,6 +3,7 @@ package pinstatus
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 )
@@ -36,6 +37,7 @@ type Summary struct {
 	Holders []Holder // the reachable ones
 	Away    int      // number of holders that are unreachable or have left the cluster
 	Minimum int      // least number of copies; below 1 if every member holds it
+	New     bool     // its holders have had little time to fetch it
 	Need    int      // copies that an acknowledgement requires; only for Safe
 }
 
@@ -68,8 +70,13 @@ func (s Status) Summary() Summary {
 	for id, p := range s.PeerMap {
 		members = append(members, Holder{id, p.Status, p.Error, s.Progress[id]})
 	}
-	return Summarize(api.PeersToStrings(s.Allocations), s.Minimum, members)
+	sum := Summarize(api.PeersToStrings(s.Allocations), s.Minimum, members)
+	sum.New = time.Since(s.Created) < newFor
+	return sum
 }
+
+// newFor is how long a pin may take to reach its minimum without an alert.
+const newFor = 30 * time.Second
 
 // State returns the most urgent state of the holders.
 func (s Summary) State() State {
@@ -96,11 +103,14 @@ func (s Summary) Held() int { return s.count(api.TrackerStatusPinned) }
 // Wanted returns the number of holders, or the minimum if there are fewer.
 func (s Summary) Wanted() int { return max(len(s.Holders)+s.Away, s.Minimum) }
 
-// BelowMinimum reports whether the pin has fewer copies than its minimum. A holder that is fetching
-// the pin, or is about to, counts as a copy until it fails.
+// BelowMinimum reports whether the pin has fewer reachable copies than its minimum. For a new pin,
+// the holders that are fetching it count too.
 func (s Summary) BelowMinimum() bool {
-	const coming = api.TrackerStatusPinQueued | api.TrackerStatusPinning
-	return s.Held()+s.count(coming) < s.Minimum
+	copies := s.Held()
+	if s.New {
+		copies += s.count(api.TrackerStatusPinQueued | api.TrackerStatusPinning)
+	}
+	return copies < s.Minimum
 }
 
 // Safe reports whether the pin is stored, with enough copies for an acknowledgement. An unreachable

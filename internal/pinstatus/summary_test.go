@@ -97,6 +97,7 @@ func TestBelowMinimum(t *testing.T) {
 		{"a holder is down", 2, []api.TrackerStatus{held, down}, true, "1 of 2 peers hold it"},
 		{"a holder has failed", 2, []api.TrackerStatus{held, failed}, true, "1 of 2 peers hold it"},
 		{"a new pin", 2, []api.TrackerStatus{fetching, queued}, false, "0 of 2 peers hold it"},
+		{"a slow replacement", 2, []api.TrackerStatus{held, fetching}, true, "1 of 2 peers hold it"},
 		{"a spare is down", 1, []api.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
 		{"every peer", -1, []api.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
 	} {
@@ -107,6 +108,7 @@ func TestBelowMinimum(t *testing.T) {
 			assigned, members = append(assigned, id), append(members, Holder{ID: id, Status: status})
 		}
 		s := Summarize(assigned, c.minimum, members)
+		s.New = c.name != "a slow replacement"
 		if s.BelowMinimum() != c.below || s.String() != c.text {
 			t.Errorf("%s: below its minimum: %t, %q", c.name, s.BelowMinimum(), s)
 		}
