@@ -41,8 +41,8 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 test: build stock ## run the unit tests and the tests with real clusters
 	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects test-week
 
-test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check and a moment of fuzzing
-	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check fuzz FUZZ='2 600'
+test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check, and a part of race and fuzz
+	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check race-quick fuzz FUZZ='2 600'
 
 # Tests that need browsers or other projects' programs: whole packages, and individual tests in other packages.
 BROWSERS := ./test/uitest ./test/browser
@@ -89,12 +89,31 @@ fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, 
 	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./consensus/...
 	internal/tools/fuzz.sh 600 7200
 
-race: ## run the unit tests, and peers that store adds and pins, with the race detector
-	CGO_ENABLED=1 go test -race -short -timeout 30m ./config/... ./consensus/... ./gateway/... ./proxy/... ./peer/...
-	CGO_ENABLED=1 GOFLAGS='-race -trimpath' GORACE=halt_on_error=1 go test -count 1 -timeout 1h -run 'Add|Pin' ./test/itest
+race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)
+
+RACE := -race -modfile bin/race/go.mod
+race-mod:
+	internal/tools/race-mod.sh bin/race
+race-units: race-mod
+	CGO_ENABLED=1 $(TEST) $(RACE) -short $(UNITS)
+# The part that CI runs: concurrent packages that need neither kubo nor a libp2p host, and so build quickly.
+race-quick:
+	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/genesis \
+		$(addprefix ./internal/,ask gate httpserver logging metrics/... peerstate request wake)
+# A test may not notice a peer's report, so the peers write theirs to files.
+race-peers: race-mod stock
+	rm -f bin/race/report.*
+	CGO_ENABLED=1 go build $(RACE) -o bin/underlay ./cmd/underlay
+	export BUILT_PROGRAMS='underlay ipfs ipfs-cluster-ctl' GORACE=log_path=$(CURDIR)/bin/race/report; \
+	$(TEST_PROGRAMS) -run 'Add|Pin|Copies' -skip $(CLIENTS) ./test/itest && \
+	$(TEST_PROGRAMS) -skip $(CLIENTS) ./test/s3test ./test/week; \
+	status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 
 bench: build stock ## print the figures: start, memory, binary size, add of 256 MiB
-	go test -run '^$$' -bench . -benchtime 1x -timeout 15m ./test/itest
+	go test -run '^$$' -bench . -skip BenchmarkAttack -benchtime 1x -timeout 15m ./test/itest
+
+bench-attack: build ## print the latency of a good client before and during attacks on the gateway
+	UNDERLAY_FAULT=1 go test -run '^$$' -bench Attack -benchtime 1x -timeout 30m ./test/itest
 
 # Comparisons with other software.
 bench-pins: ## compare pins with the stock three peers (BENCH_PINS=10000,100000 BENCH_ROUNDS=5 BENCH_KILLS=5)
