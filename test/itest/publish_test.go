@@ -119,6 +119,7 @@ func runWorkflow(t *testing.T, u *commandLine, values ...string) string {
 
 func TestPublishFromCI(t *testing.T) {
 	t.Parallel()
+	testkit.Program(t, "curl", "curl") // the workflow uses it
 	c := startWithAdmin(t, "access: {tenants: true}", "--peers", "1")
 	p, admin, runner := c.Peers[0], c.shell(), newUser(t)
 	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
