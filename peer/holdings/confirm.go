@@ -2,7 +2,7 @@ package holdings
 
 import (
 	"context"
-	"sync"
+	"errors"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -27,28 +27,18 @@ func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) boo
 	if len(others) < need {
 		return false
 	}
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	held := make(chan bool, len(others))
-	for _, id := range others {
-		asking.Go(func() {
-			reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: pin.Cid, Index: index,
-				Timeout: confirmRound})
-			held <- err == nil && reply.Held
-		})
-	}
-	for range others {
-		if <-held {
-			need--
+	question := reconcile.AwaitRequest{Cid: pin.Cid, Index: index, Timeout: confirmRound}
+	held, _ := countCopies(ctx, others, 0, need, func(ctx context.Context, id peer.ID) error {
+		reply, err := h.Await(ctx, id, question)
+		if err == nil && !reply.Held {
+			return errNoCopy
 		}
-		if need == 0 {
-			return true
-		}
-	}
-	return false
+		return err
+	})
+	return held >= need
 }
+
+var errNoCopy = errors.New("the holder has no complete copy")
 
 // Lacks reports whether a member says that it does not hold a pin now. A member that does not
 // answer may hold it.

@@ -96,17 +96,25 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int) erro
 		holders = slices.DeleteFunc(slices.Clone(holders),
 			func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
-	held, failure := h.waitFor(ctx, holders, r, held, need)
+	holds := func(ctx context.Context, id peer.ID) error {
+		gone, err := h.Wait(ctx, id, r)
+		if gone {
+			return fmt.Errorf("peer %s: %w", id, errChanged)
+		}
+		return err
+	}
+	held, failure := countCopies(ctx, holders, held, need, holds)
 	if held < need {
 		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid, failure)
 	}
 	return nil
 }
 
-// waitFor waits for more holders until need have the pin, or one is no longer a holder. It returns
-// their number, and the last failure.
-func (h *Holdings) waitFor(ctx context.Context, ids []peer.ID, r Receipt,
-	held, need int) (_ int, failure error) {
+// countCopies asks members concurrently until need have a pin, starting from held copies. holds
+// returns nil if a member has it; errChanged ends the count. It returns the number of copies, and
+// the last failure.
+func countCopies(ctx context.Context, ids []peer.ID, held, need int,
+	holds func(context.Context, peer.ID) error) (_ int, failure error) {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -114,13 +122,7 @@ func (h *Holdings) waitFor(ctx context.Context, ids []peer.ID, r Receipt,
 	outcomes := make(chan error, len(ids))
 	for _, id := range ids {
 		waiting.Go(func() {
-			outcomes <- request.Run(ctx, func() error {
-				gone, err := h.Wait(ctx, id, r)
-				if gone {
-					return fmt.Errorf("peer %s: %w", id, errChanged)
-				}
-				return err
-			})
+			outcomes <- request.Run(ctx, func() error { return holds(ctx, id) })
 		})
 	}
 	for left := len(ids); left > 0 && held < need && !errors.Is(failure, errChanged); left-- {
