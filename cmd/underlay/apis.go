@@ -182,8 +182,8 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	return webui.Handler(blocks, webui.Release(), console.Root)
 }
 
-// handOver gives the running servers their handlers. It returns their tasks, and that of the
-// gateway's HTTPS listener. The private APIs get health checks for load balancers.
+// handOver gives the running servers their handlers. It returns the tasks of these servers and
+// of the gateway's HTTPS listener. The private APIs get health checks for load balancers.
 func (d *daemon) handOver(s *apiServers) []task {
 	guarded := func(h http.Handler) http.Handler {
 		return d.guard.Wrap(health.Handler(d.ready, h), console.Dialect(access.Private))

@@ -183,7 +183,7 @@ func filterOffset(t *testing.T, table []byte) uint64 {
 	return layout.Filter[0].Offset
 }
 
-// The check of the filters accepts tables of every format, also those that only delete keys.
+// The check of the filters accepts tables of every format, even tables with only deletions.
 func TestRenewKeepsIntactTables(t *testing.T) {
 	for _, format := range []pebble.FormatMajorVersion{pebble.FormatMinSupported,
 		pebble.FormatTableFormatV6, pebble.FormatNewest} {

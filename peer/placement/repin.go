@@ -101,7 +101,7 @@ func (r *absences) update(now time.Time, members []peer.ID, connected func(peer.
 }
 
 // repinLost gives new holders to every pin that has too few among the present members. It counts
-// the pins that have enough now, and those that do not.
+// the moved pins, and the unplaced ones that still have too few.
 func (p *Placement) repinLost(ctx context.Context,
 	present []peer.ID) (moved, unplaced int, err error) {
 	pins, err := p.o.Pinset.Pins(ctx)

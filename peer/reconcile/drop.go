@@ -50,7 +50,7 @@ func (r *Reconciler) dropUnwanted(ctx context.Context, c cid.Cid) error {
 	return r.unpin(ctx, c)
 }
 
-// dropSurplus gives up the surplus copies of removed pins, and those that are confirmed in time.
+// dropSurplus gives up the surplus copies of removed pins, and the copies confirmed in time.
 func (r *Reconciler) dropSurplus(ctx context.Context) error {
 	var workers errgroup.Group
 	workers.SetLimit(surplusWorkers)

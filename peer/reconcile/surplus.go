@@ -23,8 +23,8 @@ const (
 	confirmMax = time.Minute
 )
 
-// surplus tracks this peer's copies of pins that are assigned to other members. The pinset only
-// says who should hold a pin, so such a copy may be the last one. It is protected until enough
+// surplus tracks this peer's copies of pins that are assigned to other members. The holders may
+// not have fetched the pin yet, so such a copy may be the last one. It is protected until enough
 // holders have confirmed theirs.
 type surplus struct {
 	queue *queue
