@@ -148,7 +148,9 @@ func TestTwoOfThreeStarted(t *testing.T) {
 		c.Restart(p)
 	}
 	for _, p := range c.Peers[:2] {
-		Eventually(t, time.Minute, func() error { return p.waitsFor(reason) })
+		Eventually(t, time.Minute, func() error { return p.refusesWith("/health", reason) })
+		// Refusals come from the peer's published state, which follows /health by a moment.
+		Eventually(t, time.Minute, func() error { return p.refusesWith("/pins", reason) })
 		questions := append(p.questions(), question{restRefusal, "GET", p.REST + "/events", ""},
 			question{restRefusal, "POST", p.REST + "/peers", `{"peer_id":"` + absentPeer + `"}`},
 			question{restRefusal, "DELETE", p.REST + "/peers/" + absentPeer, ""})

@@ -227,10 +227,13 @@ func TestTwoVolumesLost(t *testing.T) {
 }
 
 // waitsFor returns nil if a peer is not ready for this reason.
-func (p *Peer) waitsFor(reason string) error {
-	_, err := p.Do("GET", "/health")
+func (p *Peer) waitsFor(reason string) error { return p.refusesWith("/health", reason) }
+
+// refusesWith returns nil if the peer refuses a GET of the path with that reason.
+func (p *Peer) refusesWith(path, reason string) error {
+	_, err := p.Do("GET", path)
 	if err == nil || !strings.Contains(err.Error(), reason) {
-		return fmt.Errorf("health of %s: %v, want the reason %q", p.Name, err, reason)
+		return fmt.Errorf("GET %s of %s: %v, want the reason %q", path, p.Name, err, reason)
 	}
 	return nil
 }
