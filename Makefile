@@ -98,8 +98,8 @@ race-units: race-mod
 	CGO_ENABLED=1 $(TEST) $(RACE) -short $(UNITS)
 # The part that CI runs: concurrent packages that need neither kubo nor a libp2p host, and so build quickly.
 race-quick:
-	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/genesis \
-		$(addprefix ./internal/,ask gate httpserver logging metrics/... peerstate request wake)
+	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/members/genesis \
+		$(addprefix ./internal/,httpserver logging metrics peerstate request syncs)
 # A test may not notice a peer's report, so the peers write theirs to files.
 race-peers: race-mod stock
 	rm -f bin/race/report.*
@@ -127,7 +127,7 @@ bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-
 
 bench-s3: ## compare S3 with the gateway and with SeaweedFS (BENCH_OBJECTS=5000 BENCH_MIB=100 BENCH_KEYS=1000000)
 	go test -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
-	go test -run '^$$' -bench List -timeout 1h ./proxy/buckets
+	go test -run '^$$' -bench List -timeout 1h ./feature/s3/buckets
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest

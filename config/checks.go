@@ -13,7 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/underlay/underlay/internal/label"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -230,7 +230,7 @@ func bucketDomainProblem(domain string) string {
 }
 
 func sitesDomainProblem(domain string) string {
-	host, ok := label.Host("a." + domain)
+	host, ok := parse.Host("a." + domain)
 	return unless(ok && host == "a."+domain,
 		"must be a domain in lower case, such as sites.example.org")
 }

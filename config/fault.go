@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // Fault is one problem with the settings. Extract it from this package's errors with errors.As. The
@@ -118,7 +118,7 @@ func UnknownVariables(environ []string, others ...string) (warnings []string) {
 		if strings.HasPrefix(name, "UNDERLAY_") && !slices.Contains(known, name) &&
 			!linkShape.MatchString(name) {
 			warnings = append(warnings, fmt.Sprintf("environment variable %s is not a setting and has no "+
-				"effect%s", shownKey(name), didYouMean("", suggest.Closest(name, known))))
+				"effect%s", shownKey(name), didYouMean("", human.Closest(name, known))))
 		}
 	}
 	slices.Sort(warnings)

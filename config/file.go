@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -122,7 +122,7 @@ func (f *fileReader) meant(prefix, key string) string {
 			elsewhere = append(elsewhere, s.Path)
 		}
 	}
-	if found := suggest.Closest(key, siblings); found != "" && len(elsewhere) < 2 {
+	if found := human.Closest(key, siblings); found != "" && len(elsewhere) < 2 {
 		return prefix + found
 	}
 	return strings.Join(elsewhere, " or ")

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/internal/gatewayconf"
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // Host is an entry of gateway.hosts.
@@ -44,7 +44,7 @@ func (f *fileReader) host(n *yaml.Node, path string) (h Host) {
 			}
 		default:
 			f.fault(p.key, below, "unknown setting%s", didYouMean(path+".",
-				suggest.Closest(p.key.Value, []string{"kind", "dnslink", "paths"})))
+				human.Closest(p.key.Value, []string{"kind", "dnslink", "paths"})))
 		}
 	}
 	return h

@@ -11,7 +11,7 @@ import (
 
 	kubo "github.com/ipfs/kubo/config"
 
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // MergeIPFS merges settings into base, in place. Names are kubo's, in kubo's casing, nested or, at
@@ -130,7 +130,7 @@ func (m *merger) known(t reflect.Type, key, path string) bool {
 		}
 	}
 	m.faults.add(path+"."+shownKey(key), "unknown setting of kubo%s",
-		didYouMean(path+".", suggest.Closest(key, names)))
+		didYouMean(path+".", human.Closest(key, names)))
 	return false
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -137,7 +137,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 	ids := slices.Collect(maps.Keys(servers))
-	answers := ask.Each(ids, func(id raft.ServerID) *autopilot.ServerStats {
+	answers := syncs.Parallel(ids, func(id raft.ServerID) *autopilot.ServerStats {
 		return d.c.statsOf(ctx, id)
 	})
 	d.mu.Lock()

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Bootstrap founds a cluster with exactly these voters, including this peer. This peer must have no
@@ -28,7 +28,7 @@ func (c *Consensus) Bootstrap(peers []peer.ID) error {
 	if err != nil {
 		return fmt.Errorf("bootstrap cluster: %w", err)
 	}
-	wake.One(c.electNow)
+	syncs.Notify(c.electNow)
 	return nil
 }
 

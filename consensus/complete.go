@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/underlay/underlay/internal/database"
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // A state starts empty on a new disk, and after it was lost or damaged. Until its peer has caught
@@ -29,7 +29,7 @@ func renewState(dir string, log *slog.Logger) error {
 	if err != nil || exists {
 		return err
 	}
-	return privatefile.Write(filepath.Join(filepath.Dir(dir), incompleteFile), nil)
+	return disk.WritePrivate(filepath.Join(filepath.Dir(dir), incompleteFile), nil)
 }
 
 // isIncomplete reports whether the state in dir has the mark.
@@ -59,5 +59,5 @@ func (c *Consensus) markComplete() error {
 	if err := os.Remove(filepath.Join(c.opts.Dir, incompleteFile)); err != nil {
 		return err
 	}
-	return privatefile.SyncDir(c.opts.Dir)
+	return disk.SyncDir(c.opts.Dir)
 }

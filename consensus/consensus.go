@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/gate"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Subdirectories of Options.Dir.
@@ -63,9 +63,9 @@ type Consensus struct {
 	ctx        context.Context // cancels background work
 	cancel     context.CancelFunc
 	closing    chan struct{}
-	background gate.Gate // our own goroutines
+	background syncs.Gate // our own goroutines
 	// Calls made while raft shuts down never return, so every call passes this gate first.
-	gate gate.Gate
+	gate syncs.Gate
 
 	closeOnce sync.Once
 	closeErr  error

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // raft detects a missing leader by a timeout of one to two Heartbeats. The peers usually know
@@ -37,8 +37,8 @@ const (
 // speedUpElections runs until the consensus closes.
 func (c *Consensus) speedUpElections() {
 	bundle := &network.NotifyBundle{
-		ConnectedF:    func(network.Network, network.Conn) { wake.One(c.electNow) },
-		DisconnectedF: func(network.Network, network.Conn) { wake.One(c.electNow) },
+		ConnectedF:    func(network.Network, network.Conn) { syncs.Notify(c.electNow) },
+		DisconnectedF: func(network.Network, network.Conn) { syncs.Notify(c.electNow) },
 	}
 	c.host.Network().Notify(bundle)
 	defer c.host.Network().StopNotify(bundle)

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 var (
@@ -30,7 +30,7 @@ var (
 	// changed.
 	ErrNotMember = errors.New("not in a cluster")
 	// ErrCorrupt: stored or received bytes fail their checks.
-	ErrCorrupt = corrupt.Err
+	ErrCorrupt = disk.ErrCorrupt
 	// ErrForeign: this peer holds changes unknown to the cluster, because other peers' disks were
 	// rolled back. It must not return under its old ID.
 	ErrForeign = pinset.ErrForeign

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // A disk that is rolled back forgets terms and votes. Its peer could then help to elect a second
@@ -66,7 +66,7 @@ func (g *guard) raiseTerm() {
 func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {
-		wake.One(g.low)
+		syncs.Notify(g.low)
 		return errBelowFloor
 	}
 	return g.NetworkTransport.RequestVote(id, target, req, resp)

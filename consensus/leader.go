@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // leaderWatch caches the leader that this peer's raft knows.
@@ -26,7 +26,7 @@ type leaderWatch struct {
 
 	mu      sync.Mutex
 	id      peer.ID // empty: no leader
-	changed wake.All
+	changed syncs.Broadcast
 
 	changes atomic.Uint64 // leaders found so far
 }

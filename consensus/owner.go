@@ -28,6 +28,9 @@ func WithOwner(ctx context.Context, o Owner) context.Context {
 	return context.WithValue(ctx, ownerKey{}, o)
 }
 
+// AsOperator returns a context for work on behalf of the cluster's operator, who may do everything.
+func AsOperator(ctx context.Context) context.Context { return WithOwner(ctx, Owner{}) }
+
 // OwnerOf returns the owner set by WithOwner, or the cluster.
 func OwnerOf(ctx context.Context) Owner {
 	o, _ := ctx.Value(ownerKey{}).(Owner)

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Pins reads the pinset.
-type Pins interface {
+// PinReader reads the pinset.
+type PinReader interface {
 	state.ReadOnly
 	// Entry returns a pin with its claims; without a pin there are none.
 	Entry(context.Context, api.Cid) (pinset.Entry, error)
@@ -22,12 +22,12 @@ type Pins interface {
 	Len(context.Context) (uint64, error)
 }
 
-var _ Pins = (*pinset.Store)(nil)
+var _ PinReader = (*pinset.Store)(nil)
 
 // EachPage calls f with all pins for which keep returns true, page by page. It reads size pins at a
 // time, so that it holds no view of the state while f runs. It may miss pins that are added or
 // removed meanwhile. It stops with f's error when f fails.
-func EachPage(ctx context.Context, pins Pins, size int, keep func(api.Pin) bool,
+func EachPage(ctx context.Context, pins PinReader, size int, keep func(api.Pin) bool,
 	f func([]api.Pin) error) error {
 	query := pinset.Query{Limit: size}
 	for {
@@ -72,10 +72,10 @@ type appliedState interface {
 
 // Local returns this peer's applied state, which may lag behind the cluster. Reads after Close fail
 // with ErrClosed.
-func (c *Consensus) Local() Pins { return c.machine.Store }
+func (c *Consensus) Local() PinReader { return c.machine.Store }
 
 // Pins returns the pinset for linearizable reads: Local after a Barrier.
-func (c *Consensus) Pins(ctx context.Context) (Pins, error) {
+func (c *Consensus) Pins(ctx context.Context) (PinReader, error) {
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}
@@ -84,7 +84,7 @@ func (c *Consensus) Pins(ctx context.Context) (Pins, error) {
 
 // VisiblePins is Pins as ctx's owner sees the pinset. Pins on which the owner has a claim have the
 // options of that claim.
-func (c *Consensus) VisiblePins(ctx context.Context) (Pins, error) {
+func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // call is one Commit in progress.
@@ -113,7 +113,7 @@ func (q *queue) size() (ops, bytes int) {
 	return q.ops, q.bytes
 }
 
-func (q *queue) signal() { wake.One(q.wake) }
+func (q *queue) signal() { syncs.Notify(q.wake) }
 
 // close refuses later calls and fails the waiting ones.
 func (q *queue) close() {

@@ -169,7 +169,7 @@ func (c *simClient) expect(what string, err error) {
 }
 
 // pins returns the pinset for a read, or nil if that failed.
-func (c *simClient) pins(l *life, limit time.Duration) Pins {
+func (c *simClient) pins(l *life, limit time.Duration) PinReader {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	if c.w.broke.staleReads {

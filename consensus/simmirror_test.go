@@ -87,7 +87,7 @@ func (l *life) checkMirror() error {
 	return nil
 }
 
-func pinNames(pins Pins) (map[api.Cid]string, error) {
+func pinNames(pins PinReader) (map[api.Cid]string, error) {
 	names := make(map[api.Cid]string)
 	_, err := pins.Scan(context.Background(), pinset.Query{}, func(p api.Pin) error {
 		names[p.Cid] = p.Name

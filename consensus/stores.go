@@ -12,7 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/raftstore"
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // stores are the files of one peer.
@@ -90,7 +90,7 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	}
 	err = s.machine.RestoreIfBehind(s.snapshots)
 	if errors.Is(err, ErrCorrupt) { // although the checksum is valid
-		err = fmt.Errorf("%w: %v", corrupt.ErrVersion, err)
+		err = fmt.Errorf("%w: %v", disk.ErrVersion, err)
 	}
 	if err != nil {
 		return s, err
@@ -111,17 +111,18 @@ func openStopped(dir string, log *slog.Logger) (*stores, error) {
 func (s *stores) verifyChecksums(dir string) error {
 	first, last, snapshot, err := s.extent()
 	if err != nil {
-		return corrupt.Of(err)
+		return disk.CorruptionOf(err)
 	}
 	if snapshot > 0 {
 		if err := s.readSnapshot(); err != nil {
-			return corrupt.Of(fmt.Errorf("read snapshot in %s: %w", filepath.Join(dir, snapshotDir), err))
+			return disk.CorruptionOf(fmt.Errorf("read snapshot in %s: %w", filepath.Join(dir, snapshotDir),
+				err))
 		}
 	}
 	var e raft.Log
 	for i := max(first, 1); i <= last; i++ {
 		if err := s.log.GetLog(i, &e); err != nil {
-			return corrupt.Of(fmt.Errorf("read entry %d of the log in %s: %w", i,
+			return disk.CorruptionOf(fmt.Errorf("read entry %d of the log in %s: %w", i,
 				filepath.Join(dir, logDir), err))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const raftProtocol protocol.ID = "/underlay/raft/1"
@@ -40,8 +40,8 @@ type streams struct {
 	mu        sync.Mutex
 	isCut     bool
 	open      map[*conn]struct{}
-	handlers  sync.WaitGroup // incoming conns that raft has not closed yet
-	connected wake.All       // when any peer connects
+	handlers  sync.WaitGroup  // incoming conns that raft has not closed yet
+	connected syncs.Broadcast // when any peer connects
 }
 
 var _ raft.StreamLayer = (*streams)(nil)

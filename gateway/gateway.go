@@ -39,11 +39,8 @@ type Options struct {
 	// The gateway has one only with Gateway.NoFetch.
 	NamesOver func(namesys.NameSystem) namesys.NameSystem
 
-	// Published returns the published name for a label, a host name or a key. The node's name system
-	// must resolve the same addresses.
-	Published func(ctx context.Context, address string) (Name, bool, error)
-	// IsSite reports whether a host name is reserved for a published name.
-	IsSite func(host string) bool
+	// Sites has the published names.
+	Sites Sites
 
 	// Hosts define the content of each host name, in addition to the node's Gateway.PublicGateways.
 	// Names are in lower case and without ports. See gatewayconf.OtherHosts for wildcards.
@@ -86,8 +83,6 @@ type Options struct {
 	// Policy denies content. The caller runs its Serve.
 	Policy *policy.Policy
 
-	// Domains handles the requests that verify and secure a domain, and passes on all others.
-	Domains func(http.Handler) http.Handler
 	// Observe wraps the whole handler.
 	Observe func(http.Handler) http.Handler
 	// Metrics and BoxoMetrics register the gateway's metrics and boxo's, respectively.

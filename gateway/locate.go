@@ -23,6 +23,16 @@ import (
 // Name is a published name.
 type Name = content.Name
 
+// Sites has the published names. The node's name system must resolve the same addresses.
+type Sites interface {
+	// At returns the name with a label, a host name or a key, if there is one.
+	At(ctx context.Context, address string) (Name, bool, error)
+	// Reserves reports whether a host name is for published names only. Options.Hosts overrides it.
+	Reserves(host string) bool
+	// Wrap handles the requests that verify and secure a domain, and passes on all others.
+	Wrap(next http.Handler) http.Handler
+}
+
 // locator turns host names into content paths.
 type locator struct {
 	boxo.IPFSBackend
@@ -38,7 +48,11 @@ const knownWebsites = 10_000
 
 func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, others http.Handler) locator {
 	websites, _ := lru.New[string, struct{}](knownWebsites) // fails only if the size is 0
-	return locator{backend, hosts, o.Published, o.IsSite, others, websites}
+	isSite := func(host string) bool {
+		_, listed := o.Hosts[host]
+		return !listed && o.Sites.Reserves(host)
+	}
+	return locator{backend, hosts, o.Sites.At, isSite, others, websites}
 }
 
 type originKey struct{}

@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/config"
 
-	"github.com/underlay/underlay/internal/nodecopy"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // oneName is a name system with one name, which has a target or an error.
@@ -51,7 +51,7 @@ func TestNamesOfTheNode(t *testing.T) {
 			over := func(n namesys.NameSystem) namesys.NameSystem { return oneName{n, name, content, c.err} }
 			o := Options{Node: node, NamesOver: over}
 			if !noFetch {
-				changed := nodecopy.Of(node)
+				changed := ipfs.CopyNode(node)
 				changed.Namesys = over(node.Namesys)
 				o = Options{Node: changed}
 			}

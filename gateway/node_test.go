@@ -99,19 +99,22 @@ type running struct {
 	done   chan error
 }
 
+// noSites has no published names.
+type noSites struct{}
+
+func (noSites) At(context.Context, string) (Name, bool, error) { return Name{}, false, nil }
+func (noSites) Reserves(string) bool                           { return false }
+func (noSites) Wrap(next http.Handler) http.Handler            { return next }
+
 // complete fills the required options that a test has left out.
 func complete(o Options) Options {
-	pass := func(h http.Handler) http.Handler { return h }
-	o.Domains, o.Observe = pass, pass
+	o.Observe = func(h http.Handler) http.Handler { return h }
 	o.ForBlocks = func(ctx context.Context) context.Context { return ctx }
 	if o.NamesOver == nil {
 		o.NamesOver = func(n namesys.NameSystem) namesys.NameSystem { return n }
 	}
-	if o.Published == nil {
-		o.Published = func(context.Context, string) (Name, bool, error) { return Name{}, false, nil }
-	}
-	if o.IsSite == nil {
-		o.IsSite = func(string) bool { return false }
+	if o.Sites == nil {
+		o.Sites = noSites{}
 	}
 	if o.Removals == nil {
 		o.Removals = func() uint64 { return 0 }

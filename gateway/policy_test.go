@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/underlay/underlay/gateway/policy"
-	"github.com/underlay/underlay/internal/nodecopy"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 const (
@@ -307,7 +307,7 @@ func TestDeniedNames(t *testing.T) {
 		}
 		return p
 	}
-	changed := nodecopy.Of(node)
+	changed := ipfs.CopyNode(node)
 	changed.Namesys = chain{node.Namesys,
 		map[string]path.Path{"site.test": to("/ipns/" + key + "/docs"), key: root, "direct.test": root},
 		map[string]time.Duration{"site.test": time.Minute / 2, key: time.Hour}}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"github.com/underlay/underlay/internal/health"
+	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/peerstate"
 )
 
@@ -38,7 +38,7 @@ func (r *readiness) why() error {
 // answer serves /healthz and /readyz before next. On content hosts these paths belong to the
 // content.
 func (r *readiness) answer(next http.Handler) http.Handler {
-	asked := health.Handler(r.why, next)
+	asked := httpserver.Health(r.why, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if path := req.URL.Path; (path == "/healthz" || path == "/readyz") && !isContentHost(req.Host) {
 			asked.ServeHTTP(w, req)

@@ -53,7 +53,7 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 		c.Pages.Errors,                   // errors have the client's format, and are not cached
 		g.ready.needRules,                // a peer that may not know the denials serves nothing
 		limit.Clients,                    // each client has limits
-		o.Domains,                        // certificate challenges, domain checks, HTTPS
+		o.Sites.Wrap,                     // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return hosts.servesFiles(r.Host) && files.ServeCached(w, r, content.Origin{})

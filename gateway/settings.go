@@ -18,7 +18,7 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 		return c, err
 	}
 	gw := cfg.Gateway
-	c.Policy, c.Published = o.Policy, o.Published
+	c.Policy, c.Published = o.Policy, o.Sites.At
 	c.Entries, c.Fixed = o.Limits.MaxDirectoryEntries, canonical(gw.HTTPHeaders)
 	c.Config = boxo.Config{
 		DeserializedResponses: true, // each host decides, see content.Origin

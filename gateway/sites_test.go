@@ -61,11 +61,13 @@ func newShop(t *testing.T) *shop {
 		c.Gateway.NoFetch = true
 		c.Gateway.HTTPHeaders = map[string][]string{"referrer-policy": {"origin"}}
 	})
-	s.running = start(t, Options{Node: s.node, Policy: s.policy, Published: s.at,
-		IsSite:    func(host string) bool { return strings.HasSuffix(host, ".sites.test") },
+	s.running = start(t, Options{Node: s.node, Policy: s.policy, Sites: s,
 		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return s }})
 	return s
 }
+
+func (*shop) Reserves(host string) bool           { return strings.HasSuffix(host, ".sites.test") }
+func (*shop) Wrap(next http.Handler) http.Handler { return next }
 
 func (s *shop) publish(t *testing.T, content files.Node, v version) string {
 	v.Cid = add(t, s.node, content).RootCid().String()
@@ -73,7 +75,7 @@ func (s *shop) publish(t *testing.T, content files.Node, v version) string {
 	return v.Cid
 }
 
-func (s *shop) at(_ context.Context, address string) (Name, bool, error) {
+func (s *shop) At(_ context.Context, address string) (Name, bool, error) {
 	if s.unreadable.Load() {
 		return Name{}, false, errors.New("the record is damaged")
 	}
@@ -90,7 +92,7 @@ func (takenDown) HTTPStatus() int { return http.StatusGone }
 
 func (s *shop) Resolve(ctx context.Context, p path.Path,
 	_ ...namesys.ResolveOption) (r namesys.Result, err error) {
-	if _, ok, err := s.at(ctx, p.Segments()[1]); !ok && err == nil {
+	if _, ok, err := s.At(ctx, p.Segments()[1]); !ok && err == nil {
 		return r, &net.DNSError{Err: "no server"}
 	}
 	v := s.current.Load()

@@ -11,14 +11,14 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pinstatus"
-	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/placement"
-	"github.com/underlay/underlay/peer/reconcile"
-	"github.com/underlay/underlay/peer/secrets"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 // API is the cluster's interface for the REST API and other clients in this process, with the types
@@ -27,7 +27,7 @@ type API struct {
 	*pins.Pinset
 	*holdings.Holdings
 	*reconcile.Reconciler
-	*members.Others
+	*members.Membership
 	*placement.Placement
 	*secrets.Secrets
 	peer *Peer
@@ -63,7 +63,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	if _, err := a.peer.consensus.Commit(ctx, consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	if err := a.peer.others.ClearRemoval(ctx, id); err != nil {
+	if err := a.peer.members.ClearRemoval(ctx, id); err != nil {
 		return nil, err
 	}
 	if err := a.peer.consensus.AddPeer(ctx, id); err != nil {
@@ -73,7 +73,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	added, err := a.peer.ask.id.Ask(ctx, id, struct{}{})
+	added, err := a.peer.questions.id.Ask(ctx, id, struct{}{})
 	if err != nil {
 		added = api.ID{ID: id, Error: fmt.Sprintf("a member, but not reached: %v", err)}
 	}

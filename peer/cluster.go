@@ -8,8 +8,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/peer/compat"
+	"github.com/underlay/underlay/peer/link"
 )
 
 // memberTimeout bounds a short call to a member.
@@ -17,21 +17,21 @@ const memberTimeout = 15 * time.Second
 
 // questions are the calls of IPFS Cluster's API that need every member.
 type questions struct {
-	id         *ask.Question[struct{}, api.ID]
-	collect    *ask.Question[struct{}, api.RepoGC]
-	recover    *ask.Question[api.Cid, api.PinInfo]
-	recoverAll *ask.Question[struct{}, []api.PinInfo]
+	id         *link.Question[struct{}, api.ID]
+	collect    *link.Question[struct{}, api.RepoGC]
+	recover    *link.Question[api.Cid, api.PinInfo]
+	recoverAll *link.Question[struct{}, []api.PinInfo]
 }
 
 func (p *Peer) openQuestions(context.Context) error {
 	a := p.API()
-	p.ask = questions{
-		ask.New(p, "/node/cluster/id", memberTimeout,
+	p.questions = questions{
+		link.NewQuestion(p, "/node/cluster/id", memberTimeout,
 			func(ctx context.Context, _ struct{}) (api.ID, error) { return a.ID(ctx), nil }),
-		ask.New(p, "/node/cluster/gc", 0,
+		link.NewQuestion(p, "/node/cluster/gc", 0,
 			func(ctx context.Context, _ struct{}) (api.RepoGC, error) { return a.RepoGCLocal(ctx) }),
-		ask.New(p, "/node/cluster/recover", memberTimeout, a.RecoverLocal),
-		ask.New(p, "/node/cluster/recover/all", 0,
+		link.NewQuestion(p, "/node/cluster/recover", memberTimeout, a.RecoverLocal),
+		link.NewQuestion(p, "/node/cluster/recover/all", 0,
 			func(ctx context.Context, _ struct{}) (all []api.PinInfo, err error) {
 				err = a.RecoverAllLocal(ctx, func(info api.PinInfo) error {
 					all = append(all, info)
@@ -40,10 +40,10 @@ func (p *Peer) openQuestions(context.Context) error {
 				return all, err
 			}),
 	}
-	p.ask.id.Fallback = compat.Call[struct{}, api.ID](p.host, "Cluster", "ID")
-	p.ask.collect.Fallback = compat.Call[struct{}, api.RepoGC](p.host, "Cluster", "RepoGCLocal")
-	p.ask.recover.Fallback = compat.Call[api.Cid, api.PinInfo](p.host, "PinTracker", "Recover")
-	p.ask.recoverAll.Fallback = func(ctx context.Context, id peer.ID,
+	p.questions.id.Fallback = compat.Call[struct{}, api.ID](p.host, "Cluster", "ID")
+	p.questions.collect.Fallback = compat.Call[struct{}, api.RepoGC](p.host, "Cluster", "RepoGCLocal")
+	p.questions.recover.Fallback = compat.Call[api.Cid, api.PinInfo](p.host, "PinTracker", "Recover")
+	p.questions.recoverAll.Fallback = func(ctx context.Context, id peer.ID,
 		_ struct{}) ([]api.PinInfo, error) {
 		return compat.RecoverAll(ctx, p.host, id)
 	}
@@ -55,8 +55,8 @@ func (p *Peer) openQuestions(context.Context) error {
 }
 
 // askAll asks all members. Outside a cluster it fails.
-func askAll[Q, A any](ctx context.Context, p *Peer, q *ask.Question[Q, A],
-	in Q) ([]ask.Answer[A], error) {
+func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Question[Q, A],
+	in Q) ([]link.Answer[A], error) {
 	if _, err := p.consensus.Peers(ctx); err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func askAll[Q, A any](ctx context.Context, p *Peer, q *ask.Question[Q, A],
 
 // Peers calls f with the description of each member. Error is set if the member failed.
 func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
-	answers, err := askAll(ctx, a.peer, a.peer.ask.id, struct{}{})
+	answers, err := askAll(ctx, a.peer, a.peer.questions.id, struct{}{})
 	for _, answer := range answers {
 		if answer.Err != nil {
 			answer.Value = api.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Err.Error()}
@@ -79,7 +79,7 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
-	answers, err := askAll(ctx, a.peer, a.peer.ask.collect, struct{}{})
+	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}
 	for _, answer := range answers {
 		if answer.Err != nil {
@@ -96,7 +96,7 @@ func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) 
 	if pin, err := a.PinGet(ctx, c); err == nil { // otherwise Status below reports the error
 		c = pin.Cid
 	}
-	if _, err := askAll(ctx, a.peer, a.peer.ask.recover, c); err != nil {
+	if _, err := askAll(ctx, a.peer, a.peer.questions.recover, c); err != nil {
 		return api.GlobalPinInfo{}, err
 	}
 	status, err := a.Status(ctx, c)
@@ -105,7 +105,7 @@ func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) 
 
 // RecoverAll retries all failed pins on every member, and calls f with the status of each.
 func (a API) RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) error {
-	answers, err := askAll(ctx, a.peer, a.peer.ask.recoverAll, struct{}{})
+	answers, err := askAll(ctx, a.peer, a.peer.questions.recoverAll, struct{}{})
 	all := make(map[api.Cid]api.GlobalPinInfo)
 	for _, answer := range answers {
 		if answer.Err != nil {

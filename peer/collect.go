@@ -45,7 +45,7 @@ type collections struct {
 func (p *Peer) Collection(
 	store blockstore.GCBlockstore) (counted blockstore.GCBlockstore, end func()) {
 	began := time.Now()
-	return countingStore{p.pins.Sparing(store), &p.collections.freed}, func() {
+	return countingStore{p.localPins.Sparing(store), &p.collections.freed}, func() {
 		p.collections.nanoseconds.Add(int64(time.Since(began)))
 		p.collections.runs.Add(1)
 		p.NoteRemoval()
@@ -69,4 +69,4 @@ func (s countingStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
 }
 
 // CollectionPinner returns the local pinner for a collection on this peer's node.
-func (p *Peer) CollectionPinner() pin.Pinner { return p.pins.CollectionPinner() }
+func (p *Peer) CollectionPinner() pin.Pinner { return p.localPins.CollectionPinner() }

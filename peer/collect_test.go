@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // A collection runs while the content of an object or a website is stored, and keeps its blocks.
@@ -20,12 +21,12 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 		done, err := r.API().RepoGCLocal(t.Context())
 		return err == nil && len(done.Keys) == 0
 	})
-	for name, run := range map[string]func(storing) error{
-		"keep": func(store storing) error {
+	for name, run := range map[string]func(pins.Store) error{
+		"keep": func(store pins.Store) error {
 			return r.API().Keep(t.Context(), "bucket a", store,
 				func(context.Context) ([]records.Use, []pinset.Op, error) { return nil, nil, nil })
 		},
-		"stage": func(store storing) error {
+		"stage": func(store pins.Store) error {
 			_, err := r.API().Stage(t.Context(), store)
 			return err
 		},

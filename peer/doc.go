@@ -6,8 +6,8 @@
 // [Peer.Close]. It never founds a second cluster beside an existing one. The node fetches and pins
 // the content that the pinset allocates to this peer, and unpins the rest.
 //
-// Not promised: public HTTP. Package proxy serves the private APIs and package gateway the public
-// one, both on top of this package.
+// Not promised: HTTP for clients. Package proxy serves the private APIs on top of this package, and
+// package gateway the public one.
 //
 // Vocabulary: the node is the embedded IPFS node. The host is the libp2p host of the private
 // network. A peer is a member of the cluster. Node and host have different identities.
@@ -16,7 +16,7 @@
 // peer.go runs them, parts.go hands them out, and api.go and cluster.go implement the REST API.
 //
 // Package members finds the other peers and founds the cluster, over the private network of package
-// link. Package pins changes pins, package placement chooses their holders, package holdings
-// queries the holders' status, and package reconcile makes the node follow. Packages files, keys,
-// names and settings replicate kubo's per-node state. Package compat supports earlier releases.
+// link. Package pins changes pins; its folders choose the holders, query them and make the node
+// follow. The packages below shared replicate kubo's per-node state. Package compat supports
+// earlier releases. Features build on the parts that parts.go returns.
 package peer

@@ -16,8 +16,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/raftstore"
-	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/members/genesis"
 )
 
 // listedPlaces are addresses that change.

@@ -21,7 +21,7 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
-	"github.com/underlay/underlay/peer/reconcile"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 // Vitals returns this peer's state for the overview. It calls no other peer, so it needs no leader.
@@ -36,8 +36,8 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		},
 		Memory: memory(),
 		Pins:   p.reconciler.Unfinished(),
-		Apart:  p.others.Apart(),
-		Unmet:  p.others.UnreachableNodes(ctx),
+		Apart:  p.members.Apart(),
+		Unmet:  p.members.UnreachableNodes(ctx),
 	}
 	if status.Leader != "" {
 		v.Consensus.Leader = status.Leader.String()
@@ -104,7 +104,7 @@ func resident() uint64 {
 // Caution returns a warning that names the new members still lacking a vote or their pins, or "".
 // No other disk may be replaced until it is empty. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
-	names, err := p.others.Names(ctx)
+	names, err := p.members.Names(ctx)
 	if err != nil {
 		return "" // the peer is in no cluster, which Ready reports
 	}
@@ -120,7 +120,7 @@ func (p *Peer) Caution(ctx context.Context) string {
 			name = strings.TrimSpace(name + " (" + id.String() + ")")
 		}
 		switch {
-		case len(voters) > 3 && len(voters)%2 == 0 && !p.others.Connected(id):
+		case len(voters) > 3 && len(voters)%2 == 0 && !p.members.Connected(id):
 			why = append(why, name+" does not answer") // perhaps its successor was not recognised
 		case !slices.Contains(voters, id):
 			why = append(why, name+" has no vote yet")
@@ -139,7 +139,7 @@ func (p *Peer) isFetching(id peer.ID) bool {
 	if id == p.ID() {
 		return p.startedEmpty && p.reconciler.Backfilling()
 	}
-	return p.others.Fetching(id)
+	return p.members.Fetching(id)
 }
 
 // Links lists the current connections of this peer and of its node. It calls no other peer.
@@ -150,7 +150,7 @@ func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 		return found, err
 	}
 	for id := range names {
-		if id != p.ID() && p.others.Connected(id) {
+		if id != p.ID() && p.members.Connected(id) {
 			found.Peers = append(found.Peers, id.String())
 		}
 	}
@@ -202,14 +202,14 @@ func (p *Peer) Stats() Stats {
 	defer cancel()
 	traffic := p.bandwidth.GetBandwidthTotals()
 	s := Stats{
-		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.others.Count(ctx),
+		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.members.Count(ctx),
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
 	}
 	s.Disk, _ = disk.Measure(p.opts.Dir)
 	s.Space, _ = p.keeper.Space()
-	s.Public.Joins, s.Public.Overdue = p.opts.Public, p.found.Overdue()
+	s.Public.Joins, s.Public.Overdue = p.opts.Public, p.announcements.Overdue()
 	s.Public.Known, _ = ipfs.PublicPeers(p.node, 0)
 	if repo, err := p.connector.RepoStat(ctx); err == nil {
 		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax // not negative

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/members"
-	"github.com/underlay/underlay/peer/secrets"
+	"github.com/underlay/underlay/peer/members/secrets"
 )
 
 // A peer whose consensus data is damaged may have forgotten its vote, or entries that it has
@@ -145,9 +145,9 @@ func (p *Peer) awaitForeign(ctx context.Context) error {
 	}
 }
 
-// Vacate takes a closed peer out of its empty cluster, after Serve has returned members.ErrMoves.
-// The peer keeps its ID and its blocks. If the cluster is no longer empty, Vacate changes nothing
-// and returns consensus.ErrOccupied.
+// Vacate takes a closed peer out of its empty cluster, after Serve has returned
+// members.ErrJoinsOther. The peer keeps its ID and its blocks. If the cluster is no longer empty,
+// Vacate changes nothing and returns consensus.ErrOccupied.
 func Vacate(root string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {

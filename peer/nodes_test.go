@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // summaryOf returns the status of a pin on its holders, as r reports it.

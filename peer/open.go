@@ -9,34 +9,28 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/ipns"
-	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/metrics"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
-	"github.com/underlay/underlay/internal/privatefile"
-	"github.com/underlay/underlay/peer/certs"
 	"github.com/underlay/underlay/peer/datadir"
-	"github.com/underlay/underlay/peer/domains"
-	"github.com/underlay/underlay/peer/files"
-	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
-	"github.com/underlay/underlay/peer/names"
+	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/placement"
-	"github.com/underlay/underlay/peer/published"
-	"github.com/underlay/underlay/peer/reconcile"
-	"github.com/underlay/underlay/peer/secrets"
-	"github.com/underlay/underlay/peer/settings"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/shared/files"
+	"github.com/underlay/underlay/peer/shared/ipns"
+	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/peer/shared/settings"
 )
 
 // Open starts a peer on its data directory. It locks the directory, and starts serving other peers.
@@ -80,11 +74,10 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	}()
 	ctx = context.WithoutCancel(ctx)
 	for _, open := range []func(context.Context) error{
-		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openNames,
-		p.openSettings, p.openReconciler, p.openOthers, p.openPins, p.openPublished,
-		p.openPlacement, p.listenToOthers, p.openFound,
-		p.openCalls, p.openAhead, p.openFiles, p.openQuestions, p.openRemovals,
-		p.openLeaving, p.openOutages,
+		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
+		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
+		p.openPlacement, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
+		p.openRemovals, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -126,7 +119,7 @@ func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 // openLocalSettings reads the settings for the node's start.
 func (p *Peer) openLocalSettings(context.Context) error {
 	p.localSettings = settings.OpenLocal(settings.LocalOptions{
-		File: p.dir.Settings(), Write: privatefile.Write, Public: p.opts.Public,
+		File: p.dir.Settings(), Write: disk.WritePrivate, Public: p.opts.Public,
 		Own: p.opts.ConfigureIPFS, Sealer: p.secrets, Logger: p.logger,
 	})
 	return nil
@@ -143,13 +136,13 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		return err
 	}
 	p.onClose("IPFS node", func() error { return ipfs.Close(p.node) })
-	if p.pins, err = ipfs.NewPins(p.node, p.opts.Dials); err != nil {
+	if p.localPins, err = ipfs.NewLocalPins(p.node, p.opts.Dials); err != nil {
 		return err
 	}
 	if p.opts.Fatal != nil {
-		p.pins.WhenBlocksFail(p.opts.Fatal)
+		p.localPins.WhenBlocksFail(p.opts.Fatal)
 	}
-	p.keeper = ipfs.NewKeeper(p.node, p.pins, logging.Named(p.logger, logging.Blocks))
+	p.keeper = ipfs.NewKeeper(p.node, p.localPins, logging.Named(p.logger, logging.Blocks))
 	return nil
 }
 
@@ -184,7 +177,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
 		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
-			bytes, known, err := p.pins.Size(ctx, pin, most)
+			bytes, known, err := p.localPins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},
 		Outside:         p.whyOutside,
@@ -206,25 +199,23 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 	return nil
 }
 
-// openNames opens the keys and the names of the cluster, and the node that uses them.
-func (p *Peer) openNames(context.Context) (err error) {
+// openIPNS opens the keys and the names of the cluster, and the node that uses them.
+func (p *Peer) openIPNS(context.Context) (err error) {
 	note := p.opts.NoteFailure
 	if note == nil {
 		note = func(_ context.Context, err error) error { return err }
 	}
 	p.keys = keys.New(p.consensus, p.secrets)
-	p.names, err = names.New(names.Options{
+	p.ipns, err = ipns.New(ipns.Options{
 		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
-		Sites: p.opts.Sites.Domains.Sites, Nodes: p.nodeIDs, Logger: p.logger,
-		Follow: func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error {
-			return p.published.Follow(ctx, name, to, ops)
-		},
+		Sites: p.opts.SitesDomain, Nodes: p.nodeIDs, Logger: p.logger,
+		Follow: p.followName,
 	})
 	if err != nil {
 		return err
 	}
-	p.onClose("published names", p.names.Close)
-	p.connector = ipfs.NewConnector(p.Node(), p.pins, p.dir.IPFS())
+	p.onClose("IPNS", p.ipns.Close)
+	p.connector = ipfs.NewConnector(p.Node(), p.localPins, p.dir.IPFS())
 	return nil
 }
 
@@ -241,57 +232,42 @@ func (p *Peer) openSettings(context.Context) error {
 
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
-		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.pins, Feed: p.consensus,
+		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
 		Workers: p.opts.PinWorkers, Logger: p.logger,
 		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
-			return p.status.Confirmed(ctx, pin, index)
+			return p.holdings.Confirmed(ctx, pin, index)
 		},
 	})
-	p.pins.CollectOnlyIf(p.reconciler.Checked)
-	p.pins.WhenDamaged(p.reconciler.Hint)
+	p.localPins.CollectOnlyIf(p.reconciler.Checked)
+	p.localPins.WhenDamaged(p.reconciler.Hint)
 	return nil
 }
 
 func (p *Peer) openPins(context.Context) error {
-	p.status = holdings.Open(holdings.Options{
-		Host: p.host, Pinset: p.consensus, Local: p.reconciler, LastKnown: p.others.LastKnown,
+	p.holdings = holdings.Open(holdings.Options{
+		Host: p.host, Pinset: p.consensus, Local: p.reconciler, LastKnown: p.members.LastKnown,
 		Stalled: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:  p.requests, Tracer: p.opts.Tracer,
 	})
-	p.onClose("questions about pins", p.status.Close)
+	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
-		ID: p.ID(), Consensus: p.consensus, Node: p.pins, DAG: p.node.DAG, Reconciler: p.reconciler,
-		Holdings: p.status, Candidates: p.others.Candidates, Alive: p.others.Alive, Now: p.Now,
+		ID: p.ID(), Consensus: p.consensus, Node: p.localPins, DAG: p.node.DAG, Reconciler: p.reconciler,
+		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
+		Holdings: p.holdings, Candidates: p.members.Candidates, Alive: p.members.Alive, Now: p.Now,
 		ReplicationMin: p.opts.ReplicationMin, ReplicationMax: p.opts.ReplicationMax,
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
 	})
 	return nil
 }
 
-func (p *Peer) openPublished(context.Context) error {
-	sites := p.opts.Sites
-	hosts := domains.Options{Settings: sites.Domains, NameAt: p.names.At, Dials: p.opts.Dials}
-	if sites.HTTPS != nil {
-		p.certs = certs.Open(certs.Options{Settings: *sites.HTTPS, State: p.consensus,
-			Sealer: p.secrets, Serves: domains.New(hosts).Serves, Now: p.Now, Logger: p.logger})
-		p.onClose("certificates", p.certs.Close)
-		hosts.Certs = p.certs
-	}
-	p.domains = domains.New(hosts)
-	p.published = published.New(published.Options{Hooks: sites.Hooks, State: p.consensus,
-		Names: p.names, Keys: p.keys, Domains: p.domains, Pins: p.pinset, DAG: p.node.DAG,
-		Locker: p.node.Blockstore, Now: p.Now, Logger: p.logger})
-	return nil
-}
-
 func (p *Peer) openPlacement(context.Context) error {
 	p.placement = placement.New(placement.Options{
-		ID: p.ID(), Pinset: p.consensus, Connected: p.others.Connected,
-		Candidates: p.others.Candidates, Room: p.others.Room,
+		ID: p.ID(), Pinset: p.consensus, Connected: p.members.Connected,
+		Candidates: p.members.Candidates, Room: p.members.Room,
 		NearlyFull: p.keeper.NearlyFull,
 		RepinAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
 		Await: func(ctx context.Context, id peer.ID, pin api.Pin, index uint64) (gone bool, err error) {
-			return p.status.Wait(ctx, id, holdings.Receipt{Pin: pin, Index: index})
+			return p.holdings.Wait(ctx, id, holdings.Receipt{Pin: pin, Index: index})
 		},
 		Logger: p.logger,
 	})
@@ -306,7 +282,7 @@ func (p *Peer) openCalls(context.Context) error {
 
 func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
-		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.pins.SyncBlocks,
+		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
 		Transport: p.Transport(),
 		Connected: func(id peer.ID) bool {
 			return p.host.Network().Connectedness(id) == network.Connected
@@ -317,7 +293,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		return err
 	}
 	p.onClose("files", p.files.Close)
-	p.pins.ProtectAlso(p.files.EachProtected)
+	p.localPins.ProtectAlso(p.files.EachProtected)
 	return nil
 }
 

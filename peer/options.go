@@ -11,13 +11,10 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
-	"github.com/underlay/underlay/peer/certs"
-	"github.com/underlay/underlay/peer/domains"
-	"github.com/underlay/underlay/peer/files"
-	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/members"
-	"github.com/underlay/underlay/peer/published"
+	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/shared/files"
 )
 
 // Options configure a peer. The zero value of a field means its default where one is named.
@@ -49,12 +46,12 @@ type Options struct {
 	// State receives this peer's state, see Peer.FollowState; nil: nobody asks for it.
 	State *peerstate.Tracker
 
-	// Stays keeps this peer in an empty cluster, see members.ErrMoves.
+	// Stays keeps this peer in an empty cluster, see members.ErrJoinsOther.
 	Stays bool
 
-	Sites  Sites      // how published names are reached
-	Public bool       // the node joins the public IPFS network
-	Dials  reach.Rule // which origins of pins the node connects to
+	SitesDomain string     // its subdomains are labels of published names; may be empty
+	Public      bool       // the node joins the public IPFS network
+	Dials       reach.Rule // which origins of pins the node connects to
 	// ConfigureIPFS is applied to the node's default configuration at every start.
 	ConfigureIPFS func(*kuboconfig.Config) error
 	CloseTimeout  time.Duration // bound on closing the embedded node
@@ -75,13 +72,6 @@ type Options struct {
 	// Fatal must terminate the process. It is called when this peer can no longer keep its promises,
 	// for example after a failed sync of its log.
 	Fatal func(error)
-}
-
-// Sites configure published names, their domains and their certificates.
-type Sites struct {
-	published.Hooks
-	Domains domains.Settings
-	HTTPS   *certs.Settings // nil: the gateway serves no HTTPS
 }
 
 // Tuning is the part of the options that may change while the peer runs.

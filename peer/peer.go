@@ -21,26 +21,21 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
-	"github.com/underlay/underlay/peer/ahead"
-	"github.com/underlay/underlay/peer/certs"
 	"github.com/underlay/underlay/peer/datadir"
-	"github.com/underlay/underlay/peer/domains"
-	"github.com/underlay/underlay/peer/files"
-	"github.com/underlay/underlay/peer/found"
-	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/keys"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
-	"github.com/underlay/underlay/peer/names"
-	"github.com/underlay/underlay/peer/outages"
+	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/placement"
-	"github.com/underlay/underlay/peer/published"
-	"github.com/underlay/underlay/peer/reconcile"
-	"github.com/underlay/underlay/peer/remotepin"
-	"github.com/underlay/underlay/peer/secrets"
-	"github.com/underlay/underlay/peer/settings"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/publicnet"
+	"github.com/underlay/underlay/peer/shared/files"
+	"github.com/underlay/underlay/peer/shared/ipns"
+	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/peer/shared/settings"
 )
 
 // Peer is one running cluster peer. Its methods may be called from any goroutine.
@@ -50,37 +45,35 @@ type Peer struct {
 	requests *slog.Logger // for the other peers' requests
 	started  time.Time
 
-	dir        *datadir.Dir
-	identity   *clusterconfig.Identity
-	secrets    *secrets.Secrets
-	node       *core.IpfsNode
-	host       host.Host
-	bandwidth  *metrics.BandwidthCounter
-	consensus  *consensus.Consensus
-	keys       *keys.Keys
-	names      *names.Names
-	published  *published.Published
-	domains    *domains.Domains
-	certs      *certs.Certs // nil without HTTPS
-	pins       *ipfs.Pins
-	keeper     *ipfs.Keeper
-	connector  *ipfs.Connector
-	reconciler *reconcile.Reconciler
-	calls      *link.Calls
-	routes     http.ServeMux // for the requests of members
-	files      *files.Files
-	found      *found.Found
-	ahead      *ahead.Ahead
-	status     *holdings.Holdings
-	pinset     *pins.Pinset
-	placement  *placement.Placement
-	others     *members.Others
-	ask        questions
-	removals   removals
-	tuning     atomic.Pointer[Tuning]
+	dir           *datadir.Dir
+	identity      *clusterconfig.Identity
+	secrets       *secrets.Secrets
+	node          *core.IpfsNode
+	host          host.Host
+	bandwidth     *metrics.BandwidthCounter
+	consensus     *consensus.Consensus
+	keys          *keys.Keys
+	ipns          *ipns.Service
+	names         PublishedNames // nil until UseNames
+	localPins     *ipfs.LocalPins
+	keeper        *ipfs.Keeper
+	connector     *ipfs.Connector
+	reconciler    *reconcile.Reconciler
+	calls         *link.Calls
+	routes        http.ServeMux // for the requests of members
+	files         *files.Files
+	announcements *publicnet.Monitor
+	prefetcher    *prefetch.Prefetcher
+	holdings      *holdings.Holdings
+	pinset        *pins.Pinset
+	placement     *placement.Placement
+	members       *members.Membership
+	questions     questions
+	removals      removals
+	tuning        atomic.Pointer[Tuning]
 
 	collections collections
-	outages     *outages.Log
+	outages     *members.OutageLog
 
 	localSettings *settings.Local
 	settings      *settings.Settings
@@ -111,7 +104,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 		return p.awaitReplacement(ctx)
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return p.others.Serve(ctx) })
+	g.Go(func() error { return p.members.Serve(ctx) })
 	g.Go(func() error { return p.awaitForeign(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })
@@ -132,13 +125,11 @@ func (p *Peer) Serve(ctx context.Context) error {
 
 // Duties returns the work that this peer does while it leads. The caller runs it alongside Serve.
 func (p *Peer) Duties() []duty.Duty {
-	duties := append(p.published.Duties(), p.names.Republishing(), p.pinset.Expiring(),
-		p.placement.Repinning(), p.secrets.Settling(), p.Audit().Trimming(),
-		p.names.RecordingNodes(), remotepin.Duty(p.node, p.keys, p.files.Root, p.logger))
-	if p.certs != nil {
-		duties = append(duties, p.certs.Duties()...)
+	return []duty.Duty{
+		p.ipns.Republishing(), p.pinset.Expiring(), p.placement.Repinning(), p.secrets.Settling(),
+		p.Audit().Trimming(), p.ipns.RecordingNodes(),
+		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
 	}
-	return duties
 }
 
 // Close hands over leadership, leaves the network and closes all parts, in the reverse order of
@@ -178,5 +169,5 @@ func (p *Peer) Ready() error {
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}
-	return p.others.Misplaced()
+	return p.members.Misplaced()
 }

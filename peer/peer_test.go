@@ -18,8 +18,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/datadir"
-	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -36,7 +36,7 @@ func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 	if fetch {
 		pause = withoutPause
 	}
-	await, err := r.API().Here().PinAndCommit(ctx, c, mode, name, pause)
+	await, err := r.API().ForNode().PinAndCommit(ctx, c, mode, name, pause)
 	unlock.Unlock(ctx)
 	if err != nil {
 		r.t.Fatalf("pin %s: %v", name, err)
@@ -49,7 +49,7 @@ func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 // committed reads a pin of the pinset.
 func (r *running) committed(c cid.Cid) (api.Pin, error) {
 	r.t.Helper()
-	st, err := r.API().Here().State(r.t.Context())
+	st, err := r.API().ForNode().State(r.t.Context())
 	if err != nil {
 		r.t.Fatalf("read the pinset: %v", err)
 	}
@@ -58,7 +58,7 @@ func (r *running) committed(c cid.Cid) (api.Pin, error) {
 
 func (r *running) local(c cid.Cid) api.IPFSPinStatus {
 	r.t.Helper()
-	status, err := r.pins.Status(r.t.Context(), c)
+	status, err := r.localPins.Status(r.t.Context(), c)
 	if err != nil {
 		r.t.Fatalf("look up local pin: %v", err)
 	}
@@ -109,11 +109,11 @@ func TestOnePeer(t *testing.T) {
 	if got := r.local(dropped.Cid()); got != api.IPFSPinStatusDirect {
 		t.Errorf("the direct pin is %v on the node", got)
 	}
-	if err := r.API().Here().Unpin(t.Context(), dropped.Cid()); err != nil {
+	if err := r.API().ForNode().Unpin(t.Context(), dropped.Cid()); err != nil {
 		t.Errorf("unpin: %v", err)
 	}
 	r.awaitLocal(dropped.Cid(), api.IPFSPinStatusUnpinned)
-	if err := r.API().Here().Unpin(t.Context(), dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
+	if err := r.API().ForNode().Unpin(t.Context(), dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("unpin what is not pinned: %v", err)
 	}
 	id, node := r.ID(), r.Node().Identity
@@ -156,7 +156,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Errorf("pinned again: %+v, %v", pin, err)
 	}
 
-	await, err := r.API().Here().Update(t.Context(), from.Cid(), to.Cid(), true, withoutPause)
+	await, err := r.API().ForNode().Update(t.Context(), from.Cid(), to.Cid(), true, withoutPause)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Errorf("the old pin gives %v", err)
 	}
 	r.awaitLocal(from.Cid(), api.IPFSPinStatusUnpinned)
-	if _, err := r.API().Here().Update(t.Context(), from.Cid(), to.Cid(), false,
+	if _, err := r.API().ForNode().Update(t.Context(), from.Cid(), to.Cid(), false,
 		withoutPause); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of what is not pinned: %v", err)
@@ -182,7 +182,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		[]api.Cid{api.NewCid(to.Cid())}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.API().Here().Update(t.Context(), from.Cid(), to.Cid(), true,
+	if _, err := r.API().ForNode().Update(t.Context(), from.Cid(), to.Cid(), true,
 		withoutPause); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of a pin that has expired: %v", err)
@@ -198,12 +198,13 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 	r.pinned(from.Cid(), api.PinModeRecursive, "", false)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := r.API().Here().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil); !errors.Is(err,
+	if _, err := r.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "",
+		nil); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled pin: %v", err)
 	}
 	r.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
-	if _, err := r.API().Here().Update(ctx, from.Cid(), root.Cid(), true,
+	if _, err := r.API().ForNode().Update(ctx, from.Cid(), root.Cid(), true,
 		withoutPause); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled update: %v", err)
@@ -231,7 +232,7 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		b.stop() // it leaves a, which leads, without a majority
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
-		_, err := a.API().Here().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil)
+		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil)
 		lock.Unlock(ctx)
 		cancel()
 		a.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
@@ -286,7 +287,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	if pin, err := b.committed(root.Cid()); err != nil || pin.Name != "shared" {
 		t.Errorf("the other one reads %+v, %v", pin, err)
 	}
-	if err := b.API().Here().Unpin(t.Context(), root.Cid()); err != nil {
+	if err := b.API().ForNode().Unpin(t.Context(), root.Cid()); err != nil {
 		t.Errorf("unpin through the other one: %v", err)
 	}
 	if _, err := a.committed(root.Cid()); !errors.Is(err, state.ErrNotFound) {
@@ -297,7 +298,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	gone := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	gone.Allocations = append(gone.Allocations, b.ID())
-	if err := a.status.WaitForCopies(t.Context(), holdings.Receipt{Pin: gone}, 1); err != nil {
+	if err := a.holdings.WaitForCopies(t.Context(), holdings.Receipt{Pin: gone}, 1); err != nil {
 		t.Errorf("a pin that was removed: %v", err)
 	}
 }

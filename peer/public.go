@@ -11,11 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/peer/found"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/publicnet"
-	"github.com/underlay/underlay/peer/reconcile"
 )
 
 const (
@@ -26,9 +25,10 @@ const (
 	rememberPublic = time.Hour
 )
 
-func (p *Peer) openFound(context.Context) error {
-	p.found = found.New(found.Options{Public: p.opts.Public, Node: p.node, Pins: p.pins,
-		Members: p, Mine: p.announces, Name: p.published.Get, Logger: p.logger})
+func (p *Peer) openAnnouncements(context.Context) error {
+	p.announcements = publicnet.NewMonitor(publicnet.MonitorOptions{Public: p.opts.Public,
+		Node: p.node, Pins: p.localPins,
+		Members: p, Mine: p.announces, Name: p.lookUpName, Logger: p.logger})
 	return nil
 }
 
@@ -53,7 +53,7 @@ func (p *Peer) servePublic(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.selectAnnounced(ctx) })
-	g.Go(func() error { return p.found.Serve(ctx) })
+	g.Go(func() error { return p.announcements.Serve(ctx) })
 	g.Go(func() error {
 		return publicnet.Serve(ctx, publicnet.Options{
 			ID: p.ID(), Node: p.node, Values: p.consensus, Logger: logging.Named(p.logger, logging.Blocks),

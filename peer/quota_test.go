@@ -1,21 +1,15 @@
 package peer
 
 import (
-	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/adding"
-	"github.com/underlay/underlay/internal/label"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -26,7 +20,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
 	other := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token other", MaxBytes: 5000})
 	add := func(c api.Cid) error {
-		_, err := r.API().PinUploaded(adding.With(t.Context()), c, api.PinOptions{}, nil)
+		_, err := r.API().PinUploaded(consensus.WithAdd(t.Context()), c, api.PinOptions{}, nil)
 		return err
 	}
 	for name, test := range map[string]struct {
@@ -73,117 +67,5 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		if _, err := r.committed(root.Cid()); errors.Is(err, state.ErrNotFound) == test.stays {
 			t.Errorf("%s has pinned it again: %v", name, err)
 		}
-	}
-}
-
-// quotaRig is a peer on which each test has an account and content of its own.
-type quotaRig struct {
-	publisher
-	name string
-	cid  api.Cid // of a stored tree
-	size uint64
-}
-
-func (p publisher) forTest(t *testing.T, name string) quotaRig {
-	p = p.in(t)
-	root, leaf := p.addTree(name)
-	return quotaRig{p, name, api.NewCid(root.Cid()), uint64(len(root.RawData()) + len(leaf.RawData()))}
-}
-
-// within returns the context of the test's account, with a limit on its bytes; 0: no quota.
-func (q quotaRig) within(bytes uint64) context.Context {
-	return consensus.WithOwner(q.admin, consensus.Owner{Name: "token " + q.name, Confined: true,
-		MaxBytes: bytes})
-}
-
-func (q quotaRig) pin(ctx context.Context, c api.Cid, mode api.PinMode) error {
-	_, err := q.API().Pin(ctx, c, api.PinOptions{Mode: mode})
-	return err
-}
-
-func (q quotaRig) publish(ctx context.Context, r wire.NameRequest) error {
-	_, err := q.Published().Change(ctx, label.Of(q.name), r)
-	return err
-}
-
-func (q quotaRig) update(ctx context.Context, from, to api.Cid) error {
-	defer q.Node().Blockstore.PinLock(ctx).Unlock(ctx)
-	_, err := q.pinset.Here().Update(ctx, from.Cid, to.Cid, true,
-		func(context.Context) func() { return func() {} })
-	return err
-}
-
-// An account with a direct pin pays for the whole DAG once it claims that, also if others do.
-func TestDeeperClaimCounts(t *testing.T) {
-	p := startPublisher(t)
-	for name, deepen := range map[string]func(quotaRig, context.Context) error{
-		"pin": func(q quotaRig, ctx context.Context) error {
-			return q.pin(ctx, q.cid, api.PinModeRecursive)
-		},
-		"publish": func(q quotaRig, ctx context.Context) error {
-			return q.publish(ctx, wire.NameRequest{Cid: q.cid.String()})
-		},
-		"update": func(q quotaRig, ctx context.Context) error {
-			empty := api.NewCid(merkledag.NewRawNode(nil).Cid())
-			q.check(q.Node().DAG.Add(ctx, merkledag.NewRawNode(nil)))
-			q.check(q.pin(ctx, empty, api.PinModeRecursive))
-			return q.update(ctx, empty, q.cid)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			q := p.forTest(t, name)
-			q.check(q.pin(q.within(q.size-1), q.cid, api.PinModeDirect))
-			q.check(q.pin(q.admin, q.cid, api.PinModeRecursive))
-			if err := deepen(q, q.within(q.size-1)); !errors.Is(err, consensus.ErrOverBytes) {
-				t.Errorf("without room: %v, want a refusal", err)
-			}
-			q.check(deepen(q, q.within(q.size)))
-			if used, err := q.consensus.Usage(q.admin, "token "+name); used.Bytes != q.size {
-				t.Errorf("%d bytes count, %v, want %d", used.Bytes, err, q.size)
-			}
-		})
-	}
-}
-
-// A quota of one byte refuses no change that removes or shrinks something.
-func TestQuotaAllowsShrinking(t *testing.T) {
-	p := startPublisher(t)
-	for name, shrink := range map[string]func(quotaRig) error{
-		"unpin a version from before the quota": func(q quotaRig) error {
-			q.check(q.publish(q.within(0), wire.NameRequest{Cid: q.cid.String()}))
-			q.check(q.pin(q.within(0), q.cid, api.PinModeRecursive))
-			_, err := q.API().Unpin(q.within(1), q.cid)
-			return err
-		},
-		"shorten a shared pin from before the quota": func(q quotaRig) error {
-			q.check(q.pin(q.within(0), q.cid, api.PinModeRecursive))
-			q.check(q.pin(q.admin, q.cid, api.PinModeRecursive))
-			_, err := q.API().Pin(q.within(1), q.cid, api.PinOptions{ExpireAt: time.Now().Add(time.Hour)})
-			return err
-		},
-		"remove one of two names from before the quota": func(q quotaRig) error {
-			q.change(q.within(0), "twin", wire.NameRequest{Cid: q.cid.String()})
-			q.check(q.publish(q.within(0), wire.NameRequest{Cid: q.cid.String()}))
-			return q.Published().Remove(q.within(1), "twin")
-		},
-		"update to less": func(q quotaRig) error {
-			less, _ := q.addTree("less")
-			q.check(q.pin(q.within(q.size), q.cid, api.PinModeRecursive))
-			more, _ := q.addTree(q.name + " and more")
-			if err := q.update(q.within(1), q.cid, api.NewCid(more.Cid())); err == nil {
-				return errors.New("an update to more is accepted")
-			}
-			return q.update(q.within(1), q.cid, api.NewCid(less.Cid()))
-		},
-		"publish less, and keep one version": func(q quotaRig) error {
-			q.check(q.publish(q.within(q.size), wire.NameRequest{Cid: q.cid.String(), Keep: new(1)}))
-			return q.publish(q.within(1), wire.NameRequest{Cid: q.content("less")})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if err := shrink(p.forTest(t, name)); err != nil {
-				t.Error(err)
-			}
-		})
 	}
 }

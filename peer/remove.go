@@ -9,17 +9,17 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/link"
 )
 
 // removals lists the members whose removal this peer is deciding. A peer announces its own removal
 // before it asks for the others. Of two concurrent removals, one thus knows of the other, and they
 // never rely on each other's copies.
 type removals struct {
-	running   *ask.Question[struct{}, []peer.ID]
-	withFiles *ask.Question[struct{}, bool]
+	running   *link.Question[struct{}, []peer.ID]
+	withFiles *link.Question[struct{}, bool]
 
 	mu  sync.Mutex
 	ids []peer.ID
@@ -27,8 +27,8 @@ type removals struct {
 
 func (p *Peer) openRemovals(context.Context) error {
 	r := &p.removals
-	r.running = ask.New(p, "/node/removals", ask.Timeout, r.list)
-	r.withFiles = ask.New(p, "/node/files/whole", ask.Timeout,
+	r.running = link.NewQuestion(p, "/node/removals", link.QuestionTimeout, r.list)
+	r.withFiles = link.NewQuestion(p, "/node/files/whole", link.QuestionTimeout,
 		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
 	// Earlier releases cannot say, and follow the files like all members.
 	r.withFiles.Fallback = func(context.Context, peer.ID, struct{}) (bool, error) { return true, nil }
@@ -58,12 +58,12 @@ func (r *removals) announce(id peer.ID) (done func()) {
 func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 	p := a.peer
 	defer p.removals.announce(id)()
-	if !force && p.consensus.IsMember(id) && p.others.Connected(id) {
+	if !force && p.consensus.IsMember(id) && p.members.Connected(id) {
 		if err := p.checkDispensable(ctx, id); err != nil {
 			return err
 		}
 	}
-	return p.others.RemoveMember(ctx, id)
+	return p.members.RemoveMember(ctx, id)
 }
 
 // checkDispensable returns nil if the other members have all the content of a member.
@@ -83,7 +83,7 @@ func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return err
 	}
-	last, err := p.status.LastCopies(ctx, id, leaving)
+	last, err := p.holdings.LastCopies(ctx, id, leaving)
 	if err != nil {
 		return keepMember("cannot tell whether %s has the last copy of a pin: %w; try again", name, err)
 	}

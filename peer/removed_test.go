@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/removal"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // One undo restores all pins of a removal, with their options and owners. Pins that were made again
@@ -39,7 +39,7 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if err != nil || len(before) != 2 {
 		t.Fatalf("claims %+v, %v", before, err)
 	}
-	id, err := a.BeginRemoval(ctx, removal.Removal{Title: "project p", Pins: 7})
+	id, err := a.BeginRemoval(ctx, pins.Removal{Title: "project p", Pins: 7})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if _, err := a.Pin(ctx, cids[1], api.PinOptions{Name: "again"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.BeginRemoval(ctx, removal.Removal{Title: "refused", Pins: 1}); err != nil {
+	if _, err := a.BeginRemoval(ctx, pins.Removal{Title: "refused", Pins: 1}); err != nil {
 		t.Fatal(err)
 	}
 	latest, err := a.Removals(ctx, 10)

@@ -15,8 +15,7 @@ func TestConditionalChanges(t *testing.T) {
 	addr := freePorts(t, 1)[0]
 	r := startPeer(t, testOptions(t.TempDir(), addr))
 	r.awaitReady()
-	root, leaf := r.addTree("conditional")
-	nowhere, _ := tree(t, "nowhere")
+	root, _ := r.addTree("conditional")
 	a, c, ctx := r.API(), api.NewCid(root.Cid()), t.Context()
 	if _, _, err := a.PinRevision(ctx, c); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the revision of no pin: %v", err)
@@ -47,13 +46,6 @@ func TestConditionalChanges(t *testing.T) {
 	pin, now, err := a.PinRevision(ctx, c)
 	if err != nil || pin.Name != "second" || now == old {
 		t.Errorf("the pin is %+v, %v", pin, err)
-	}
-	if size, kind, known := a.Describe(ctx, c); !known || kind != "data" ||
-		size <= uint64(len(leaf.RawData())) {
-		t.Errorf("it is a %s of %d bytes, %t", kind, size, known)
-	}
-	if _, _, known := a.Describe(ctx, api.NewCid(nowhere.Cid())); known {
-		t.Error("the size of what is not here is known")
 	}
 	if err := a.Remove(ctx, "removal", c, now); err != nil {
 		t.Errorf("unpin: %v", err)

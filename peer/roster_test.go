@@ -33,13 +33,13 @@ func TestMembersTellHowTheyStand(t *testing.T) {
 		if alerts := p.API().Alerts(); len(alerts) > 0 {
 			t.Errorf("alerts at %s: %v", p.opts.Name, alerts)
 		}
-		if all := p.others.Candidates(t.Context()); len(all) != 2 || all[0].Group == all[1].Group {
+		if all := p.members.Candidates(t.Context()); len(all) != 2 || all[0].Group == all[1].Group {
 			t.Errorf("candidates at %s: %+v", p.opts.Name, all)
 		}
 	}
 	b.stop()
 	eventually(t, "the one that left is no candidate", func() bool {
-		all := a.others.Candidates(t.Context())
+		all := a.members.Candidates(t.Context())
 		return len(all) == 1 && all[0].ID == a.ID()
 	})
 }

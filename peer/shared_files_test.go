@@ -18,7 +18,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/files"
+	"github.com/underlay/underlay/peer/shared/files"
 )
 
 // filePeer is a peer that serves its files to the others, and can end at a step of a change.

@@ -1,10 +1,9 @@
-// Package proxy serves the private APIs of a peer: the IPFS RPC API under /api/v0/, the pinning
-// service under /psa/, the web console under /ui/ and the REST API everywhere else.
+// Package proxy serves the private listener of a peer: kubo's RPC API under /api/v0/, the handlers
+// of features under their paths, and the REST API everywhere else.
 //
-// Each API has a folder: rpc, psa, console and rest. Package access authorizes their requests. They
-// share these packages: fault (errors as HTTP responses), member (requests to other peers),
-// consistency (stale reads), upload (request bodies), origin (protection from other websites) and
-// overview (the state of the whole cluster).
+// The two APIs are in the folders rpc and rest, and access describes who may call them. They share
+// fault (errors as HTTP responses), member (requests for another peer) and upload (request bodies).
+// Nothing here stores data or runs a duty: package peer does that.
 //
 // Start reading at [Handler], then in the folder of the API.
 package proxy

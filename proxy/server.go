@@ -36,23 +36,24 @@ func NewServer(l net.Listener, conf *tls.Config, handler http.Handler, grace tim
 	})
 }
 
-// Parts are the handlers of the private listener. All are required.
+// Parts are the handlers of the private listener. All are required, except Features.
 type Parts struct {
 	RPC     http.Handler // under /api/v0/
-	Pinning http.Handler // the pinning service, under /psa/
-	Console http.Handler // under /ui/
 	WebUI   http.Handler // under /webui/
 	Debug   http.Handler // profiles and diagnostics, under /debug/
 	Metrics http.Handler // under /metrics
 	REST    http.Handler // everywhere else
+	// Features are the handlers of features, by their paths, such as /ui/.
+	Features map[string]http.Handler
 }
 
 // Handler routes requests to the parts by path.
 func Handler(p Parts) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/api/v0/", p.RPC)
-	mux.Handle("/psa/", http.StripPrefix("/psa", p.Pinning))
-	mux.Handle("/ui/", p.Console)
+	for path, handler := range p.Features {
+		mux.Handle(path, handler)
+	}
 	mux.Handle("/webui/", p.WebUI)
 	mux.Handle("/debug/", p.Debug)
 	mux.Handle("/metrics", p.Metrics)

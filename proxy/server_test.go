@@ -17,7 +17,10 @@ func TestHandlerSharesThePort(t *testing.T) {
 		})
 	}
 	s := proxytest.Serve(t, proxytest.Listen(t), proxy.Handler(proxy.Parts{
-		RPC: named("rpc"), Pinning: named("psa"), Console: named("console"), Debug: named("debug"),
+		RPC: named("rpc"), Features: map[string]http.Handler{"/psa/": http.StripPrefix("/psa",
+			named("psa")),
+			"/ui/": named("console")},
+		Debug:   named("debug"),
 		Metrics: named("metrics"), REST: named("rest"), WebUI: named("webui"),
 	}), time.Second)
 	for path, want := range map[string]string{

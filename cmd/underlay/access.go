@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -13,16 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/tlsfiles"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/buckets"
-	"github.com/underlay/underlay/proxy/psa"
-	"github.com/underlay/underlay/proxy/s3"
 )
 
 // tokens are the tokens in the settings. Empty ones are not set.
@@ -49,7 +43,7 @@ func (t *tokens) createAdmin(conf config.Config) error {
 		return nil
 	}
 	t.admin = config.Secret(newSecret())
-	if err := privatefile.Write(ownTokenFile(conf), []byte(t.admin+"\n")); err != nil {
+	if err := disk.WritePrivate(ownTokenFile(conf), []byte(t.admin+"\n")); err != nil {
 		return fmt.Errorf("save admin token: %w", err)
 	}
 	return nil
@@ -120,40 +114,9 @@ func certificates(conf config.API) tlsfiles.Files {
 	return tlsfiles.Files{Cert: conf.TLSCert, Key: conf.TLSKey, ClientCA: conf.TLSClientCA}
 }
 
-// openAccess creates the guard of the private APIs, and the stores whose content accounts own. It
-// returns an error if other hosts can reach the APIs and there is no credential.
-func (d *daemon) openAccess() (err error) {
-	p, conf := d.peer, d.conf
-	d.expiry = &expiry{files: d.certs, unrenewed: p.FailedRenewals, logger: d.logger}
-	if d.registry, err = access.OpenRegistry(p.Replicated(), p, d.log(logging.Access)); err != nil {
-		return err
-	}
-	d.buckets = buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Names: p.Published(),
-		DAG: p.Node().DAG, Owner: d.registry.Owner, ForReads: blocks.ForVisitor,
-		Documents: s3.NewDocuments()})
-	d.pinning = psa.New(psa.Options{State: p.Replicated(), Cluster: p.API(),
-		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API)})
-	terms := accessTerms(conf, d.tokens)
-	provider, err := oidcOptions(conf.Access.OIDC)
-	if err != nil {
-		return cli.UsageError{Err: err}
-	}
-	d.guard = access.New(access.Options{
-		Registry: d.registry, Kubo: d.node.API.Authorizations, Terms: terms, OIDC: provider,
-		S3: access.S3{Sealer: p.API().Secrets, Region: conf.S3.Region,
-			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
-		Resources: d.resources(), State: d.state, Logger: d.log(logging.Access),
-	})
-	p.Replicated().NameAccounts(d.guard.AccountName)
-	if d.guard.LocksOut(terms) {
-		return cli.UsageError{Err: errNoCredentials(conf)}
-	}
-	return nil
-}
-
 // oidcOptions reads the client's secret, and the scopes of each group.
-func oidcOptions(conf config.OIDC) (o access.OIDC, err error) {
-	o = access.OIDC{Issuer: conf.Issuer, ClientID: conf.ClientID, GroupsClaim: conf.GroupsClaim,
+func oidcOptions(conf config.OIDC) (o accounts.OIDC, err error) {
+	o = accounts.OIDC{Issuer: conf.Issuer, ClientID: conf.ClientID, GroupsClaim: conf.GroupsClaim,
 		Groups: make(map[string]access.Scopes)}
 	secret, err := conf.ReadClientSecret()
 	if err != nil {
@@ -168,8 +131,8 @@ func oidcOptions(conf config.OIDC) (o access.OIDC, err error) {
 	return o, nil
 }
 
-func accessTerms(conf config.Config, t tokens) access.Terms {
-	return access.Terms{
+func accessTerms(conf config.Config, t tokens) accounts.Terms {
+	return accounts.Terms{
 		AdminToken: string(t.admin), MetricsToken: string(t.metrics),
 		Hosts: conf.API.Hosts, Tenants: conf.Access.Tenants,
 		Open: len(conf.Exposed()) == 0 || conf.API.TrustNetwork || conf.API.TLSClientCA != "",

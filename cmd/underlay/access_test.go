@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -25,27 +24,6 @@ import (
 )
 
 const testAdminToken = "0123456789abcdef0123456789abcdef"
-
-// serveOne runs one peer until the test ends.
-func serveOne(t *testing.T, edit func(*config.Config)) config.Config {
-	t.Helper()
-	conf := threeConfigs(t)[0]
-	conf.Cluster.Peers = nil
-	edit(&conf)
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() {
-		ended <- serve(ctx, conf, slog.New(slog.NewTextHandler(testWriter{t, conf.Name}, nil)),
-			environment{fatal: failAt(t)})
-	}()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("serve: %v", err)
-		}
-	})
-	return conf
-}
 
 // writeCertificate writes a self-signed certificate for 127.0.0.1 and its key. It returns a client
 // that trusts the certificate.

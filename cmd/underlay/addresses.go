@@ -12,8 +12,8 @@ import (
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/internal/gatewayconf"
-	"github.com/underlay/underlay/proxy/console"
 )
 
 // nodeSettings applies the peer's settings to kubo's configuration. The node ignores the addresses

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
-	"github.com/underlay/underlay/internal/pause"
-	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/cmd/underlay/runfile"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // writeRunFile writes a run file, which lets the same user's command line find the peer. It returns
@@ -53,7 +53,7 @@ func (d *daemon) reannounce() {
 // keepAnnounced updates the run file until ctx ends, because a new member learns the cluster's
 // first secret only after it has joined.
 func (d *daemon) keepAnnounced(ctx context.Context) error {
-	for pause.For(ctx, time.Second) {
+	for syncs.Sleep(ctx, time.Second) {
 		d.reannounce()
 	}
 	return nil
@@ -87,7 +87,7 @@ func (d *daemon) greet(ctx context.Context) error {
 		return nil
 	}
 	for end := time.Now().Add(greetTimeout); d.peer.Ready() != nil && time.Now().Before(end); {
-		if !pause.For(ctx, 50*time.Millisecond) {
+		if !syncs.Sleep(ctx, 50*time.Millisecond) {
 			return nil
 		}
 	}

@@ -11,62 +11,46 @@ import (
 	"github.com/ipfs/boxo/blockservice"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/internal/health"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/metrics/history"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/moves"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/buckets"
-	"github.com/underlay/underlay/proxy/console"
-	"github.com/underlay/underlay/proxy/contents"
-	"github.com/underlay/underlay/proxy/member"
-	"github.com/underlay/underlay/proxy/overview"
-	"github.com/underlay/underlay/proxy/psa"
 	"github.com/underlay/underlay/proxy/rest"
 	"github.com/underlay/underlay/proxy/rpc"
-	"github.com/underlay/underlay/proxy/s3"
-	"github.com/underlay/underlay/proxy/unfinished"
-	"github.com/underlay/underlay/proxy/webui"
 )
 
 // apis are a peer's private APIs, with the parts that they share.
 type apis struct {
-	registry *access.Registry
-	guard    *access.Guard
-	buckets  *buckets.Store
-	expiry   *expiry
-	pinning  *psa.Service
 	ready    func() error // returns why this peer should get no requests, or nil
 	rpc      *rpc.API
 	rest     http.Handler
-	s3       http.Handler // nil: off
-	console  *console.Console
+	private  http.Handler // everything on the private listener, for authorized requests
+	expiry   *expiry
 	copies   *overview.Counter
-	moves    *moves.Moves
+	overview *overview.Collector
+	links    *link.Survey[wire.Links]
 }
 
 // errEnding makes load balancers stop sending requests while the peer still serves them.
 var errEnding = errors.New("this peer is about to stop")
 
-// openAPIs creates the private APIs. They report not ready once ending is cancelled, and their
-// streams end with ctx.
-func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
-	if err := access.Check(slices.Concat(rest.Routes(), console.Routes(),
-		psa.Routes(), rpc.Commands())); err != nil {
-		return err
-	}
-	p := d.peer
-	d.ready = func() error {
+// readiness returns the check for load balancers, which fails once ending is cancelled.
+func (d *daemon) readiness(ending context.Context) func() error {
+	return func() error {
 		if ending.Err() != nil {
 			return errEnding
 		}
-		if err := p.Ready(); err != nil {
+		if err := d.peer.Ready(); err != nil {
 			return err
 		}
 		if s := d.state.Now(); s.Refuses(peerstate.Leader) {
@@ -74,45 +58,58 @@ func (d *daemon) openAPIs(ctx, ending context.Context) (err error) {
 		}
 		return nil
 	}
+}
+
+// openCoreAPIs creates the parts of the private APIs that features build on.
+func (d *daemon) openCoreAPIs() (err error) {
+	p := d.peer
 	if d.rpc, err = rpc.New(d.rpcOptions()); err != nil {
 		return err
 	}
-	if err := d.openS3(); err != nil {
+	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
+	d.overview = overview.New(vitals{p, d}, p, d.copies)
+	d.links = link.NewSurvey(p, "/node/links", time.Second, p.Links)
+	return nil
+}
+
+// routes returns the routes and commands of the core and of all features.
+func (d *daemon) routes() []access.Route {
+	return slices.Concat(rest.Routes(), d.features.routes(), access.CommandRoutes(rpc.Commands()))
+}
+
+// completeAPIs adds the features to the private APIs, whose streams end with ctx. It returns an
+// error if other hosts can reach the APIs and there is no credential.
+func (d *daemon) completeAPIs(ctx context.Context) error {
+	if err := d.guard.UseRoutes(d.routes()); err != nil {
 		return err
 	}
-	d.meter.WatchBuckets(func() ([]string, error) { return d.buckets.Faulty(ctx) })
-	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
-	d.moves = p.NewMoves(s3.Mover{Buckets: d.buckets})
-	vitals := overview.New(self{p, gatewayURL(d.conf.Gateway), d.expiry, d.settings, d.buckets}, p,
-		d.copies)
-	links := member.NewSurvey(p, "/node/links", time.Second, p.Links)
-	hours := member.NewSurvey(p, "/node/hour", history.Interval/2,
-		func(context.Context) (history.Hour, error) { return d.meter.History.Hour(), nil })
-	cluster := rest.Options{
-		Cluster: p.API(), Ready: d.ready, Caution: p.Caution, Events: p.Events(), Overview: vitals,
-		Links: links, Denylist: d.denylist, Names: p.Published(), Audit: p.Audit(), Found: p.Found(),
-		Verify: p.Verify, Ending: ctx, Consensus: p.Consensus, Peers: p, Moves: d.moves,
-		Buckets: d.buckets, HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
+	if d.guard.LocksOut(accessTerms(d.conf, d.tokens)) {
+		return cli.UsageError{Err: errNoCredentials(d.conf)}
 	}
-	d.rest = rest.New(cluster)
-	for _, forwarded := range []string{member.ConsensusPath, member.VerifyPath,
-		"GET /moves/{id}/problems"} {
-		p.Handle(forwarded, d.rest)
+	d.expiry = &expiry{files: d.certs, unrenewed: d.sites.FailedRenewals, logger: d.logger}
+	d.rest = rest.New(d.restOptions(ctx))
+	for _, route := range d.routes() {
+		if route.Forwarded {
+			d.peer.Handle(route.Pattern, d.rest)
+		}
 	}
-	withCredentials := http.NewServeMux()
-	withCredentials.Handle("/", d.rest)
-	withCredentials.Handle("/access/", d.guard.API())
-	d.console = console.New(console.Options{
-		Buckets: d.buckets, Overview: vitals.Overview, Pins: p.API(), Names: p.Published(),
-		Contents: contents.New(p.API().Describe, p).Describe, Unfinished: unfinished.New(p, p).List,
-		Add: rest.NewAdder(cluster).Add, Commands: d.rpc.Clients, API: withCredentials,
-		Events: p.Events(), Audit: p.Audit(), Settings: d.settings.shown,
-		AccountName: d.guard.AccountName, Links: links.Ask, Hours: hours.Ask,
-		Outages:  member.NewSurvey(p, "/node/outages", time.Second, p.Outages).Ask,
-		Sessions: d.guard, Gateway: gatewayLinks(d.conf.Gateway), Version: version(),
-		Logger: d.log(logging.API),
+	d.private = proxy.Handler(proxy.Parts{
+		RPC: d.rpc.Clients, REST: d.rest, Features: d.features.handlers(),
+		WebUI: webUI(d.conf, d.peer), Debug: d.debugging(), Metrics: d.meter.Handler(d.logger),
 	})
 	return nil
+}
+
+func (d *daemon) restOptions(ending context.Context) rest.Options {
+	p := d.peer
+	return rest.Options{
+		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: p.Caution, Ending: ending,
+		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
+		Verify: p.Verify, Consensus: p.Consensus,
+		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
+		RestoreFilter: accounts.RestoreFilter, Restored: d.s3.Buckets().Recount,
+		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
+	}
 }
 
 func (d *daemon) rpcOptions() rpc.Options {
@@ -121,14 +118,14 @@ func (d *daemon) rpcOptions() rpc.Options {
 		ForReads: blocks.ForReader,
 		Node:     p.Node(),
 		Repo:     filepath.Join(c.DataDir, "ipfs"),
-		Pinset:   p.API().Here(),
+		Pinset:   p.Pinset().ForNode(),
 		Keys:     p,
 		Peers:    p,
 		Collect:  p,
 		Settings: p.Settings(),
 		Files:    p.Files(),
 		Size:     p.RepoStat,
-		Ahead:    p.Ahead(),
+		Prefetch: p.Prefetcher(),
 		Copies:   c.Cluster.ReplicationMax,
 		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Listener: d.listeners.api,
@@ -140,36 +137,20 @@ func (d *daemon) rpcOptions() rpc.Options {
 	return o
 }
 
-// self adds settings, certificates and buckets to this peer's vitals.
-type self struct {
+// vitals adds settings, certificates and buckets to this peer's vitals.
+type vitals struct {
 	*peer.Peer
-	gateway  string // URL
-	expiry   *expiry
-	settings *settings
-	buckets  *buckets.Store
+	d *daemon
 }
 
 // Vitals implements overview.Self.
-func (s self) Vitals(ctx context.Context) (wire.Vitals, error) {
+func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
-	v.FaultyBuckets, _ = s.buckets.Faulty(ctx) // an error must not make this peer look down
-	v.Gateway, v.Expiring = s.gateway, s.expiry.soon()
-	v.SecretDiffers = s.settings.secretDiffers(s.API().Secrets.Network.Current())
+	v.FaultyBuckets, _ = s.d.s3.Buckets().Faulty(ctx) // an error must not make this peer look down
+	v.Gateway = gatewayURL(s.d.conf.Gateway)
+	v.Expiring = s.d.expiry.soon()
+	v.SecretDiffers = s.d.settings.secretDiffers(s.Secrets().Network.Current())
 	return v, err
-}
-
-// openS3 creates the S3 API, unless it is off.
-func (d *daemon) openS3() error {
-	if d.listeners.s3 == nil {
-		return nil
-	}
-	api, err := s3.New(s3.Options{Buckets: d.buckets, Keys: d.guard, Region: d.conf.S3.Region,
-		Domain: d.conf.S3.Domain, Logger: d.log(logging.API)})
-	if err != nil {
-		return err
-	}
-	d.s3 = d.meter.S3(api.Target, api)
-	return nil
 }
 
 // webUI serves IPFS WebUI, or redirects to the console if its content is unavailable. A private
@@ -179,26 +160,24 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	if !conf.PublicNetwork {
 		blocks = blockservice.New(p.Node().Blockstore, p.API().Blocks())
 	}
-	return webui.Handler(blocks, webui.Release(), console.Root)
+	return rpc.WebUI(blocks, rpc.WebUIRelease(), console.Root)
 }
 
-// handOver gives the running servers their handlers. It returns the tasks of these servers and
+// connect gives the running servers their handlers. It returns the tasks of these servers and
 // of the gateway's HTTPS listener. The private APIs get health checks for load balancers.
-func (d *daemon) handOver(s *apiServers) []task {
+func (d *daemon) connect(s *apiServers) []task {
 	guarded := func(h http.Handler) http.Handler {
-		return d.guard.Wrap(health.Handler(d.ready, h), console.Dialect(access.Private))
+		return d.guard.Wrap(httpserver.Health(d.ready, h), console.Dialect(accounts.Private))
 	}
-	own := proxy.Handler(proxy.Parts{
-		RPC: d.rpc.Clients, Pinning: d.pinning.Handler(), Console: d.console,
-		WebUI: webUI(d.conf, d.peer), Debug: d.debugging(),
-		Metrics: d.meter.Handler(d.logger), REST: d.rest,
-	})
-	s.api = d.meter.Private(d.guard, console.FromRoot(guarded(own)))
+	s.api = d.meter.Private(d.guard, console.FromRoot(guarded(d.private)))
 	s.rest = d.meter.Private(d.guard, guarded(d.rest))
-	s.psa = d.meter.Pinning(d.guard, d.guard.WrapPinning(health.Handler(d.ready, d.pinning.Handler())))
-	s.s3 = d.s3
+	pinning := httpserver.Health(d.ready, d.pinning.Handler())
+	s.psa = d.meter.Pinning(d.guard, d.guard.WrapPinning(pinning))
+	if api := d.s3.Handler(); api != nil {
+		s.s3 = d.meter.S3(api.Target, api)
+	}
 	if d.listeners.tls == nil {
 		return s.serves
 	}
-	return append(s.serves, d.gateway.Secure(d.listeners.tls, d.peer.TLS()).Serve)
+	return append(s.serves, d.gateway.Secure(d.listeners.tls, d.sites.TLS()).Serve)
 }

@@ -13,12 +13,12 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
+	"github.com/underlay/underlay/cmd/underlay/diag"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/internal/diag"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/proxy/member"
-	"github.com/underlay/underlay/proxy/profile"
+	"github.com/underlay/underlay/proxy/rpc"
 )
 
 const (
@@ -29,8 +29,8 @@ const (
 // debugging serves profiles and diagnostic reports to administrators.
 func (d *daemon) debugging() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle(profile.Path, profile.Handler())
-	mux.Handle("GET "+diagPath, profile.OwnSite(http.HandlerFunc(d.serveReport)))
+	mux.Handle(rpc.ProfilePath, rpc.Profiles())
+	mux.Handle("GET "+diagPath, rpc.OwnSite(http.HandlerFunc(d.serveReport)))
 	return mux
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/tlsfiles"
 )
 
@@ -47,7 +47,7 @@ func (e *expiry) soon() []wire.Certificate {
 // Serve logs the certificates that expire soon, until ctx ends.
 func (e *expiry) Serve(ctx context.Context) error {
 	logged := make(map[wire.Certificate]time.Time)
-	for ok := true; ok; ok = pause.For(ctx, expiryInterval) {
+	for ok := true; ok; ok = syncs.Sleep(ctx, expiryInterval) {
 		if late, err := e.unrenewed(ctx); err == nil { // the leader logs any error
 			e.mu.Lock()
 			e.gateway = late

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // In earlier versions gateway.listen defaulted to publicGateway, and their data directories keep
@@ -50,5 +50,5 @@ func recordGatewayDefault(conf config.Config, logger *slog.Logger) error {
 	if err := os.MkdirAll(conf.DataDir, 0o700); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	return privatefile.Write(filepath.Join(conf.DataDir, localGatewayFile), nil)
+	return disk.WritePrivate(filepath.Join(conf.DataDir, localGatewayFile), nil)
 }

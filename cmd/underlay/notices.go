@@ -7,8 +7,8 @@ import (
 
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/internal/aws"
-	"github.com/underlay/underlay/internal/complaint"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -55,7 +55,7 @@ func newNoticeWatcher(m machine, logger *slog.Logger) *noticeWatcher {
 // be called more than once. yield hands over leadership.
 func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
 	yield func(context.Context) error) error {
-	failing := complaint.Complaint{
+	failing := logging.Throttle{
 		Logger: w.logger, Fails: "cannot read termination notices from EC2; retrying",
 		Works: "termination notices from EC2 can be read again",
 	}
@@ -71,7 +71,7 @@ func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
 				w.react(ctx, n, stop, yield)
 			}
 		}
-		if !pause.For(ctx, noticeInterval) {
+		if !syncs.Sleep(ctx, noticeInterval) {
 			return nil
 		}
 	}
@@ -116,7 +116,7 @@ func (w *noticeWatcher) Stopped(ctx context.Context) {
 			w.logger.Info("completed the lifecycle hook of the auto scaling group")
 			return
 		}
-		if !pause.For(trying, noticeInterval) {
+		if !syncs.Sleep(trying, noticeInterval) {
 			w.logger.Warn("could not complete the lifecycle hook; the auto scaling group ends the machine "+
 				"after the timeout of the hook", "error", err)
 			return

@@ -11,7 +11,7 @@ import (
 
 	systemd "github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -65,7 +65,7 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 			n.status(status)
 			state, wait = systemd.SdNotifyWatchdog, n.interval
 		}
-		if !pause.For(ctx, wait) {
+		if !syncs.Sleep(ctx, wait) {
 			// A peer that switches clusters will serve again; systemd would kill it after STOPPING.
 			if ending.Err() != nil {
 				n.send(systemd.SdNotifyStopping + "\nSTATUS=" + n.stopping())

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,12 +21,9 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer"
-	"github.com/underlay/underlay/peer/certs"
-	"github.com/underlay/underlay/peer/denylist"
-	"github.com/underlay/underlay/peer/domains"
-	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/proxy/rpc"
 )
 
@@ -54,6 +49,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Tags:           c.Cluster.Tags,
 		Slot:           c.Cluster.Slot,
 		Public:         c.PublicNetwork,
+		SitesDomain:    c.Gateway.SitesDomain,
 		State:          d.state,
 		Stays:          d.stays,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
@@ -68,9 +64,6 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 	}
 	if err := addSources(ctx, c, &o); err != nil {
 		return err
-	}
-	if o.Sites, err = siteOptions(c.Gateway, d.settings); err != nil {
-		return wrongSettings(err)
 	}
 	if d.peer, err = peer.Open(ctx, o); err != nil {
 		return fmt.Errorf("open peer: %w", err)
@@ -101,30 +94,6 @@ func addSources(ctx context.Context, conf config.Config, o *peer.Options) (err e
 		}
 	}
 	return nil
-}
-
-// siteOptions returns the options for published names, their domains and their certificates.
-func siteOptions(g config.Gateway, live *settings) (o peer.Sites, err error) {
-	o.Account = access.OwnerNamed
-	if g.PurgeURL != "" {
-		o.Purge = denylist.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile}.PurgeNames
-	}
-	o.Domains = domains.Settings{Gateway: gatewayURL(g), Sites: g.SitesDomain, Resolver: g.DNSServer,
-		Hosts: func() []string { return slices.Collect(maps.Keys(live.now.Load().Gateway.Hosts)) }}
-	if g.TLSListen == "" {
-		return o, nil
-	}
-	// Without a port in the gateway's URL, visitors use the standard ports, which may be forwarded.
-	if u, err := url.Parse(o.Domains.Gateway); err == nil && u.Port() != "" && u.Port() != "80" {
-		_, o.Domains.HTTPPort, _ = net.SplitHostPort(g.Listen) // validated when loaded
-		if _, o.Domains.HTTPSPort, _ = net.SplitHostPort(g.TLSListen); u.Scheme == "https" {
-			o.Domains.HTTPSPort = u.Port()
-		}
-	}
-	o.HTTPS = &certs.Settings{Directory: string(g.ACMEDirectory), Email: g.ACMEEmail, HTTP: g.Listen,
-		HTTPS: g.TLSListen}
-	o.HTTPS.Roots, err = g.ReadACMERoots()
-	return o, err
 }
 
 // tuning returns the peer's options that can change at run time.
@@ -196,40 +165,14 @@ func denylistDirs(c config.Config, lookup func(string) (string, bool)) []string 
 
 func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o, p, g := d.gatewayListenerOptions(c), d.peer, c.Gateway
-	o.Removals, o.Domains = p.Removals, p.AnswerDomains
+	o.Removals, o.Sites = p.Removals, d.sites
 	o.Node, o.NamesOver = p.IPNS().PublicNode(), p.IPNS().Over
 	o.Held, o.HeldOnly = p.API().Blocks(), g.PinnedOnly
 	o.LandingPage, o.RobotsFile, o.RootRedirect = g.LandingPage, g.RobotsFile, g.RootRedirect
 	o.CodecConversion, o.RoutingAPI = g.CodecConversion, g.RoutingAPI
 	o.Policy, o.Metrics, o.BoxoMetrics = d.policy, d.meter.Registry, d.meter.Boxo
-	o.Published, o.IsSite, o.ForBlocks = d.publishedName, siteHosts(g), blocks.ForVisitor
-	o.Hosts = g.Hosts
+	o.Hosts, o.ForBlocks = g.Hosts, blocks.ForVisitor
 	return o
-}
-
-// siteHosts returns a matcher for subdomains of gateway.sites_domain, except the gateway's own.
-func siteHosts(g config.Gateway) func(host string) bool {
-	own, err := url.Parse(gatewayURL(g))
-	return func(host string) bool {
-		_, domain, _ := strings.Cut(host, ".")
-		_, listed := g.Hosts[host]
-		return domain != "" && domain == g.SitesDomain && !listed &&
-			err == nil && host != own.Hostname()
-	}
-}
-
-// publishedName looks up a published name for the gateway.
-func (d *daemon) publishedName(ctx context.Context, address string) (gateway.Name, bool, error) {
-	n, ok, err := d.peer.IPNS().At(ctx, address)
-	if err != nil || !ok {
-		return gateway.Name{}, false, err
-	}
-	files := make(map[string]string)
-	for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
-		files[v.Cid] = v.File
-	}
-	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
-		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...)}, true, nil
 }
 
 // gatewayListenerOptions returns the options that the gateway needs before the peer is open.

@@ -20,7 +20,6 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/memlimit"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/members"
 )
@@ -39,6 +38,7 @@ type process struct {
 	watch    *noticeWatcher   // watches for machine termination; may be nil
 	stop     func()           // begins a clean stop
 	stays    bool             // the peer may not leave its cluster, even an empty one
+	opened   func(*daemon)    // lets tests see each daemon before it serves; may be nil
 }
 
 // runProcess runs a peer with a log stream, and with tracing as configured in the environment. load
@@ -79,14 +79,14 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 // GOMEMLIMIT is set. The rest is for stacks and for mapped or cached files. Unless GOGC is set, it
 // also paces the garbage collector until stop is called.
 func tuneMemory(lookup func(string) (string, bool)) (stop func()) {
-	limit := memlimit.Of(os.DirFS("/"))
+	limit := memoryLimit(os.DirFS("/"))
 	if _, set := lookup("GOMEMLIMIT"); !set && limit > 0 {
 		debug.SetMemoryLimit(limit / 5 * 4)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var pacing sync.WaitGroup
 	if _, set := lookup("GOGC"); !set {
-		pacing.Go(func() { memlimit.Pace(ctx, limit) })
+		pacing.Go(func() { paceGC(ctx, limit) })
 	}
 	return func() { cancel(); pacing.Wait() }
 }
@@ -139,7 +139,7 @@ func (pr *process) serveAndRejoin(ctx context.Context) error {
 			}
 			continue
 		}
-		if !errors.Is(err, members.ErrMoves) {
+		if !errors.Is(err, members.ErrJoinsOther) {
 			return err
 		}
 		if err := peer.Vacate(pr.settings.now.Load().DataDir, pr.logger); err != nil {

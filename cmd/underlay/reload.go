@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/proxy/console"
 )
 
 // settings are the settings of a running peer, and can be reloaded.

@@ -7,11 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 
 	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/meter"
+	"github.com/underlay/underlay/cmd/underlay/runfile"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/gateway"
@@ -20,10 +22,9 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
-	"github.com/underlay/underlay/peer/denylist"
+	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/proxy"
 )
 
@@ -42,6 +43,7 @@ type daemon struct {
 	policy    *policy.Policy
 	denylist  *denylist.Denylist
 	apis
+	features
 	runFile *runfile.Entry // nil: none
 }
 
@@ -78,35 +80,63 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return errors.Join(err, d.gateway.Close())
 	}
 	defer joinClose(&err, "peer", d.peer)
+	defer joinClose(&err, "features", &d.features)
 	defer joinClose(&err, "gateway", d.gateway)
-	if d.node, err = d.peer.Node().Repo.Config(); err != nil {
-		return fmt.Errorf("read the node's settings: %w", err)
-	}
-	if err := d.openGateway(); err != nil {
-		return err
-	}
-	if err := d.openAccess(); err != nil {
-		return err
-	}
 	ending := ctx
 	ctx, end := outlive(ctx, d.settings.drainDelay, d.gateway.Drain)
 	defer end()
-	if err := d.openAPIs(ctx, ending); err != nil {
+	d.ready = d.readiness(ending)
+	if err := d.openServices(ctx); err != nil {
 		return err
 	}
-
-	d.meter.Watch(d.peer)
-	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
-	d.meter.WatchCopies(d.peer.Replicated().Leads, d.copies.BelowMinimum)
-	d.meter.WatchCertificates(d.expiry.all)
+	d.watchMetrics(ctx)
 	if d.runFile = d.writeRunFile(); d.runFile != nil {
 		defer joinClose(&err, "run file", d.runFile)
 	}
-	inside, clients := d.tasks(ending), append(d.handOver(servers), gatewayServes)
+	inside, clients := d.tasks(ending), append(d.connect(servers), gatewayServes)
 	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
 		"data", d.conf.DataDir, "gateway", d.conf.Gateway.Listen, "api", d.conf.API.Listen,
 		"rest", d.conf.API.RESTListen, "psa", d.conf.PSA.Listen, "s3", d.conf.S3.Listen)
 	return serveInStages(ctx, inside, clients)
+}
+
+// openServices opens the features, the gateway and the private APIs on the open peer.
+func (d *daemon) openServices(ctx context.Context) (err error) {
+	if d.node, err = d.peer.Node().Repo.Config(); err != nil {
+		return fmt.Errorf("read the node's settings: %w", err)
+	}
+	if err := d.openCoreAPIs(); err != nil {
+		return err
+	}
+	if err := d.openFeatures(); err != nil {
+		return err
+	}
+	if err := d.openGateway(); err != nil {
+		return err
+	}
+	if err := d.completeAPIs(ctx); err != nil {
+		return err
+	}
+	if d.opened != nil {
+		d.opened(d)
+	}
+	return nil
+}
+
+// watchMetrics registers the metrics that are read from the open parts.
+func (d *daemon) watchMetrics(ctx context.Context) {
+	d.meter.Watch(d.peer)
+	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
+	d.meter.WatchCopies(d.peer.Replicated().Leads, d.copies.BelowMinimum)
+	d.meter.WatchCertificates(d.expiry.all)
+	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
+}
+
+// duties lists everything that only the leader does for the cluster, apart from the membership
+// management inside package consensus.
+func (d *daemon) duties() []duty.Duty {
+	own := []duty.Duty{d.denylist.Purging(), d.copies.Counting()}
+	return slices.Concat(d.peer.Duties(), own, d.features.duties())
 }
 
 // tasks returns everything that runs alongside the client-facing servers.
@@ -118,12 +148,11 @@ func (d *daemon) tasks(ending context.Context) []task {
 		return stopStatus(d.settings.drainDelay(), d.conf.ShutdownTimeout)
 	}
 	tasks := []task{
-		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.registry.Serve,
-		d.expiry.Serve, d.copies.Serve, d.moves.Serve, d.greet, d.keepAnnounced,
+		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve,
+		d.expiry.Serve, d.copies.Serve, d.greet, d.keepAnnounced,
 		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {
-			return duty.Serve(ctx, p.Leadership(), d.logger,
-				d.duties()...)
+			return duty.Serve(ctx, p.Leadership(), d.logger, d.duties()...)
 		},
 		proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),
 			d.conf.ShutdownTimeout/4, d.logger).Serve,
@@ -134,7 +163,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 		tasks = append(tasks,
 			func(ctx context.Context) error { return d.watch.Serve(ctx, d.stop, p.Yield) })
 	}
-	return tasks
+	return append(tasks, d.features.tasks()...)
 }
 
 // enforceRules puts the rules into force that the peer has received while catching up. Kubo's own

@@ -7,14 +7,13 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/underlay/underlay/internal/health"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/internal/httpserver"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/peerstate"
 	"github.com/underlay/underlay/proxy"
-	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/console"
-	"github.com/underlay/underlay/proxy/s3"
 )
 
 // apiServers serve the private APIs and S3. They start before the peer is open, because that may
@@ -45,11 +44,11 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		s.all = append(s.all, server)
 		s.serves = append(s.serves, begin(ctx, server.Serve))
 	}
-	private := console.Dialect(access.Private).Unavailable
+	private := console.Dialect(accounts.Private).Unavailable
 	start(d.listeners.api, "api", false, d.onceOpen(&s.api, private))
 	start(d.listeners.rest, "api", false, d.onceOpen(&s.rest, private))
 	start(d.listeners.psa, "api", false, d.onceOpen(&s.psa,
-		access.Dialect(access.Pinning).Unavailable))
+		accounts.Dialect(accounts.Pinning).Unavailable))
 	start(d.listeners.s3, "s3", true, d.s3Listener(&s.s3))
 	return s
 }
@@ -65,7 +64,7 @@ func (d *daemon) onceOpen(next *http.Handler, refuse refuser) http.Handler {
 		case r.URL.Path == "/health":
 			refuse(w, r, s)
 		default:
-			health.Handler(s.Private, admitting).ServeHTTP(w, r)
+			httpserver.Health(s.Private, admitting).ServeHTTP(w, r)
 		}
 	})
 }
@@ -73,7 +72,7 @@ func (d *daemon) onceOpen(next *http.Handler, refuse refuser) http.Handler {
 // s3Listener answers health checks, and passes other requests to *next once the peer has its rules.
 func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 	admitting := d.admit(peerstate.Rules, next, s3.Unavailable)
-	checked := health.Handler(func() error {
+	checked := httpserver.Health(func() error {
 		if s := d.state.Now(); s.Refuses(peerstate.Rules) {
 			return s.Public()
 		}

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -72,7 +72,7 @@ type runner struct {
 
 func (r *runner) serve(ctx context.Context) error {
 	var due time.Time // zero while another member leads
-	for pause.For(ctx, min(checkInterval, r.Every)) {
+	for syncs.Sleep(ctx, min(checkInterval, r.Every)) {
 		switch {
 		case !r.state.Leads():
 			due = time.Time{}

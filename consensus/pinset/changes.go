@@ -8,7 +8,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // maxDirty bounds the set of changed CIDs waiting for the consumer.
@@ -51,14 +51,14 @@ func (d *dirtySet) add(cids []api.Cid) {
 		}
 	}
 	d.mu.Unlock()
-	wake.One(d.wake)
+	syncs.Notify(d.wake)
 }
 
 func (d *dirtySet) addAll() {
 	d.mu.Lock()
 	d.all, d.set = true, make(map[api.Cid]struct{})
 	d.mu.Unlock()
-	wake.One(d.wake)
+	syncs.Notify(d.wake)
 }
 
 // take empties the set. It returns false if the set was empty.

@@ -3,7 +3,7 @@ package pinset
 import (
 	"errors"
 
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 var (
@@ -13,7 +13,7 @@ var (
 	// changed.
 	ErrInvalid = errors.New("invalid operation")
 	// ErrCorrupt: stored or received bytes fail their checks.
-	ErrCorrupt = corrupt.Err
+	ErrCorrupt = disk.ErrCorrupt
 	// ErrForeign: this peer holds changes unknown to the cluster, because other peers' disks were
 	// rolled back.
 	ErrForeign = errors.New("this peer holds changes that the cluster does not know")

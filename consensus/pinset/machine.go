@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Options configure Open. All but FS and CacheBytes are required.
@@ -44,8 +44,8 @@ type Machine struct {
 	fatal   func(error)
 	done    <-chan struct{}
 
-	applied  atomic.Uint64 // see Applied
-	advanced wake.All      // when applied changes
+	applied  atomic.Uint64   // see Applied
+	advanced syncs.Broadcast // when applied changes
 	dirty    *dirtySet
 	spaces   *spaces
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // spaces records when the values of each space last changed. Callers can wait for the next change.
@@ -13,7 +13,7 @@ type spaces struct {
 	mu      sync.Mutex
 	all     uint64            // index at which any value may have changed
 	last    map[string]uint64 // by space
-	updated wake.All
+	updated syncs.Broadcast
 }
 
 func newSpaces() *spaces { return &spaces{last: make(map[string]uint64)} }

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // list returns the paths of the files in dir with a suffix, in order. filepath.Glob would find none
@@ -73,7 +73,7 @@ func encodeFrame(magic string, content any) ([]byte, error) {
 }
 
 // readFrame reads exactly one frame into content, and returns its size. Errors match ErrCorrupt or
-// corrupt.ErrVersion.
+// disk.ErrVersion.
 func readFrame(r io.Reader, magic string, content any) (size int64, err error) {
 	b := make([]byte, frameHeader)
 	if _, err := io.ReadFull(r, b); err != nil {
@@ -92,7 +92,7 @@ func readFrame(r io.Reader, magic string, content any) (size int64, err error) {
 		return 0, fmt.Errorf("%w: wrong checksum", ErrCorrupt)
 	}
 	if version != frameVersion {
-		return 0, fmt.Errorf("version %d: %w", version, corrupt.ErrVersion)
+		return 0, fmt.Errorf("version %d: %w", version, disk.ErrVersion)
 	}
 	if err := json.Unmarshal(b[frameHeader:end], content); err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrCorrupt, err)

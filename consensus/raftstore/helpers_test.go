@@ -16,13 +16,13 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// disk is the real file system with injected faults.
-type disk struct {
+// testDisk is the real file system with injected faults.
+type testDisk struct {
 	types.VFS
 	write, sync, create atomic.Pointer[error]
 }
 
-func newDisk() *disk { return &disk{VFS: walfs.New()} }
+func newDisk() *testDisk { return &testDisk{VFS: walfs.New()} }
 
 func fault(p *atomic.Pointer[error]) error {
 	if err := p.Load(); err != nil {
@@ -32,7 +32,7 @@ func fault(p *atomic.Pointer[error]) error {
 }
 
 // Create implements types.VFS.
-func (d *disk) Create(dir, name string, size uint64) (types.WritableFile, error) {
+func (d *testDisk) Create(dir, name string, size uint64) (types.WritableFile, error) {
 	if err := fault(&d.create); err != nil {
 		// Like on a full disk, the file exists but has no space.
 		if f, openErr := os.Create(filepath.Join(dir, name)); openErr == nil {
@@ -45,7 +45,7 @@ func (d *disk) Create(dir, name string, size uint64) (types.WritableFile, error)
 }
 
 // OpenWriter implements types.VFS.
-func (d *disk) OpenWriter(dir, name string) (types.WritableFile, error) {
+func (d *testDisk) OpenWriter(dir, name string) (types.WritableFile, error) {
 	f, err := d.VFS.OpenWriter(dir, name)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (d *disk) OpenWriter(dir, name string) (types.WritableFile, error) {
 
 type file struct {
 	types.WritableFile
-	disk *disk
+	disk *testDisk
 }
 
 // WriteAt implements io.WriterAt.
@@ -76,7 +76,7 @@ func (f *file) Sync() error {
 }
 
 // testLog opens a log and collects its fatal errors.
-func testLog(t testing.TB, dir string, d *disk) (*Log, *[]error) {
+func testLog(t testing.TB, dir string, d *testDisk) (*Log, *[]error) {
 	t.Helper()
 	var fatal []error
 	o := Options{

@@ -18,11 +18,11 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // ErrCorrupt: stored bytes fail their checks.
-var ErrCorrupt = corrupt.Err
+var ErrCorrupt = disk.ErrCorrupt
 
 // Options configure OpenLog. All are required.
 type Options struct {
@@ -75,7 +75,7 @@ func OpenLog(o Options) (*Log, error) {
 	l := &Log{opts: o, meta: newMeta(o.Dir)}
 	var err error
 	if l.wal, err = l.open(); err != nil {
-		return nil, corrupt.Of(err)
+		return nil, disk.CorruptionOf(err)
 	}
 	if l.mark, err = openMark(filepath.Join(o.Dir, markName)); err != nil {
 		return nil, errors.Join(err, l.wal.Close())

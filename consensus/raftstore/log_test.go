@@ -51,9 +51,9 @@ func TestLogKeepsEntriesAndVotes(t *testing.T) {
 // write follows.
 func TestFailedWritesAreFatal(t *testing.T) {
 	eio := error(syscall.EIO)
-	for what, order := range map[string]func(*disk){
-		"write": func(d *disk) { d.write.Store(&eio) },
-		"sync":  func(d *disk) { d.sync.Store(&eio) },
+	for what, order := range map[string]func(*testDisk){
+		"write": func(d *testDisk) { d.write.Store(&eio) },
+		"sync":  func(d *testDisk) { d.sync.Store(&eio) },
 	} {
 		dir, d := t.TempDir(), newDisk()
 		l, fatal := testLog(t, dir, d)
@@ -103,10 +103,10 @@ func TestFailedVoteIsFatal(t *testing.T) {
 // lost, and no refused one appears.
 func TestFullDiskIsNotFatal(t *testing.T) {
 	full := error(syscall.ENOSPC)
-	for what, p := range map[string]func(*disk) interface{ Store(*error) }{
-		"write":  func(d *disk) interface{ Store(*error) } { return &d.write },
-		"sync":   func(d *disk) interface{ Store(*error) } { return &d.sync },
-		"create": func(d *disk) interface{ Store(*error) } { return &d.create },
+	for what, p := range map[string]func(*testDisk) interface{ Store(*error) }{
+		"write":  func(d *testDisk) interface{ Store(*error) } { return &d.write },
+		"sync":   func(d *testDisk) interface{ Store(*error) } { return &d.sync },
+		"create": func(d *testDisk) interface{ Store(*error) } { return &d.create },
 	} {
 		t.Run(what, func(t *testing.T) {
 			dir, d := t.TempDir(), newDisk()

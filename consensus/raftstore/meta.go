@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // The meta file holds raft's term and vote, which must never be lost, and the list of the log's
@@ -122,7 +122,7 @@ func (m *meta) save(c metaContent) error {
 		err = swap(spare, m.path)
 	}
 	if err == nil {
-		err = privatefile.SyncDir(m.dir)
+		err = disk.SyncDir(m.dir)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", m.path, err)

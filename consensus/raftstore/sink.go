@@ -8,7 +8,7 @@ import (
 	"hash"
 	"os"
 
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // sink writes one snapshot to a temporary file and renames it when it is complete and synced.
@@ -58,7 +58,7 @@ func (k *sink) Close() error {
 	if err := os.Rename(k.file.Name(), k.store.path(k.id)); err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
 	}
-	if err := privatefile.SyncDir(k.store.dir); err != nil {
+	if err := disk.SyncDir(k.store.dir); err != nil {
 		return fmt.Errorf("write snapshot %s: %w", k.store.path(k.id), err)
 	}
 	if err := removeAll(k.store.dir, snapSuffix, k.store.path(k.id)); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // sealTail appends until the last file is sealed and the disk has no room for the next one. It
 // returns the list of files from before the seal, and the last stored entry.
-func sealTail(t *testing.T, l *Log, d *disk) (before types.PersistentState, stored uint64) {
+func sealTail(t *testing.T, l *Log, d *testDisk) (before types.PersistentState, stored uint64) {
 	t.Helper()
 	if err := appendEntries(l, 1, 100); err != nil {
 		t.Fatal(err)

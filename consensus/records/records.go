@@ -17,7 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // State is the replicated state, see [consensus.Consensus].
@@ -191,7 +191,7 @@ func Follow(ctx context.Context, s State, space string, logger *slog.Logger,
 			seen = next
 		default:
 			logger.Error("following the replicated values failed; retrying", "values", space, "error", err)
-			pause.For(ctx, retryPause)
+			syncs.Sleep(ctx, retryPause)
 		}
 	}
 }

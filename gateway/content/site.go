@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
 	"github.com/underlay/underlay/gateway/policy"
-	"github.com/underlay/underlay/internal/website"
+	"github.com/underlay/underlay/gateway/website"
 )
 
 // hasRules reports whether _redirects applies.

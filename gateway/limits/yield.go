@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -40,7 +40,7 @@ func Yield(ctx context.Context) {
 	}
 	delay := j.work.processors.ReserveN(now, int(worked.Microseconds())).DelayFrom(now)
 	if delay > 0 {
-		pause.For(ctx, delay)
+		syncs.Sleep(ctx, delay)
 		j.since.Store(time.Now().UnixNano())
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/boxo/gateway/assets"
 
 	"github.com/underlay/underlay/gateway/limits"
-	"github.com/underlay/underlay/internal/marks"
+	"github.com/underlay/underlay/internal/human"
 )
 
 //go:embed html
@@ -51,7 +51,7 @@ func New(o Options) (*Pages, error) {
 	}
 	p := &Pages{Options: o, style: template.CSS(css)}
 	functions := template.FuncMap{"escape": Escape, "size": size, "short": assets.ShortHash,
-		"name": marks.Show}
+		"name": human.Visible}
 	p.templates, err = template.New("").Funcs(functions).ParseFS(files, "html/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("read the pages' templates: %w", err)
@@ -93,7 +93,7 @@ func (p *Pages) render(ctx context.Context, name string, data any) ([]byte, erro
 	if err := p.templates.ExecuteTemplate(&out, name, data); err != nil {
 		return nil, fmt.Errorf("make page %s: %w", name, err)
 	}
-	return marks.ShowInPage(out.Bytes()), nil
+	return human.VisibleInPage(out.Bytes()), nil
 }
 
 // yieldEvery is the number of bytes between yields: a fraction of a millisecond of work.

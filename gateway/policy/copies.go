@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // savedCopy is the path of a list's copy, used at startup if the list cannot be fetched or read. If
@@ -33,7 +33,7 @@ func (c savedCopy) save(data []byte) error {
 	if err := os.MkdirAll(filepath.Dir(string(c)), 0o700); err != nil {
 		return err
 	}
-	return privatefile.Write(string(c), data)
+	return disk.WritePrivate(string(c), data)
 }
 
 // has reports whether a file has this content.

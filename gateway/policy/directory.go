@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/internal/complaint"
+	"github.com/underlay/underlay/internal/logging"
 )
 
 const (
@@ -26,9 +26,9 @@ type directory struct {
 	path     string
 	keep     string // directory for copies of the lists; empty: none
 	log      *slog.Logger
-	failures complaint.Complaint // about the directory itself
-	ignored  []string            // names of the files that are not lists, as of the last scan
-	files    map[string]*file    // by name
+	failures logging.Throttle // about the directory itself
+	ignored  []string         // names of the files that are not lists, as of the last scan
+	files    map[string]*file // by name
 
 	result atomic.Pointer[scanResult] // any goroutine may read it
 }
@@ -47,7 +47,7 @@ type file struct {
 	taken    stamp // state that was read, or could not be read
 	list     *list // the last valid list; nil: there was none
 	broken   bool  // list is older than the file
-	failures complaint.Complaint
+	failures logging.Throttle
 }
 
 // stamp identifies a version of a file.
@@ -57,7 +57,7 @@ type stamp struct {
 }
 
 func newDirectory(path string, o Options) *directory {
-	d := &directory{path: path, keep: o.CopyDir, log: o.Logger, failures: complaint.Complaint{
+	d := &directory{path: path, keep: o.CopyDir, log: o.Logger, failures: logging.Throttle{
 		Logger: o.Logger.With("directory", path),
 		Fails:  "cannot read the directory of denylists; the lists that were read stay in force",
 		Works:  "the directory of denylists can be read again",
@@ -68,7 +68,7 @@ func newDirectory(path string, o Options) *directory {
 
 func (d *directory) newFile(name string) *file {
 	path := filepath.Join(d.path, name)
-	return &file{path: path, kept: copyOf(d.keep, path), failures: complaint.Complaint{
+	return &file{path: path, kept: copyOf(d.keep, path), failures: logging.Throttle{
 		Logger: d.log.With("file", path),
 		Fails:  "cannot read a denylist; the previous version stays in force",
 		Works:  "the denylist can be read again",

@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -123,7 +123,7 @@ func (p *Policy) follow(ctx context.Context) (stop func()) {
 			if changed {
 				p.renew()
 			}
-			pause.For(ctx, next)
+			syncs.Sleep(ctx, next)
 		}
 	}
 	for _, d := range p.dirs {

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // subject is a content path in the canonical form of rules.
@@ -33,7 +33,7 @@ func rootOf(namespace, text string) (c cid.Cid, root string, ok bool) {
 		if c, err := cid.Decode(text); err == nil {
 			return c, text, true
 		}
-		return cid.Undef, strings.ToLower(strings.TrimSuffix(pasted.Domain(text), ".")), true
+		return cid.Undef, strings.ToLower(strings.TrimSuffix(parse.Domain(text), ".")), true
 	}
 	return cid.Undef, "", false
 }

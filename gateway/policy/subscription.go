@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -113,5 +113,5 @@ func (s *subscription) save(data []byte) error {
 		return err
 	}
 	raw, _ := json.Marshal(s.known) // two strings
-	return privatefile.Write(s.tagFile(), raw)
+	return disk.WritePrivate(s.tagFile(), raw)
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // This package builds its few requests itself, except for S3, and the SDK signs them. The SDK's EC2
@@ -83,7 +83,7 @@ func (c *Cloud) call(ctx context.Context, service string, header http.Header,
 		if err == nil || attempt == plan.MaxAttempts() || !plan.IsErrorRetryable(err) {
 			return answer, err
 		}
-		if wait, planned := plan.RetryDelay(attempt, err); planned != nil || !pause.For(ctx, wait) {
+		if wait, planned := plan.RetryDelay(attempt, err); planned != nil || !syncs.Sleep(ctx, wait) {
 			return nil, err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // attachAs is the device name in requests to EC2. The kernel uses another name.
@@ -33,7 +33,7 @@ func (c *Cloud) Attach(ctx context.Context, volume string, say func(string)) err
 			say(why)
 			last = why
 		}
-		if !pause.For(ctx, c.interval) {
+		if !syncs.Sleep(ctx, c.interval) {
 			return fmt.Errorf("attach %s: %w: %s", volume, ctx.Err(), why)
 		}
 	}
@@ -87,7 +87,7 @@ func AwaitDevice(ctx context.Context, root fs.FS, volume string) (string, error)
 		if device := deviceOf(root, volume); device != "" {
 			return device, nil
 		}
-		if !pause.For(ctx, 200*time.Millisecond) {
+		if !syncs.Sleep(ctx, 200*time.Millisecond) {
 			return "", fmt.Errorf("find the device of %s: %w", volume, ctx.Err())
 		}
 	}

@@ -15,12 +15,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
-// Exists reports whether dir holds a database. It fails with corrupt.Err if dir has tables or logs
-// without the file that lists them. Pebble creates these only after that file, so an interrupted
-// first start leaves none.
+// Exists reports whether dir holds a database. It fails with disk.ErrCorrupt if dir has tables or
+// logs without the file that lists them. Pebble creates these only after that file, so an
+// interrupted first start leaves none.
 func Exists(dir string) (bool, error) {
 	found, err := pebble.Peek(dir, vfs.Default)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -38,7 +38,7 @@ func Exists(dir string) (bool, error) {
 	}
 	for _, f := range files {
 		if ext := filepath.Ext(f.Name()); ext == ".sst" || ext == ".log" {
-			return false, fmt.Errorf("%w: %s has data, but no file marker.manifest.*", corrupt.Err, dir)
+			return false, fmt.Errorf("%w: %s has data, but no file marker.manifest.*", disk.ErrCorrupt, dir)
 		}
 	}
 	return false, nil

@@ -19,14 +19,14 @@ const (
 	maxHeld = 64 << 20
 )
 
-// disk is the file system under one database. Pebble treats a failed write to its log or manifest
-// as fatal, and cannot open a database without writing.
+// diskStorage is the file system under one database. Pebble treats a failed write to its log or
+// manifest as fatal, and cannot open a database without writing.
 //
 // When a change fails on a full disk, it and all later ones are queued in memory, and written in
 // order once there is space. If the process exits first, they are all lost, and the database
 // reverts to a consistent earlier state. Compactions fail meanwhile, so memory stays bounded:
 // Pebble stops accepting writes when it cannot flush.
-type disk struct {
+type diskStorage struct {
 	vfs.FS
 	log logger
 
@@ -39,13 +39,14 @@ type disk struct {
 	retries sync.WaitGroup // the goroutine that retries
 }
 
-func newDisk(below vfs.FS, log logger) *disk {
-	return &disk{FS: below, log: log, tables: make(map[string]*file), closing: make(chan struct{})}
+func newDisk(below vfs.FS, log logger) *diskStorage {
+	return &diskStorage{FS: below, log: log, tables: make(map[string]*file),
+		closing: make(chan struct{})}
 }
 
 // do makes a change, now or when there is room. Before a change is queued, do calls keep, which
 // copies any data that the caller may reuse.
-func (d *disk) do(change func() error, keep func()) error {
+func (d *diskStorage) do(change func() error, keep func()) error {
 	d.mu.RLock()
 	if len(d.queued) == 0 {
 		err := change()
@@ -67,7 +68,7 @@ func (d *disk) do(change func() error, keep func()) error {
 }
 
 // retry runs until the queue is empty, or the database is closed.
-func (d *disk) retry() {
+func (d *diskStorage) retry() {
 	tick := time.NewTicker(retryEvery)
 	defer tick.Stop()
 	for {
@@ -87,7 +88,7 @@ func (d *disk) retry() {
 }
 
 // catchUp applies the queued changes, and reports whether none is left.
-func (d *disk) catchUp() bool {
+func (d *diskStorage) catchUp() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for len(d.queued) > 0 {
@@ -107,7 +108,7 @@ func (d *disk) catchUp() bool {
 }
 
 // Lock implements vfs.FS. Closing the lock signals that the database is closed.
-func (d *disk) Lock(name string) (io.Closer, error) {
+func (d *diskStorage) Lock(name string) (io.Closer, error) {
 	lock, err := d.FS.Lock(name)
 	if err != nil {
 		return nil, err
@@ -130,7 +131,7 @@ const (
 )
 
 // Create implements vfs.FS.
-func (d *disk) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
+func (d *diskStorage) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
 	if use == compactions || use == flushes {
 		d.mu.RLock()
 		refused := len(d.queued) > 0 && (use == compactions || d.held >= maxHeld)
@@ -152,7 +153,7 @@ func (d *disk) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) 
 }
 
 // ReuseForWrite implements vfs.FS.
-func (d *disk) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.File, error) {
+func (d *diskStorage) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.File, error) {
 	f := &file{disk: d, name: to}
 	err := d.do(func() (err error) {
 		f.File, err = d.FS.ReuseForWrite(from, to, use)
@@ -162,7 +163,7 @@ func (d *disk) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.Fi
 }
 
 // Open implements vfs.FS.
-func (d *disk) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+func (d *diskStorage) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	if f := d.tables[name]; f != nil {
@@ -172,13 +173,13 @@ func (d *disk) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 }
 
 // OpenDir implements vfs.FS.
-func (d *disk) OpenDir(name string) (vfs.File, error) {
+func (d *diskStorage) OpenDir(name string) (vfs.File, error) {
 	f, err := d.FS.OpenDir(name)
 	return &file{File: f, disk: d, name: name}, err
 }
 
 // Remove implements vfs.FS. A missing file is not an error.
-func (d *disk) Remove(name string) error {
+func (d *diskStorage) Remove(name string) error {
 	return d.do(func() error {
 		if err := d.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -188,9 +189,9 @@ func (d *disk) Remove(name string) error {
 }
 
 // Rename implements vfs.FS.
-func (d *disk) Rename(from, to string) error {
+func (d *diskStorage) Rename(from, to string) error {
 	return d.do(func() error { return d.FS.Rename(from, to) }, func() {})
 }
 
 // Unwrap implements vfs.FS.
-func (d *disk) Unwrap() vfs.FS { return d.FS }
+func (d *diskStorage) Unwrap() vfs.FS { return d.FS }

@@ -12,7 +12,7 @@ import (
 // a time changes it, and it is never read.
 type file struct {
 	vfs.File // nil until it is created; guarded by disk.mu
-	disk     *disk
+	disk     *diskStorage
 	name     string
 	table    bool
 	size     int64

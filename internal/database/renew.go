@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/underlay/underlay/internal/corrupt"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // Renew reads a whole database and moves it aside if it is damaged, so that its owner creates a new
@@ -26,7 +26,7 @@ func Renew(dir string, log *slog.Logger) error {
 	if err == nil && exists {
 		err = check(dir)
 	}
-	if !errors.Is(err, corrupt.Err) {
+	if !errors.Is(err, disk.ErrCorrupt) {
 		return err
 	}
 	log.Error("a database is damaged; creating a new one", "dir", dir, "error", err)
@@ -46,7 +46,7 @@ func check(dir string) error {
 	if err != nil {
 		return fmt.Errorf("lock database %s: %w", dir, err)
 	}
-	return errors.Join(corrupt.Of(readAll(dir, lock)), lock.Close())
+	return errors.Join(disk.CorruptionOf(readAll(dir, lock)), lock.Close())
 }
 
 // readAll reads every value and every filter, so that Pebble verifies all checksums.

@@ -23,7 +23,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -119,7 +119,7 @@ func (s *Server) count(next http.Handler) http.Handler {
 		s.running.Add(1)
 		defer func() {
 			if s.running.Add(-1) == 0 && s.base.Err() != nil {
-				wake.One(s.idle)
+				syncs.Notify(s.idle)
 			}
 		}()
 		next.ServeHTTP(w, r)

@@ -1,4 +1,5 @@
-// Package human formats and parses numbers and times for people.
+// Package human formats and parses numbers and times for people. It also suggests the spelling of
+// a name, and shows its invisible characters.
 package human
 
 import (

@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Phase is the name of a state. Each phase answers at least the requests of those before it.
@@ -94,7 +94,7 @@ const advice = "use another peer, or retry later"
 // Tracker holds a peer's current state. Any goroutine may call its methods.
 type Tracker struct {
 	now     atomic.Pointer[State]
-	changed wake.All
+	changed syncs.Broadcast
 }
 
 // New returns a tracker in the given phase.

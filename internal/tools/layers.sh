@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the direction of imports between the top folders. Tests may import more.
+# Checks the rules of docs/design/overview.md, "Rules". Tests may import more.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 module=$(go list -m)
@@ -8,29 +8,71 @@ module=$(go list -m)
 declare -A allowed=(
 	[api]=""
 	[bench]=""
-	[cmd]="api client config consensus gateway internal peer proxy"
+	[cmd]="api client config consensus feature gateway internal peer proxy"
 	[client]="api internal"
 	[config]="internal"
 	[consensus]="internal"
 	[docs]="" # examples of clients
+	[feature]="api consensus gateway internal peer proxy"
 	[gateway]="internal"
 	[internal]="api"
 	[peer]="api consensus internal"
-	[proxy]="api consensus internal"
-	[test]="api client config consensus gateway internal peer proxy"
+	[proxy]="api consensus internal peer"
+	[test]="api client config consensus feature gateway internal peer proxy"
 )
 
-fail=0
-while read -r pkg imports; do
-	name=${pkg#"$module"/}
-	top=${name%%/*}
-	[[ -v allowed[$top] ]] || { echo "$name: add its folder to internal/tools/layers.sh" >&2; fail=1; continue; }
-	for import in $imports; do
-		[[ $import == "$module"/* ]] || continue
-		dep=${import#"$module"/}
-		[[ " $top ${allowed[$top]} " == *" ${dep%%/*} "* ]] && continue
-		echo "$name must not import $dep" >&2
-		fail=1
+# The features, in the order in which the daemon opens them.
+mapfile -t features < <(grep -oP '^\t\tuse\(\K\w+(?=\.Open\b)' cmd/underlay/features.go)
+
+# Each line has a package and one of its imports, without the module's name.
+imports=$(go list -f '{{range .Imports}}{{$.ImportPath}} {{.}}{{"\n"}}{{end}}' ./... |
+	sed "s|$module/||g")
+
+failed=0
+broken() {
+	echo "rule $1: $2" >&2
+	failed=1
+}
+
+# position prints the place of a package's feature in the list, or nothing.
+position() {
+	local name=${1#feature/} i
+	for i in "${!features[@]}"; do
+		[[ ${features[i]} != "${name%%/*}" ]] || echo "$i"
 	done
-done < <(go list -f '{{.ImportPath}} {{join .Imports " "}}' ./...)
-exit $fail
+}
+
+# Packages whose names end in "test" help tests.
+while read -r pkg import; do
+	top=${pkg%%/*}
+	[[ -v allowed[$top] ]] || { broken 1 "$pkg: add its folder to $0"; continue; }
+	[[ $pkg != *test && -v allowed[${import%%/*}] ]] || continue
+	[[ " $top ${allowed[$top]} " == *" ${import%%/*} "* ]] || broken 1 "$pkg must not import $import"
+done <<<"$imports"
+
+for folder in feature/*/; do
+	[[ -n $(position "$folder") ]] || broken 2 "$folder has no line in cmd/underlay/features.go"
+done
+while read -r pkg import; do
+	(($(position "$import") + 0 <= $(position "$pkg") + 0)) ||
+		broken 2 "$pkg must not import $import, which is opened after it"
+done < <(grep -E '^feature/[^ ]+ feature/' <<<"$imports")
+opens="\b($(IFS='|' && echo "${features[*]}"))\.Open\b"
+if git grep --untracked -nE "$opens" -- '*.go' ':!*_test.go' ':!cmd/underlay/features.go' >&2; then
+	broken 2 "only cmd/underlay/features.go opens a feature"
+fi
+
+if grep -E '^proxy[^ ]* consensus/(records|duty)$' <<<"$imports" >&2; then
+	broken 3 "proxy stores nothing and runs no duty; move that to peer or to a feature"
+fi
+
+while read -r pkg; do
+	users=$(awk -v p="$pkg" '$2 == p {sub("/.*", "", $1); print $1}' <<<"$imports" |
+		{ grep -vxE 'test|bench' || true; } | sort -u)
+	(($(wc -w <<<"$users") >= 2)) || broken 5 "only ${users:-no folder} uses $pkg; move it there"
+done < <(go list ./internal/... | sed "s|$module/||")
+if grep -E '^internal/[^ ]+ github.com/(ipfs/kubo|ipfs-cluster)' <<<"$imports" >&2; then
+	broken 5 "internal imports neither kubo nor IPFS Cluster"
+fi
+
+exit $failed

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -72,7 +72,7 @@ func (s *Service) RecoverAllLocal(ctx context.Context, _ <-chan struct{},
 	out chan<- api.PinInfo) error {
 	defer close(out)
 	return s.gate.Run(ctx, func(ctx context.Context) error {
-		return s.self.RecoverAllLocal(ctx, func(p api.PinInfo) error { return deliver.To(ctx, out, p) })
+		return s.self.RecoverAllLocal(ctx, func(p api.PinInfo) error { return syncs.Send(ctx, out, p) })
 	})
 }
 

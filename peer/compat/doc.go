@@ -12,7 +12,7 @@
 //
 //	upgradeSpec in peer/ipfs        repositories of format 1            before 68e77c9
 //	peer/pins/sharded.go            content that was added in shards    before 68e77c9
-//	Files.kuboRoot in peer/files    the root of the node's own files    before db60209
-//	proxy/psa/earlier.go            pin requests without claims         before 3cfca05
+//	Files.kuboRoot in peer/shared/files    the root of the node's own files    before db60209
+//	feature/pinservice/earlier.go            pin requests without claims         before 3cfca05
 //	cmd/underlay/gatewaydefault.go  gateways that are public by default before 46713bc
 package compat

@@ -20,7 +20,7 @@ import (
 	"github.com/gofrs/flock"
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -121,7 +121,7 @@ func writeIdentity(file string, ident *clusterconfig.Identity) error {
 	if err != nil {
 		return fmt.Errorf("encode peer identity: %w", err)
 	}
-	return privatefile.Write(file, raw)
+	return disk.WritePrivate(file, raw)
 }
 
 // errNoSecret reports a peer that is configured with other peers but no cluster secret.
@@ -154,5 +154,5 @@ func (d *Dir) Secret(configured []byte,
 	if _, err := rand.Read(secret); err != nil {
 		return nil, false, fmt.Errorf("make cluster secret: %w", err)
 	}
-	return secret, true, privatefile.Write(d.SecretFile(), []byte(hex.EncodeToString(secret)+"\n"))
+	return secret, true, disk.WritePrivate(d.SecretFile(), []byte(hex.EncodeToString(secret)+"\n"))
 }

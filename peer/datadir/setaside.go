@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // ErrDamaged reports consensus data that cannot be trusted.
@@ -29,7 +29,7 @@ const (
 // MarkForeign marks the consensus data as having diverged from the cluster's history. The next
 // start replaces this peer with a new member.
 func (d *Dir) MarkForeign(reason error) error {
-	return privatefile.Write(d.copied(), []byte(reason.Error()))
+	return disk.WritePrivate(d.copied(), []byte(reason.Error()))
 }
 
 // MarkOriginal clears the marker left by MarkForeign or by a copy.
@@ -80,7 +80,7 @@ func copyFile(from, to string) error {
 	if err != nil {
 		return err
 	}
-	return privatefile.Write(to, data)
+	return disk.WritePrivate(to, data)
 }
 
 // PrepareSuccession returns the next identity. The first call creates it.
@@ -145,7 +145,7 @@ func (d *Dir) endSuccession() error {
 		}
 		return fmt.Errorf("take the new identity: %w", err)
 	}
-	return errors.Join(os.RemoveAll(d.next().root), privatefile.SyncDir(d.root))
+	return errors.Join(os.RemoveAll(d.next().root), disk.SyncDir(d.root))
 }
 
 // Damaged lists the existing directories that SetAside has renamed.

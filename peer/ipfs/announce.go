@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"go.uber.org/fx"
 
-	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Keys calls f for each of many CIDs, until f fails.
@@ -114,7 +114,7 @@ func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
 			if !a.selection.Mine(c) {
 				return nil
 			}
-			return deliver.To(ctx, out, c)
+			return syncs.Send(ctx, out, c)
 		})
 	}()
 	return out, nil

@@ -37,7 +37,7 @@ func (l *cidLocks) release(c cid.Cid) {
 }
 
 // Lock locks the local pin of c.
-func (p *Pins) Lock(c cid.Cid) (unlock func()) {
+func (p *LocalPins) Lock(c cid.Cid) (unlock func()) {
 	for released := p.locks.try(c); released != nil; released = p.locks.try(c) {
 		<-released
 	}
@@ -45,7 +45,7 @@ func (p *Pins) Lock(c cid.Cid) (unlock func()) {
 }
 
 // LockAll is like Lock, for several CIDs. It takes the locks in a fixed order.
-func (p *Pins) LockAll(cids []api.Cid) (unlock func()) {
+func (p *LocalPins) LockAll(cids []api.Cid) (unlock func()) {
 	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b api.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())
 	}))

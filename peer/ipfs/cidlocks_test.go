@@ -12,7 +12,7 @@ import (
 // A lock lasts through a commit, which may wait long for a leader. It holds up no other CID.
 func TestLocksOfCIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var p Pins
+		var p LocalPins
 		cids := make([]api.Cid, 2000)
 		for i := range cids {
 			cids[i] = api.NewCid(block.NewBlock([]byte{byte(i), byte(i >> 8)}).Cid())

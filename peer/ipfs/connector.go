@@ -21,12 +21,12 @@ import (
 // Connector describes the embedded node in the types of IPFS Cluster.
 type Connector struct {
 	node *core.IpfsNode
-	pins *Pins
+	pins *LocalPins
 	dir  string // the directory of the blocks, whose free space is measured
 }
 
 // NewConnector returns a connector to the node whose repository is in dir.
-func NewConnector(node *core.IpfsNode, pins *Pins, dir string) *Connector {
+func NewConnector(node *core.IpfsNode, pins *LocalPins, dir string) *Connector {
 	return &Connector{node: node, pins: pins, dir: dir}
 }
 

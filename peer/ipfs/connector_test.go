@@ -19,7 +19,6 @@ import (
 	"github.com/ipfs/kubo/repo"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/internal/nodecopy"
 	blockstore "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -113,7 +112,7 @@ func TestRepoStatKeepsToTheLimits(t *testing.T) {
 	node := openNode(t, dir)
 	pins := newPins(t, node)
 	NewKeeper(node, pins, slog.New(slog.DiscardHandler)).Limit(blockstore.Limits{Max: most})
-	wrapped := nodecopy.Of(node)
+	wrapped := CopyNode(node)
 	cached := bytes.Repeat([]byte("read by a visitor"), 1<<16)
 	if err := node.Blockstore.Put(blockstore.ForVisitor(t.Context()),
 		blocks.NewBlock(cached)); err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/underlay/underlay/internal/gate"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // withoutFilestore is a datastore without references to external files. Kubo would sync these with
@@ -43,7 +43,7 @@ func (d Wrapped) CollectGarbage(ctx context.Context) error {
 // its peers with these three methods, in a goroutine that nothing waits for.
 type gatedStore struct {
 	Wrapped
-	gate *gate.Gate
+	gate *syncs.Gate
 }
 
 // Get implements datastore.Datastore.

@@ -59,9 +59,10 @@ func newNode(t testing.TB) *core.IpfsNode {
 	return openNode(t, t.TempDir()+"/ipfs")
 }
 
-func newPins(t testing.TB, node *core.IpfsNode) *Pins {
+func newPins(t testing.TB, node *core.IpfsNode) *LocalPins {
 	t.Helper()
-	pins, err := NewPins(node, reach.Networks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}))
+	pins, err := NewLocalPins(node,
+		reach.Networks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,12 +20,12 @@ type holds struct {
 
 // Hold protects the blocks of a pin from garbage collection until release is called. All of them
 // must be stored locally. The caller holds the node's pin lock.
-func (p *Pins) Hold(wanted api.Pin) (release func()) {
+func (p *LocalPins) Hold(wanted api.Pin) (release func()) {
 	return p.pinner.holds.add(pin.Pinned{Key: wanted.Cid.Cid, Mode: wantedMode(wanted)})
 }
 
 // HoldPart is like Hold, for whichever blocks below c are present at each collection.
-func (p *Pins) HoldPart(c cid.Cid) (release func()) {
+func (p *LocalPins) HoldPart(c cid.Cid) (release func()) {
 	return p.pinner.holds.add(pin.Pinned{Key: c, Mode: pin.Indirect})
 }
 
@@ -67,7 +67,7 @@ type heldPins struct {
 	held []pin.Pinned
 }
 
-// Each implements pinview.Pins.
+// Each implements PinSnapshot.
 func (p heldPins) Each(ctx context.Context, f func(pin.Pinned) error) error {
 	for _, root := range p.held {
 		if err := f(root); err != nil {

@@ -17,7 +17,7 @@ import (
 // again from other nodes, and periodically verifies all blocks.
 type Keeper struct {
 	node  *core.IpfsNode
-	pins  *Pins
+	pins  *LocalPins
 	store *blocks.Store // nil if the node uses another store
 	locks *generationLocks
 	log   *slog.Logger
@@ -31,7 +31,7 @@ type Keeper struct {
 }
 
 // NewKeeper returns the keeper of a node that Open has opened.
-func NewKeeper(node *core.IpfsNode, pins *Pins, log *slog.Logger) *Keeper {
+func NewKeeper(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) *Keeper {
 	locks, _ := node.Blockstore.(*generationLocks)
 	return &Keeper{node: node, pins: pins, store: pins.store, locks: locks, log: log}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func newKeeper(t testing.TB, node *core.IpfsNode) (*Keeper, *Pins) {
+func newKeeper(t testing.TB, node *core.IpfsNode) (*Keeper, *LocalPins) {
 	t.Helper()
 	pins := newPins(t, node)
 	return NewKeeper(node, pins, slog.New(slog.NewTextHandler(t.Output(), nil))), pins

@@ -10,7 +10,6 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/internal/pinview"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -25,7 +24,7 @@ import (
 // Second, a power cut may remove pins from the table that the pinset still wants. No collection
 // runs until the table has been compared with the pinset, see Pins.CollectOnlyIf.
 type localPinner struct {
-	pinview.View
+	PinView
 	table *pinTable
 	holds holds
 	// sync flushes all stored blocks to the disk.
@@ -40,8 +39,8 @@ var _ pin.Pinner = (*localPinner)(nil)
 
 func newLocalPinner(table *pinTable, dag ipld.DAGService,
 	sync func(context.Context) error) *localPinner {
-	p := &localPinner{table: table, sync: sync, View: pinview.View{DAG: dag, Closing: table.closing}}
-	p.Open = func(context.Context) (pinview.Pins, error) {
+	p := &localPinner{table: table, sync: sync, PinView: PinView{DAG: dag, Closing: table.closing}}
+	p.Open = func(context.Context) (PinSnapshot, error) {
 		return heldPins{table, p.holds.list()}, nil
 	}
 	return p
@@ -51,14 +50,14 @@ func newLocalPinner(table *pinTable, dag ipld.DAGService,
 // in the stream.
 func (p *localPinner) RecursiveKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
 	if ctx.Value(announcedKey{}) != nil {
-		return ofMine(ctx, p.View.RecursiveKeys(ctx, detailed))
+		return ofMine(ctx, p.PinView.RecursiveKeys(ctx, detailed))
 	}
 	err := p.table.sync(ctx)
 	if refuse := p.mayCollect.Load(); err == nil && refuse != nil {
 		err = (*refuse)()
 	}
 	if err == nil {
-		return p.View.RecursiveKeys(ctx, detailed)
+		return p.PinView.RecursiveKeys(ctx, detailed)
 	}
 	failed := make(chan pin.StreamedPin, 1)
 	failed <- pin.StreamedPin{Err: err}
@@ -68,7 +67,7 @@ func (p *localPinner) RecursiveKeys(ctx context.Context, detailed bool) <-chan p
 
 // DirectKeys streams the direct pins.
 func (p *localPinner) DirectKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
-	return ofMine(ctx, p.View.DirectKeys(ctx, detailed))
+	return ofMine(ctx, p.PinView.DirectKeys(ctx, detailed))
 }
 
 // errPinsetOnly refuses a change that bypasses the pinset. Kubo's commands get another pinner.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ipfs/boxo/blockstore"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -53,7 +53,7 @@ func (l *generationLocks) GCLock(ctx context.Context) blockstore.Unlocker {
 	defer pausing.Wait()
 	defer locked()
 	pausing.Go(func() {
-		for pause.For(waiting, YieldAfter) {
+		for syncs.Sleep(waiting, YieldAfter) {
 			l.pauseYielding(waiting)
 		}
 	})
@@ -170,6 +170,6 @@ func Yield(ctx context.Context, pinLock blockstore.Unlocker) (resume func()) {
 }
 
 // CollectionWaits reports whether a collection waits for the pin lock.
-func (p *Pins) CollectionWaits(ctx context.Context) bool {
+func (p *LocalPins) CollectionWaits(ctx context.Context) bool {
 	return p.node.Blockstore.GCRequested(ctx)
 }

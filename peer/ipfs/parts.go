@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ipfs/boxo/blockstore"
-	"github.com/ipfs/boxo/exchange"
+	boxoexchange "github.com/ipfs/boxo/exchange"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/mount"
@@ -20,9 +20,9 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"go.uber.org/fx"
 
-	"github.com/underlay/underlay/internal/gate"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/ipfs/swap"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // nodeRepo is a repository with this package's block store and the table of local pins.
@@ -31,14 +31,14 @@ type nodeRepo struct {
 	pins   *pebbleds.Datastore
 	blocks *blocks.Store  // nil if the node uses another block store
 	all    repo.Datastore // the blocks, and kubo's own datastore
-	calls  *gate.Gate     // of kubo's datastore, see gatedStore
+	calls  *syncs.Gate    // of kubo's datastore, see gatedStore
 
 	announcing    *announcing
 	hideBootstrap *atomic.Bool // hides the bootstrappers, see Config
 }
 
 func newNodeRepo(r repo.Repo, pins *pebbleds.Datastore, store *blocks.Store) nodeRepo {
-	calls := new(gate.Gate)
+	calls := new(syncs.Gate)
 	var all repo.Datastore = gatedStore{Wrapped{r.Datastore()}, calls}
 	if store != nil {
 		all = mount.New([]mount.Mount{
@@ -109,16 +109,16 @@ func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGSe
 // replaceBlocks passes the codecs of blocks to the store. A datastore never gets them.
 func replaceBlocks(base node.BaseBlocks) node.BaseBlocks { return blocks.WithCodecs(base) }
 
-func replaceExchange(wider exchange.Interface, life fx.Lifecycle, h host.Host,
-	store blockstore.Blockstore) exchange.Interface {
-	x := swap.New(h, store, wider)
+func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,
+	store blockstore.Blockstore) boxoexchange.Interface {
+	x := exchange.New(h, store, wider)
 	life.Append(fx.StopHook(x.Close))
 	return x
 }
 
 // Members returns the node's exchange with the nodes of other members.
-func Members(n *core.IpfsNode) (*swap.Exchange, error) {
-	x, ok := n.Exchange.(*swap.Exchange)
+func Members(n *core.IpfsNode) (*exchange.Exchange, error) {
+	x, ok := n.Exchange.(*exchange.Exchange)
 	if !ok {
 		return nil, fmt.Errorf("the node's exchange is a %T, which knows no members", n.Exchange)
 	}

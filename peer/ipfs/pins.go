@@ -18,10 +18,10 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/internal/pause"
 	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/ipfs/swap"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // ErrNoProgress reports a fetch that has received no new block for too long.
@@ -44,11 +44,11 @@ func GiveUpWhenStalled(idle time.Duration) error {
 	return nil
 }
 
-// Pins are the embedded node's local pins, which protect blocks from garbage collection. The
+// LocalPins are the embedded node's local pins, which protect blocks from garbage collection. The
 // reconciler and the API's pinner keep them in sync with the pinset.
 //
 // Lock order: the node's pin lock first, then a CID's lock.
-type Pins struct {
+type LocalPins struct {
 	node      *core.IpfsNode
 	local     ipld.DAGService // the local blocks only
 	pinner    *localPinner
@@ -60,16 +60,16 @@ type Pins struct {
 	refetch   func(cid.Cid) // may be nil
 }
 
-// NewPins returns the local pins of a node that Open has opened. named restricts which pin origins
-// the node dials.
-func NewPins(node *core.IpfsNode, named reach.Rule) (*Pins, error) {
+// NewLocalPins returns the local pins of a node that Open has opened. named restricts which pin
+// origins the node dials.
+func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	local, ok := node.Pinning.(*localPinner)
 	if !ok {
 		return nil, fmt.Errorf("the node's pins are kept by a %T, which does not follow the pinset",
 			node.Pinning)
 	}
 	r, _ := node.Repo.(nodeRepo)
-	return &Pins{
+	return &LocalPins{
 		node: node, pinner: local, store: r.blocks, named: named,
 		local: LocalDAG(node.Blockstore),
 	}, nil
@@ -77,15 +77,15 @@ func NewPins(node *core.IpfsNode, named reach.Rule) (*Pins, error) {
 
 // CollectOnlyIf sets a check that runs before every later garbage collection. If may returns an
 // error, the collection fails with it before removing any block.
-func (p *Pins) CollectOnlyIf(may func() error) { p.pinner.mayCollect.Store(&may) }
+func (p *LocalPins) CollectOnlyIf(may func() error) { p.pinner.mayCollect.Store(&may) }
 
 // WhenBlocksFail sets the function that is called when a pin finds that the node can no longer
 // store blocks, because a sync has failed.
-func (p *Pins) WhenBlocksFail(f func(error)) { p.pinner.lost.Store(&f) }
+func (p *LocalPins) WhenBlocksFail(f func(error)) { p.pinner.lost.Store(&f) }
 
 // Status returns how the node pins c itself: recursively, directly or not. Indirect pins do not
 // count.
-func (p *Pins) Status(ctx context.Context, c cid.Cid) (api.IPFSPinStatus, error) {
+func (p *LocalPins) Status(ctx context.Context, c cid.Cid) (api.IPFSPinStatus, error) {
 	found, err := p.pinner.table.Get(ctx, c)
 	if err != nil {
 		return api.IPFSPinStatusError, err
@@ -105,7 +105,7 @@ func statusOf(mode pin.Mode) api.IPFSPinStatus {
 }
 
 // Has reports whether the node has a local pin that fulfils the given one, without known damage.
-func (p *Pins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
+func (p *LocalPins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
 	if _, damaged := p.damaged.Load(wanted.Cid.Cid); damaged {
 		return false, nil
 	}
@@ -121,7 +121,7 @@ func wantedMode(wanted api.Pin) pin.Mode {
 }
 
 // Whole reports whether all of a pin's blocks are local, using one read. Only true is conclusive.
-func (p *Pins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
+func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 	if c := wanted.Cid.Cid; p.store != nil && c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
 			return true, nil
@@ -143,11 +143,11 @@ func (p *Pins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 //
 // Fetch calls watch several times a second with the time since the last new block. An error aborts
 // the fetch. The caller holds the node's pin lock, or later checks that all blocks still exist.
-func (p *Pins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker,
+func (p *LocalPins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker,
 	watch func(idle time.Duration) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	ctx = swap.Bulk(ctx)
+	ctx = exchange.Bulk(ctx)
 
 	var helpers sync.WaitGroup
 	helpers.Go(func() { cancel(watchProgress(ctx, progress, watch)) })
@@ -166,7 +166,8 @@ func (p *Pins) Fetch(ctx context.Context, pin api.Pin, progress *merkledag.Progr
 	return nil
 }
 
-func (p *Pins) fetch(ctx context.Context, pin api.Pin, progress *merkledag.ProgressTracker) error {
+func (p *LocalPins) fetch(ctx context.Context, pin api.Pin,
+	progress *merkledag.ProgressTracker) error {
 	session := merkledag.NewSession(ctx, p.node.DAG)
 	root, err := session.Get(ctx, pin.Cid.Cid)
 	if pin.MaxDepth == 0 || err != nil {
@@ -181,7 +182,7 @@ func (p *Pins) fetch(ctx context.Context, pin api.Pin, progress *merkledag.Progr
 }
 
 // dial connects to an origin of a pin. A failure only costs time.
-func (p *Pins) dial(ctx context.Context, origin ma.Multiaddr) {
+func (p *LocalPins) dial(ctx context.Context, origin ma.Multiaddr) {
 	if _, id := peer.SplitAddr(origin); id == "" { // libp2p needs an ID to dial
 		return
 	}
@@ -200,7 +201,7 @@ func (p *Pins) dial(ctx context.Context, origin ma.Multiaddr) {
 func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 	watch func(time.Duration) error) (err error) {
 	seen, since := progress.Value(), time.Now()
-	for err == nil && pause.For(ctx, watchEvery) {
+	for err == nil && syncs.Sleep(ctx, watchEvery) {
 		if now := progress.Value(); now != seen {
 			seen, since = now, time.Now()
 		}
@@ -210,19 +211,19 @@ func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 }
 
 // PinLocally pins locally stored blocks. The caller holds the pin lock and the CID's lock.
-func (p *Pins) PinLocally(ctx context.Context, wanted api.Pin) error {
+func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
 	p.damaged.Delete(wanted.Cid.Cid)
 	return p.pinner.PinWithMode(ctx, wanted.Cid.Cid, wantedMode(wanted), "")
 }
 
 // Unpin removes the local pin if there is one. The caller holds the pin lock and the CID's lock.
-func (p *Pins) Unpin(ctx context.Context, c cid.Cid) error {
+func (p *LocalPins) Unpin(ctx context.Context, c cid.Cid) error {
 	p.damaged.Delete(c)
 	return p.pinner.table.remove(ctx, c)
 }
 
 // Each calls f for every recursive and direct local pin until f fails.
-func (p *Pins) Each(ctx context.Context, f func(cid.Cid, api.IPFSPinStatus) error) error {
+func (p *LocalPins) Each(ctx context.Context, f func(cid.Cid, api.IPFSPinStatus) error) error {
 	return p.pinner.table.Each(ctx, func(found pin.Pinned) error {
 		return f(found.Key, statusOf(found.Mode))
 	})

@@ -19,7 +19,7 @@ import (
 	pebbleds "github.com/ipfs/go-ds-pebble"
 
 	"github.com/underlay/underlay/internal/database"
-	"github.com/underlay/underlay/internal/gate"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // pinDir is the directory of the local pins in the node's repository.
@@ -48,7 +48,7 @@ type pinTable struct {
 	store   datastore.Batching
 	closing chan struct{}
 	removed atomic.Uint64 // counts removals
-	users   gate.Gate     // calls that are using the store
+	users   syncs.Gate    // calls that are using the store
 	once    sync.Once
 }
 
@@ -108,7 +108,7 @@ func (t *pinTable) sync(ctx context.Context) error {
 	return nil
 }
 
-// Get implements pinview.Pins.
+// Get implements PinSnapshot.
 func (t *pinTable) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
 	found := pin.Pinned{Key: c, Mode: pin.NotPinned}
 	err := t.use(func() error {
@@ -134,7 +134,7 @@ func tableMode(value []byte) (pin.Mode, error) {
 	return pin.NotPinned, fmt.Errorf("%q is not a pin mode", value)
 }
 
-// Each implements pinview.Pins. It lists a snapshot of the pins.
+// Each implements PinSnapshot. It lists a snapshot of the pins.
 func (t *pinTable) Each(ctx context.Context, f func(pin.Pinned) error) error {
 	return t.use(func() error { return t.each(ctx, f) })
 }

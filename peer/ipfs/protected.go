@@ -10,16 +10,16 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // ProtectAlso protects additional blocks from garbage collection.
-func (p *Pins) ProtectAlso(more Keys) { p.protected = more }
+func (p *LocalPins) ProtectAlso(more Keys) { p.protected = more }
 
 // ProtectNew protects the blocks that are stored or used from now on, until release is called.
 // Unlike the pin lock, it lets collections run.
-func (p *Pins) ProtectNew(ctx context.Context) (release func()) {
+func (p *LocalPins) ProtectNew(ctx context.Context) (release func()) {
 	lock := p.node.Blockstore.PinLock(ctx)
 	if own, ok := lock.(*generationLock); ok {
 		own.Pause(ctx)
@@ -28,7 +28,7 @@ func (p *Pins) ProtectNew(ctx context.Context) (release func()) {
 }
 
 // Adopted returns the node's adopted repositories, or nil if it uses another store.
-func (p *Pins) Adopted() *blocks.Adopted {
+func (p *LocalPins) Adopted() *blocks.Adopted {
 	if p.store == nil {
 		return nil
 	}
@@ -36,14 +36,16 @@ func (p *Pins) Adopted() *blocks.Adopted {
 }
 
 // SyncBlocks syncs all stored blocks to the disk.
-func (p *Pins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
+func (p *LocalPins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
 
 // CollectionPinner returns the node's pinner for a collection. Additional protected blocks appear
 // in it as direct pins.
-func (p *Pins) CollectionPinner() pin.Pinner { return collectingPinner{p.pinner, p.eachProtected} }
+func (p *LocalPins) CollectionPinner() pin.Pinner {
+	return collectingPinner{p.pinner, p.eachProtected}
+}
 
 // eachProtected calls f for each block that is protected from collection without a pin of its own.
-func (p *Pins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {
+func (p *LocalPins) eachProtected(ctx context.Context, f func(cid.Cid) error) error {
 	err := EachStored(ctx, p.local, p.pinner.holds.parts(), OnlyStored(ctx, p.node.Blockstore, f))
 	if err != nil || p.protected == nil {
 		return err
@@ -98,7 +100,7 @@ func EachStored(ctx context.Context, local ipld.NodeGetter, roots []cid.Cid,
 
 // Sparing returns the store for a collection. It neither lists nor deletes the blocks used under a
 // paused pin lock. The collection holds its own lock, so no pin lock begins or ends meanwhile.
-func (p *Pins) Sparing(store blockstore.GCBlockstore) blockstore.GCBlockstore {
+func (p *LocalPins) Sparing(store blockstore.GCBlockstore) blockstore.GCBlockstore {
 	locks, ok := p.node.Blockstore.(*generationLocks)
 	if !ok {
 		return store
@@ -140,7 +142,7 @@ func filter[T any](ctx context.Context, all <-chan T, keep func(T) bool) <-chan 
 	go func() {
 		defer close(out)
 		for v := range all {
-			if keep(v) && deliver.To(ctx, out, v) != nil {
+			if keep(v) && syncs.Send(ctx, out, v) != nil {
 				return
 			}
 		}
@@ -156,7 +158,7 @@ type collectingPinner struct {
 // DirectKeys implements pin.Pinner.
 func (p collectingPinner) DirectKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
 	out := make(chan pin.StreamedPin)
-	send := func(s pin.StreamedPin) error { return deliver.To(ctx, out, s) }
+	send := func(s pin.StreamedPin) error { return syncs.Send(ctx, out, s) }
 	go func() {
 		defer close(out)
 		for s := range p.localPinner.DirectKeys(ctx, detailed) {

@@ -108,11 +108,11 @@ func (k *Keeper) forgetUnreferenced(ctx context.Context) error {
 }
 
 // WhenDamaged sets the function that fetches a damaged pin again. Call it before any other use.
-func (p *Pins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
+func (p *LocalPins) WhenDamaged(refetch func(cid.Cid)) { p.refetch = refetch }
 
 // FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
 // is pinned again. It stays in the table, so that collections keep its other blocks.
-func (p *Pins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
+func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
 	whole := cid.NewSet() // roots of complete subtrees
 	return p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
 		seen := cid.NewSet()

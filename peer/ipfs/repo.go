@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	serialize "github.com/ipfs/kubo/config/serialize"
 	"github.com/ipfs/kubo/core/coreiface/options"
 	"github.com/ipfs/kubo/repo"
@@ -16,9 +17,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
-	"github.com/underlay/underlay/internal/corrupt"
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -90,7 +88,7 @@ func openRepo(o Options) (repo.Repo, error) {
 func nodeIdentity(file string, exists bool, log *slog.Logger) (kuboconfig.Identity, error) {
 	if exists {
 		old, err := readNodeIdentity(file)
-		if !errors.Is(err, corrupt.Err) {
+		if !errors.Is(err, disk.ErrCorrupt) {
 			return old, err
 		}
 		kept := file + ".damaged"
@@ -111,14 +109,15 @@ func nodeIdentity(file string, exists bool, log *slog.Logger) (kuboconfig.Identi
 func readNodeIdentity(file string) (kuboconfig.Identity, error) {
 	conf, err := serialize.Load(file)
 	if err != nil {
-		return kuboconfig.Identity{}, fmt.Errorf("read IPFS identity from %s: %w", file, corrupt.Of(err))
+		return kuboconfig.Identity{}, fmt.Errorf("read IPFS identity from %s: %w", file,
+			disk.CorruptionOf(err))
 	}
 	key, err := conf.Identity.DecodePrivateKey("")
 	if err == nil {
 		err = CheckKey(conf.Identity.PeerID, key)
 	}
 	if err != nil {
-		return conf.Identity, fmt.Errorf("%w: IPFS identity in %s: %w", corrupt.Err, file, err)
+		return conf.Identity, fmt.Errorf("%w: IPFS identity in %s: %w", disk.ErrCorrupt, file, err)
 	}
 	return conf.Identity, nil
 }

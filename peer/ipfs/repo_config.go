@@ -5,12 +5,11 @@ import (
 	"path/filepath"
 	"reflect"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	serialize "github.com/ipfs/kubo/config/serialize"
 	"github.com/ipfs/kubo/repo"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // SetConfig replaces the configuration of a running node, whose repository is in dir. Settings that
@@ -45,5 +44,5 @@ func replaceConfig(file string, tree map[string]any) error {
 	if err != nil {
 		return err
 	}
-	return privatefile.Write(file, raw)
+	return disk.WritePrivate(file, raw)
 }

@@ -6,11 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo/fsrepo"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // initRepo creates the repository in dir atomically. Kubo does not sync the files that it creates,
@@ -35,7 +34,7 @@ func initRepo(dir string, tree map[string]any) error {
 	if err := os.Rename(draft, dir); err != nil {
 		return err
 	}
-	return privatefile.SyncDir(filepath.Dir(dir))
+	return disk.SyncDir(filepath.Dir(dir))
 }
 
 // fillRepo creates and syncs the repository's files, including those of its datastores.
@@ -56,6 +55,6 @@ func syncTree(dir string) error {
 		if err != nil || (!entry.IsDir() && !entry.Type().IsRegular()) {
 			return err
 		}
-		return privatefile.SyncDir(path) // it syncs files too
+		return disk.SyncDir(path) // it syncs files too
 	})
 }

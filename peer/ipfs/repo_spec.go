@@ -12,13 +12,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs/go-datastore"
 	pebbleds "github.com/ipfs/go-ds-pebble"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo"
 	"github.com/ipfs/kubo/repo/fsrepo"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
 	"github.com/underlay/underlay/internal/database"
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -126,7 +125,7 @@ func upgradeSpec(dir string, settings map[string]any) (packed bool, err error) {
 	if strings.TrimSpace(string(old)) != firstSpec && !isDamagedCopy(old, spec) {
 		return true, nil // kubo compares the specification
 	}
-	if err := privatefile.Write(file, spec); err != nil {
+	if err := disk.WritePrivate(file, spec); err != nil {
 		return false, fmt.Errorf("upgrade IPFS repository %s: %w", dir, err)
 	}
 	return true, nil

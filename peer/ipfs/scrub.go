@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -70,7 +70,7 @@ func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verifica
 	}
 	k.urgent.Store(true)
 	for left > 0 && time.Since(since) < repairStall {
-		if !pause.For(ctx, time.Second) {
+		if !syncs.Sleep(ctx, time.Second) {
 			return ctx.Err()
 		}
 		if now := report(); now < left {

@@ -12,7 +12,7 @@ import (
 // Size returns the bytes of a pin's distinct blocks: those of its DAG, or its one block if it is
 // direct. known is false if some are not stored locally. It stops early when the sum exceeds most,
 // unless most is 0.
-func (p *Pins) Size(ctx context.Context, pin api.Pin,
+func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
 	seen := cid.NewSet()
 	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.Visit(c) }
@@ -33,7 +33,7 @@ func (p *Pins) Size(ctx context.Context, pin api.Pin,
 }
 
 // block returns the size and the links of a local block.
-func (p *Pins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, error) {
+func (p *LocalPins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, error) {
 	if c.Prefix().Codec == cid.Raw {
 		size, err := p.node.Blockstore.GetSize(ctx, c)
 		return uint64(max(size, 0)), nil, err // not negative

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -27,7 +26,7 @@ type accountTransport struct{ http.RoundTripper }
 // RoundTrip implements http.RoundTripper.
 func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	o := consensus.OwnerOf(req.Context())
-	adds := adding.Of(req.Context())
+	adds := consensus.IsAdd(req.Context())
 	action := consensus.ActionOf(req.Context())
 	if o != (consensus.Owner{}) || adds || action != nil || req.Header.Get(accountHeader) != "" ||
 		req.Header.Get(addingHeader) != "" || req.Header.Get(actionHeader) != "" {
@@ -73,7 +72,7 @@ func FromMembers(next http.Handler) http.Handler {
 				Source: consensus.DecodeSource(sent.Get("source")), What: sent.Get("what")}))
 		}
 		if r.Header.Get(addingHeader) != "" {
-			r = r.WithContext(adding.With(r.Context()))
+			r = r.WithContext(consensus.WithAdd(r.Context()))
 			r.Header.Del(addingHeader)
 		}
 		next.ServeHTTP(w, r)

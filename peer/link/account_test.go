@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/adding"
 )
 
 // tripper answers a request with what a handler makes of it.
@@ -63,13 +62,13 @@ func TestAddingGoesAlong(t *testing.T) {
 	var adds bool
 	member := accountTransport{
 		tripper{FromMembers(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			adds = adding.Of(r.Context())
+			adds = consensus.IsAdd(r.Context())
 		}))}}
 	for _, want := range []bool{false, true} {
 		req := httptest.NewRequest(http.MethodPost, "http://peer/api/v0/add", nil)
 		req.Header.Set(addingHeader, "true")
 		if want {
-			req = req.WithContext(adding.With(req.Context()))
+			req = req.WithContext(consensus.WithAdd(req.Context()))
 		}
 		if resp, err := member.RoundTrip(req); err != nil || resp.StatusCode != http.StatusOK {
 			t.Fatal(resp, err)

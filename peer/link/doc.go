@@ -6,6 +6,6 @@
 //
 // Not promised: retries. A member that is not connected counts as down.
 //
-// Start reading at [Calls], which carries the questions of package ask. handshake.go identifies the
-// peer at an address.
+// Start reading at [Calls], which carries the typed questions of question.go and the surveys of
+// survey.go. handshake.go identifies the peer at an address.
 package link

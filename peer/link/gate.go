@@ -3,14 +3,14 @@ package link
 import (
 	"context"
 
-	"github.com/underlay/underlay/internal/gate"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Gate runs the calls of other peers until it closes.
 type Gate struct {
 	ending  context.Context // ends at Close, and cancels running calls
 	end     context.CancelFunc
-	running gate.Gate
+	running syncs.Gate
 }
 
 // NewGate returns an open gate. Close must be called.

@@ -18,9 +18,9 @@ import (
 // later, they stay apart, because raft cannot merge clusters. A peer leaves an empty cluster and
 // joins the other one. Any other peer reports the split, and how an operator can resolve it.
 
-// ErrMoves ends Serve when this peer leaves its empty cluster for another one. peer.Vacate then
-// prepares it to join that cluster at the next Open.
-var ErrMoves = errors.New("this peer leaves its empty cluster and joins another one")
+// ErrJoinsOther ends Serve when this peer leaves its empty cluster for another one. peer.Vacate
+// then prepares it to join that cluster at the next Open.
+var ErrJoinsOther = errors.New("this peer leaves its empty cluster and joins another one")
 
 // apart describes the configured peers that are in another cluster.
 type apart struct {
@@ -67,7 +67,7 @@ type neighbour struct {
 
 // neighbours returns the peers at the configured addresses that are not in the cluster of these
 // members, and the addresses that refuse the secret.
-func (p *Others) neighbours(members []peer.ID) (others []neighbour, refusing []string) {
+func (p *Membership) neighbours(members []peer.ID) (others []neighbour, refusing []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, addr := range p.addrs {
@@ -84,13 +84,13 @@ func (p *Others) neighbours(members []peer.ID) (others []neighbour, refusing []s
 }
 
 // contents returns the number of pins in the cluster, and whether the cluster is empty.
-func (p *Others) contents(ctx context.Context) (pins uint64, vacant bool) {
+func (p *Membership) contents(ctx context.Context) (pins uint64, vacant bool) {
 	pins, _ = p.o.Consensus.Len(ctx) // 0 on an error
 	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
 }
 
 // checkApart updates p.apart. The error is ErrMoves when this peer should join another cluster.
-func (p *Others) checkApart(ctx context.Context, members []peer.ID) error {
+func (p *Membership) checkApart(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !p.o.Consensus.CaughtUp() {
 		p.apart.Store(&apart{})
 		return nil
@@ -104,7 +104,7 @@ func (p *Others) checkApart(ctx context.Context, members []peer.ID) error {
 		if yields && vacant && other.hello.HasLeader && !p.o.Stays {
 			p.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
 				other.hello.Name, "addr", other.addr)
-			return ErrMoves
+			return ErrJoinsOther
 		}
 		now.misplaced = now.misplaced || yields && len(members) == 1
 		now.texts = append(now.texts, p.explainApart(other, yields))
@@ -128,7 +128,7 @@ func (p *Others) checkApart(ctx context.Context, members []peer.ID) error {
 }
 
 // explainApart describes how an operator can merge the two clusters.
-func (p *Others) explainApart(other neighbour, yields bool) string {
+func (p *Membership) explainApart(other neighbour, yields bool) string {
 	text := fmt.Sprintf("%s at %s is in another cluster with the same secret.",
 		cmp.Or(other.hello.Name, other.id.String()), other.addr)
 	if !yields {
@@ -140,7 +140,7 @@ func (p *Others) explainApart(other neighbour, yields bool) string {
 }
 
 // Apart describes each configured peer outside the cluster, and any refused twin of this peer.
-func (p *Others) Apart() []string {
+func (p *Membership) Apart() []string {
 	texts := p.apart.Load().texts
 	if twin := p.roster.refused(p.o.Host.ID()); twin != nil {
 		texts = append(slices.Clip(texts), fmt.Sprintf("another peer with its identity, at %s, was "+
@@ -151,7 +151,7 @@ func (p *Others) Apart() []string {
 }
 
 // Misplaced returns an error if this peer is alone and should join another cluster.
-func (p *Others) Misplaced() error {
+func (p *Membership) Misplaced() error {
 	if now := p.apart.Load(); now.misplaced {
 		return errors.New("this peer is in a cluster of its own: " + now.texts[0])
 	}

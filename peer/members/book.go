@@ -17,9 +17,9 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
-	"github.com/underlay/underlay/peer/secrets"
+	"github.com/underlay/underlay/peer/members/secrets"
 )
 
 // The intervals at which a peer compares its record in the address book with its actual state, and
@@ -66,7 +66,7 @@ func decodeMember(r pinset.MemberRecord) (member, error) {
 }
 
 // addressBook returns the records of all peers, this one included, from this peer's applied state.
-func (p *Others) addressBook(ctx context.Context) (map[peer.ID]member, error) {
+func (p *Membership) addressBook(ctx context.Context) (map[peer.ID]member, error) {
 	stored, err := p.o.Consensus.Members(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read address book: %w", err)
@@ -81,7 +81,7 @@ func (p *Others) addressBook(ctx context.Context) (map[peer.ID]member, error) {
 }
 
 // currentBook is addressBook with every change that any member has acknowledged.
-func (p *Others) currentBook(ctx context.Context) (map[peer.ID]member, error) {
+func (p *Membership) currentBook(ctx context.Context) (map[peer.ID]member, error) {
 	if err := p.o.Consensus.Barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (p *Others) currentBook(ctx context.Context) (map[peer.ID]member, error) {
 
 // Names returns the names of the members, this peer included. Outside a cluster a peer knows only
 // itself.
-func (p *Others) Names(ctx context.Context) (map[peer.ID]string, error) {
+func (p *Membership) Names(ctx context.Context) (map[peer.ID]string, error) {
 	names := map[peer.ID]string{p.o.Host.ID(): p.o.Name}
 	ids, err := p.o.Consensus.Peers(ctx)
 	if errors.Is(err, consensus.ErrNotMember) {
@@ -115,7 +115,7 @@ func (p *Others) Names(ctx context.Context) (map[peer.ID]string, error) {
 type Count struct{ Connected, Unreachable, Removed int }
 
 // Count counts the other peers of the address book.
-func (p *Others) Count(ctx context.Context) (n Count) {
+func (p *Membership) Count(ctx context.Context) (n Count) {
 	members, _ := p.addressBook(ctx)
 	for _, m := range members {
 		switch {
@@ -132,7 +132,7 @@ func (p *Others) Count(ctx context.Context) (n Count) {
 }
 
 // announce keeps this peer's own record up to date until ctx ends. It writes only on a change.
-func (p *Others) announce(ctx context.Context) error {
+func (p *Membership) announce(ctx context.Context) error {
 	select {
 	case <-p.o.Consensus.Ready(ctx):
 	case <-ctx.Done():
@@ -142,17 +142,17 @@ func (p *Others) announce(ctx context.Context) error {
 		if err := p.Announce(ctx); err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not announce this peer's addresses; retrying", "error", err)
 		}
-		if !pause.For(ctx, announceInterval) {
+		if !syncs.Sleep(ctx, announceInterval) {
 			return nil
 		}
 	}
 }
 
 // Announce updates this peer's own record. It writes nothing if the record is unchanged.
-func (p *Others) Announce(ctx context.Context) error { return p.setMember(ctx, p.self(ctx)) }
+func (p *Membership) Announce(ctx context.Context) error { return p.setMember(ctx, p.self(ctx)) }
 
 // SecretsOfMembers reports the cluster secret of each member, from this peer's applied state.
-func (p *Others) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
+func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member, err error) {
 	ids, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
@@ -175,7 +175,7 @@ func (p *Others) SecretsOfMembers(ctx context.Context) (all []secrets.Member, er
 }
 
 // self returns the current record of this peer.
-func (p *Others) self(ctx context.Context) member {
+func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
@@ -184,7 +184,7 @@ func (p *Others) self(ctx context.Context) member {
 
 // setMember commits a record, unless the address book has the same one or marks the peer as
 // removed.
-func (p *Others) setMember(ctx context.Context, m member) error {
+func (p *Membership) setMember(ctx context.Context, m member) error {
 	record, err := m.encode()
 	if err != nil {
 		return err
@@ -209,19 +209,19 @@ func (p *Others) setMember(ctx context.Context, m member) error {
 }
 
 // redialMembers stays connected to all members of the address book until ctx ends.
-func (p *Others) redialMembers(ctx context.Context) error {
+func (p *Membership) redialMembers(ctx context.Context) error {
 	for {
 		if err := p.greetMembers(ctx); err != nil && ctx.Err() == nil {
 			return err
 		}
-		if !pause.For(ctx, memberInterval) {
+		if !syncs.Sleep(ctx, memberInterval) {
 			return nil
 		}
 	}
 }
 
 // greetMembers connects to all members without a connection, concurrently.
-func (p *Others) greetMembers(ctx context.Context) error {
+func (p *Membership) greetMembers(ctx context.Context) error {
 	members, err := p.addressBook(ctx)
 	if err != nil {
 		return err
@@ -251,12 +251,12 @@ func (p *Others) greetMembers(ctx context.Context) error {
 
 // isNew reports whether a member lacks its vote or its pins. It is greeted more often, because an
 // operator waits for both.
-func (p *Others) isNew(id peer.ID) bool {
+func (p *Membership) isNew(id peer.ID) bool {
 	return p.Fetching(id) || !slices.Contains(p.o.Consensus.Voters(), id)
 }
 
 // syncBan excludes or admits the nodes of a member, as its record says.
-func (p *Others) syncBan(other member) {
+func (p *Membership) syncBan(other member) {
 	p.mu.Lock()
 	var nodes []peer.ID
 	for _, a := range p.peers {
@@ -270,7 +270,7 @@ func (p *Others) syncBan(other member) {
 	}
 }
 
-func (p *Others) greetMember(ctx context.Context, other member) contact {
+func (p *Membership) greetMember(ctx context.Context, other member) contact {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
 	a := contact{id: other.ID}

@@ -14,7 +14,7 @@ import (
 // A member's clock is the time in its latest greeting plus the time that has passed here since.
 // Setting this machine's clock does not change it, so a greeting is used as long as its sender is a
 // member. A peer that is alone, or has not been greeted since its start, has only its own clock.
-func (p *Others) Now() time.Time {
+func (p *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}
 	members, _ := p.o.Consensus.Peers(context.Background()) // none outside a cluster
@@ -29,7 +29,7 @@ func (p *Others) Now() time.Time {
 
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
 // it has received any greeting.
-func (p *Others) KnowsTime() bool {
+func (p *Membership) KnowsTime() bool {
 	return p.roster.hasMajority(p.o.Host.ID(), p.o.Consensus.Voters())
 }
 

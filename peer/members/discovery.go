@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/internal/complaint"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // The intervals at which a peer asks for the addresses of others: outside a cluster, and as a
@@ -26,13 +26,13 @@ type Discovery interface {
 
 // discover asks for addresses until ctx ends, and keeps a connection to the peer at each. An error
 // means that this peer must stop.
-func (p *Others) discover(ctx context.Context) error {
+func (p *Membership) discover(ctx context.Context) error {
 	if p.o.Discovery == nil {
 		return nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	keeping := make(map[string]context.CancelFunc)
-	complaint := complaint.Complaint{
+	complaint := logging.Throttle{
 		Logger: p.o.Logger, Fails: "peer discovery is incomplete; retrying",
 		Works: "peer discovery works again",
 	}
@@ -56,14 +56,14 @@ func (p *Others) discover(ctx context.Context) error {
 		if p.o.Consensus.HasState() {
 			interval = discoverIntervalSettled
 		}
-		if !pause.For(ctx, interval) {
+		if !syncs.Sleep(ctx, interval) {
 			return g.Wait()
 		}
 	}
 }
 
 // setAddrs forgets the addresses that are no longer listed.
-func (p *Others) setAddrs(addrs []string, keeping map[string]context.CancelFunc) {
+func (p *Membership) setAddrs(addrs []string, keeping map[string]context.CancelFunc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.addrs, p.asked = addrs, true

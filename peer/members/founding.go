@@ -9,11 +9,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/ask"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/internal/pause"
-	"github.com/underlay/underlay/peer/genesis"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/members/genesis"
 )
 
 const (
@@ -29,7 +28,7 @@ const (
 // foundOrWait founds the cluster if there is none. A peer with state only waits for the others.
 // Peers without state wait until enough of them have met, and agree on the first members. Then each
 // of these may found a cluster with exactly those members, and no other peer may.
-func (p *Others) foundOrWait(ctx context.Context) error {
+func (p *Membership) foundOrWait(ctx context.Context) error {
 	interval := agreeInterval
 	if p.o.Record != nil {
 		interval = agreeIntervalRecord
@@ -56,7 +55,7 @@ func (p *Others) foundOrWait(ctx context.Context) error {
 			return fmt.Errorf("cluster.secret or cluster.peers: %w; each member has the current "+
 				"secret in cluster/secret of its data directory", err)
 		}
-		if !pause.For(ctx, interval) {
+		if !syncs.Sleep(ctx, interval) {
 			return nil
 		}
 	}
@@ -67,7 +66,7 @@ var errStorage = errors.New("the data directory cannot be written")
 
 // agree takes a step towards the first members. It returns them when the cluster may be founded.
 // Until then the error gives the reason for waiting.
-func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
+func (p *Membership) agree(ctx context.Context) (genesis.Set, error) {
 	if damaged, err := p.o.Damaged(); err != nil || len(damaged) > 0 {
 		return nil, errors.Join(fmt.Errorf("%w: waiting for the cluster that this peer was in before "+
 			"its data was damaged; see %v", errWaiting, damaged), err)
@@ -96,7 +95,7 @@ func (p *Others) agree(ctx context.Context) (genesis.Set, error) {
 }
 
 // agreeByRecord is agree for when a genesis record decides instead of votes.
-func (p *Others) agreeByRecord(ctx context.Context) (genesis.Set, error) {
+func (p *Membership) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 	set, err := p.o.Record.Read(ctx)
 	if err == nil && len(set) == 0 {
 		founders, proposeErr := p.proposeFounders()
@@ -116,7 +115,7 @@ func (p *Others) agreeByRecord(ctx context.Context) (genesis.Set, error) {
 }
 
 // proposeFounders returns the first members if this peer should propose them.
-func (p *Others) proposeFounders() (genesis.Set, error) {
+func (p *Membership) proposeFounders() (genesis.Set, error) {
 	founders, err := p.founders()
 	if err != nil {
 		return nil, err
@@ -129,7 +128,7 @@ func (p *Others) proposeFounders() (genesis.Set, error) {
 }
 
 // beforeFounding calls the test hook.
-func (p *Others) beforeFounding(ctx context.Context) error {
+func (p *Membership) beforeFounding(ctx context.Context) error {
 	if p.o.FoundingReached == nil {
 		return nil
 	}
@@ -137,7 +136,7 @@ func (p *Others) beforeFounding(ctx context.Context) error {
 }
 
 // noteGreeting records another peer's greeting.
-func (p *Others) noteGreeting(from peer.ID, hello Hello) {
+func (p *Membership) noteGreeting(from peer.ID, hello Hello) {
 	logging.NameMember(p.o.Logger, from.String(), hello.Name)
 	p.roster.note(from, hello)
 	storeAddrs(p.o.Host, hello)
@@ -150,10 +149,10 @@ func (p *Others) noteGreeting(from peer.ID, hello Hello) {
 }
 
 // greetAll greets the given peers concurrently, if they are connected.
-func (p *Others) greetAll(ctx context.Context, ids []peer.ID) {
+func (p *Membership) greetAll(ctx context.Context, ids []peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, dialInterval)
 	defer cancel()
-	if err := errors.Join(ask.Each(ids, func(id peer.ID) error {
+	if err := errors.Join(syncs.Parallel(ids, func(id peer.ID) error {
 		_, err := p.greet(ctx, id) // greet calls noteGreeting
 		return err
 	})...); err != nil {
@@ -161,7 +160,7 @@ func (p *Others) greetAll(ctx context.Context, ids []peer.ID) {
 	}
 }
 
-func (p *Others) bootstrap(founders []peer.ID) error {
+func (p *Membership) bootstrap(founders []peer.ID) error {
 	p.o.Logger.Info("founding a new cluster", "peers", founders)
 	// Another peer may have founded it meanwhile.
 	if err := p.o.Consensus.Bootstrap(founders); err != nil && !errors.Is(err, consensus.ErrHasState) {

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // joinInterval is the pause between attempts to join.
@@ -30,7 +30,7 @@ func removed(id peer.ID, refusal string) error {
 // stayMember joins the cluster whenever this peer is not a member, because it is new or was away
 // for too long. It returns ErrRemoved if an operator has removed this peer, and ErrMoves if this
 // peer is alone in an empty cluster and meets another one.
-func (p *Others) stayMember(ctx context.Context) error {
+func (p *Membership) stayMember(ctx context.Context) error {
 	for {
 		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do
 		if err := p.checkApart(ctx, known); err != nil {
@@ -47,13 +47,13 @@ func (p *Others) stayMember(ctx context.Context) error {
 				p.o.Logger.Info("joined the cluster", "via", via)
 			}
 		}
-		if !pause.For(ctx, joinInterval) {
+		if !syncs.Sleep(ctx, joinInterval) {
 			return nil
 		}
 	}
 }
 
-func (p *Others) askToJoin(ctx context.Context, via peer.ID) error {
+func (p *Membership) askToJoin(ctx context.Context, via peer.ID) error {
 	self := p.self(ctx)
 	request := JoinRequest{Name: self.Name, Version: self.Version, Slot: self.Slot,
 		Machine: self.Machine}
@@ -72,7 +72,7 @@ func (p *Others) askToJoin(ctx context.Context, via peer.ID) error {
 }
 
 // noteMembers updates the members in the latest greetings, so that this peer does not ask again.
-func (p *Others) noteMembers(via peer.ID, members []peer.ID) {
+func (p *Membership) noteMembers(via peer.ID, members []peer.ID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for key, a := range p.peers {
@@ -85,7 +85,8 @@ func (p *Others) noteMembers(via peer.ID, members []peer.ID) {
 
 // onJoin makes the caller a member, unless an operator removed it. Its addresses go into the
 // address book first, because the leader may be another peer and needs them.
-func (p *Others) onJoin(ctx context.Context, caller peer.ID, in JoinRequest) (JoinReply, error) {
+func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
+	in JoinRequest) (JoinReply, error) {
 	book, err := p.currentBook(ctx)
 	if err != nil {
 		return JoinReply{}, err
@@ -110,7 +111,7 @@ func (p *Others) onJoin(ctx context.Context, caller peer.ID, in JoinRequest) (Jo
 
 // ClearRemoval lifts an operator's removal of a peer, so that it can join again. Other records
 // stay.
-func (p *Others) ClearRemoval(ctx context.Context, id peer.ID) error {
+func (p *Membership) ClearRemoval(ctx context.Context, id peer.ID) error {
 	book, err := p.currentBook(ctx) // the peer may have been removed through another member
 	if err != nil || !book[id].Removed {
 		return err
@@ -122,7 +123,7 @@ func (p *Others) ClearRemoval(ctx context.Context, id peer.ID) error {
 }
 
 // RemoveMember removes a member at an operator's request. The peer cannot rejoin on its own.
-func (p *Others) RemoveMember(ctx context.Context, id peer.ID) error {
+func (p *Membership) RemoveMember(ctx context.Context, id peer.ID) error {
 	consensus.Describe(ctx, "remove the member %s", id)
 	if err := p.setMember(ctx, member{ID: id, Removed: true}); err != nil {
 		return err

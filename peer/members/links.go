@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/ipfs/swap"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
 // links connect this peer's embedded node with those of the other peers.
@@ -27,7 +27,7 @@ import (
 // still knows the secret.
 type links struct {
 	node   *core.IpfsNode
-	blocks *swap.Exchange
+	blocks *exchange.Exchange
 
 	mu           sync.Mutex
 	processes    map[peer.ID]string    // the last known process of each node

@@ -18,9 +18,9 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
-	"github.com/underlay/underlay/peer/genesis"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/members/genesis"
 )
 
 // Options describe this peer and its cluster.
@@ -53,8 +53,9 @@ type Options struct {
 	Logger  *slog.Logger
 }
 
-// Others are the other peers. Its methods may be called from any goroutine.
-type Others struct {
+// Membership finds the other peers and keeps track of them. Its methods may be called from any
+// goroutine.
+type Membership struct {
 	o       Options
 	life    Life
 	service *service
@@ -69,13 +70,13 @@ type Others struct {
 	peers map[string]contact // by address, or by the ID of a member
 }
 
-// New returns an Others that knows no peers yet.
-func New(o Options) (*Others, error) {
+// New returns a membership that knows no peers yet.
+func New(o Options) (*Membership, error) {
 	links, err := newLinks(o.Node, o.Host)
 	if err != nil {
 		return nil, err
 	}
-	p := &Others{
+	p := &Membership{
 		o: o, life: Life{Process: rand.Text(), Started: time.Now()}, links: links,
 		machine: machine{of: o.Machines, logger: o.Logger}, peers: make(map[string]contact),
 	}
@@ -86,7 +87,7 @@ func New(o Options) (*Others, error) {
 }
 
 // Listen starts serving the other peers' calls. end stops serving, and waits for running calls.
-func (p *Others) Listen() (end func() error, err error) {
+func (p *Membership) Listen() (end func() error, err error) {
 	return func() error {
 		p.o.Host.RemoveStreamHandler(serviceProtocol)
 		p.service.gate.Close()
@@ -96,7 +97,7 @@ func (p *Others) Listen() (end func() error, err error) {
 
 // Serve finds the other peers and founds or rejoins the cluster. It stays connected to all members
 // until ctx ends. An error means that this peer must stop.
-func (p *Others) Serve(ctx context.Context) error {
+func (p *Membership) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
 		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce,
@@ -107,15 +108,15 @@ func (p *Others) Serve(ctx context.Context) error {
 }
 
 // Connected reports whether a member is connected, or is this peer.
-func (p *Others) Connected(id peer.ID) bool {
+func (p *Membership) Connected(id peer.ID) bool {
 	return id == p.o.Host.ID() || p.o.Host.Network().Connectedness(id) == network.Connected
 }
 
 // Blocks fetches blocks from the members' nodes only.
-func (p *Others) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }
+func (p *Membership) Blocks() exchange.SessionExchange { return p.links.blocks.MembersOnly() }
 
 // onHello answers a greeting.
-func (p *Others) onHello(ctx context.Context, from peer.ID, other Hello) Hello {
+func (p *Membership) onHello(ctx context.Context, from peer.ID, other Hello) Hello {
 	twin := p.findTwin(ctx, from, other.Process)
 	if twin == nil {
 		p.noteTwin(other.Twin)
@@ -128,7 +129,7 @@ func (p *Others) onHello(ctx context.Context, from peer.ID, other Hello) Hello {
 	return hello
 }
 
-func (p *Others) hello(ctx context.Context) Hello {
+func (p *Membership) hello(ctx context.Context) Hello {
 	members, _ := p.o.Consensus.Peers(ctx) // none outside a cluster
 	pins, vacant := p.contents(ctx)
 	return Hello{

@@ -35,7 +35,7 @@ type contact struct {
 
 // stayConnected maintains the connection to the peer at one address until ctx ends. An error means
 // that this peer must stop.
-func (p *Others) stayConnected(ctx context.Context, addr string) error {
+func (p *Membership) stayConnected(ctx context.Context, addr string) error {
 	tick := time.NewTicker(dialInterval)
 	defer tick.Stop()
 	for {
@@ -64,13 +64,13 @@ func (p *Others) stayConnected(ctx context.Context, addr string) error {
 
 // connected reports whether this peer and its node are connected to the other peer and its node. A
 // node that has long been unreachable is ignored here, and retried with the next greeting.
-func (p *Others) connected(a contact) bool {
+func (p *Membership) connected(a contact) bool {
 	return a.err == nil && a.id != "" && p.Connected(a.id) &&
 		(p.links.connected(a.hello) || p.links.unreachable(a.hello))
 }
 
 // greetAddr identifies, connects and greets the peer at addr, as far as necessary.
-func (p *Others) greetAddr(ctx context.Context, addr string, a contact) (contact, error) {
+func (p *Membership) greetAddr(ctx context.Context, addr string, a contact) (contact, error) {
 	if a.id == "" || !p.Connected(a.id) {
 		id, err := link.Identify(ctx, addr, p.o.Key, p.o.Secrets)
 		if err != nil {
@@ -108,7 +108,7 @@ func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
 
 // connectTo connects to a peer without libp2p's backoff. It stores the addresses for later dials by
 // ID.
-func (p *Others) connectTo(ctx context.Context, info peer.AddrInfo) error {
+func (p *Membership) connectTo(ctx context.Context, info peer.AddrInfo) error {
 	p.o.Host.Peerstore().AddAddrs(info.ID, info.Addrs, peerstore.PermanentAddrTTL)
 	if s, ok := p.o.Host.Network().(*swarm.Swarm); ok {
 		s.Backoff().Clear(info.ID)
@@ -119,7 +119,7 @@ func (p *Others) connectTo(ctx context.Context, info peer.AddrInfo) error {
 	return nil
 }
 
-func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
+func (p *Membership) greet(ctx context.Context, id peer.ID) (Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
 	own := p.hello(ctx)
@@ -141,14 +141,14 @@ func (p *Others) greet(ctx context.Context, id peer.ID) (Hello, error) {
 
 // connectNodes connects the nodes. A failure is only logged, because membership does not depend on
 // it, and the next greeting retries it.
-func (p *Others) connectNodes(ctx context.Context, a contact) {
+func (p *Membership) connectNodes(ctx context.Context, a contact) {
 	if err := p.links.connect(ctx, a.id, a.hello); err != nil {
 		p.o.Logger.Debug("cannot connect to the other peer's IPFS node yet", "error", err)
 	}
 }
 
 // logContact logs the first of several equal failures, and the success that ends them.
-func (p *Others) logContact(addr string, before, now error) {
+func (p *Membership) logContact(addr string, before, now error) {
 	switch {
 	case now == nil && before != nil:
 		p.o.Logger.Info("reached peer", "addr", addr)
@@ -160,13 +160,13 @@ func (p *Others) logContact(addr string, before, now error) {
 	}
 }
 
-func (p *Others) contactAt(addr string) contact {
+func (p *Membership) contactAt(addr string) contact {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.peers[addr]
 }
 
-func (p *Others) setContact(addr string, a contact) {
+func (p *Membership) setContact(addr string, a contact) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.peers[addr] = a
@@ -178,7 +178,7 @@ var errWaiting = fmt.Errorf("%w yet", consensus.ErrNotMember)
 // clusterToJoin returns a peer whose cluster has a leader and does not include this peer. known are
 // the members of this peer's last cluster; a cluster without any of them is ignored. Among several
 // clusters it chooses the one that the others should join.
-func (p *Others) clusterToJoin(known []peer.ID) (peer.ID, bool) {
+func (p *Membership) clusterToJoin(known []peer.ID) (peer.ID, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(known) == 0 && !p.triedAll() {
@@ -196,7 +196,7 @@ func (p *Others) clusterToJoin(known []peer.ID) (peer.ID, bool) {
 }
 
 // triedAll reports whether every address was tried at least once. p.mu must be held.
-func (p *Others) triedAll() bool {
+func (p *Membership) triedAll() bool {
 	return !slices.ContainsFunc(p.addrs, func(addr string) bool {
 		_, tried := p.peers[addr]
 		return !tried
@@ -214,7 +214,7 @@ func sameCluster(known, members []peer.ID) bool {
 // founders returns the peers that may found a new cluster, sorted. It needs enough greeted peers,
 // all without state. Until then the error gives the reason for waiting. It is link.ErrSecretDiffers
 // when no peer accepts the secret, which only a wrong configuration explains.
-func (p *Others) founders() ([]peer.ID, error) {
+func (p *Membership) founders() ([]peer.ID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.o.Discovery != nil && !p.asked {

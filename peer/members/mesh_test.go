@@ -76,7 +76,7 @@ func TestFounders(t *testing.T) {
 			map[string]contact{"b:1": member(one)}, nil, errWaiting, []string{"b:1", "leader"}},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			m := &Others{o: Options{Host: h}, addrs: r.addrs, peers: r.peers}
+			m := &Membership{o: Options{Host: h}, addrs: r.addrs, peers: r.peers}
 			got, err := m.founders()
 			slices.Sort(r.want)
 			if !slices.Equal(got, r.want) || !errors.Is(err, r.err) || (r.err == nil) != (err == nil) {
@@ -114,7 +114,7 @@ func TestStranger(t *testing.T) {
 			false},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			m := &Others{o: Options{Host: h}, peers: r.peers}
+			m := &Membership{o: Options{Host: h}, peers: r.peers}
 			if id, ok := m.clusterToJoin(nil); ok != r.want || (ok && id != one) {
 				t.Errorf("got %s, %t, want %t", id, ok, r.want)
 			}

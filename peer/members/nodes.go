@@ -14,7 +14,7 @@ import (
 // Nodes returns the addresses of the members' IPFS nodes, by member. Each address ends with the
 // node's identity. If a node has public addresses, only those are returned. Members without a
 // greeting since the start of this peer are missing.
-func (p *Others) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error) {
+func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error) {
 	if _, err := p.o.Consensus.Peers(ctx); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
@@ -30,7 +30,7 @@ func (p *Others) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
 
 // UnreachableNodes returns the names of the connected members whose nodes this peer's node cannot
 // reach.
-func (p *Others) UnreachableNodes(ctx context.Context) (names []string) {
+func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
 		if p.links.unreachable(s.Hello) && p.Connected(ids[i]) {

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -75,7 +75,7 @@ func (p liveProcess) at() string {
 
 // findTwin returns a process with the same identity that started before the greeting one, or nil.
 // It closes connections to dead and to later processes; the latter are refused if they reconnect.
-func (p *Others) findTwin(ctx context.Context, id peer.ID, process string) *Twin {
+func (p *Membership) findTwin(ctx context.Context, id peer.ID, process string) *Twin {
 	conns := p.o.Host.Network().ConnsToPeer(id)
 	if last, _ := p.roster.latest(id); last.Process == process || len(conns) < 2 {
 		return nil
@@ -114,11 +114,11 @@ func (p *Others) findTwin(ctx context.Context, id peer.ID, process string) *Twin
 }
 
 // liveProcesses asks on each connection which process is there.
-func (p *Others) liveProcesses(ctx context.Context, id peer.ID,
+func (p *Membership) liveProcesses(ctx context.Context, id peer.ID,
 	conns []network.Conn) (alive []liveProcess, silent []network.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, lifeTimeout)
 	defer cancel()
-	lives := ask.Each(conns, func(conn network.Conn) *Life {
+	lives := syncs.Parallel(conns, func(conn network.Conn) *Life {
 		there, err := call[Life](ctx, link.OverConn(p.o.Host, conn), id, "Life", struct{}{})
 		if err != nil {
 			return nil
@@ -136,7 +136,7 @@ func (p *Others) liveProcesses(ctx context.Context, id peer.ID,
 }
 
 // noteTwin records that another member has refused a twin of this peer.
-func (p *Others) noteTwin(twin *Twin) {
+func (p *Membership) noteTwin(twin *Twin) {
 	if twin != nil && !twin.First && p.roster.refuse(p.o.Host.ID(), twin.At) {
 		p.o.Logger.Error("another peer with the identity of this one was refused", "at", twin.At)
 	}

@@ -11,13 +11,13 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/complaint"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 )
 
 // onRetire replaces the caller with its successor, which gets its pins. It is idempotent.
-func (p *Others) onRetire(ctx context.Context, caller peer.ID,
+func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	in RetireRequest) (RetireReply, error) {
 	book, err := p.currentBook(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		return fmt.Errorf("open a host to ask the other members: %w", err)
 	}
 	defer h.Close()
-	complaint := complaint.Complaint{
+	complaint := logging.Throttle{
 		Logger: o.Logger, Fails: "no other member can remove this one yet; retrying",
 		Works: "the other members have removed this one",
 	}
@@ -89,7 +89,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		if ctx.Err() == nil {
 			complaint.Note(errors.Join(faults...))
 		}
-		if !pause.For(ctx, joinInterval) {
+		if !syncs.Sleep(ctx, joinInterval) {
 			return ctx.Err()
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // greetingTTL is how long a greeting shows that a member is alive. Members greet each other more
@@ -61,7 +61,7 @@ func (r *roster) latest(id peer.ID) (greeting, bool) {
 }
 
 // sortedMembers lists the members. Outside a cluster a peer knows only itself.
-func (p *Others) sortedMembers(ctx context.Context) []peer.ID {
+func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
 	members, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
 		return []peer.ID{p.o.Host.ID()}
@@ -71,7 +71,7 @@ func (p *Others) sortedMembers(ctx context.Context) []peer.ID {
 }
 
 // greetingOf returns the latest greeting of a member, which may be this peer.
-func (p *Others) greetingOf(ctx context.Context, id peer.ID) (_ greeting, known bool) {
+func (p *Membership) greetingOf(ctx context.Context, id peer.ID) (_ greeting, known bool) {
 	if id == p.o.Host.ID() {
 		return greeting{p.hello(ctx), time.Now()}, true
 	}
@@ -79,7 +79,7 @@ func (p *Others) greetingOf(ctx context.Context, id peer.ID) (_ greeting, known 
 }
 
 // memberGreetings returns the latest greetings of the members, this peer included, sorted by ID.
-func (p *Others) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
+func (p *Membership) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
 	for _, id := range p.sortedMembers(ctx) {
 		if s, known := p.greetingOf(ctx, id); known {
 			ids, greetings = append(ids, id), append(greetings, s)
@@ -89,13 +89,13 @@ func (p *Others) memberGreetings(ctx context.Context) (ids []peer.ID, greetings 
 }
 
 // Fetching reports whether a new member is still fetching its pins.
-func (p *Others) Fetching(id peer.ID) bool {
+func (p *Membership) Fetching(id peer.ID) bool {
 	s, _ := p.roster.latest(id)
 	return s.Capacity.Fetching
 }
 
 // Alive lists the members with a recent greeting.
-func (p *Others) Alive(ctx context.Context) (ids []peer.ID) {
+func (p *Membership) Alive(ctx context.Context) (ids []peer.ID) {
 	members, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
 		if time.Now().Before(s.expiry()) {
@@ -107,7 +107,7 @@ func (p *Others) Alive(ctx context.Context) (ids []peer.ID) {
 
 // Candidates lists the connected members. A member has no share if it is full, or has not reported
 // its room yet.
-func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
+func (p *Membership) Candidates(ctx context.Context) []placement.Candidate {
 	var all []placement.Candidate
 	for _, id := range p.sortedMembers(ctx) {
 		if !p.Connected(id) {
@@ -123,7 +123,7 @@ func (p *Others) Candidates(ctx context.Context) []placement.Candidate {
 }
 
 // Room returns the free bytes of each member, from its latest greeting.
-func (p *Others) Room(ctx context.Context) map[peer.ID]int64 {
+func (p *Membership) Room(ctx context.Context) map[peer.ID]int64 {
 	free := make(map[peer.ID]int64)
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
@@ -134,7 +134,7 @@ func (p *Others) Room(ctx context.Context) map[peer.ID]int64 {
 
 // LastKnown describes a member from its latest greeting, or by name only if there was none since
 // this peer started.
-func (p *Others) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
+func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 	s, known := p.roster.latest(id)
 	if !known {
 		names, _ := p.Names(ctx) // on an error the ID remains
@@ -145,7 +145,7 @@ func (p *Others) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 
 // MetricNames lists the names of the members' metrics. These are their latest greetings in IPFS
 // Cluster's format.
-func (p *Others) MetricNames(ctx context.Context) []string {
+func (p *Membership) MetricNames(ctx context.Context) []string {
 	var names []string
 	_, greetings := p.memberGreetings(ctx)
 	for _, s := range greetings {
@@ -158,7 +158,7 @@ func (p *Others) MetricNames(ctx context.Context) []string {
 }
 
 // LatestMetrics returns one metric of every member that has sent it recently.
-func (p *Others) LatestMetrics(ctx context.Context, name string) []api.Metric {
+func (p *Membership) LatestMetrics(ctx context.Context, name string) []api.Metric {
 	found := []api.Metric{}
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
@@ -206,7 +206,9 @@ func (s greeting) pingValue() string {
 }
 
 // Alerts lists the members without a recent greeting, latest first.
-func (p *Others) Alerts() []api.Alert { return alertsOf(p.memberGreetings(context.Background())) }
+func (p *Membership) Alerts() []api.Alert {
+	return alertsOf(p.memberGreetings(context.Background()))
+}
 
 func alertsOf(ids []peer.ID, greetings []greeting) []api.Alert {
 	alerts := []api.Alert{}

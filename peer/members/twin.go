@@ -19,7 +19,7 @@ var ErrTwin = errors.New("another peer with the identity of this one is running 
 // checkTwin checks that this process, and no other, responds at an address with this peer's
 // identity. Of two processes the one that started later fails with ErrTwin. A libp2p host cannot
 // connect to its own identity, so a temporary host with a random one makes the call.
-func (p *Others) checkTwin(ctx context.Context, addr string) error {
+func (p *Membership) checkTwin(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
 	defer cancel()
 	twin, err := addrInfo(p.o.Host.ID(), addr)

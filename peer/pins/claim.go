@@ -17,10 +17,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/adding"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/peer/ahead"
-	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/prefetch"
 )
 
 // notYours refuses to unpin or edit content that only other owners have pinned.
@@ -59,13 +58,13 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	wanted.Timestamp, wanted.Allocations = p.o.Now(), nil
 	made.Pin = wanted
 	next := e.With(made)
-	next.Pin.Allocations, err = p.allocate(ctx, next.Pin, append(slices.Clip(preferred), ahead.Holders(
-		ctx)...))
+	preferred = slices.Concat(preferred, prefetch.Holders(ctx))
+	next.Pin.Allocations, err = p.allocate(ctx, next.Pin, preferred)
 	if err != nil {
 		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", wanted.Cid, err)}
 	}
 	if !e.Pin.Defined() {
-		ahead.Offer(ctx, e.Cid.Cid, next.Pin.Allocations)
+		prefetch.Offer(ctx, e.Cid.Cid, next.Pin.Allocations)
 	}
 	return next, nil
 }
@@ -75,10 +74,10 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 // promised. held is the pin as all owners see it, if this owner may see it. An add in the console
 // keeps held's name.
 func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pin {
-	if !adding.Of(ctx) {
+	if !consensus.IsAdd(ctx) {
 		return pin
 	}
-	called := adding.Name(ctx)
+	called := consensus.AddName(ctx)
 	if !before.Defined() || before.ExpiredAt(p.o.Now()) {
 		if called == "" || !held.Defined() {
 			pin.Name = cmp.Or(pin.Name, called)

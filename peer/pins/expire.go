@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -59,7 +59,7 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 		if err != nil {
 			return removed, fmt.Errorf("remove expired pins: %w", err)
 		}
-		if !pause.For(ctx, expiryPause) {
+		if !syncs.Sleep(ctx, expiryPause) {
 			return removed, ctx.Err()
 		}
 	}

@@ -13,10 +13,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/test"
 
 	"github.com/underlay/underlay/internal/reach"
-	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/placement"
-	"github.com/underlay/underlay/peer/reconcile"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -34,7 +34,7 @@ func start(t *testing.T) *running {
 	h, c := lone.OpenHost(t, t.TempDir())
 	<-c.Ready(t.Context())
 	node, log := ipfstest.New(t), slog.New(slog.DiscardHandler)
-	local, err := ipfs.NewPins(node, reach.Rule{})
+	local, err := ipfs.NewLocalPins(node, reach.Rule{})
 	if err != nil {
 		t.Fatal(err)
 	}

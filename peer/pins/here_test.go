@@ -31,7 +31,7 @@ func TestWaitingPinFreesTheLock(t *testing.T) {
 	}
 	pinned := make(chan error)
 	go func() {
-		_, err := r.Here().PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", pause)
+		_, err := r.ForNode().PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", pause)
 		lock.Unlock(t.Context())
 		pinned <- err
 	}()

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/peer/holdings"
+	"github.com/underlay/underlay/peer/pins/holdings"
 )
 
 // awaitHolders returns the function that waits for the holders of a pin whose blocks are pinned

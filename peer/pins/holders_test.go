@@ -9,8 +9,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/holdings"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/holdings"
 )
 
 // The blocks of a pin with other holders stay here until these have them or the pin is removed.
@@ -43,7 +43,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 		t.Errorf("await: %v", err)
 	}
 	stays(true)
-	if err := r.Here().Unpin(t.Context(), root.Cid()); err != nil {
+	if err := r.ForNode().Unpin(t.Context(), root.Cid()); err != nil {
 		t.Fatal(err)
 	}
 	stays(false)

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -47,7 +47,7 @@ func (p *Pinset) rollBack(pin api.Pin, err error) {
 // resolveInDoubt resolves in-doubt pins until ctx ends. When one is old enough, a read of the
 // current pinset decides.
 func (p *Pinset) resolveInDoubt(ctx context.Context) error {
-	for pause.For(ctx, resolveInterval) {
+	for syncs.Sleep(ctx, resolveInterval) {
 		p.resolveOlder(ctx, time.Now().Add(-inDoubtFor))
 	}
 	return nil
@@ -69,7 +69,7 @@ func (p *Pinset) resolveOlder(ctx context.Context, before time.Time) {
 }
 
 // resolve releases the blocks of an in-doubt pin if it does not exist, or its holders have them.
-func (p *Pinset) resolve(ctx context.Context, pins consensus.Pins, d inDoubtPin) bool {
+func (p *Pinset) resolve(ctx context.Context, pins consensus.PinReader, d inDoubtPin) bool {
 	found, err := pins.Get(ctx, d.pin.Cid)
 	switch {
 	case errors.Is(err, state.ErrNotFound):

@@ -7,8 +7,8 @@
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
 // placement moves pins to other holders.
 //
-// Start reading at commitClaim in commit.go; claim.go has the rules. here.go serves kubo's
-// commands.
+// Start reading at commitClaim in commit.go; claim.go has the rules. nodepinset.go serves
+// kubo's commands, and keep.go the features.
 package pins
 
 import (
@@ -20,32 +20,38 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/boxo/blockstore"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/pasted"
-	"github.com/underlay/underlay/internal/pinstatus"
-	"github.com/underlay/underlay/peer/holdings"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/placement"
-	"github.com/underlay/underlay/peer/reconcile"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 // Options configure a Pinset. All are required.
 type Options struct {
 	ID         peer.ID
 	Consensus  *consensus.Consensus
-	Node       *ipfs.Pins      // the local pins of this peer's node
-	DAG        ipld.DAGService // of that node
+	Node       *ipfs.LocalPins     // the local pins of this peer's node
+	DAG        ipld.DAGService     // of that node
+	Locker     blockstore.GCLocker // of that node
+	Prefetcher *prefetch.Prefetcher
 	Reconciler *reconcile.Reconciler
 	Holdings   *holdings.Holdings
 
-	Candidates func(context.Context) []placement.Candidate // connected members
-	Alive      func(context.Context) []peer.ID             // members seen recently
-	Now        func() time.Time                            // by the clocks of all members
+	// EarlyHolders selects the holders that fetch an upload while it runs.
+	EarlyHolders func(holders []peer.ID) []peer.ID
+	Candidates   func(context.Context) []placement.Candidate // connected members
+	Alive        func(context.Context) []peer.ID             // members seen recently
+	Now          func() time.Time                            // by the clocks of all members
 
 	ReplicationMin, ReplicationMax int        // the default for pins; -1: every member
 	AckReplicas                    func() int // number of holders of an acknowledged pin
@@ -76,8 +82,8 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 	return p.o.Consensus.VisiblePins(ctx)
 }
 
-// ScanPins calls f with the pins that a query selects, see consensus.Pins. The state includes every
-// change acknowledged before the call. Closing the peer waits for f, so f must honour ctx.
+// ScanPins calls f with the pins that a query selects, see consensus.PinReader. The state includes
+// every change acknowledged before the call. Closing the peer waits for f, so f must honour ctx.
 func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 	f func(api.Pin) error) (next string, err error) {
 	pins, err := p.o.Consensus.VisiblePins(ctx)
@@ -91,7 +97,7 @@ func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 // for content that add has pinned as Qm... The error is state.ErrNotFound when there is none.
 func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
 	pin, _, err := p.PinRevision(ctx, c)
-	if other, ok := pasted.OtherVersion(c.Cid); ok && errors.Is(err, state.ErrNotFound) {
+	if other, ok := parse.OtherCIDVersion(c.Cid); ok && errors.Is(err, state.ErrNotFound) {
 		pin, _, err = p.PinRevision(ctx, api.NewCid(other))
 	}
 	return pin, err

@@ -12,9 +12,9 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/pause"
-	"github.com/underlay/underlay/internal/pinstatus"
-	"github.com/underlay/underlay/peer/reconcile"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 const (
@@ -35,7 +35,7 @@ func (p *Pinset) settleSizes(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			p.o.Logger.Debug("could not measure some pins; retrying", "error", err)
 		}
-		if !pause.For(ctx, max(sizeRound, sizeShare*time.Since(began))) {
+		if !syncs.Sleep(ctx, max(sizeRound, sizeShare*time.Since(began))) {
 			return nil
 		}
 	}

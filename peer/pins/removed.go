@@ -16,7 +16,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/removal"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -45,7 +44,7 @@ type removedPin struct {
 func removalID(at time.Time) string { return fmt.Sprintf("%012x", 1<<48-at.UnixMilli()) }
 
 // BeginRemoval starts a removal for Remove, and deletes old ones. It sets the ID and the time.
-func (p *Pinset) BeginRemoval(ctx context.Context, r removal.Removal) (id string, err error) {
+func (p *Pinset) BeginRemoval(ctx context.Context, r Removal) (id string, err error) {
 	now := p.o.Now()
 	id, r.At = removalID(now)+strings.ToLower(rand.Text()[:6]), now.UTC()
 	data, err := json.Marshal(r)
@@ -112,7 +111,7 @@ func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 }
 
 // Removals lists the latest removals that have removed pins, and that the owner of ctx can undo.
-func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Removal, err error) {
+func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err error) {
 	for from := removedSpace; len(latest) < limit; {
 		found, err := p.o.Consensus.ValuesBetween(ctx, from, removedSpace+endOfKeys, 1)
 		if err != nil || len(found) == 0 {
@@ -131,7 +130,7 @@ func (p *Pinset) Removals(ctx context.Context, limit int) (latest []removal.Remo
 		if err != nil || len(gone) == 0 {
 			continue
 		}
-		r := removal.Removal{ID: id}
+		r := Removal{ID: id}
 		if err := json.Unmarshal(found[0].Data, &r); err != nil {
 			return latest, fmt.Errorf("read removal %s: %w", id, err)
 		}
@@ -171,7 +170,7 @@ func countPins(gone []removedPin) int {
 // UndoRemoval pins the content of a removal again with all options, and returns the removal. It
 // keeps pins that have been re-created since. Owners can undo only the removal of claims that they
 // may change. Restored claims of other owners no longer count toward a quota.
-func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r removal.Removal, err error) {
+func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r Removal, err error) {
 	if id == "" || strings.Contains(id, "/") {
 		return r, badPin("%q is not the ID of a removal", id)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 // savedPage is the number of pins that are read together for a backup.

@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 

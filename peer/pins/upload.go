@@ -7,7 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/placement"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // Place chooses the holders of an upload before its CID is known. It refuses impossible options.

@@ -17,18 +17,32 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
+// Decide returns the operations of a change, and the uses of content that they add or release. It
+// may be called several times, as in consensus.Transact.
+type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
+
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes: all or none. The owner has one claim on a CID, whatever the
 // count. gained is the content whose count may rise; CommitUses fetches and pins it on this peer
 // first.
 //
-// decide may be called several times, as in consensus.Transact, whose errors CommitUses returns.
-// The caller holds the node's pin lock during CommitUses, and not during await, which waits for the
-// holders that an acknowledgement needs. pause releases the lock until resume is called.
+// Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
+// needs.
 func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
+	decide Decide) (await func(context.Context) error, err error) {
+	if len(gained) == 0 { // without the pin lock, so that no collection delays a takedown
+		return p.commitUses(ctx, owner, nil, nil, decide)
+	}
+	lock := p.lockPins(ctx)
+	defer lock.release(ctx)
+	return p.commitUses(ctx, owner, gained, lock.pause, decide)
+}
+
+// commitUses is CommitUses for a caller that holds the node's pin lock, unless gained is empty.
+// pause releases the lock until resume is called.
+func (p *Pinset) commitUses(ctx context.Context, owner string, gained []api.Cid,
 	pause func(context.Context) (resume func()),
-	decide func(context.Context) ([]records.Use, []pinset.Op, error)) (
-	await func(context.Context) error, err error) {
+	decide Decide) (await func(context.Context) error, err error) {
 	var local []api.Pin
 	defer func() {
 		if err != nil {
@@ -80,7 +94,9 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 	var errs []error
 	for _, c := range gained {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
-		if errs = append(errs, err); entry.Pin.Defined() {
+		if err != nil {
+			errs = append(errs, err)
+		} else if entry.Pin.Defined() {
 			waits = append(waits, p.awaitHolders(entry.Pin, index))
 		}
 		if !entry.Pin.Defined() || entry.Pin.IsRemotePin(p.o.ID) {
@@ -104,14 +120,16 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 	for _, u := range uses {
 		if _, seen := more[u.Cid]; !seen {
 			order = append(order, u.Cid)
+			more[u.Cid] = 0
 		}
 		if u.Release {
 			more[u.Cid]--
 			continue
 		}
-		if more[u.Cid]++; u.Relabel {
-			more[u.Cid]--
+		if u.Relabel {
 			relabeled[u.Cid] = true
+		} else {
+			more[u.Cid]++
 		}
 		names[u.Cid], uploaded[u.Cid] = u.Name, u.Uploaded
 	}

@@ -1,6 +1,6 @@
 // Package publicnet keeps the node of a member in the public IPFS network, even when the
 // bootstrappers are gone. All members share the addresses of public nodes that each of them has
-// met.
+// met. [Monitor] shows whether that network finds the cluster's content.
 package publicnet
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -46,7 +46,7 @@ type Options struct {
 // Serve keeps the node connected until ctx ends.
 func Serve(ctx context.Context, o Options) error {
 	var due time.Time
-	for pause.For(ctx, o.Look) {
+	for syncs.Sleep(ctx, o.Look) {
 		known, some := ipfs.PublicPeers(o.Node, remembered)
 		var err error
 		switch {

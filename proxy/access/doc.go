@@ -1,13 +1,11 @@
-// Package access authorizes requests to the private APIs. A table lists the scope that each route
-// and command needs. Credentials are replicated values, so all peers share them.
+// Package access describes the routes of the private APIs: the scopes that each one needs, whether
+// it is audited, and which web pages may call it.
 //
-// Promise: once a credential exists, every request needs one with the right scope. Once a
-// revocation is acknowledged, all peers refuse the credential and soon cancel its running requests.
-// Endless requests, such as streams, are also cancelled when it expires. No secret is stored,
-// logged or passed to a handler. Pins count toward their account's quota.
+// Promise: a route without a row needs the scope admin, and a peer with such a route does not
+// start.
 //
-// Not promised: other running requests may outlive the expiry of their credential.
+// Not promised: enforcement. The guard in feature/accounts identifies callers and applies the rows.
 //
-// Start reading at [Guard.Wrap]. [Registry] explains how a check sees every revocation without a
-// round trip.
+// Start reading at [Route], then at table.go, which has the rows of the core. Each feature brings
+// its own. origin.go protects the APIs from the pages of other websites.
 package access

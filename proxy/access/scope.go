@@ -3,11 +3,8 @@ package access
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
-
-	"github.com/underlay/underlay/internal/label"
 )
 
 // Scopes is a set of scopes, which a credential has or a request needs.
@@ -22,16 +19,18 @@ const (
 	Add
 	// Admin allows everything.
 	Admin
+	// Public is no scope of a credential. A route that needs it is open to everybody.
+	Public
 )
 
-// scopeNames returns the names in the order of the bits.
-func scopeNames() []string { return []string{"read", "pin", "add", "admin"} }
+// ScopeNames returns the names of the scopes of credentials, in the order of the bits.
+func ScopeNames() []string { return []string{"read", "pin", "add", "admin"} }
 
-// allows reports whether s includes all scopes of need.
-func (s Scopes) allows(need Scopes) bool { return need&^s.full() == 0 }
+// Allows reports whether s includes all scopes of need.
+func (s Scopes) Allows(need Scopes) bool { return need&^s.Full() == 0 }
 
-// full returns s with all the scopes it implies.
-func (s Scopes) full() Scopes {
+// Full returns s with all the scopes it implies.
+func (s Scopes) Full() Scopes {
 	switch {
 	case s&Admin != 0:
 		return Read | Pin | Add | Admin
@@ -41,10 +40,10 @@ func (s Scopes) full() Scopes {
 	return s
 }
 
-// names returns the names of the scopes.
-func (s Scopes) names() []string {
+// Names returns the names of the scopes.
+func (s Scopes) Names() []string {
 	names := []string{}
-	for i, name := range scopeNames() {
+	for i, name := range ScopeNames() {
 		if s&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -53,10 +52,10 @@ func (s Scopes) names() []string {
 }
 
 // String implements fmt.Stringer.
-func (s Scopes) String() string { return strings.Join(s.names(), " and ") }
+func (s Scopes) String() string { return strings.Join(s.Names(), " and ") }
 
 // MarshalJSON implements json.Marshaler. The form is a list of names.
-func (s Scopes) MarshalJSON() ([]byte, error) { return json.Marshal(s.names()) }
+func (s Scopes) MarshalJSON() ([]byte, error) { return json.Marshal(s.Names()) }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (s *Scopes) UnmarshalJSON(raw []byte) error {
@@ -73,57 +72,11 @@ func (s *Scopes) UnmarshalJSON(raw []byte) error {
 func ParseScopes(names []string) (Scopes, error) {
 	var set Scopes
 	for _, name := range names {
-		bit := slices.Index(scopeNames(), name)
+		bit := slices.Index(ScopeNames(), name)
 		if bit < 0 {
-			return 0, fmt.Errorf("scopes: %q is not one of %s", name, strings.Join(scopeNames(), ", "))
+			return 0, fmt.Errorf("scopes: %q is not one of %s", name, strings.Join(ScopeNames(), ", "))
 		}
 		set |= 1 << bit
 	}
 	return set, nil
-}
-
-// publishScope, followed by a label, only allows publishing versions of that name. Such a
-// credential is stored without scopes, so members of an earlier release allow it nothing.
-const publishScope = "publish:"
-
-// setScopes replaces the scopes of a credential.
-func (c *credential) setScopes(names []string) (err error) {
-	if !slices.ContainsFunc(names, func(s string) bool { return strings.HasPrefix(s, publishScope) }) {
-		c.Publishes = ""
-		c.Scopes, err = ParseScopes(names)
-		return err
-	}
-	c.Scopes, c.Publishes = 0, strings.TrimPrefix(names[0], publishScope)
-	if len(names) > 1 || c.Publishes == "" || c.Publishes != label.Of(c.Publishes) {
-		return fmt.Errorf("scopes: %sNAME must be the only scope, with a label such as price-list",
-			publishScope)
-	}
-	return nil
-}
-
-// scopeNames is the reverse of setScopes.
-func (c *credential) scopeNames() []string {
-	if c.Publishes != "" {
-		return []string{publishScope + c.Publishes}
-	}
-	return c.Scopes.names()
-}
-
-// admitPublisher authorizes a request with the scope publish:NAME. It makes an upload's pin expire
-// after an hour, so that only the name retains content.
-func admitPublisher(r *http.Request, who Identity) *refusal {
-	name := who.credential.Publishes
-	switch r.Method + " " + r.URL.Path {
-	case "POST /add":
-		query := r.URL.Query()
-		for _, option := range []string{"expire-at", "pin-update", "shard"} {
-			query.Del(option)
-		}
-		query.Set("expire-in", "1h")
-		r.URL.RawQuery = query.Encode()
-	case "GET /names/" + name, "POST /names/" + name, "GET /access/self":
-	default:
-		return refuse(http.StatusForbidden, "%s may only publish the name %s", who, name)
-	}
-	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 )
 
 func TestDecodeJSON(t *testing.T) {
@@ -34,7 +34,7 @@ func TestDecodeJSON(t *testing.T) {
 			t.Errorf("%q: error %v, want 400 and %q", text, err, want)
 		}
 	}
-	if err := CheckFields([]byte(`{"nmae":1,"colour":2}`), &body{}, suggest.Misspelled); err != nil {
+	if err := CheckFields([]byte(`{"nmae":1,"colour":2}`), &body{}, human.Misspelled); err != nil {
 		t.Errorf("names that are not misspellings: %v", err)
 	}
 }

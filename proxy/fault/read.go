@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -47,7 +47,7 @@ func CheckURL(r *http.Request, repeatable ...string) error {
 func CheckNames(r *http.Request, known []string) error {
 	query := r.URL.Query()
 	for name := range query {
-		if meant := suggest.Misspelled(name, known); meant != "" && !query.Has(meant) {
+		if meant := human.Misspelled(name, known); meant != "" && !query.Has(meant) {
 			return Errorf(http.StatusBadRequest, "unknown parameter %q: did you mean %s?", name, meant)
 		}
 	}
@@ -74,7 +74,7 @@ func DecodeJSON(data []byte, into any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil {
-		if unknown := CheckFields(text, into, suggest.Closest); unknown != nil {
+		if unknown := CheckFields(text, into, human.Closest); unknown != nil {
 			err = unknown
 		}
 		return With(http.StatusBadRequest, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -19,7 +20,7 @@ const Header = "X-Underlay-Peer"
 // Addressed routes a request to the peer that it names: to Alone if that is this peer, and
 // otherwise over the network. Cluster serves requests that name no peer. Create it with [Address].
 type Addressed struct {
-	Peers
+	link.Members
 	Alone   http.Handler // responds for this peer's own node
 	Cluster http.Handler // responds for the whole cluster
 	named   func(*http.Request) string
@@ -30,9 +31,9 @@ type Addressed struct {
 func Named(r *http.Request) string { return r.Header.Get(Header) }
 
 // Address makes an Addressed. named returns the peer that a request names, as [Named] does.
-func Address(peers Peers, named func(*http.Request) string, alone, cluster http.Handler,
+func Address(peers link.Members, named func(*http.Request) string, alone, cluster http.Handler,
 	logger *slog.Logger) *Addressed {
-	a := &Addressed{Peers: peers, named: named, Cluster: answering(peers.ID(), cluster),
+	a := &Addressed{Members: peers, named: named, Cluster: answering(peers.ID(), cluster),
 		Alone: answering(peers.ID(), alone)}
 	a.forward = &httputil.ReverseProxy{
 		Transport:     peers.Transport(),
@@ -64,16 +65,16 @@ func (a *Addressed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.Cluster.ServeHTTP(w, r)
 		return
 	}
-	id, err := Find(r.Context(), a.Peers, name)
+	id, err := Find(r.Context(), a.Members, name)
 	switch {
 	case err != nil:
-		w.Header().Set(Header, a.Peers.ID().String())
+		w.Header().Set(Header, a.Members.ID().String())
 		status := fault.Status(err)
 		if status != http.StatusBadRequest {
 			status = http.StatusServiceUnavailable
 		}
 		fault.WriteKubo(w, status, err)
-	case id == a.Peers.ID():
+	case id == a.Members.ID():
 		a.Alone.ServeHTTP(w, r)
 	default:
 		a.Send(id, w, r)
@@ -90,7 +91,7 @@ func (a *Addressed) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
 }
 
 // Find returns the member with the given ID or name.
-func Find(ctx context.Context, peers Peers, name string) (peer.ID, error) {
+func Find(ctx context.Context, peers link.Members, name string) (peer.ID, error) {
 	names, err := peers.Names(ctx)
 	if err != nil {
 		return "", fmt.Errorf("look for peer %q: %w", name, err)

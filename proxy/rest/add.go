@@ -22,7 +22,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
-	"github.com/underlay/underlay/proxy/pinopts"
 	"github.com/underlay/underlay/proxy/upload"
 )
 
@@ -121,14 +120,14 @@ func (b *trackedBody) Read(p []byte) (int, error) {
 
 // addParams parses and checks the options of an upload. Expiry times are relative to now.
 func addParams(q url.Values, now time.Time) (api.AddParams, error) {
-	if err := pinopts.NormalizeExpiry(q, now); err != nil {
+	if err := NormalizeExpiry(q, now); err != nil {
 		return api.AddParams{}, err
 	}
 	p, err := api.AddParamsFromQuery(q)
 	if err != nil {
 		return p, fault.With(http.StatusBadRequest, err)
 	}
-	if err := pinopts.Check(q, p.PinOptions); err != nil {
+	if err := CheckPinOptions(q, p.PinOptions); err != nil {
 		return p, fault.With(http.StatusBadRequest, err)
 	}
 	if p.NoCopy {
@@ -167,7 +166,7 @@ func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 type Adder struct{ cluster Cluster }
 
 // NewAdder returns an adder. It only uses the option Cluster.
-func NewAdder(o Options) *Adder { return &Adder{o.Cluster} }
+func NewAdder(c Cluster) *Adder { return &Adder{c} }
 
 // Add adds the files of a form. The options are the parameters of POST /add, but an unnamed pin is
 // named after its file or folder. Add calls stored for each stored file and folder. They are pinned

@@ -12,8 +12,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/backup"
-	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
 )
@@ -64,14 +63,14 @@ func (a *handlers) restore(r *http.Request) (any, error) {
 	if err = errors.Join(err, onlyErr); err != nil {
 		return nil, err
 	}
-	job := restoreJob{pinset: a.Cluster, force: force, pinsOnly: pinsOnly}
+	job := restoreJob{pinset: a.Cluster, force: force, pinsOnly: pinsOnly, filter: a.RestoreFilter}
 	defer job.file.Close()
 	if err := job.receive(r.Body); err != nil {
 		return nil, err
 	}
 	err = job.run(r.Context())
-	if err == nil && a.Buckets != nil {
-		err = a.Buckets.Recount(r.Context())
+	if err == nil && a.Restored != nil {
+		err = a.Restored(r.Context())
 	}
 	if err != nil && job.done != (wire.Restored{}) {
 		err = fmt.Errorf("restored %d of %d pins; repeating is safe: %w", job.done.Pins,
@@ -84,6 +83,7 @@ func (a *handlers) restore(r *http.Request) (any, error) {
 type restoreJob struct {
 	pinset          Cluster
 	force, pinsOnly bool
+	filter          func(existing []string, force bool) func(key string) bool
 
 	file    upload.Backlog
 	summary backup.Summary
@@ -206,7 +206,7 @@ func (j *restoreJob) flush(ctx context.Context) error {
 }
 
 // values replaces the shared values with those in the backup. Accounts and credentials are only
-// added; see access.RestoreFilter.
+// added; see accounts.RestoreFilter.
 func (j *restoreJob) values(ctx context.Context) error {
 	if ours, err := j.pinset.Accept(ctx, j.summary.Seal); err != nil {
 		return err
@@ -236,7 +236,7 @@ func (j *restoreJob) values(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	restores := access.RestoreFilter(credentials, j.force)
+	restores := j.filter(credentials, j.force)
 	batch, size := make(map[string][]byte), 0
 	commit := func() error {
 		n := min(len(gone), restoreBatch)

@@ -16,10 +16,9 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
-	"github.com/underlay/underlay/proxy/pinopts"
 )
 
 const (
@@ -54,7 +53,7 @@ func (c *givenCID) UnmarshalJSON(raw []byte) error {
 	if err := json.Unmarshal(raw, &text); err != nil {
 		return err
 	}
-	found, err := pasted.CID(text)
+	found, err := parse.CID(text)
 	c.Cid = api.NewCid(found)
 	return err
 }
@@ -204,7 +203,7 @@ func parseBulk(line []byte) (bulkChange, error) {
 		return change, fmt.Errorf("op %q is neither pin nor unpin", change.Op)
 	}
 	change.PinOptions.Mode = api.PinModeFromString(change.Mode)
-	return change, pinopts.Check(url.Values{"mode": {change.Mode}}, change.PinOptions)
+	return change, CheckPinOptions(url.Values{"mode": {change.Mode}}, change.PinOptions)
 }
 
 // readBulk calls take with each batch, until that returns false. A batch ends when it is full or

@@ -10,9 +10,9 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/backup"
-	"github.com/underlay/underlay/internal/pinstatus"
-	"github.com/underlay/underlay/proxy/pinquery"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // Cluster is the cluster peer, with the types of IPFS Cluster. peer.API implements it, mostly by
@@ -33,7 +33,7 @@ type Cluster interface {
 	PeerRemove(ctx context.Context, pid peer.ID, force bool) error
 	RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []string, err error)
 
-	pinquery.Source
+	pins.Scanner
 	PinGet(ctx context.Context, c api.Cid) (api.Pin, error)
 	Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
 	Pin(ctx context.Context, c api.Cid, o api.PinOptions) (api.Pin, error)

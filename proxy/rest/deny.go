@@ -28,7 +28,7 @@ func (a *handlers) denied(r *http.Request) (any, error) {
 		return nil, err
 	}
 	shown := append([]wire.DenyRule{}, rules...)
-	if !access.IdentityOf(r.Context()).May(r.URL.Path, access.Admin) {
+	if !access.CallerOf(r.Context()).May(r.URL.Path, access.Admin) {
 		for i := range shown {
 			shown[i].Reason = ""
 		}
@@ -43,7 +43,7 @@ func (a *handlers) deny(r *http.Request) (any, error) {
 	}
 	return a.Denylist.Add(r.Context(), wire.DenyRule{
 		Rule: body.Rule, Status: body.Status, Reason: body.Reason,
-		By: access.IdentityOf(r.Context()).String(), At: time.Now().UTC().Truncate(time.Millisecond),
+		By: access.CallerOf(r.Context()).String(), At: time.Now().UTC().Truncate(time.Millisecond),
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/denylist"
+	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 

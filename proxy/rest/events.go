@@ -163,7 +163,7 @@ type Audit interface {
 // audit writes the selected entries as lines of JSON, oldest first.
 func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 	noPins, err := boolParam(r, "no-pins")
-	limit, limitErr := limitParam(r, 1000, wire.MaxAuditEntries)
+	limit, limitErr := LimitParam(r, 1000, wire.MaxAuditEntries)
 	if err = cmp.Or(err, limitErr); err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/proxy/fault"
-	"github.com/underlay/underlay/proxy/pinopts"
 )
 
 // FuzzRequest checks that invalid parameters and lines get the status 400, and that accepted ones
@@ -51,11 +50,11 @@ func checkParams(t *testing.T, raw string) {
 		return err != nil
 	}
 	if s, _, err := parseSelection(r); !refused("selection", err) &&
-		(s.Limit < 0 || s.Limit > maxLimit) {
+		(s.Limit < 0 || s.Limit > MaxLimit) {
 		t.Errorf("limit %d of %q", s.Limit, raw)
 	}
-	if o, err := pinopts.Parse(q, time.Now()); !refused("options", err) {
-		if pinopts.CheckReplication(o.ReplicationFactorMin, o.ReplicationFactorMax) != nil ||
+	if o, err := ParsePinOptions(q, time.Now()); !refused("options", err) {
+		if CheckReplication(o.ReplicationFactorMin, o.ReplicationFactorMax) != nil ||
 			!o.ExpireAt.IsZero() && o.ExpireAt.Before(time.Now().Add(-time.Minute)) {
 			t.Errorf("%q gives the options %+v", raw, o)
 		}

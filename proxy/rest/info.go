@@ -4,16 +4,17 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"log/slog"
 	"net/http"
 
-	"github.com/gorilla/mux"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
-	"github.com/underlay/underlay/proxy/overview"
 )
 
 // maxBody is the limit of a JSON body, in bytes.
@@ -44,11 +45,17 @@ func (a *handlers) health(w http.ResponseWriter, r *http.Request) error {
 	return writeEmpty(w)
 }
 
-// addressed forwards a request that names another peer to that peer.
+// addressed is Addressed for this API's own routes.
 func (a *handlers) addressed(here fault.Handler) fault.Handler {
+	return Addressed(a.Peers, a.Logger, here)
+}
+
+// Addressed forwards a request that names another peer to that peer, and passes others to here. The
+// route must be marked as Forwarded.
+func Addressed(members link.Members, logger *slog.Logger, here fault.Handler) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		answer := a.answer(here)
-		member.Address(a.Peers, member.Named, answer, answer, a.Logger).ServeHTTP(w, r)
+		local := answer(logger, here)
+		member.Address(members, member.Named, local, local, logger).ServeHTTP(w, r)
 		return nil
 	}
 }
@@ -75,7 +82,7 @@ func (a *handlers) bandwidth(*http.Request) (any, error) {
 }
 
 func (a *handlers) metrics(r *http.Request) (any, error) {
-	return a.Cluster.LatestMetrics(r.Context(), mux.Vars(r)["name"]), nil
+	return a.Cluster.LatestMetrics(r.Context(), r.PathValue("name")), nil
 }
 
 func (a *handlers) metricNames(r *http.Request) (any, error) {
@@ -99,7 +106,7 @@ func (a *handlers) peerAdd(r *http.Request) (any, error) {
 }
 
 func (a *handlers) peerRemove(r *http.Request) error {
-	pid, err := peer.Decode(mux.Vars(r)["peer"])
+	pid, err := peer.Decode(r.PathValue("peer"))
 	if err != nil {
 		return badRequest("error decoding Peer ID: %w", err)
 	}

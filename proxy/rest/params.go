@@ -5,11 +5,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gorilla/mux"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/path"
 
-	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -32,12 +31,12 @@ func parameters() []string {
 }
 
 func cidParam(r *http.Request) (api.Cid, error) {
-	text := mux.Vars(r)["hash"]
+	text := r.PathValue("hash")
 	c, err := api.DecodeCid(text)
 	if err == nil {
 		return c, nil
 	}
-	if found, pastedErr := pasted.CID(text); pastedErr == nil {
+	if found, pastedErr := parse.CID(text); pastedErr == nil {
 		return api.NewCid(found), nil
 	}
 	return api.CidUndef, badRequest("error decoding Cid: %w", err)
@@ -45,8 +44,8 @@ func cidParam(r *http.Request) (api.Cid, error) {
 
 // pathParam returns the IPFS path of a request, such as /ipfs/CID/a/b.
 func pathParam(r *http.Request) (string, error) {
-	vars := mux.Vars(r)
-	p, err := path.NewPath("/" + vars["keyType"] + "/" + strings.TrimSuffix(vars["path"], "/"))
+	below := strings.TrimSuffix(r.PathValue("path"), "/")
+	p, err := path.NewPath("/" + r.PathValue("keyType") + "/" + below)
 	if err != nil {
 		return "", badRequest("error parsing path: %w", err)
 	}
@@ -69,8 +68,8 @@ func boolParam(r *http.Request, name string) (bool, error) {
 	return b, nil
 }
 
-// limitParam reads the parameter limit, which has a default and a maximum.
-func limitParam(r *http.Request, fallback, most int) (int, error) {
+// LimitParam reads the parameter limit, which has a default and a maximum.
+func LimitParam(r *http.Request, fallback, most int) (int, error) {
 	text := r.URL.Query().Get("limit")
 	if text == "" {
 		return fallback, nil
@@ -115,7 +114,7 @@ func statuses(s string) (api.TrackerStatus, error) {
 func cids(s string) ([]api.Cid, error) {
 	var cids []api.Cid
 	for f := range strings.SplitSeq(s, ",") {
-		c, err := pasted.CID(f)
+		c, err := parse.CID(f)
 		if err != nil {
 			return nil, badRequest("parameter cids invalid: %w", err)
 		}

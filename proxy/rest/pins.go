@@ -10,13 +10,12 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/proxy/pinopts"
-	"github.com/underlay/underlay/proxy/pinquery"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // pin returns when the pin is committed. Its holders fetch the content afterwards.
 func (a *handlers) pin(r *http.Request, c api.Cid) (any, error) {
-	o, err := pinopts.Parse(r.URL.Query(), a.Cluster.Now())
+	o, err := ParsePinOptions(r.URL.Query(), a.Cluster.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +23,7 @@ func (a *handlers) pin(r *http.Request, c api.Cid) (any, error) {
 }
 
 func (a *handlers) pinPath(r *http.Request, p string) (any, error) {
-	o, err := pinopts.Parse(r.URL.Query(), a.Cluster.Now())
+	o, err := ParsePinOptions(r.URL.Query(), a.Cluster.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +49,7 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	}
 	q.Keep = func(pin api.Pin) bool { return pin.Type&filter != 0 }
 	if !all {
-		return writeSelected(a, w, r, q, pinquery.Pins)
+		return writeSelected(a, w, r, q, pins.Unchanged)
 	}
 	// A single scan returns a consistent snapshot of the pinset.
 	return writeStream(a, w, r, func(ctx context.Context, emit func(api.Pin) error) error {
@@ -74,8 +73,8 @@ func (a *handlers) claims(r *http.Request, c api.Cid) (any, error) {
 	return shown, err
 }
 
-// Found shows whether the public network finds content.
-type Found interface {
+// Announcements shows whether the public network finds content.
+type Announcements interface {
 	// Announcements returns the last announcement of a pin by each announcing member.
 	Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error)
 	// Check looks up a CID or name as an outside node would.
@@ -87,25 +86,25 @@ func (a *handlers) announcements(r *http.Request, c api.Cid) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.Found.Announcements(r.Context(), pin.Cid)
+	return a.Announcements.Announcements(r.Context(), pin.Cid)
 }
 
 func (a *handlers) checkFound(r *http.Request) (any, error) {
-	return a.Found.Check(r.Context(), r.URL.Query().Get("name"))
+	return a.Announcements.Check(r.Context(), r.URL.Query().Get("name"))
 }
 
 const (
-	// maxLimit is the largest page of a listing.
-	maxLimit = 10000
+	// MaxLimit is the largest page of a listing.
+	MaxLimit = 10000
 	// nextHeader is the cursor of the next page, for the parameter after. The last page has none.
 	nextHeader = "X-Underlay-Next"
 )
 
 // parseSelection parses the parameters name-prefix, meta-KEY, limit and after. all reports that the
 // request has none of them.
-func parseSelection(r *http.Request) (q pinquery.Query, all bool, err error) {
+func parseSelection(r *http.Request) (q pins.Query, all bool, err error) {
 	params := r.URL.Query()
-	q = pinquery.Query{NamePrefix: params.Get("name-prefix"), After: params.Get("after"),
+	q = pins.Query{NamePrefix: params.Get("name-prefix"), After: params.Get("after"),
 		Meta: make(map[string]string)}
 	for name, values := range params {
 		if key, ok := strings.CutPrefix(name, "meta-"); ok && key == "" {
@@ -114,22 +113,22 @@ func parseSelection(r *http.Request) (q pinquery.Query, all bool, err error) {
 			q.Meta[key] = values[0]
 		}
 	}
-	q.Limit, err = limitParam(r, 0, maxLimit)
+	q.Limit, err = LimitParam(r, 0, MaxLimit)
 	return q, q.NamePrefix+q.After == "" && len(q.Meta)+q.Limit == 0, err
 }
 
 // writeSelected streams the results for the selected pins. A page is collected first, because the
 // cursor of the next one is a header.
-func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q pinquery.Query,
+func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q pins.Query,
 	convert func(context.Context, []api.Pin) ([]*T, error)) error {
 	if q.Limit == 0 {
 		return writeStream(a, w, r, func(ctx context.Context, emit func(T) error) error {
-			_, err := pinquery.Each(ctx, a.Cluster, q, convert, emit)
+			_, err := pins.EachMatch(ctx, a.Cluster, q, convert, emit)
 			return err
 		})
 	}
 	var page []T
-	span, err := pinquery.Each(r.Context(), a.Cluster, q, convert, func(item T) error {
+	span, err := pins.EachMatch(r.Context(), a.Cluster, q, convert, func(item T) error {
 		page = append(page, item)
 		return nil
 	})

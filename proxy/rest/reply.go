@@ -6,22 +6,22 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/underlay/underlay/internal/deliver"
-	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // buffer is the number of items that may wait for a slow client.
 const buffer = 1024
 
-// returns makes the handler of a route that returns one JSON value.
-func returns(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
+// Returns makes the handler of a route that returns one JSON value.
+func Returns(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
 
-// withParam is like returns, for a route with one parameter, which read parses.
-func withParam[T any](read func(*http.Request) (T, error),
+// WithParam is like returns, for a route with one parameter, which read parses.
+func WithParam[T any](read func(*http.Request) (T, error),
 	call func(*http.Request, T) (any, error)) fault.Handler {
-	return returns(func(r *http.Request) (any, error) {
+	return Returns(func(r *http.Request) (any, error) {
 		param, err := read(r)
 		if err != nil {
 			return nil, err
@@ -30,8 +30,8 @@ func withParam[T any](read func(*http.Request) (T, error),
 	})
 }
 
-// noContent makes the handler of a route that returns nothing.
-func noContent(do func(*http.Request) error) fault.Handler {
+// NoContent makes the handler of a route that returns nothing.
+func NoContent(do func(*http.Request) error) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := do(r); err != nil {
 			return err
@@ -80,7 +80,7 @@ func start[T any](ctx context.Context, size int, produce producer[T]) *stream[T]
 	go func() {
 		defer close(s.items)
 		s.err = request.Run(ctx, func() error {
-			return produce(ctx, func(item T) error { return deliver.To(ctx, s.items, item) })
+			return produce(ctx, func(item T) error { return syncs.Send(ctx, s.items, item) })
 		})
 	}()
 	return s

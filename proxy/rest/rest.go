@@ -22,29 +22,31 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/proxy/buckets"
-	"github.com/underlay/underlay/proxy/consistency"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/overview"
+	"github.com/underlay/underlay/proxy"
+	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
-	"github.com/underlay/underlay/proxy/origin"
-	"github.com/underlay/underlay/proxy/overview"
 	"github.com/underlay/underlay/proxy/upload"
 )
 
 // Options configure the REST API. All fields are required unless noted.
 type Options struct {
-	Cluster  Cluster
-	Events   Events
-	Ending   context.Context // ends all event streams
-	Overview *overview.Collector
-	Found    Found
-	Moves    Moves
-	Links    *member.Survey[wire.Links]
-	Denylist Denylist
-	Names    Names
-	Audit    Audit
-	Buckets  *buckets.Store // nil only where its routes are not used
-	Peers    member.Peers
+	Cluster       Cluster
+	Events        Events
+	Ending        context.Context // ends all event streams
+	Overview      *overview.Collector
+	Announcements Announcements
+	Links         *link.Survey[wire.Links]
+	Denylist      Denylist
+	Audit         Audit
+	Peers         link.Members
+	// Routes are those of the features, with path parameters as in http.ServeMux.
+	Routes []access.Route
+	// RestoreFilter and Restored are for restores; Restored may be nil.
+	RestoreFilter func(existing []string, force bool) func(key string) bool
+	Restored      func(context.Context) error
 	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
@@ -72,102 +74,98 @@ func New(o Options) http.Handler {
 	}
 	a := &handlers{Options: o}
 	router := mux.NewRouter()
-	for _, r := range a.routes() {
-		router.Methods(r.method).Path(r.pattern).Handler(a.answer(r.handle))
+	for _, route := range append(a.routes(), o.Routes...) {
+		if route.Handle != nil {
+			method, path, _ := strings.Cut(route.Pattern, " ")
+			router.Methods(method).Path(path).Handler(withPathValues(a.answer(route.Handle)))
+		}
 	}
 	unrouted := a.answer(unrouted(router))
 	router.NotFoundHandler, router.MethodNotAllowedHandler = unrouted, unrouted
-	return origin.WithCORS(o.HTTPHeaders, cors.Options{
+	return access.WithCORS(o.HTTPHeaders, cors.Options{
 		ExposedHeaders: []string{"Content-Type", "X-Stream-Output", "X-Chunked-Output",
 			"X-Content-Length"},
-	}, a.check(consistency.With(withoutSlash(router))))
+	}, a.check(proxy.WithConsistency(withoutSlash(router))))
 }
 
 // handlers implements the routes.
 type handlers struct{ Options }
 
-type route struct {
-	method, pattern string
-	handle          fault.Handler
+// withPathValues makes the parameters of the router's pattern available as r.PathValue.
+func withPathValues(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for name, value := range mux.Vars(r) {
+			r.SetPathValue(name, value)
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // answer adapts handle to http.Handler. It logs each error and sends it with its status.
-func (a *handlers) answer(handle fault.Handler) http.Handler {
+func (a *handlers) answer(handle fault.Handler) http.Handler { return answer(a.Logger, handle) }
+
+func answer(logger *slog.Logger, handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
-			fault.WriteREST(w, fault.Log(a.Logger, "REST request failed", r, err), err)
+			fault.WriteREST(w, fault.Log(logger, "REST request failed", r, err), err)
 		}
 	})
 }
 
-// Routes returns the method and pattern of every route.
-func Routes() (routes []string) {
-	for _, r := range (&handlers{}).routes() {
-		routes = append(routes, r.method+" "+r.pattern)
+// Routes returns the core's routes, without handlers. Their rows are in proxy/access/table.go.
+func Routes() []access.Route {
+	routes := new(handlers).routes()
+	for i := range routes {
+		routes[i].Handle = nil
 	}
 	return routes
 }
 
 // routes returns the table of routes. The first match wins, and {hash} also matches "recover" and
 // "rebalance".
-func (a *handlers) routes() []route {
+func (a *handlers) routes() []access.Route {
 	const byPath = "/pins/{keyType:ipfs|ipns|ipld}/{path:.*}"
-	return []route{
-		{"GET", "/id", returns(a.id)},
-		{"GET", "/version", returns(a.version)},
-		{"GET", "/peers", a.peers},
-		{"POST", "/peers", returns(a.peerAdd)},
-		{"DELETE", "/peers/{peer}", noContent(a.peerRemove)},
-		{"POST", "/add", a.add},
-		{"GET", "/allocations", a.allocations},
-		{"GET", "/allocations/{hash}", withParam(cidParam, a.allocation)},
-		{"GET", "/pins", a.statusAll},
-		{"POST", "/pins", a.bulk},
-		{"POST", "/pins/{hash}/recover", withParam(cidParam, a.recoverOne)},
-		{"POST", "/pins/recover", a.recoverAll},
-		{"POST", "/pins/rebalance", a.rebalance},
-		{"GET", "/pins/{hash}", withParam(cidParam, a.status)},
-		{"GET", "/pins/{hash}/claims", withParam(cidParam, a.claims)},
-		{"GET", "/pins/{hash}/announcements", withParam(cidParam, a.announcements)},
-		{"GET", "/check", returns(a.checkFound)},
-		{"POST", "/pins/{hash}", withParam(cidParam, a.pin)},
-		{"POST", byPath, withParam(pathParam, a.pinPath)},
-		{"DELETE", "/pins/{hash}", withParam(cidParam, a.unpin)},
-		{"DELETE", byPath, withParam(pathParam, a.unpinPath)},
-		{"GET", "/moves", returns(a.moves)},
-		{"POST", "/moves", returns(a.startMove)},
-		{"GET", "/moves/{id}", returns(a.move)},
-		{"DELETE", "/moves/{id}", returns(a.stopMove)},
-		{"GET", "/moves/{id}/problems", a.moveProblems},
-		{"GET", "/backup", a.backup},
-		{"POST", "/restore", returns(a.restore)},
-		{"POST", "/ipfs/gc", withParam(local, a.repoGC)},
-		{"POST", member.VerifyPath, a.addressed(a.verify)},
-		{"GET", "/events", a.events},
-		{"GET", "/overview", returns(a.overview)},
-		{"GET", "/health", a.health},
-		{"GET", "/health/alerts", returns(a.alerts)},
-		{"GET", "/health/bandwidth", returns(a.bandwidth)},
-		{"GET", "/health/graph", returns(a.graph)},
-		{"GET", member.ConsensusPath, a.addressed(returns(a.consensus))},
-		{"GET", "/monitor/metrics", returns(a.metricNames)},
-		{"GET", "/monitor/metrics/{name}", returns(a.metrics)},
-		{"GET", "/buckets", returns(a.buckets)},
-		{"GET", "/buckets/{name}", withParam(a.bucketParam, countBucket)},
-		{"POST", "/buckets/{name}/snapshot", withParam(a.bucketParam, snapshotBucket)},
-		{"POST", "/buckets/{name}/give", withParam(a.bucketParam, giveBucket)},
-		{"GET", "/deny", returns(a.denied)},
-		{"POST", "/deny", fault.JSON(http.StatusCreated, a.deny)},
-		{"DELETE", "/deny", noContent(a.allow)},
-		{"GET", "/audit", a.audit},
-		{"GET", "/names", returns(a.names)},
-		{"GET", "/names/{name}", returns(a.name)},
-		{"GET", "/names/{name}/history", returns(a.nameHistory)},
-		{"GET", "/names/{name}/domains", returns(a.nameDomains)},
-		{"GET", "/history/names", returns(a.nameHistory)},
-		{"POST", "/names/{name}", returns(a.changeName)},
-		{"DELETE", "/names/{name}", noContent(a.removeName)},
-		{"POST", "/secret", returns(a.rotateSecret)},
+	return []access.Route{
+		{Pattern: "GET /id", Handle: Returns(a.id)},
+		{Pattern: "GET /version", Handle: Returns(a.version)},
+		{Pattern: "GET /peers", Handle: a.peers},
+		{Pattern: "POST /peers", Handle: Returns(a.peerAdd)},
+		{Pattern: "DELETE /peers/{peer}", Handle: NoContent(a.peerRemove)},
+		{Pattern: "POST /add", Handle: a.add},
+		{Pattern: "GET /allocations", Handle: a.allocations},
+		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, a.allocation)},
+		{Pattern: "GET /pins", Handle: a.statusAll},
+		{Pattern: "POST /pins", Handle: a.bulk},
+		{Pattern: "POST /pins/{hash}/recover", Handle: WithParam(cidParam, a.recoverOne)},
+		{Pattern: "POST /pins/recover", Handle: a.recoverAll},
+		{Pattern: "POST /pins/rebalance", Handle: a.rebalance},
+		{Pattern: "GET /pins/{hash}", Handle: WithParam(cidParam, a.status)},
+		{Pattern: "GET /pins/{hash}/claims", Handle: WithParam(cidParam, a.claims)},
+		{Pattern: "GET /pins/{hash}/announcements", Handle: WithParam(cidParam, a.announcements)},
+		{Pattern: "GET /check", Handle: Returns(a.checkFound)},
+		{Pattern: "POST /pins/{hash}", Handle: WithParam(cidParam, a.pin)},
+		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, a.pinPath)},
+		{Pattern: "DELETE /pins/{hash}", Handle: WithParam(cidParam, a.unpin)},
+		{Pattern: "DELETE " + byPath, Handle: WithParam(pathParam, a.unpinPath)},
+		{Pattern: "GET /backup", Handle: a.backup},
+		{Pattern: "POST /restore", Handle: Returns(a.restore)},
+		{Pattern: "POST /ipfs/gc", Handle: WithParam(local, a.repoGC)},
+		{Pattern: "POST " + member.VerifyPath, Handle: a.addressed(a.verify), Forwarded: true},
+		{Pattern: "GET /events", Handle: a.events},
+		{Pattern: "GET /overview", Handle: Returns(a.overview)},
+		{Pattern: "GET /health", Handle: a.health},
+		{Pattern: "GET /health/alerts", Handle: Returns(a.alerts)},
+		{Pattern: "GET /health/bandwidth", Handle: Returns(a.bandwidth)},
+		{Pattern: "GET /health/graph", Handle: Returns(a.graph)},
+		{Pattern: "GET " + member.ConsensusPath, Handle: a.addressed(Returns(a.consensus)),
+			Forwarded: true},
+		{Pattern: "GET /monitor/metrics", Handle: Returns(a.metricNames)},
+		{Pattern: "GET /monitor/metrics/{name}", Handle: Returns(a.metrics)},
+		{Pattern: "GET /deny", Handle: Returns(a.denied)},
+		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, a.deny)},
+		{Pattern: "DELETE /deny", Handle: NoContent(a.allow)},
+		{Pattern: "GET /audit", Handle: a.audit},
+		{Pattern: "POST /secret", Handle: Returns(a.rotateSecret)},
 	}
 }
 
@@ -195,7 +193,7 @@ func unrouted(router *mux.Router) fault.Handler {
 // the response to a write from such a page.
 func (a *handlers) check(next http.Handler) http.Handler {
 	return a.answer(func(w http.ResponseWriter, r *http.Request) error {
-		if err := origin.Check(r); err != nil {
+		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}
 		if err := cmp.Or(fault.CheckURL(r), fault.CheckNames(r, parameters())); err != nil {

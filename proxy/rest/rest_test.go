@@ -6,12 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/path/resolver"
@@ -304,43 +302,6 @@ func TestRESTRouting(t *testing.T) {
 	}
 	if got := ask(t, "PUT", s.URL+"/pins/"+cid1, ""); got.Header.Get("Allow") != "GET, POST, DELETE" {
 		t.Errorf("Allow is %q", got.Header.Get("Allow"))
-	}
-}
-
-// docs/reference/openapi.yaml describes exactly the routes that IPFS Cluster does not have.
-func TestRoutesAreDescribed(t *testing.T) {
-	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	stock := []string{
-		"GET /id", "GET /version", "GET /peers", "POST /peers", "DELETE /peers/{peer}", "POST /add",
-		"GET /allocations/{hash}", "POST /pins/{hash}/recover", "POST /pins/recover", "GET /pins/{hash}",
-		"POST /pins/{hash}",
-		"DELETE /pins/{hash}", "POST /pins/{keyType:ipfs|ipns|ipld}/{path:.*}",
-		"DELETE /pins/{keyType:ipfs|ipns|ipld}/{path:.*}",
-		"POST /ipfs/gc", "GET /health/graph", "GET /health/alerts", "GET /health/bandwidth",
-		"GET /health",
-		"GET /monitor/metrics/{name}", "GET /monitor/metrics",
-	}
-	described := make(map[string]bool)
-	for path, item := range doc.Paths.Map() {
-		// Other handlers answer these.
-		if strings.HasPrefix(path, "/access/") || path == "/healthz" || path == "/readyz" {
-			continue
-		}
-		for method := range item.Operations() {
-			described[method+" "+path] = true
-		}
-	}
-	for _, route := range Routes() {
-		if !described[route] && !slices.Contains(stock, route) {
-			t.Errorf("%s is not described", route)
-		}
-		delete(described, route)
-	}
-	for route := range described {
-		t.Errorf("%s is described, but does not exist", route)
 	}
 }
 

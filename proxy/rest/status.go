@@ -10,8 +10,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/pinstatus"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // asGlobal returns an emit function that converts this peer's status to the form for all peers.

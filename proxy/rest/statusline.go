@@ -10,7 +10,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // statusEncoder encodes the status of pins faster than encoding/json. Most of each line describes

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // Each line has the same JSON as encoding/json produces.

@@ -17,7 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/internal/adding"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -204,7 +204,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 	for _, c := range u.roots {
 		ctx := ctx
 		if u.nameRoots {
-			ctx = adding.WithName(ctx, u.names[c])
+			ctx = consensus.WithAddName(ctx, u.names[c])
 		}
 		await, err := u.cluster.PinUploaded(ctx, c, u.params.PinOptions, u.holders)
 		if err != nil {

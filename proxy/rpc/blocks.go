@@ -16,7 +16,8 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -28,12 +29,12 @@ import (
 // peers.
 type clusterBlocks struct {
 	blockstore.GCBlockstore // this node's
-	peers                   member.Peers
+	peers                   link.Members
 	asking                  chan struct{} // semaphore: one token per block being requested
 
-	get    *ask.Question[blockArg, []byte]
-	remove *ask.Question[blockArg, struct{ Error string }]
-	has    *ask.Question[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
+	get    *link.Question[blockArg, []byte]
+	remove *link.Question[blockArg, struct{ Error string }]
+	has    *link.Question[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
 }
 
 // blockArg is the argument of a command about a block.
@@ -44,12 +45,13 @@ type blockArg struct {
 // maxAsking limits the blocks that are requested from other peers at a time.
 const maxAsking = 64
 
-func newClusterBlocks(own blockstore.GCBlockstore, peers member.Peers) *clusterBlocks {
+func newClusterBlocks(own blockstore.GCBlockstore, peers link.Members) *clusterBlocks {
 	b := &clusterBlocks{GCBlockstore: own, peers: peers, asking: make(chan struct{}, maxAsking)}
-	b.get = ask.New[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true", ask.Timeout, nil)
-	b.remove = ask.New[blockArg, struct{ Error string }](peers,
-		"/node/api/v0/block/rm?force=true", ask.Timeout, nil) // no error without the block
-	b.has = ask.New(peers, "/node/has", ask.Timeout, b.answerHas)
+	b.get = link.NewQuestion[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true",
+		link.QuestionTimeout, nil)
+	b.remove = link.NewQuestion[blockArg, struct{ Error string }](peers,
+		"/node/api/v0/block/rm?force=true", link.QuestionTimeout, nil) // no error without the block
+	b.has = link.NewQuestion(peers, "/node/has", link.QuestionTimeout, b.answerHas)
 	return b
 }
 
@@ -168,13 +170,13 @@ func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan T, len(others))
-	ask.Each(others, func(id peer.ID) error {
+	syncs.Parallel(others, func(id peer.ID) error {
 		answer, err := f(ctx, id)
 		switch {
 		case err == nil:
 			found <- answer
 			cancel() // the other requests
-		case ctx.Err() == nil && errors.Is(err, ask.ErrUnreachable):
+		case ctx.Err() == nil && errors.Is(err, link.ErrUnreachable):
 			member.ReportMissing(ctx, id)
 		}
 		return nil

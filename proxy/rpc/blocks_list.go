@@ -12,9 +12,9 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
-	"github.com/underlay/underlay/internal/deliver"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -36,7 +36,7 @@ func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error)
 	if err != nil {
 		return nil, err
 	}
-	lists := slices.DeleteFunc(ask.Each(others, func(id peer.ID) *blockList {
+	lists := slices.DeleteFunc(syncs.Parallel(others, func(id peer.ID) *blockList {
 		return b.openList(ctx, id)
 	}), func(l *blockList) bool { return l == nil })
 	out := make(chan cid.Cid)
@@ -44,7 +44,7 @@ func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error)
 		defer close(out)
 		if err := request.Run(ctx, func() (err error) {
 			for c := range own {
-				if deliver.To(ctx, out, c) != nil {
+				if syncs.Send(ctx, out, c) != nil {
 					break
 				}
 			}
@@ -78,7 +78,7 @@ func (b *clusterBlocks) sendUnlisted(ctx context.Context, l *blockList, listed [
 			batch, err = b.absentOn(ctx, listed[i].id, batch)
 		}
 		for i := 0; i < len(batch) && err == nil; i++ {
-			err = deliver.To(ctx, out, batch[i])
+			err = syncs.Send(ctx, out, batch[i])
 		}
 		if err != nil {
 			return err
@@ -98,8 +98,9 @@ type blockList struct {
 // nil.
 func (b *clusterBlocks) openList(ctx context.Context, id peer.ID) *blockList {
 	ctx, cancel := context.WithCancel(ctx)
-	defer time.AfterFunc(ask.Timeout, cancel).Stop()
-	resp, err := ask.Open(ctx, b.peers.Transport(), id, "/node/api/v0/refs/local?encoding=text", nil)
+	defer time.AfterFunc(link.QuestionTimeout, cancel).Stop()
+	resp, err := link.PostStream(ctx, b.peers.Transport(), id,
+		"/node/api/v0/refs/local?encoding=text", nil)
 	if err != nil {
 		cancel()
 		member.ReportMissing(ctx, id)

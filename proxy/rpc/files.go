@@ -10,7 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/nodecopy"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -75,7 +75,7 @@ func (a *filesAPI) on(r *http.Request, root *mfs.Root) *core.IpfsNode {
 	if option(r, "with-local") {
 		node = a.all
 	}
-	own := nodecopy.Of(node)
+	own := ipfs.CopyNode(node)
 	own.FilesRoot = root
 	return own
 }

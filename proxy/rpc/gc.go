@@ -12,7 +12,7 @@ import (
 	corecommands "github.com/ipfs/kubo/core/commands"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -20,7 +20,7 @@ import (
 // collectAll serves repo/gc for the cluster, through kubo's handler next. It collects garbage on
 // one peer at a time, so that only one is busy, and merges their output. If a peer fails, the
 // others still collect, and the error comes at the end.
-func collectAll(peers member.Peers, next http.Handler) http.Handler {
+func collectAll(peers link.Members, next http.Handler) http.Handler {
 	return withAcks(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
 		query.Del(cmds.EncShort)
@@ -32,7 +32,7 @@ func collectAll(peers member.Peers, next http.Handler) http.Handler {
 
 // collection is a garbage collection on all peers.
 type collection struct {
-	peers   member.Peers
+	peers   link.Members
 	request *http.Request // for each peer
 }
 
@@ -74,7 +74,7 @@ func (c collection) runOn(id peer.ID, emit func(corecommands.GcResult)) error {
 	req.Body, req.ContentLength = http.NoBody, 0
 	resp, err := c.peers.Transport().RoundTrip(req)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ask.ErrUnreachable, err)
+		return fmt.Errorf("%w: %w", link.ErrUnreachable, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {

@@ -11,7 +11,7 @@ import (
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/kubo/core"
 
-	"github.com/underlay/underlay/internal/nodecopy"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
 )
@@ -52,7 +52,7 @@ func collectHere(k kubo, o Options, timeout time.Duration) http.Handler {
 		atEnd(r.Context(), release)
 		counted, end := o.Collect.Collection(store)
 		atEnd(r.Context(), end)
-		node := nodecopy.Of(o.Node)
+		node := ipfs.CopyNode(o.Node)
 		node.Blockstore, node.Pinning, node.FilesRoot = counted, o.Collect.CollectionPinner(), files
 		return node, nil
 	}))

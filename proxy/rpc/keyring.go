@@ -12,7 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/nodecopy"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // Keys are the cluster's private keys for IPNS names.
@@ -38,7 +38,7 @@ func withKeys(k kubo, nodes nodes, keys Keys, next http.Handler) http.Handler {
 		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
 		}
-		own := nodecopy.Of(node)
+		own := ipfs.CopyNode(node)
 		own.Repo = keyRepo{node.Repo, notingKeystore{store, r.Context()}}
 		own.PrivateKey = self
 		if own.Identity, err = peer.IDFromPrivateKey(self); err != nil {
@@ -63,7 +63,7 @@ func withKeys(k kubo, nodes nodes, keys Keys, next http.Handler) http.Handler {
 // own, which knows neither the aliases of self nor the labels of published names.
 func withoutCache(k kubo, node *core.IpfsNode, keys Keys) http.Handler {
 	resolve := k.onNodeOf(func(*http.Request) (own *core.IpfsNode, err error) {
-		own = nodecopy.Of(node)
+		own = ipfs.CopyNode(node)
 		own.Namesys, err = keys.UncachedNames()
 		return own, err
 	})

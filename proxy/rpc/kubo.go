@@ -7,13 +7,12 @@ import (
 	"strings"
 
 	"github.com/ipfs/kubo/commands"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/corehttp"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/underlay/underlay/internal/nodecopy"
-
-	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/underlay/underlay/peer/ipfs"
 )
 
 // kubo serves kubo's own commands on any node.
@@ -33,7 +32,7 @@ func newKubo(o Options) (kubo, error) {
 	}
 	conf := *own
 	conf.API.Authorizations = nil
-	settings := nodecopy.Of(o.Node)
+	settings := ipfs.CopyNode(o.Node)
 	settings.Repo = fixedRepo{o.Node.Repo, &conf}
 	return kubo{settings: settings, repo: o.Repo, listener: o.Listener, log: &commands.ReqLog{}}, nil
 }

@@ -17,7 +17,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/peer/link"
 )
 
 // Limits on one response to a links query.
@@ -35,7 +35,7 @@ type knownLinks struct {
 	blocks          *clusterBlocks
 	// below returns the links of a block and of some blocks below it. Each line is the CID of a
 	// block, followed by the CIDs of its links.
-	below *ask.Question[blockArg, []byte]
+	below *link.Question[blockArg, []byte]
 }
 
 var _ ipld.LinkGetter = knownLinks{}
@@ -43,7 +43,7 @@ var _ ipld.LinkGetter = knownLinks{}
 func newKnownLinks(blocks *clusterBlocks) knownLinks {
 	k := knownLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
 		blocks: blocks}
-	k.below = ask.New(blocks.peers, "/node/blocks/links", ask.Timeout, k.answerBelow)
+	k.below = link.NewQuestion(blocks.peers, "/node/blocks/links", link.QuestionTimeout, k.answerBelow)
 	return k
 }
 

@@ -12,22 +12,22 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/pasted"
-	"github.com/underlay/underlay/internal/pinview"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // clusterPinner is a pinner for kubo's commands that uses the cluster's pinset. Its error texts are
 // those of boxo's dspinner, because clients match them.
 type clusterPinner struct {
-	pinview.View
+	ipfs.PinView
 	pinset Pinset
 	files  Files // nil: none
 }
 
 func newClusterPinner(pinset Pinset, dag ipld.DAGService) *clusterPinner {
 	return &clusterPinner{pinset: pinset,
-		View: pinview.View{DAG: dag, Open: func(ctx context.Context) (pinview.Pins, error) {
+		PinView: ipfs.PinView{DAG: dag, Open: func(ctx context.Context) (ipfs.PinSnapshot, error) {
 			st, err := pinset.State(ctx)
 			return statePins{st, pinset.Now()}, NoteFailure(ctx, err)
 		}}}
@@ -38,7 +38,7 @@ var _ pin.Pinner = (*clusterPinner)(nil)
 // CheckIfPinned implements pin.Pinner. Kubo's block rm asks it what to keep, so blocks of the files
 // count as pinned via the root of the tree, as for a collection.
 func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]pin.Pinned, error) {
-	all, err := p.View.CheckIfPinned(ctx, cids...)
+	all, err := p.PinView.CheckIfPinned(ctx, cids...)
 	loose := make(map[string][]int) // blocks without a pin, by hash
 	for i, found := range all {
 		if !found.Pinned() {
@@ -131,7 +131,7 @@ func (p *clusterPinner) Unpin(ctx context.Context, c cid.Cid, recursive bool) er
 		return err
 	case mode == pin.NotPinned:
 		// As in kubo, the other CID version is kept: scripts convert a pin by adding, then removing.
-		if other, ok := pasted.OtherVersion(c); ok {
+		if other, ok := parse.OtherCIDVersion(c); ok {
 			if mode, _ := p.lookup(ctx, other); mode != pin.NotPinned {
 				return fmt.Errorf("the same content is pinned as %s; %s is %w", other, c, pin.ErrNotPinned)
 			}

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/request"
-	"github.com/underlay/underlay/proxy/consistency"
+	"github.com/underlay/underlay/proxy"
 )
 
 // Pinset is the cluster's pinset. The pinner calls PinAndCommit and Update while it holds the
@@ -47,7 +47,7 @@ type statePins struct {
 	now time.Time
 }
 
-// Get implements pinview.Pins.
+// Get implements ipfs.PinSnapshot.
 func (s statePins) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
 	found, err := s.ReadOnly.Get(ctx, api.NewCid(c))
 	if errors.Is(err, state.ErrNotFound) || err == nil && found.ExpiredAt(s.now) {
@@ -59,7 +59,7 @@ func (s statePins) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
 	return toPinned(found), nil
 }
 
-// Each implements pinview.Pins. It omits the pins that IPFS Cluster uses to describe shards.
+// Each implements ipfs.PinSnapshot. It omits the pins that IPFS Cluster uses to describe shards.
 func (s statePins) Each(ctx context.Context, f func(pin.Pinned) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	pins := make(chan api.Pin, 64)
@@ -107,7 +107,7 @@ func requirePinset(pinset Pinset, next http.Handler) http.Handler {
 // pinLister serves pin/ls with listing, whose node fetches nothing. It removes the option offline
 // from lists of all pins, because with it kubo would replace that node's DAG.
 func pinLister(listing http.Handler) http.Handler {
-	return consistency.With(
+	return proxy.WithConsistency(
 		withAcks(withLinkCache(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, argument := commandAndArgument(r)
 			if query := r.URL.Query(); !argument && !query.Has("arg") {

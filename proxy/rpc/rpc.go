@@ -13,9 +13,10 @@ import (
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	"github.com/ipfs/kubo/core"
 
-	"github.com/underlay/underlay/internal/nodecopy"
 	"github.com/underlay/underlay/internal/reach"
-	"github.com/underlay/underlay/proxy/consistency"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -26,12 +27,12 @@ type Options struct {
 	Repo     string         // repository directory of Node
 	Pinset   Pinset         // of the cluster
 	Keys     Keys           // of the cluster
-	Peers    member.Peers   // all members
+	Peers    link.Members   // all members
 	Collect  Collector      // prepares garbage collections of Node
 	Settings Settings       // of Node; most are shared by all peers
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
-	Ahead    Ahead          // replicates uploads while they run
+	Prefetch Ahead          // replicates uploads while they run
 	Copies   int            // holders of each pin; all peers if it is not positive
 	Dials    reach.Rule     // addresses that clients may make Node connect to
 	Listener net.Listener   // for clients
@@ -73,8 +74,8 @@ func New(o Options) (*API, error) {
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
-		return markReads(o.ForReads, settings.use(consistency.With(
-			withAcks(announceUploads(o.Ahead, requirePinset(o.Pinset, files.use(next)))))))
+		return markReads(o.ForReads, settings.use(proxy.WithConsistency(
+			withAcks(announceUploads(o.Prefetch, requirePinset(o.Pinset, files.use(next)))))))
 	}
 	alone := commandMux{
 		"repo/gc":   collectHere(kubo, o, uploadTimeout),
@@ -108,20 +109,20 @@ type nodes struct {
 func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
 	pins, reading := newClusterPinner(o.Pinset, o.Node.DAG), newClusterPinner(o.Pinset, links)
 	pins.files, reading.files = o.Files, o.Files
-	own := nodecopy.Of(o.Node)
+	own := ipfs.CopyNode(o.Node)
 	own.Pinning = pins
 	own.DAG = boundSessions{o.Node.DAG}
 	own.Blockstore = pausableStore{o.Node.Blockstore, o.Collect.NoteRemoval}
 	if o.Node.Filestore != nil {
 		own.Blockstore = nocopyStore{own.Blockstore, filepath.Dir(o.Repo)}
 	}
-	cluster := nodecopy.Of(own)
+	cluster := ipfs.CopyNode(own)
 	cluster.Blockstore = blocks
 	cluster.Blocks = blockservice.New(blocks, cluster.Exchange)
 	cluster.Pinning = splitPinner{reading, pins}
-	members := nodecopy.Of(own)
+	members := ipfs.CopyNode(own)
 	members.Pinning = reading
-	listing := nodecopy.Of(members)
+	listing := ipfs.CopyNode(members)
 	listing.DAG = links
 	return nodes{own, cluster, members, listing}
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/accounts/accountstest"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/proxy"
-	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/proxytest"
 )
 
@@ -35,7 +35,7 @@ type rpcRig struct {
 	pinset   *mapPinset
 	keys     *memoryKeys
 	files    *fakeFiles
-	pins     *ipfs.Pins
+	pins     *ipfs.LocalPins
 	self     proxytest.Member
 	options  Options
 	settings *fakeSettings
@@ -72,7 +72,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	if pinset == nil {
 		pinset = newMapPinset(node.DAG)
 	}
-	pins, err := ipfs.NewPins(node, reach.Rule{})
+	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	r.options = Options{
 		Node: node, Repo: dir, Pinset: pinset, Keys: r.keys, Peers: r.self, Collect: r,
 		Settings: r.settings, Files: r.files,
-		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Ahead: alone{http.NotFoundHandler()},
+		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: alone{http.NotFoundHandler()},
 		Listener: l, Logger: slog.New(slog.DiscardHandler),
 	}
 	rpc, err := New(r.options)
@@ -95,12 +95,12 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	}
 	proxytest.Serve(t, calls, r.self, time.Second)
 	network.Reach(r.self, calls.Addr().String())
-	guard := proxytest.NewGuard(t, r.self, access.Options{Kubo: conf.API.Authorizations,
-		Terms: access.Terms{Open: true}})
+	guard := accountstest.NewGuard(t, r.self, accounts.Options{Kubo: conf.API.Authorizations,
+		Terms: accounts.Terms{Open: true}})
 	none := http.NotFoundHandler()
 	r.Serving = proxytest.Serve(t, l,
-		guard.Wrap(proxy.Handler(proxy.Parts{RPC: rpc.Clients, Pinning: none, Console: none, Debug: none,
-			Metrics: none, REST: none, WebUI: none}), access.Private), time.Second)
+		guard.Wrap(proxy.Handler(proxy.Parts{RPC: rpc.Clients, Debug: none,
+			Metrics: none, REST: none, WebUI: none}), accounts.Private), time.Second)
 	return r
 }
 

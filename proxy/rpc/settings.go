@@ -12,9 +12,9 @@ import (
 	"github.com/ipfs/kubo/core"
 	ma "github.com/multiformats/go-multiaddr"
 
-	"github.com/underlay/underlay/internal/ask"
-	"github.com/underlay/underlay/internal/nodecopy"
-	"github.com/underlay/underlay/proxy/consistency"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -39,13 +39,13 @@ type settingsAPI struct {
 	node     *core.IpfsNode
 	own      http.Handler // serves reads
 	settings Settings
-	sync     *ask.Question[struct{}, struct{}]
+	sync     *link.Question[struct{}, struct{}]
 }
 
 // use serves commands that read or change the settings, and passes the others to next.
 func (s settingsAPI) use(next http.Handler) http.Handler {
-	read := consistency.With(http.HandlerFunc(s.read))
-	change := consistency.With(http.HandlerFunc(s.change))
+	read := proxy.WithConsistency(http.HandlerFunc(s.read))
+	change := proxy.WithConsistency(http.HandlerFunc(s.change))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case changesSettings(r):
@@ -79,7 +79,7 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 	var done *recording
 	node := s.node
 	if strings.HasPrefix(commandOf(r), "swarm/filters/") { // they change the running node too
-		s.node = nodecopy.Of(node)
+		s.node = ipfs.CopyNode(node)
 		s.node.Filters = ma.NewFilters()
 		copyFilters(s.node.Filters, node.Filters)
 	}
@@ -142,7 +142,7 @@ func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording
 
 // newSync returns the question that a peer answers when it has the newest settings. Peers that miss
 // it sync before their next read of settings.
-func newSync(o Options) *ask.Question[struct{}, struct{}] {
-	return ask.New(o.Peers, "/node/settings", settingsTimeout,
+func newSync(o Options) *link.Question[struct{}, struct{}] {
+	return link.NewQuestion(o.Peers, "/node/settings", settingsTimeout,
 		func(ctx context.Context, none struct{}) (struct{}, error) { return none, o.Settings.Sync(ctx) })
 }

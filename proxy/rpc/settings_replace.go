@@ -11,14 +11,14 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/ask"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/member"
 )
 
 // routeReplace sends a configuration for config/replace to the peer that it came from, because it
 // contains settings of that peer alone. Otherwise a client that reads, edits and replaces it could
 // hit two different peers. A request that names a peer goes there.
-func routeReplace(peers member.Peers, next http.Handler) http.Handler {
+func routeReplace(peers link.Members, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if commandOf(r) != "config/replace" || r.Header.Get(member.Header) != "" {
 			next.ServeHTTP(w, r)
@@ -58,11 +58,12 @@ func nodeOf(contentType string, body []byte) string {
 
 // memberOfNode returns the other member whose node has the given ID, or "". A peer and its node
 // have different IDs.
-func memberOfNode(ctx context.Context, peers member.Peers, node string) peer.ID {
+func memberOfNode(ctx context.Context, peers link.Members, node string) peer.ID {
 	if node == "" {
 		return ""
 	}
-	id := ask.New[struct{}, struct{ ID string }](peers, "/node/api/v0/id", ask.Timeout, nil)
+	id := link.NewQuestion[struct{}, struct{ ID string }](peers, "/node/api/v0/id",
+		link.QuestionTimeout, nil)
 	answers, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
 	for _, a := range answers {
 		if a.Value.ID == node {

@@ -13,8 +13,8 @@ import (
 	"github.com/ipfs/kubo/core/corerepo"
 	"github.com/ipfs/kubo/repo"
 
-	"github.com/underlay/underlay/internal/ask"
-	"github.com/underlay/underlay/internal/nodecopy"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/member"
 )
 
@@ -52,7 +52,7 @@ func statHere(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
 		if err != nil {
 			return nil, err
 		}
-		measured := nodecopy.Of(node)
+		measured := ipfs.CopyNode(node)
 		measured.Repo = statRepo{node.Repo, corerepo.SizeStat{RepoSize: size.RepoSize,
 			StorageMax: size.StorageMax}}
 		return measured, nil
@@ -62,14 +62,15 @@ func statHere(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
 // statCluster serves repo/stat for the cluster: the sizes and blocks of all peers as those of one
 // node.
 func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
-	size := ask.New[struct{}, corerepo.SizeStat](o.Peers, "/node/api/v0/repo/stat?size-only=true",
-		ask.Timeout, nil)
+	size := link.NewQuestion[struct{}, corerepo.SizeStat](o.Peers,
+		"/node/api/v0/repo/stat?size-only=true",
+		link.QuestionTimeout, nil)
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		sizes, err := askSizes(r.Context(), size, o.Copies)
 		if err != nil {
 			return nil, err
 		}
-		node := nodecopy.Of(o.Node)
+		node := ipfs.CopyNode(o.Node)
 		node.Blockstore = blocks
 		node.Repo = statRepo{o.Node.Repo, sizes}
 		return node, nil
@@ -77,7 +78,7 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 }
 
 // askSizes returns the combined size of all peers. It reports peers that do not answer as missing.
-func askSizes(ctx context.Context, size *ask.Question[struct{}, corerepo.SizeStat],
+func askSizes(ctx context.Context, size *link.Question[struct{}, corerepo.SizeStat],
 	copies int) (corerepo.SizeStat, error) {
 	answers, err := size.All(ctx, struct{}{})
 	var known []corerepo.SizeStat

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Relay sends a response while its request is still being read. A client may send everything before
@@ -35,7 +35,7 @@ func (r *Relay) Write(p []byte) (int, error) {
 		return 0, r.err
 	}
 	n, err := r.next.Write(p)
-	wake.One(r.wake)
+	syncs.Notify(r.wake)
 	return n, err
 }
 

@@ -14,7 +14,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/underlay/underlay/proxy/origin"
+	"github.com/underlay/underlay/proxy/access"
 )
 
 const (
@@ -91,7 +91,7 @@ func Streams(r *http.Request) bool {
 
 // direct reports whether the client seems to be connected without a proxy.
 func direct(r *http.Request) bool {
-	if origin.ThroughProxy(r) {
+	if access.ThroughProxy(r) {
 		return false
 	}
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)

@@ -20,7 +20,7 @@ var (
 	mention = regexp.MustCompile(`\bdocs/[\w/-]+\.(?:md|yaml|svg)(?:#[\w-]+)?`)
 	fenced  = regexp.MustCompile("(?ms)^```.*?^```$")
 	place   = regexp.MustCompile(
-		"`((?:cmd|client|config|consensus|deploy|gateway|internal|peer|proxy|" +
+		"`((?:cmd|client|config|consensus|deploy|feature|gateway|internal|peer|proxy|" +
 			"test)/[\\w./-]+)`")
 	heading  = regexp.MustCompile(`(?m)^#+ +(.+?) *$`)
 	unlinked = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -212,7 +212,7 @@ func TestCommandLinePins(t *testing.T) {
 
 // namesAndOtherForms checks that names, and CIDs in the other version, find the pin of a folder.
 func (u *commandLine) namesAndOtherForms(t *testing.T, v0 string) {
-	v1, _ := pasted.OtherVersion(cid.MustParse(v0))
+	v1, _ := parse.OtherCIDVersion(cid.MustParse(v0))
 	for _, form := range []string{"my site", v1.String(), "https://" + v1.String() + ".ipfs.a.org/"} {
 		u.must("pin", "add", "--name=my site", v0)
 		u.must("pin", "add", "my site") // keeps the name

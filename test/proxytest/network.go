@@ -67,25 +67,25 @@ type Member struct {
 	*Network
 }
 
-// ID implements member.Peers.
+// ID implements link.Members.
 func (m Member) ID() peer.ID { return m.id }
 
-// Names implements member.Peers.
+// Names implements link.Members.
 func (m Member) Names(context.Context) (map[peer.ID]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.names), nil
 }
 
-// Now implements access.Peers.
+// Now implements accounts.Peers.
 func (Member) Now() time.Time { return time.Now() }
 
-// Transport implements member.Peers.
+// Transport implements link.Members.
 func (m Member) Transport() http.RoundTripper {
 	return &http.Transport{DialContext: m.dial, DisableKeepAlives: true, DisableCompression: true}
 }
 
-// Handle implements member.Peers. A later handler of a pattern replaces the earlier one.
+// Handle implements link.Members. A later handler of a pattern replaces the earlier one.
 func (m Member) Handle(pattern string, h http.Handler) { m.routes.Store(pattern, h) }
 
 // ServeHTTP answers the other members.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	backupfile "github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/itest"
 )
 
@@ -134,14 +134,14 @@ func (c *cluster) plant(t *testing.T, edits map[string]string) {
 	file := filepath.Join(t.TempDir(), "backup")
 	c.underlay(t, "backup", file)
 	saved := must(os.ReadFile(file))(t)
-	read := func(v backupfile.Visitor) (backupfile.Summary, error) {
-		return backupfile.Read(bytes.NewReader(saved), v)
+	read := func(v backup.Visitor) (backup.Summary, error) {
+		return backup.Read(bytes.NewReader(saved), v)
 	}
-	summary := must(read(backupfile.Visitor{}))(t)
+	summary := must(read(backup.Visitor{}))(t)
 	var edited bytes.Buffer
-	check(t, backupfile.Write(&edited, backupfile.Source{Taken: summary.Taken, Seal: summary.Seal,
-		Values: func(write func(backupfile.Value) error) error {
-			_, err := read(backupfile.Visitor{Value: func(v backupfile.Value) error {
+	check(t, backup.Write(&edited, backup.Source{Taken: summary.Taken, Seal: summary.Seal,
+		Values: func(write func(backup.Value) error) error {
+			_, err := read(backup.Visitor{Value: func(v backup.Value) error {
 				if edit, ok := edits[strings.TrimPrefix(v.Key, "bucket/named/")]; ok {
 					v.Data = append(bytes.TrimSuffix(v.Data, []byte("}")), ","+edit+"}"...)
 				}
@@ -149,8 +149,8 @@ func (c *cluster) plant(t *testing.T, edits map[string]string) {
 			}})
 			return err
 		},
-		Pins: func(write func(backupfile.Pin) error) error {
-			_, err := read(backupfile.Visitor{Pin: write})
+		Pins: func(write func(backup.Pin) error) error {
+			_, err := read(backup.Visitor{Pin: write})
 			return err
 		}}))
 	check(t, os.WriteFile(file, edited.Bytes(), 0o600))

@@ -36,7 +36,8 @@ func TestStories(t *testing.T) {
 	}{
 		{"content", content}, {"multipart", multipart}, {"one winner", oneWinner}, {"car", importCAR},
 		{"website", website}, {"expiry", expiry}, {"accounts", accounts}, {"quota", quota},
-		{"links", links}, {"bad requests", badRequests}, {"backup", backup}, {"empty body", emptyBody},
+		{"links", links}, {"bad requests", badRequests}, {"backup", resticBackup},
+		{"empty body", emptyBody},
 		{"name of a website", websiteName}, {"quota of a website", websiteQuota}, {"forms", forms},
 		{"copy source", copySource}, {"conditions", conditions}, {"export", export},
 		{"outage", outage},
@@ -312,7 +313,7 @@ func expiry(t *testing.T, _ *cluster, u user) {
 	same(t, "the expiry without a rule", aws.ToString(kept.Expiration), "")
 }
 
-func backup(t *testing.T, c *cluster, u user) {
+func resticBackup(t *testing.T, c *cluster, u user) {
 	b, data, file := u.makeBucket(t, "saved"), testkit.RandomBytes(100),
 		filepath.Join(t.TempDir(), "backup")
 	must(u.put(t, b, "a", data))(t)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"

@@ -15,7 +15,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
 )
 
@@ -136,7 +136,7 @@ func (w *worker) until(what string, f func() error) {
 		if waited > patience {
 			w.failf("%s: after %s still: %v", what, patience, err)
 		}
-		if !pause.For(w.ctx, min(max(waited/4, 50*time.Millisecond), 2*time.Second)) {
+		if !syncs.Sleep(w.ctx, min(max(waited/4, 50*time.Millisecond), 2*time.Second)) {
 			w.quit()
 		}
 	}

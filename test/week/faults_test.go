@@ -9,7 +9,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
 )
 
@@ -78,7 +78,7 @@ func (r *run) overview() wire.Overview {
 func (r *run) outage(p *itest.Peer) {
 	r.down.Store(int64(r.indexOf(p.ID)))
 	defer r.down.Store(anyPeer)
-	pause.For(r.ctx, time.Duration(1000+r.operator.choices.IntN(4000))*time.Millisecond)
+	syncs.Sleep(r.ctx, time.Duration(1000+r.operator.choices.IntN(4000))*time.Millisecond)
 	r.operator.notef("%s returns", p.Name)
 }
 
@@ -104,7 +104,7 @@ func shrinkDisks(r *run) {
 		r.cluster.Reconfigure(p, "storage", "max", fmt.Sprint(smallDisk, "B"))
 	}
 	r.awaitRoom(full, false)
-	pause.For(r.ctx, roomReports)
+	syncs.Sleep(r.ctx, roomReports)
 	o.insist("rename-pin "+witness.cid, renamePin(witness.cid, "witness"))
 	r.awaitHandOver(witness.cid, full)
 	o.insist("collect all peers", collectAll)

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // operator is the name of the worker that injects the faults, in the test's own goroutine.
@@ -38,7 +38,7 @@ func (r *run) newWorker(name string, n uint64) *worker {
 func (w *worker) work(stop context.Context) {
 	for stop.Err() == nil {
 		if !w.rush.Load() {
-			pause.For(stop, time.Duration(w.routes.Int64N(int64(2*w.pace))))
+			syncs.Sleep(stop, time.Duration(w.routes.Int64N(int64(2*w.pace))))
 		}
 		var weighted []step
 		for _, f := range w.accounts[w.choices.IntN(len(w.accounts))].features {

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // addOptions are the flags that the add command itself needs. The rest are passed to the peer.
@@ -133,7 +133,7 @@ func stoppedAdd(ctx context.Context, s *session, roots []api.AddedOutput) error 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stoppedTimeout)
 	defer cancel()
 	if len(roots) > 0 {
-		pause.For(ctx, settleTime)
+		syncs.Sleep(ctx, settleTime)
 	}
 	var pinned []string
 	for _, root := range roots {

@@ -15,9 +15,9 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/aws"
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/privatefile"
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 func restoreCommand(g *globals) *cobra.Command {
@@ -214,7 +214,7 @@ func (s *session) download(body io.ReadCloser, path string, check func(io.Reader
 	if path == "-" {
 		return write(s.out)
 	}
-	return privatefile.Create(path, write)
+	return disk.CreatePrivate(path, write)
 }
 
 // backupToBucket uploads the backup twice, so that the latest one also has a fixed name.

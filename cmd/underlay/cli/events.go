@@ -13,7 +13,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pause"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // reconnectPause is the delay before reconnecting after a broken connection.
@@ -73,7 +73,7 @@ func (f *follower) run(ctx context.Context) error {
 		case cut:
 			f.s.note("%v; trying again", err)
 		}
-		if !pause.For(ctx, reconnectPause) {
+		if !syncs.Sleep(ctx, reconnectPause) {
 			return nil
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/suggest"
+	"github.com/underlay/underlay/internal/human"
 )
 
 // The exit codes. The program's help and docs/reference/cli.md describe them.
@@ -155,7 +155,7 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	text := fmt.Sprintf("%s has no flag --%s", cmd.Name(), unknown.GetSpecifiedName())
-	if near := suggest.Closest(unknown.GetSpecifiedName(), names); near != "" {
+	if near := human.Closest(unknown.GetSpecifiedName(), names); near != "" {
 		text += "; did you mean --" + near + "?"
 	}
 	return usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
@@ -185,7 +185,7 @@ func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
 			names = append(names, sub.Name())
 		}
 	}
-	if near := suggest.Closest(name, names); near != "" {
+	if near := human.Closest(name, names); near != "" {
 		sub, _, _ := cmd.Find([]string{near}) // it exists
 		return sub
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/diag"
+	"github.com/underlay/underlay/cmd/underlay/diag"
 )
 
 func idCommand(g *globals) *cobra.Command {

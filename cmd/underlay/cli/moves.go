@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pause"
-	"github.com/underlay/underlay/internal/pinlist"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -168,7 +168,7 @@ func (g *globals) moving(cmd *cobra.Command, r *wire.MoveRequest,
 
 // followMove shows the progress of a move until it ends.
 func followMove(ctx context.Context, s *session, id string) error {
-	for last, down := "", false; ; pause.For(ctx, 200*time.Millisecond) {
+	for last, down := "", false; ; syncs.Sleep(ctx, 200*time.Millisecond) {
 		m, err := s.api.Move(ctx, id)
 		if err != nil {
 			if last != "" {

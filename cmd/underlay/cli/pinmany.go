@@ -13,9 +13,9 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pasted"
-	"github.com/underlay/underlay/internal/pinlist"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // change is a line of a bulk request.
@@ -89,7 +89,7 @@ func writeChanges(w io.Writer, in io.Reader,
 				client.BulkResult{Line: e.Number, Status: http.StatusBadRequest, Error: e.Err.Error()})
 			return nil
 		}
-		if c, err := pasted.CID(e.Cid); err == nil { // otherwise the peer reports the error
+		if c, err := parse.CID(e.Cid); err == nil { // otherwise the peer reports the error
 			e.Cid = c.String()
 		}
 		for written++; written < e.Number; written++ {

@@ -15,8 +15,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/label"
-	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // publishOptions are the flags of publish.
@@ -54,19 +53,19 @@ func (o *publishOptions) publish(ctx context.Context, s *session, args []string)
 	change := wire.NameRequest{Preview: o.preview, Title: o.title}
 	info, missing := os.Stat(what)
 	name := o.name
-	switch c, noCID := pasted.CID(what); {
+	switch c, noCID := parse.CID(what); {
 	case missing != nil && noCID != nil:
 		return UsageError{missing}
 	case missing != nil:
 		change.Cid = c.String()
 	case info.IsDir():
 		abs, _ := filepath.Abs(what) // on failure --name is required
-		name = cmp.Or(name, label.Of(filepath.Base(abs)))
+		name = cmp.Or(name, parse.Label(filepath.Base(abs)))
 	default:
 		change.File = info.Name()
-		name = cmp.Or(name, label.Of(strings.TrimSuffix(change.File, filepath.Ext(change.File))))
+		name = cmp.Or(name, parse.Label(strings.TrimSuffix(change.File, filepath.Ext(change.File))))
 	}
-	if label.Of(name) == "" {
+	if parse.Label(name) == "" {
 		return usagef("choose a name with --name, such as --name=price-list")
 	}
 	return o.publishAs(ctx, s, what, name, change)
@@ -77,8 +76,8 @@ func (o *publishOptions) publish(ctx context.Context, s *session, args []string)
 func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name string,
 	change wire.NameRequest) error {
 	now, err := s.api.Name(ctx, name)
-	if isStatus(err, http.StatusNotFound) && name != label.Of(name) { // it is a title
-		change.Title, name = cmp.Or(o.title, name), label.Of(name)
+	if isStatus(err, http.StatusNotFound) && name != parse.Label(name) { // it is a title
+		change.Title, name = cmp.Or(o.title, name), parse.Label(name)
 		now, err = s.api.Name(ctx, name)
 	}
 	if err != nil && !isStatus(err, http.StatusNotFound) {

@@ -16,8 +16,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/cmd/underlay/runfile"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/internal/textfile"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/cmd/underlay/runfile"
 )
 
 // surroundings are a user's environment, settings file and running peers.

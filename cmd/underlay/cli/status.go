@@ -15,7 +15,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 var errNotPinned = fmt.Errorf("%w: it is not pinned", ErrNotFound)

@@ -10,15 +10,15 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/client"
-	"github.com/underlay/underlay/internal/pasted"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 // contentPath returns the path of an argument: a CID, a path, a URL, or the name of a pin. A path
 // may follow a CID or a name.
 func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
-	p, fault := pasted.Path(arg)
+	p, fault := parse.Path(arg)
 	if fault != nil && strings.Contains(arg, "/") { // CID/file
-		p, fault = pasted.Path("/ipfs/" + arg)
+		p, fault = parse.Path("/ipfs/" + arg)
 	}
 	if fault == nil {
 		return p.String(), s.checkNotName(ctx, arg, p.String())
@@ -115,7 +115,7 @@ func (s *session) cids(ctx context.Context, args []string) error {
 // replaceNames replaces the names of pins with their CIDs, and leaves other arguments unchanged.
 func (s *session) replaceNames(ctx context.Context, args []string) error {
 	for i, arg := range args {
-		if _, err := pasted.Path(arg); err == nil || strings.HasPrefix(arg, "/") {
+		if _, err := parse.Path(arg); err == nil || strings.HasPrefix(arg, "/") {
 			continue
 		}
 		c, err := s.pinNamed(ctx, arg)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/underlay/underlay/internal/privatefile"
-	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/cmd/underlay/runfile"
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // chosen is the cluster that "underlay use" has saved. The zero value is none.
@@ -199,5 +199,5 @@ func writeChosen(file string, c cluster) error {
 	if err != nil {
 		return err
 	}
-	return privatefile.Write(file, append(raw, '\n'))
+	return disk.WritePrivate(file, append(raw, '\n'))
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/cmd/underlay/runfile"
 )
 
 // execute runs a single command and returns its output.

@@ -14,8 +14,8 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/internal/pause"
-	"github.com/underlay/underlay/internal/pinstatus"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // The pauses between status requests.
@@ -153,7 +153,7 @@ func poll(ctx context.Context, ask func(*round) error) error {
 				return err
 			}
 		}
-		if ctx.Err() != nil || !pause.For(ctx, wait) {
+		if ctx.Err() != nil || !syncs.Sleep(ctx, wait) {
 			return gaveUp(context.Cause(ctx), known.String())
 		}
 	}

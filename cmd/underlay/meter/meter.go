@@ -21,12 +21,11 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/internal/metrics"
-	"github.com/underlay/underlay/internal/metrics/history"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/access"
-	"github.com/underlay/underlay/proxy/origin"
 )
 
 // Meter has the metrics of a peer. It is created before the components that it measures.
@@ -35,7 +34,7 @@ type Meter struct {
 	Boxo      *prometheus.Registry // for boxo's gateway handler
 	Consensus consensus.Observers  // record consensus timings
 	// History keeps some metrics for an hour, for the console. Its Serve must run.
-	History *history.History
+	History *metrics.History
 
 	requests *metrics.Requests
 }
@@ -44,7 +43,7 @@ type Meter struct {
 func New(version string) *Meter {
 	own := prometheus.NewRegistry()
 	m := &Meter{Registry: own, Boxo: prometheus.NewRegistry(), Consensus: observers(own),
-		History: history.New(own, remembered()...), requests: metrics.NewRequests(own)}
+		History: metrics.NewHistory(own, remembered()...), requests: metrics.NewRequests(own)}
 	revision := "unknown"
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range build.Settings {
@@ -165,7 +164,7 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 		DisableCompression:  true, // it would take a third of the time of a scrape
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := origin.Check(r); err != nil {
+		if err := access.CheckOrigin(r); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
@@ -174,29 +173,30 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 }
 
 // remembered returns the metrics that History keeps for an hour.
-func remembered() []history.Line {
-	line := func(name string, kind history.Kind, unit, metric string, labels ...string) history.Line {
-		return history.Line{Name: name, Kind: kind, Unit: unit, Metric: metric, Labels: pairs(labels)}
+func remembered() []metrics.Line {
+	line := func(name string, kind metrics.LineKind, unit, metric string,
+		labels ...string) metrics.Line {
+		return metrics.Line{Name: name, Kind: kind, Unit: unit, Metric: metric, Labels: pairs(labels)}
 	}
-	return []history.Line{
-		line("operations", history.PerSecond, "operations/s", "underlay_state_operations_total",
+	return []metrics.Line{
+		line("operations", metrics.PerSecond, "operations/s", "underlay_state_operations_total",
 			"outcome", "committed"),
-		line("commit", history.Mean, "s", "underlay_raft_commit_duration_seconds"),
-		line("log_write", history.Mean, "s", "underlay_raft_log_write_duration_seconds"),
-		line("pins", history.Value, "pins", "underlay_pinset_pins"),
-		line("unsettled", history.Value, "pins", "underlay_pins_unsettled"),
-		line("rpc", history.PerSecond, "requests/s", "underlay_http_requests_total", "api", apiRPC),
-		line("rest", history.PerSecond, "requests/s", "underlay_http_requests_total", "api", apiREST),
-		line("gateway", history.PerSecond, "requests/s", "underlay_http_requests_total", "api",
+		line("commit", metrics.Mean, "s", "underlay_raft_commit_duration_seconds"),
+		line("log_write", metrics.Mean, "s", "underlay_raft_log_write_duration_seconds"),
+		line("pins", metrics.Value, "pins", "underlay_pinset_pins"),
+		line("unsettled", metrics.Value, "pins", "underlay_pins_unsettled"),
+		line("rpc", metrics.PerSecond, "requests/s", "underlay_http_requests_total", "api", apiRPC),
+		line("rest", metrics.PerSecond, "requests/s", "underlay_http_requests_total", "api", apiREST),
+		line("gateway", metrics.PerSecond, "requests/s", "underlay_http_requests_total", "api",
 			apiGateway),
-		line("gateway_errors", history.PerSecond, "requests/s", "underlay_http_requests_total", "api",
+		line("gateway_errors", metrics.PerSecond, "requests/s", "underlay_http_requests_total", "api",
 			apiGateway, "code", "5xx"),
-		line("gateway_bytes", history.PerSecond, "bytes/s", "underlay_http_response_bytes_total", "api",
+		line("gateway_bytes", metrics.PerSecond, "bytes/s", "underlay_http_response_bytes_total", "api",
 			apiGateway),
-		line("blocks", history.Value, "bytes", "underlay_blocks_bytes"),
-		line("disk_free", history.Value, "bytes", "underlay_disk_free_bytes"),
-		line("memory", history.Value, "bytes", "process_resident_memory_bytes"),
-		line("cpu", history.PerSecond, "cores", "process_cpu_seconds_total"),
+		line("blocks", metrics.Value, "bytes", "underlay_blocks_bytes"),
+		line("disk_free", metrics.Value, "bytes", "underlay_disk_free_bytes"),
+		line("memory", metrics.Value, "bytes", "process_resident_memory_bytes"),
+		line("cpu", metrics.PerSecond, "cores", "process_cpu_seconds_total"),
 	}
 }
 
@@ -223,14 +223,14 @@ func (m *Meter) Gateway(next http.Handler) http.Handler {
 func (m *Meter) Panics(server string) func() { return m.requests.Panics(server) }
 
 // Private counts the requests of a private listener by the routes in the access tables.
-func (m *Meter) Private(tables *access.Guard, next http.Handler) http.Handler {
+func (m *Meter) Private(tables *accounts.Guard, next http.Handler) http.Handler {
 	return m.requests.Wrap(func(r *http.Request) (api, handler string) {
 		return privateAPI(r.URL.Path), cmp.Or(tables.Route(r.Method, r.URL.Path), "other")
 	}, next)
 }
 
 // Pinning counts the requests of the pinning service's own listener.
-func (m *Meter) Pinning(tables *access.Guard, next http.Handler) http.Handler {
+func (m *Meter) Pinning(tables *accounts.Guard, next http.Handler) http.Handler {
 	return m.requests.Wrap(func(r *http.Request) (api, handler string) {
 		return apiPSA, cmp.Or(tables.Route(r.Method, psaPath+r.URL.Path), "other")
 	}, next)

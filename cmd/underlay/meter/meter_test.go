@@ -10,6 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/accounts/accountstest"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/proxytest"
 )
@@ -29,7 +31,8 @@ func ask(h http.Handler, method, target string) string {
 // Labels come from the tables of routes. Unknown routes and methods share the label "other".
 func TestLabelsAreNotMadeByClients(t *testing.T) {
 	m, scrape := newMeter(t)
-	guard := proxytest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"), access.Options{})
+	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"), accounts.Options{},
+		access.Row{Needs: access.Pin}.For("GET /psa/pins/{id}", "POST /psa/pins/{id}")...)
 	nothing := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	private, pinning := m.Private(guard, nothing), m.Pinning(guard, nothing)
 	for i := range 50 {

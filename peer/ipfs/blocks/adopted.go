@@ -19,8 +19,8 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/internal/privatefile"
-	"github.com/underlay/underlay/peer/compat/blockfiles"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/peer/ipfs/blockfiles"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
@@ -108,7 +108,7 @@ func (a *Adopted) change(edit func(map[string]*kuborepo.Repo)) error {
 	next := maps.Clone(a.repos)
 	edit(next)
 	raw, _ := json.Marshal(slices.Sorted(maps.Keys(next))) // strings never fail
-	if err := privatefile.Write(a.file, raw); err != nil {
+	if err := disk.WritePrivate(a.file, raw); err != nil {
 		return fmt.Errorf("save the list of adopted repositories: %w", err)
 	}
 	a.repos = next

@@ -17,7 +17,7 @@ import (
 	"github.com/ipfs/go-datastore"
 	flatfs "github.com/ipfs/go-ds-flatfs"
 
-	"github.com/underlay/underlay/peer/compat/blockfiles"
+	"github.com/underlay/underlay/peer/ipfs/blockfiles"
 )
 
 // storeBefore stores a block of each size in the formats before packs: one in flatfs, small ones in

@@ -8,14 +8,14 @@ import (
 	"github.com/ipfs/go-datastore/query"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/internal/deliver"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
 // Query lists the blocks. It may include or omit blocks that are put or removed meanwhile.
 func (s *Store) Query(ctx context.Context, q query.Query) (query.Results, error) {
 	all := query.ResultsWithContext(q, func(ctx context.Context, out chan<- query.Result) {
-		send := func(r query.Result) error { return deliver.To(ctx, out, r) }
+		send := func(r query.Result) error { return syncs.Send(ctx, out, r) }
 		err := s.list(ctx, q, send)
 		if err != nil && ctx.Err() == nil {
 			_ = send(query.Result{Error: err})

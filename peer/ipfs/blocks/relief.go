@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // reliefTimeout bounds how long a writer waits for room.
@@ -61,7 +61,7 @@ func (r *Relief) await(ctx context.Context) bool {
 	}
 	r.waiting.Add(1)
 	defer r.waiting.Add(-1)
-	wake.One(wanted)
+	syncs.Notify(wanted)
 	ctx, cancel := context.WithTimeout(ctx, reliefTimeout)
 	defer cancel()
 	select {

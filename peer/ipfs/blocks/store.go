@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-datastore"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/peer/compat/blockfiles"
+	"github.com/underlay/underlay/peer/ipfs/blockfiles"
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
@@ -36,7 +36,7 @@ type Store struct {
 	Relief  Relief // for writers of kept blocks
 	space   *space
 	note    func(context.Context, error) error
-	older   *blockfiles.Mover // nil when everything is in packs
+	older   *blockfiles.Migration // nil when everything is in packs
 }
 
 var (
@@ -56,7 +56,7 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s.space.store = s.Store
-	if s.older, err = blockfiles.Move(o.Repo, s.Store, o.Logger); err != nil {
+	if s.older, err = blockfiles.Migrate(o.Repo, s.Store, o.Logger); err != nil {
 		return nil, errors.Join(err, s.Store.Close())
 	}
 	s.Adopted = openAdopted(o, s.Store)

@@ -3,7 +3,7 @@ package pintest
 import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/internal/backup"
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 // Unowned returns pins as a backup without owners has them.

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
-	"github.com/underlay/underlay/internal/wake"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // Stream is one end of a stream. The network's lock guards all fields.
@@ -90,7 +90,7 @@ func (s *Stream) untilArrival(at time.Time) time.Duration {
 	return max(0, time.Until(at))
 }
 
-func (s *Stream) signal() { wake.One(s.changed) }
+func (s *Stream) signal() { syncs.Notify(s.changed) }
 
 // wait waits for a change, but at most d.
 func (s *Stream) wait(d time.Duration) {

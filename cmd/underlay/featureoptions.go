@@ -1,0 +1,117 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/underlay/underlay/cmd/underlay/cli"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/feature/moves"
+	"github.com/underlay/underlay/feature/pinservice"
+	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/feature/sites/certs"
+	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/metrics"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/shared/denylist"
+)
+
+// This file converts the settings into the options of the features, which do not import config.
+
+func (d *daemon) accountsOptions() (accounts.Options, error) {
+	conf := d.conf
+	provider, err := oidcOptions(conf.Access.OIDC)
+	if err != nil {
+		return accounts.Options{}, cli.UsageError{Err: err}
+	}
+	return accounts.Options{
+		Terms: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
+		S3: accounts.S3{Region: conf.S3.Region,
+			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
+		Resources: d.resources, State: d.state, Logger: d.log(logging.Access),
+	}, nil
+}
+
+// resources lists the kinds of things that accounts own. A published name belongs to the owner of
+// its key, and its versions are pins.
+func (d *daemon) resources() []accounts.Resource {
+	return []accounts.Resource{
+		{Name: "keys", HandOver: d.peer.HandOverKeys},
+		{Name: "requests", HandOver: d.pinning.HandOver},
+		{Name: "files", HandOver: d.peer.Files().HandOver},
+		{Name: "buckets", HandOver: d.s3.Buckets().HandOver},
+		{Name: "pins", HandOver: d.peer.API().HandOver}, // last, because it has the claims of all others
+	}
+}
+
+func (d *daemon) pinningOptions() (pinservice.Options, error) {
+	return pinservice.Options{HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API)}, nil
+}
+
+func (d *daemon) sitesOptions() (sites.Options, error) {
+	g := d.conf.Gateway
+	o := sites.Options{Account: accounts.OwnerNamed, Hosts: d.domainSettings(),
+		Logger: d.log(logging.Peer)}
+	if g.PurgeURL != "" {
+		o.Purge = denylist.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile}.PurgeNames
+	}
+	if g.TLSListen == "" {
+		return o, nil
+	}
+	roots, err := g.ReadACMERoots()
+	if err != nil {
+		return sites.Options{}, wrongSettings(err)
+	}
+	o.HTTPS = &certs.Settings{Directory: string(g.ACMEDirectory), Email: g.ACMEEmail, Roots: roots,
+		HTTP: g.Listen, HTTPS: g.TLSListen}
+	return o, nil
+}
+
+// domainSettings describes how visitors reach the gateway.
+func (d *daemon) domainSettings() domains.Settings {
+	g := d.conf.Gateway
+	s := domains.Settings{Gateway: gatewayURL(g), Sites: g.SitesDomain, Resolver: g.DNSServer}
+	s.Hosts = func() []string { return slices.Collect(maps.Keys(d.settings.now.Load().Gateway.Hosts)) }
+	// Without a port in the gateway's URL, visitors use the standard ports, which may be forwarded.
+	u, err := url.Parse(s.Gateway)
+	if g.TLSListen == "" || err != nil || u.Port() == "" || u.Port() == "80" {
+		return s
+	}
+	_, s.HTTPPort, _ = net.SplitHostPort(g.Listen) // validated when loaded
+	_, s.HTTPSPort, _ = net.SplitHostPort(g.TLSListen)
+	if u.Scheme == "https" {
+		s.HTTPSPort = u.Port()
+	}
+	return s
+}
+
+func (d *daemon) s3Options() (s3.Options, error) {
+	return s3.Options{Accounts: d.guard, Sites: d.sites, Listens: d.listeners.s3 != nil,
+		Region: d.conf.S3.Region, Domain: d.conf.S3.Domain, Logger: d.log(logging.API)}, nil
+}
+
+func (d *daemon) movesOptions() (moves.Options, error) {
+	return moves.Options{Sites: d.sites, S3: d.s3}, nil
+}
+
+func (d *daemon) consoleOptions() (console.Options, error) {
+	hours := link.NewSurvey(d.peer, "/node/hour", metrics.SampleInterval/2,
+		func(context.Context) (metrics.Hour, error) { return d.meter.History.Hour(), nil })
+	// The private APIs are complete only after the last feature is open.
+	api := func(w http.ResponseWriter, r *http.Request) { d.private.ServeHTTP(w, r) }
+	return console.Options{
+		Overview: d.overview.Overview, Names: d.sites, Buckets: d.s3.Buckets(),
+		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Ask, Hours: hours.Ask,
+		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway),
+		Sessions: d.guard, AccountName: d.guard.AccountName,
+		Version: version(), Logger: d.log(logging.API),
+	}, nil
+}

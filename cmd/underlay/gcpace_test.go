@@ -1,0 +1,24 @@
+package main
+
+import "testing"
+
+func TestPercent(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		name            string
+		allocated, live uint64
+		limit           int64
+		want            int
+	}{
+		{"idle", mib, 10 * mib, 0, 100},
+		{"busy with a small heap", 500 * mib, 16 * mib, 0, 600},
+		{"a little busy", 9 * mib, 16 * mib, 0, 200},
+		{"busy with a large heap", 500 * mib, 900 * mib, 4096 * mib, 100},
+		{"busy in a small container", 500 * mib, 16 * mib, 512 * mib, 100},
+		{"before the first collection", 500 * mib, 0, 0, 2400},
+	} {
+		if got := percent(c.allocated, c.live, c.limit); got != c.want {
+			t.Errorf("%s: GOGC %d, want %d", c.name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,274 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// accountKeys is followed by the ID of an account. Members of an earlier release read the values as
+// unusable credentials.
+const accountKeys = prefix + "account/"
+
+// newAccount is the ID prefix of accounts created with their own name. Other accounts have the ID
+// of their first credential: "token ID" or "user NAME".
+const newAccount = "account "
+
+// account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
+// fields are stored.
+type account struct {
+	Name string `json:"name"` // display name
+	// Issuer is the OpenID Connect provider of a person. Records of earlier releases have none.
+	Issuer string `json:"issuer,omitempty"`
+	limits
+	id       string // as in claims; [consensus.ByCluster] is the operator's
+	revision uint64 // of the limits
+	stored   bool   // has a record; otherwise a credential implies it
+}
+
+// resolve adds the accounts that credentials imply but that have no record, and gives each
+// credential its account's quota. The latest change wins, because members running an earlier
+// release change quotas only in credential records.
+func (b *snapshot) resolve() {
+	for _, c := range b.byKey {
+		if c.Parent != "" {
+			continue
+		}
+		c.Account = cmp.Or(c.Account, c.String())
+		a := b.accounts[c.Account]
+		if a == nil {
+			a = &account{Name: c.Name, id: c.Account}
+			b.accounts[a.id] = a
+		}
+		if c.revision > a.revision {
+			a.limits, a.revision = c.limits, c.revision
+		}
+	}
+	for _, c := range b.byKey {
+		if c.Parent == "" {
+			c.limits = b.accounts[c.Account].limits
+		}
+	}
+}
+
+// accountOf returns the account for a new credential. named is the account name or ID in the
+// request. If it is empty, a token takes over the account of an earlier token with the same name,
+// provided that account has no valid credential. So does a user, unless the account was renamed.
+func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
+	if named != "" {
+		return b.accountNamed(named)
+	}
+	kind, id := KindToken+" ", c.String() // ID prefix of reusable accounts; ID for a new one
+	switch a := b.accounts[cmp.Or(c.Account, id)]; {
+	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
+		kind, id = newAccount, newAccount+randomHex(idBytes)
+	case a != nil:
+		return a, nil
+	case !c.isToken():
+		return &account{Name: c.Name, id: id}, nil
+	}
+	inUse := b.inUse(now)
+	left := b.accountsWhere(func(a *account) bool {
+		return a.Name == c.Name && strings.HasPrefix(a.id, kind) && !inUse[a.id]
+	})
+	if len(left) == 1 {
+		return left[0], nil
+	}
+	return &account{Name: c.Name, id: id}, nil
+}
+
+// inUse returns the IDs of all accounts with a valid credential.
+func (b *snapshot) inUse(now time.Time) map[string]bool {
+	used := make(map[string]bool)
+	for _, c := range b.byKey {
+		if c.Parent == "" && !c.expired(now) {
+			used[c.Account] = true
+		}
+	}
+	return used
+}
+
+// accountNamed returns the account with a name or ID. An unknown name gets a new account.
+func (b *snapshot) accountNamed(name string) (*account, error) {
+	if a, err := b.knownAccount(name); a != nil || err != nil {
+		return a, err
+	}
+	if err := checkName(name, tokenNames); err != nil {
+		return nil, err
+	}
+	return &account{Name: name, id: newAccount + randomHex(idBytes)}, nil
+}
+
+// knownAccount returns the account with a name or ID, or nil. A credential revoked by an earlier
+// release may have left resources but no account record, so its ID is valid too.
+func (b *snapshot) knownAccount(name string) (*account, error) {
+	if a := b.accounts[name]; a != nil {
+		return a, nil
+	}
+	kind, rest, _ := strings.Cut(name, " ")
+	if rest != "" && (kind == KindToken || kind == KindUser) {
+		return &account{Name: rest, id: name}, nil
+	}
+	found := b.accountsWhere(func(a *account) bool { return a.Name == name })
+	switch len(found) {
+	case 0:
+		return nil, nil
+	case 1:
+		return found[0], nil
+	}
+	ids := make([]string, len(found))
+	for i, a := range found {
+		ids[i] = a.id
+	}
+	return nil, refuse(http.StatusConflict, "%d accounts are called %s; name one by its ID: %s",
+		len(found), name, strings.Join(ids, ", "))
+}
+
+// store stores a credential and its account, with the quota from the request. It fills in the
+// credential's account and limits.
+func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
+	if e.byKey[c.key] == nil && len(e.byKey) >= maxCredentials {
+		return refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
+			maxCredentials)
+	}
+	old, err := e.accountOf(c, w.For, now)
+	if err != nil {
+		return err
+	}
+	for _, key := range []string{c.key, accountKeys + old.id} {
+		if e.unreadable[key] {
+			return refuse(http.StatusConflict, "%s exists, but this peer cannot read it; upgrade the peer",
+				strings.TrimPrefix(key, prefix))
+		}
+	}
+	next := *old
+	next.Issuer = cmp.Or(next.Issuer, c.issuer)
+	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
+		return err
+	}
+	if next.id == consensus.ByCluster && next.limits != (limits{}) {
+		return invalid("max_pins, max_bytes: the cluster has no quota")
+	}
+	e.storeAccount(old, &next)
+	c.Account, c.limits = next.id, next.limits
+	e.put(c.key, c)
+	return nil
+}
+
+// storeAccount stores an account. It copies a new quota to the records of its credentials, where
+// members of an earlier release look for it.
+func (e *edit) storeAccount(old, next *account) {
+	if next.id != consensus.ByCluster { // which has no record
+		e.put(accountKeys+next.id, next)
+	}
+	if next.limits == old.limits {
+		return
+	}
+	for _, c := range e.byKey {
+		if c.Account == next.id && c.Parent == "" {
+			limited := *c
+			limited.limits = next.limits
+			e.put(c.key, &limited)
+		}
+	}
+}
+
+// remove removes a credential and keeps its account.
+func (e *edit) remove(c *credential) {
+	e.delete(c.key)
+	if a := e.accounts[c.Account]; a != nil && !a.stored {
+		e.put(accountKeys+a.id, a)
+	}
+}
+
+// maxAccounts is the number of accounts above which the records of unused ones are removed. Their
+// resources are kept.
+const maxAccounts = 20_000
+
+// sweep removes the oldest surplus records of accounts without a credential, and long expired
+// credentials. It must come first in an edit.
+func (e *edit) sweep(now time.Time) {
+	if excess := len(e.accounts) - maxAccounts; excess > 0 {
+		inUse := e.inUse(time.Time{})
+		left := e.accountsWhere(func(a *account) bool {
+			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" // or another issuer could get it
+		})
+		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
+		for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
+			e.delete(accountKeys + a.id)
+		}
+	}
+	for _, c := range e.byKey {
+		if len(e.ops) < sweptAtOnce && c.expired(now.Add(-keptFor)) {
+			e.remove(c)
+		}
+	}
+}
+
+// accountsWhere returns the accounts that match, by ID.
+func (b *snapshot) accountsWhere(matches func(*account) bool) (found []*account) {
+	for _, a := range b.accounts {
+		if matches(a) {
+			found = append(found, a)
+		}
+	}
+	slices.SortFunc(found, func(x, y *account) int { return strings.Compare(x.id, y.id) })
+	return found
+}
+
+// limits is the stored quota of an account; 0: no limit.
+type limits struct {
+	MaxPins  uint64 `json:"max_pins,omitempty"`
+	MaxBytes uint64 `json:"max_bytes,omitempty"`
+}
+
+// owner returns the account of the credential.
+func (c *credential) owner() consensus.Owner {
+	o := consensus.Owner{Name: c.Account, Confined: !c.Scopes.Allows(access.Admin), MaxPins: c.MaxPins,
+		MaxBytes: c.MaxBytes, Publishes: c.Publishes}
+	if o.Name == consensus.ByCluster {
+		o.Name = ""
+	}
+	return o
+}
+
+// quota returns the limits of a credential, and its usage if it is limited. Without WithStale it
+// queries the leader.
+func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error) {
+	q := wire.Quota{MaxPins: c.MaxPins, MaxBytes: c.MaxBytes}
+	owner := c.owner()
+	if !owner.Limited() {
+		return q, nil
+	}
+	used, err := r.values.Usage(ctx, owner.Name)
+	if err != nil {
+		return q, fmt.Errorf("look up the usage of %s: %w", owner.Name, err)
+	}
+	q.Used = &wire.Usage{Pins: used.Pins, Bytes: used.Bytes}
+	return q, nil
+}
+
+// apply copies the limits that a request sets.
+func (l *limits) apply(pins, bytes json.RawMessage) error {
+	return cmp.Or(setLimit(&l.MaxPins, "max_pins", pins), setLimit(&l.MaxBytes, "max_bytes", bytes))
+}
+
+func setLimit(limit *uint64, name string, given json.RawMessage) error {
+	if given == nil {
+		return nil
+	}
+	*limit = 0 // for null
+	if json.Unmarshal(given, limit) != nil || *limit == 0 && string(given) != "null" {
+		return invalid("%s: must be a whole number above 0, or null for no limit", name)
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package accounts
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// grant creates a token or user with a JSON object.
+func (r *rig) grant(kind, body string) (made wire.Grant) {
+	r.t.Helper()
+	if err := json.Unmarshal([]byte(r.want(201, "POST", "/access/"+kind, adminToken, body)),
+		&made); err != nil {
+		r.t.Fatal(err)
+	}
+	return made
+}
+
+// Credentials come and go, and the account of a job stays.
+func TestCredentialsActForAccounts(t *testing.T) {
+	r := newRigs(t, 2, withAdmin)
+	first := r[0].grant("tokens", `{"name": "ci", "scopes": ["pin"], "max_pins": 3}`)
+	second := r[1].grant("tokens", `{"name": "ci 2", "for": "ci", "scopes": ["add", "pin"]}`)
+	r[0].grant("users", `{"name": "ann", "for": "ci", "password": "correct horse", "scopes": ["pin"]}`)
+	account := "token " + first.ID
+	want := consensus.Owner{Name: account, Confined: true, MaxPins: 3}
+	for _, credential := range []string{first.Token, second.Token, "ann:correct horse"} {
+		if got := ownerBehind(r[1], credential); got != want {
+			t.Errorf("a credential for ci acts for %+v, want %+v", got, want)
+		}
+	}
+	r[0].want(200, "PUT", "/access/tokens/"+second.ID, adminToken, `{"max_pins": 4}`)
+	if got := ownerBehind(r[1], first.Token); got.MaxPins != 4 {
+		t.Errorf("the quota is not that of the account: %+v", got)
+	}
+	r[0].want(204, "DELETE", "/access/users/ann", adminToken, "")
+	for _, id := range []string{first.ID, second.ID} {
+		r[1].want(204, "DELETE", "/access/tokens/"+id, adminToken, "")
+	}
+	next := r[0].grant("tokens", `{"name": "ci", "scopes": ["pin"]}`)
+	if want.MaxPins = 4; ownerBehind(r[1], next.Token) != want || next.Account != account {
+		t.Errorf("after the renewal ci acts for %+v", ownerBehind(r[1], next.Token))
+	}
+}
+
+// Tokens of several people may have the same name. Only one that nobody uses any more is continued.
+func TestEqualNamesAreNotOneAccount(t *testing.T) {
+	r := newRigs(t, 1, withAdmin)[0]
+	const laptop = `{"name": "laptop", "scopes": ["pin"]}`
+	ann, bob := r.grant("tokens", laptop), r.grant("tokens", laptop)
+	if ann.Account == bob.Account {
+		t.Errorf("both act for %s", ann.Account)
+	}
+	got := r.want(409, "POST", "/access/tokens", adminToken,
+		`{"name": "x", "for": "laptop", "scopes": ["pin"]}`)
+	if !strings.Contains(got, ann.Account) || !strings.Contains(got, bob.Account) {
+		t.Errorf("the refusal names no IDs: %s", got)
+	}
+	r.want(204, "DELETE", "/access/tokens/"+bob.ID, adminToken, "")
+	if next := r.grant("tokens", laptop); next.Account != bob.Account {
+		t.Errorf("bob's new token acts for %s, want %s", next.Account, bob.Account)
+	}
+	if got := r.grant("tokens", fmt.Sprintf(`{"name": "x", "for": %q, "scopes": ["pin"]}`,
+		ann.Account)); got.Account != ann.Account {
+		t.Errorf("with an ID the token acts for %s, want %s", got.Account, ann.Account)
+	}
+	made := r.grant("tokens", `{"name": "x", "for": "website", "scopes": ["pin"]}`)
+	if again := r.grant("tokens", `{"name": "y", "for": "website", "scopes": ["pin"]}`); !strings.
+		HasPrefix(made.Account, newAccount) || made.Account != again.Account {
+		t.Errorf("a new account: %s, then %s", made.Account, again.Account)
+	}
+	operator := r.grant("tokens", `{"name": "ops", "for": "cluster", "scopes": ["pin"]}`)
+	if got := ownerBehind(r, operator.Token); got != (consensus.Owner{Confined: true}) {
+		t.Errorf("a token for the cluster acts for %+v", got)
+	}
+	r.want(400, "PUT", "/access/tokens/"+operator.ID, adminToken, `{"max_pins": 1}`)
+}
+
+// A renamed account is retired: a new user with its former name does not get it.
+func TestNewUserWithAFormerName(t *testing.T) {
+	r := newRigs(t, 1, withAdmin)[0]
+	const kim = `{"name": "kim", "password": "correct horse", "scopes": ["pin"]}`
+	first := r.grant("users", kim)
+	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
+	if again := r.grant("users", kim); again.Account != first.Account {
+		t.Errorf("kim acts for %s, want %s", again.Account, first.Account)
+	}
+	r.want(200, "PUT", "/access/accounts/kim", adminToken, `{"name": "former-kim"}`)
+	r.want(200, "PUT", "/access/users/kim", adminToken, `{"max_pins": 4}`)
+	if got := ownerBehind(r, "kim:correct horse"); got.Name != first.Account {
+		t.Errorf("after the rename kim acts for %s, want %s", got.Name, first.Account)
+	}
+	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
+	other := r.grant("users", kim)
+	r.want(204, "DELETE", "/access/users/kim", adminToken, "")
+	if again := r.grant("users", kim); other.Account == first.Account ||
+		again.Account != other.Account {
+		t.Errorf("the new kim acts for %s, and then for %s", other.Account, again.Account)
+	}
+}
+
+// Records of an earlier release have no account, and its peers change quotas only there.
+func TestAccountsOfEarlierCredentials(t *testing.T) {
+	r := newRigs(t, 1, withAdmin)[0]
+	made := r.grant("tokens", `{"name": "ci", "scopes": ["pin"], "max_pins": 3}`)
+	store := func(limit int) {
+		t.Helper()
+		hash, err := json.Marshal(hashSecret(made.Token))
+		if err != nil {
+			t.Fatal(err)
+		}
+		data := fmt.Appendf(nil, `{"version":1,"name":"ci","scopes":["pin"],"hash":%s,"max_pins":%d}`,
+			hash, limit)
+		_, err = r.values.CommitAtomic(t.Context(), pinset.SetValueOp(tokenKeys+made.ID, data),
+			pinset.SetValueOp(changeKey, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.want(200, "GET", "/access/tokens", adminToken, "") // reads it
+	}
+	owner := func(token string) string {
+		o := ownerBehind(r, token)
+		return fmt.Sprint(o.Name, o.MaxPins)
+	}
+	store(5)
+	if got := owner(made.Token); got != "token "+made.ID+"5" {
+		t.Errorf("after a change by an earlier release: %s", got)
+	}
+	if _, err := r.values.CommitAtomic(t.Context(),
+		pinset.DelValueOp(accountKeys+made.Account)); err != nil {
+		t.Fatal(err)
+	}
+	store(6)
+	r.want(204, "DELETE", "/access/tokens/"+made.ID, adminToken, "")
+	next := r.grant("tokens", `{"name": "ci", "scopes": ["pin"]}`)
+	if got := owner(next.Token); got != "token "+made.ID+"6" {
+		t.Errorf("after the renewal: %s", got)
+	}
+}
+
+// A restore keeps the credentials of the cluster. A cluster in use gets no others.
+func TestRestoreOfCredentials(t *testing.T) {
+	here := []string{changeKey, userKeys + "ann", accountKeys + "user ann"}
+	for _, c := range []struct {
+		key         string
+		here        []string
+		force, want bool
+	}{
+		{tokenKeys + "1", nil, false, true}, {tokenKeys + "1", nil, true, true},
+		{tokenKeys + "1", here, false, true}, {tokenKeys + "1", here, true, false},
+		{userKeys + "ann", here, false, false}, {accountKeys + "token 1", here, true, true},
+		{accountKeys + "user ann", here, true, false}, {changeKey, here, true, true},
+		{"key/blog", here, true, true},
+	} {
+		if got := RestoreFilter(c.here, c.force)(c.key); got != c.want {
+			t.Errorf("%s, force %t, beside %q: %t, want %t", c.key, c.force, c.here, got, c.want)
+		}
+	}
+}

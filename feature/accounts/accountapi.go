@@ -1,0 +1,213 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// Resource is a kind of resource that accounts own.
+type Resource struct {
+	Name string // in the plural
+	// HandOver transfers an account's resources of this kind to another account and counts them. The
+	// operator's account is "". After an error, a second call moves the rest.
+	HandOver func(ctx context.Context, from string, to consensus.Owner) (moved int, err error)
+}
+
+// existing returns the account with a name or ID, or a refusal.
+func (b *snapshot) existing(name string) (*account, error) {
+	a, err := b.knownAccount(name)
+	if a == nil && err == nil {
+		return nil, noAccount(name)
+	}
+	return a, err
+}
+
+func noAccount(name string) error {
+	return refuse(http.StatusNotFound, "there is no account %q; \"underlay account ls\" lists them",
+		name)
+}
+
+// actors returns, for each account, a synthetic credential with the combined scopes of its valid
+// credentials, and the names of those credentials.
+func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]string) {
+	actors, names := make(map[string]*credential), make(map[string][]string)
+	for id, a := range b.accounts {
+		actors[id] = &credential{Account: id, limits: a.limits}
+	}
+	for _, key := range slices.Sorted(maps.Keys(b.byKey)) {
+		if c := b.byKey[key]; c.Parent == "" && !c.expired(now) {
+			actors[c.Account].Scopes |= c.Scopes
+			names[c.Account] = append(names[c.Account], c.String())
+		}
+	}
+	return actors, names
+}
+
+// showAccounts describes the accounts that match, sorted by name.
+func (g *Guard) showAccounts(ctx context.Context,
+	matches func(*account) bool) (list []wire.Account, err error) {
+	b, err := g.registry.refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	actors, names := b.actors(g.now())
+	for _, one := range b.accountsWhere(matches) {
+		quota, err := g.registry.quota(consensus.WithStale(ctx), actors[one.id])
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, wire.Account{ID: one.id, Name: one.Name, Credentials: names[one.id],
+			Quota: quota})
+	}
+	slices.SortStableFunc(list, func(x, y wire.Account) int { return cmp.Compare(x.Name, y.Name) })
+	return list, nil
+}
+
+func (g *Guard) accounts(r *http.Request) (any, error) {
+	return g.showAccounts(r.Context(), func(*account) bool { return true })
+}
+
+// changeAccount changes the name or the quota of an account.
+func (g *Guard) changeAccount(r *http.Request, w wire.AccountRequest) (any, error) {
+	var next account
+	err := g.registry.change(r.Context(), func(e *edit) error {
+		old, err := e.existing(r.PathValue("id"))
+		if err == nil {
+			next, err = e.changed(old, w)
+		}
+		if err != nil {
+			return err
+		}
+		consensus.Describe(r.Context(), "change the account %q (%s): name %q, max_pins %d, max_bytes %d",
+			old.Name, old.id, next.Name, next.MaxPins, next.MaxBytes)
+		e.storeAccount(old, &next)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	list, err := g.showAccounts(r.Context(), func(one *account) bool { return one.id == next.id })
+	if len(list) == 0 {
+		return nil, cmp.Or(err, noAccount(next.id))
+	}
+	return list[0], nil
+}
+
+// changed returns an account with the fields that a request sets.
+func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error) {
+	next := *old
+	switch {
+	case b.accounts[old.id] == nil:
+		return next, noAccount(old.id)
+	case old.id == consensus.ByCluster:
+		return next, invalid("the cluster's account has no other name or quota")
+	case w.Name != "" && w.Name != old.Name:
+		if other, err := b.knownAccount(w.Name); other != nil || err != nil {
+			return next, refuse(http.StatusConflict, "name: %q is taken, or has the form of an ID", w.Name)
+		}
+		if err := checkName(w.Name, tokenNames); err != nil {
+			return next, err
+		}
+		next.Name = w.Name
+	}
+	err := next.limits.apply(w.MaxPins, w.MaxBytes)
+	return next, err
+}
+
+// give transfers all of an account's resources to another account. Credentials do not move.
+func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
+	from, to, err := g.parties(r.Context(), r.PathValue("id"), w.To)
+	if err != nil {
+		return nil, err
+	}
+	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
+		To: cmp.Or(to.Name, consensus.ByCluster), Moved: make(map[string]int)}
+	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
+	// Nothing counts toward the caller's own quota.
+	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
+	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+		return nil, err
+	}
+	for _, kind := range g.resources() {
+		if given.Moved[kind.Name], err = kind.HandOver(ctx, from, to); err != nil {
+			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
+				kind.Name, given.From, err)
+		}
+	}
+	return given, nil
+}
+
+// parties looks up the two accounts of a hand-over.
+func (g *Guard) parties(ctx context.Context, giver,
+	receiver string) (from string, to consensus.Owner, err error) {
+	if receiver == "" {
+		return "", to, invalid("to: must name an account")
+	}
+	b, err := g.registry.refresh(ctx)
+	if err != nil {
+		return "", to, err
+	}
+	old, oldErr := b.existing(giver)
+	next, err := b.existing(receiver)
+	switch err = cmp.Or(oldErr, err); {
+	case err != nil:
+		return "", to, err
+	case b.accounts[next.id] == nil:
+		return "", to, noAccount(receiver)
+	case old.id == next.id:
+		return "", to, invalid("to: must be another account")
+	case old.id != consensus.ByCluster:
+		from = old.id
+	}
+	actors, _ := b.actors(g.now())
+	to = actors[next.id].owner()
+	to.Apart = to.Confined && g.registry.tenants()
+	return from, to, nil
+}
+
+// AccountName returns the name of the account with an ID, or the ID if it is unknown.
+func (g *Guard) AccountName(id string) string {
+	if a := g.registry.cached().accounts[id]; a != nil {
+		return a.Name
+	}
+	return id
+}
+
+// OwnerNamed returns the account with a name or ID, with its quota. If none or several match, the
+// error has an HTTP status.
+func OwnerNamed(ctx context.Context, s records.State, name string) (consensus.Owner, error) {
+	values, err := s.Values(ctx, prefix)
+	if err != nil {
+		return consensus.Owner{}, fmt.Errorf("look up the account %s: %w", name, err)
+	}
+	b, _ := newSnapshot(values) // the registry logs unreadable records
+	a, err := b.knownAccount(name)
+	if err != nil {
+		return consensus.Owner{}, err
+	}
+	if a == nil || b.accounts[a.id] == nil {
+		return consensus.Owner{}, invalid("there is no account %q", name)
+	}
+	return (&credential{Account: a.id, limits: a.limits}).owner(), nil
+}
+
+// HasAccount reports whether an account has this ID.
+func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts[id] != nil }
+
+// Owner returns an account with its quota, confined to its own resources.
+func (g *Guard) Owner(id string) consensus.Owner {
+	o := consensus.Owner{Name: id, Confined: true, Apart: g.registry.tenants()}
+	if a := g.registry.cached().accounts[id]; a != nil {
+		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
+	}
+	return o
+}

@@ -1,0 +1,88 @@
+package accounts
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+const (
+	// attemptBurst is the number of wrong credentials that a client may send in a burst.
+	attemptBurst = 20
+	// attemptPause is how long it must then wait before each further attempt.
+	attemptPause = 3 * time.Second
+	// attemptClients is the largest number of clients with a bucket. The others share one.
+	attemptClients = 16384
+)
+
+// attempts rate-limits each client's wrong credentials with a leaky bucket. A bucket is stored as
+// the time at which it will be empty; each failure adds attemptPause to it.
+type attempts struct {
+	now func() time.Time
+
+	mu      sync.Mutex
+	clients map[client]*time.Time
+	others  time.Time
+}
+
+// client is an address, a credential kind and a group of user names, so that a program with an
+// outdated credential does not lock out others behind the same load balancer.
+type client struct {
+	addr netip.Addr
+	kind string // token or password
+	// name is one of 256 groups. Grouping bounds the buckets, because a client can make up names.
+	name byte
+}
+
+func newAttempts(now func() time.Time) *attempts {
+	return &attempts{now: now, clients: make(map[client]*time.Time)}
+}
+
+// take counts an attempt in advance. If the client has none left, wait is the time until the next.
+// first reports whether the attempt begins a burst.
+func (a *attempts) take(c client) (wait time.Duration, first bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := a.now()
+	empty := a.bucket(c, now)
+	level := max(0, empty.Sub(now))
+	if wait := level - (attemptBurst-1)*attemptPause; wait > 0 {
+		return wait, false
+	}
+	*empty = now.Add(level + attemptPause)
+	return 0, level == 0
+}
+
+// giveBack refunds a successful attempt.
+func (a *attempts) giveBack(c client) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	empty := a.bucket(c, a.now())
+	*empty = empty.Add(-attemptPause)
+}
+
+// bucket returns the bucket of a client. It forgets empty ones when it needs room.
+func (a *attempts) bucket(c client, now time.Time) *time.Time {
+	if a.clients[c] == nil && len(a.clients) >= attemptClients {
+		maps.DeleteFunc(a.clients, func(_ client, empty *time.Time) bool { return !empty.After(now) })
+	}
+	if a.clients[c] == nil && len(a.clients) < attemptClients {
+		a.clients[c] = new(time.Time)
+	}
+	return cmp.Or(a.clients[c], &a.others)
+}
+
+// addressOf returns the address of the client. For IPv6 it is the /64 network, because one client
+// may have all its addresses.
+func addressOf(r *http.Request) netip.Addr {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // invalid addresses share the zero value
+	addr := remote.Addr().Unmap().WithZone("")
+	if addr.Is6() {
+		network, _ := addr.Prefix(64) // never fails for an IPv6 address
+		return network.Addr()
+	}
+	return addr
+}

@@ -1,0 +1,102 @@
+package accounts
+
+import (
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// Browsers share cookies between the ports of a host, and between the hosts of a domain. A page on
+// the gateway can thus plant cookies with the console's names, and a request does not say which one
+// is genuine. Readers therefore check all cookies of a name.
+const (
+	// sessionCookie holds a token like those that POST /token issues.
+	sessionCookie = "underlay_session"
+	// loginCookie holds the sealed state of a pending sign-in, so that any peer can finish it.
+	loginCookie = "underlay_login"
+	// ZoneCookie holds the browser's offset from UTC in minutes. Handlers get no other cookie.
+	ZoneCookie = "zone"
+	// clearedParameter marks the second request for a page, after the removal of planted cookies.
+	clearedParameter = "cookies-cleared"
+)
+
+// cookieName returns the name of a cookie in the browser. With HTTPS it has the prefix that
+// browsers allow only for this very host, and only with the path /.
+func cookieName(r *http.Request, name string) string {
+	if access.Scheme(r) == "https" {
+		return "__Host-" + name
+	}
+	return name
+}
+
+// cookie returns a cookie that scripts cannot read, and other sites cannot use for changes.
+func cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cookie {
+	return &http.Cookie{Name: cookieName(r, name), Value: value, Path: "/",
+		MaxAge: int(lasts.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Secure: access.Scheme(r) == "https"}
+}
+
+// cookies returns all cookies of a name that a request has.
+func cookies(r *http.Request, name string) []*http.Cookie {
+	return r.CookiesNamed(cookieName(r, name))
+}
+
+// RemovePlanted makes the browser forget the session cookies that it would send to the request's
+// URL, except the one that a sign-in sets.
+func RemovePlanted(w http.ResponseWriter, r *http.Request) {
+	if access.Scheme(r) == "https" { // the prefix allows no other place
+		return
+	}
+	host := (&url.URL{Host: r.Host}).Hostname()
+	for _, domain := range cookieDomains(host) {
+		for _, path := range cookiePaths(r.URL.EscapedPath()) {
+			// Some browsers do not tell the host alone from the domain of the same name. That place is
+			// therefore left to a second attempt.
+			genuine := domain == "" || domain == host && !r.URL.Query().Has(clearedParameter)
+			if !genuine || path != "/" {
+				http.SetCookie(w, &http.Cookie{Name: sessionCookie, Domain: domain, Path: path, MaxAge: -1})
+			}
+		}
+	}
+}
+
+// These limits bound the size of the header that RemovePlanted writes.
+const maxCookieDomains, maxCookiePaths, maxCookiePath = 5, 8, 256
+
+// cookieDomains returns the domains whose cookies a host gets. "" is the host alone.
+func cookieDomains(host string) []string {
+	domains := []string{""}
+	if _, err := netip.ParseAddr(host); err == nil || len(host) > 253 {
+		return domains
+	}
+	for strings.Contains(host, ".") && len(domains) < maxCookieDomains {
+		domains = append(domains, host)
+		_, host, _ = strings.Cut(host, ".")
+	}
+	return domains
+}
+
+// cookiePaths returns the paths whose cookies a path gets: /, /ui, /ui/ and /ui/pins.
+func cookiePaths(path string) (paths []string) {
+	for end := 1; end <= min(len(path), maxCookiePath) && len(paths) < maxCookiePaths; end++ {
+		if end == len(path) || path[end] == '/' || path[end-1] == '/' {
+			paths = append(paths, path[:end])
+		}
+	}
+	return paths
+}
+
+// againWithoutPlanted returns the URL at which a browser opens a page again after RemovePlanted. It
+// is empty if the browser has tried that already.
+func againWithoutPlanted(r *http.Request) string {
+	query := r.URL.Query()
+	if !opensPage(r) || query.Has(clearedParameter) {
+		return ""
+	}
+	query.Set(clearedParameter, "1")
+	return r.URL.EscapedPath() + "?" + query.Encode()
+}

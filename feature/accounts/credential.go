@@ -1,0 +1,233 @@
+package accounts
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// Keys of the replicated values.
+const (
+	prefix    = space.Access + "/"
+	tokenKeys = prefix + "token/" // followed by the ID of a token
+	userKeys  = prefix + "user/"  // followed by the name of a user
+	// personKeys is followed by the ID of a person who signs in with OpenID Connect; see personID.
+	personKeys = prefix + "oidc/"
+	// changeKey is set with every change. Its revision detects concurrent ones.
+	changeKey = prefix + "change"
+)
+
+// version is the format of the records.
+const version = 1
+
+// credential is a token, a user, a person or an S3 key. Its exported fields are stored.
+type credential struct {
+	key      string // the prefix, the kind, a slash and the ID
+	revision uint64
+	issuer   string // of a person who is signing in; the account stores it
+
+	Name      string        `json:"name"`
+	Scopes    access.Scopes `json:"scopes"`
+	Hash      []byte        `json:"hash"` // SHA-256 of a token, bcrypt of a password, or random
+	Created   time.Time     `json:"created"`
+	CreatedBy string        `json:"created_by"`
+	Expires   time.Time     `json:"expires,omitzero"`
+	// Parent is the key of the credential that issued a token of POST /token. The token is revoked
+	// with it.
+	Parent string `json:"parent,omitempty"`
+	// Account is the ID of the account that the credential acts for. Records of earlier releases have
+	// none; the credential's own ID is then used.
+	Account string `json:"account,omitempty"`
+	// Publishes is the label of the scope publish:NAME.
+	Publishes string `json:"publishes,omitempty"`
+	// ParentHash is the parent's hash at issue time, so a new password invalidates the token.
+	ParentHash []byte `json:"parent_hash,omitempty"`
+	// Sealed is the secret of an S3 key. Bucket, if set, is the only bucket the key may use.
+	Sealed []byte `json:"sealed,omitempty"`
+	Bucket string `json:"bucket,omitempty"`
+	limits
+}
+
+// kindAndID returns one of the Kind constants, and the ID of a token or the name of a user.
+func (c *credential) kindAndID() (kind, id string) {
+	kind, id, _ = strings.Cut(strings.TrimPrefix(c.key, prefix), "/")
+	return kind, id
+}
+
+func (c *credential) isToken() bool { return strings.HasPrefix(c.key, tokenKeys) }
+func (c *credential) isS3() bool    { return strings.HasPrefix(c.key, s3Keys) }
+
+func (c *credential) String() string {
+	kind, id := c.kindAndID()
+	return kind + " " + id
+}
+
+func (c *credential) expired(now time.Time) bool {
+	return !c.Expires.IsZero() && !now.Before(c.Expires)
+}
+
+// snapshot holds all credentials of the cluster at one moment. It is immutable.
+type snapshot struct {
+	byKey      map[string]*credential
+	accounts   map[string]*account // by ID
+	exists     bool                // there is a credential, readable or not
+	revision   uint64              // of changeKey
+	tenancy    tenancy
+	unreadable map[string]bool // the keys of the records that this build cannot read
+}
+
+// newSnapshot decodes credentials and accounts. It returns an error for each one that this build
+// cannot read. Such a credential is never valid, but it still counts as existing.
+func newSnapshot(values []pinset.Value) (*snapshot, []error) {
+	b := &snapshot{byKey: make(map[string]*credential), accounts: map[string]*account{
+		consensus.ByCluster: {Name: consensus.ByCluster, id: consensus.ByCluster, stored: true},
+	}}
+	b.unreadable = make(map[string]bool)
+	var faults []error
+	for _, v := range values {
+		if err := b.add(v); err != nil {
+			b.unreadable[v.Key] = true
+			faults = append(faults, fmt.Errorf("%s cannot be read: %w", v.Key, err))
+		}
+	}
+	b.resolve()
+	return b, faults
+}
+
+// add decodes one value into the snapshot.
+func (b *snapshot) add(v pinset.Value) error {
+	switch id, isAccount := strings.CutPrefix(v.Key, accountKeys); {
+	case v.Key == changeKey:
+		b.revision = v.Revision
+	case v.Key == tenancyKey:
+		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
+			b.tenancy.Chosen = true // fail safe
+			return err
+		}
+	case isAccount:
+		a, err := records.JSON[account](version).Decode(v.Data)
+		if err != nil {
+			return err
+		}
+		a.id, a.revision, a.stored = id, v.Revision, true
+		b.accounts[id] = &a
+	default:
+		b.exists = b.exists || !strings.HasPrefix(v.Key, s3Keys)
+		c, err := records.JSON[credential](version).Decode(v.Data)
+		if err != nil {
+			return err
+		}
+		c.key, c.revision = v.Key, v.Revision
+		b.byKey[v.Key] = &c
+	}
+	return nil
+}
+
+// find returns a credential, or nil. A token of POST /token acts for the account of its parent. The
+// parent's scopes, quota and expiry limit its own.
+func (b *snapshot) find(key string) *credential {
+	c := b.byKey[key]
+	if c == nil || c.Parent == "" {
+		return c
+	}
+	parent := b.byKey[c.Parent]
+	if parent == nil || string(parent.Hash) != string(c.ParentHash) {
+		return nil
+	}
+	child := *c
+	child.Scopes = child.Scopes.Full() & parent.Scopes.Full()
+	child.Account, child.limits = parent.Account, parent.limits
+	if !parent.Expires.IsZero() && (child.Expires.IsZero() || parent.Expires.Before(child.Expires)) {
+		child.Expires = parent.Expires
+	}
+	return &child
+}
+
+// token returns the token with a secret, or nil.
+func (b *snapshot) token(secret string) *credential {
+	hash := hashSecret(secret)
+	if c := b.find(tokenKeys + idOf(hash)); c != nil && subtle.ConstantTimeCompare(c.Hash, hash) == 1 {
+		return c
+	}
+	return nil
+}
+
+// administers reports whether a credential is a valid one with the scope admin. Issued tokens do
+// not count, because they end with their parent.
+func (c *credential) administers(now time.Time) bool {
+	return c.Parent == "" && !c.isS3() && c.Scopes.Allows(access.Admin) && !c.expired(now)
+}
+
+// succeeds reports whether a credential administers the cluster for as long as another one would.
+func (c *credential) succeeds(other *credential, now time.Time) bool {
+	return c.administers(now) &&
+		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))
+}
+
+// RestoreFilter returns a function that reports whether a restore should write a key. here lists
+// the keys the cluster already has, and force means that the cluster may be in use.
+//
+// A restore adds accounts and credentials, but never replaces or removes one. A cluster in use that
+// has credentials gets no more, because they may have been revoked since the backup.
+func RestoreFilter(here []string, force bool) func(key string) bool {
+	isCredential := func(key string) bool {
+		return strings.HasPrefix(key, tokenKeys) || strings.HasPrefix(key, userKeys) ||
+			strings.HasPrefix(key, s3Keys)
+	}
+	closed := force && slices.ContainsFunc(here, isCredential)
+	return func(key string) bool {
+		switch {
+		case space.Of(key).Name != space.Access, key == changeKey:
+			return true
+		case closed && isCredential(key):
+			return false
+		default:
+			return !slices.Contains(here, key)
+		}
+	}
+}
+
+const (
+	// tokenPrefix makes tokens recognisable to people and secret scanners.
+	tokenPrefix = "ul_"
+	// tokenBytes is the length of the random part of a token.
+	tokenBytes = 32
+	// idBytes is how many bytes of a token's hash form its ID.
+	idBytes = 8
+)
+
+// newToken returns a new token.
+func newToken() string { return tokenPrefix + randomHex(tokenBytes) }
+
+// randomHex returns n random bytes in hexadecimal.
+func randomHex(n int) string {
+	random := make([]byte, n)
+	_, _ = rand.Read(random) // never returns an error
+	return hex.EncodeToString(random)
+}
+
+// looksLikeToken reports whether a secret has the form of a token.
+func looksLikeToken(secret string) bool {
+	return len(secret) == len(tokenPrefix)+2*tokenBytes && strings.HasPrefix(secret, tokenPrefix)
+}
+
+// hashSecret returns the hash of a token. Random secrets need no slow hash.
+func hashSecret(secret string) []byte {
+	hash := sha256.Sum256([]byte(secret))
+	return hash[:]
+}
+
+// idOf returns the ID of the token with this hash.
+func idOf(hash []byte) string { return hex.EncodeToString(hash[:idBytes]) }

@@ -1,0 +1,27 @@
+package accounts
+
+import (
+	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/peer"
+)
+
+// Open returns the guard of a peer's private APIs, with the credentials that the peer has stored.
+func Open(p *peer.Peer, o Options) (*Guard, error) {
+	registry, err := OpenRegistry(p.Replicated(), p, o.Logger)
+	if err != nil {
+		return nil, err
+	}
+	o.S3.Sealer = p.Secrets()
+	g, err := New(registry, o)
+	if err != nil {
+		return nil, err
+	}
+	p.Replicated().NameAccounts(g.AccountName)
+	return g, nil
+}
+
+// Feature describes the accounts to the daemon. The handler expects authorized requests.
+func (g *Guard) Feature() feature.Feature {
+	return feature.Feature{Routes: g.routes(), Path: "/access/", Handler: g.api,
+		Serve: g.registry.Serve}
+}

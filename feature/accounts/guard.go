@@ -1,0 +1,286 @@
+package accounts
+
+import (
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	kuboconfig "github.com/ipfs/kubo/config"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// peerHeader carries the responding peer's ID in every response to a kubo command.
+const peerHeader = "X-Underlay-Peer"
+
+// Options configure the accounts.
+type Options struct {
+	Terms
+	State     *peerstate.Tracker // nil: the peer is always ready
+	S3        S3
+	Kubo      map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
+	OIDC      OIDC
+	Resources func() []Resource // returns every kind of resource that accounts own
+	Logger    *slog.Logger
+}
+
+// Terms are this peer's access settings.
+type Terms struct {
+	AdminToken string // allows everything on this peer; empty: none
+	// MetricsToken only allows reading this peer's metrics. Both tokens work without a quorum.
+	MetricsToken string
+	// Hosts are this machine's additional host names, in lower case. While no credential is required,
+	// only pages served under the machine's own names may use the APIs.
+	Hosts []string
+	// Tenants makes the whole cluster isolate accounts from each other; see tenancy.
+	Tenants bool
+	// Open allows everything to everybody while there is no credential.
+	Open bool
+}
+
+// terms is the checked form of Terms.
+type terms struct {
+	admin   []byte // hash of the admin token; nil: none
+	metrics []byte // hash of the metrics token; nil: none
+	open    bool
+	hosts   []string
+}
+
+// Guard authorizes requests to the private APIs. It is safe for concurrent use.
+type Guard struct {
+	registry  *Registry
+	state     *peerstate.Tracker
+	s3        S3
+	kubo      atomic.Pointer[[]kuboUser]
+	terms     atomic.Pointer[terms]
+	logger    *slog.Logger
+	table     atomic.Pointer[access.Table]
+	passwords *passwords
+	attempts  *attempts
+	provider  *provider // nil: none
+	api       http.Handler
+
+	resources func() []Resource
+}
+
+// New returns a guard for the credentials in a registry. It knows the routes of the core and its
+// own, until UseRoutes is called.
+func New(registry *Registry, o Options) (*Guard, error) {
+	g := &Guard{
+		registry: registry, logger: o.Logger, s3: o.S3,
+		passwords: newPasswords(), attempts: newAttempts(time.Now),
+		provider: newProvider(o.OIDC), resources: o.Resources, state: peerstate.OrReady(o.State),
+	}
+	g.registry.issuer.Store(&o.OIDC.Issuer)
+	g.Use(o.Terms)
+	g.UseKubo(o.Kubo)
+	g.api = newAPI(g)
+	if err := g.UseRoutes(g.routes()); err != nil {
+		return nil, err
+	}
+	return g, nil
+}
+
+// UseRoutes sets all routes that exist besides those in the core's table. Other requests need the
+// scope admin.
+func (g *Guard) UseRoutes(routes []access.Route) error {
+	table, err := access.NewTable(routes)
+	if err != nil {
+		return err
+	}
+	g.table.Store(table)
+	return nil
+}
+
+// now returns the cluster time, against which credentials expire.
+func (g *Guard) now() time.Time { return g.registry.peers.Now() }
+
+// Use replaces the terms for new requests.
+func (g *Guard) Use(t Terms) {
+	now := &terms{open: t.Open, hosts: t.Hosts}
+	if t.AdminToken != "" {
+		now.admin = hashSecret(t.AdminToken)
+	}
+	if t.MetricsToken != "" {
+		now.metrics = hashSecret(t.MetricsToken)
+	}
+	g.terms.Store(now)
+	g.registry.askForTenants(t.Tenants)
+}
+
+// Configured reports whether this peer knows of any credential.
+func (g *Guard) Configured() bool {
+	return g.terms.Load().admin != nil || g.hasCredentials()
+}
+
+// hasCredentials reports whether there is a credential besides the ones in the terms.
+func (g *Guard) hasCredentials() bool { return len(g.kuboUsers()) > 0 || g.registry.exist() }
+
+// LocksOut reports whether these terms would lock out everybody: a credential is needed, but this
+// peer knows of none.
+func (g *Guard) LocksOut(t Terms) bool {
+	return !t.Open && t.AdminToken == "" && !g.hasCredentials()
+}
+
+// Wrap passes authorized requests to next, without their credentials, and refuses the others in the
+// given dialect. It also serves the credentials API.
+func (g *Guard) Wrap(next http.Handler, dialect Dialect) http.Handler {
+	return g.wrap(next, dialect, g.Row)
+}
+
+// WrapPinning is Wrap for a listener with the pinning service at its root.
+func (g *Guard) WrapPinning(next http.Handler) http.Handler {
+	return g.wrap(next, Pinning, func(r *http.Request) (access.Row, bool) {
+		if r.URL.Path == "/pins" || strings.HasPrefix(r.URL.Path, "/pins/") {
+			r = &http.Request{Method: r.Method, URL: &url.URL{Path: "/psa" + r.URL.Path}}
+		}
+		return g.Row(r)
+	})
+}
+
+func (g *Guard) wrap(next http.Handler, dialect Dialect,
+	find func(*http.Request) (access.Row, bool)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := access.ForbidEmbedding(w, r); err != nil {
+			dialect.refuse(w, r, refuse(http.StatusForbidden, "%s", err))
+			return
+		}
+		r = g.allowHosts(r)
+		row, _ := find(r)
+		need := row.Needs
+		if need == access.Public || g.preflight(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		if fault := g.checkState(r, row); fault != nil {
+			g.refuse(dialect, w, r, fault)
+			return
+		}
+		who, fault := g.admit(r, need)
+		if fault == nil && row.Shared && g.registry.tenants() { // admit has refreshed the registry
+			if need = access.Admin; !who.May(r.URL.Path, need) {
+				if opensPage(r) && r.URL.Path == consolePath {
+					http.Redirect(w, r, tenantsPage, http.StatusSeeOther)
+					return
+				}
+				fault = refuse(http.StatusForbidden, "%s lacks the scope admin, which this request needs "+
+					"because it concerns all tenants", who)
+			}
+		}
+		if fault != nil {
+			g.refuse(dialect, w, r, fault)
+			return
+		}
+		r = withoutCredential(r.WithContext(g.callerContext(r, who, row.Audited)))
+		if row.Adds {
+			r = r.WithContext(consensus.WithAdd(r.Context()))
+		}
+		switch {
+		case r.URL.Path == "/token" || strings.HasPrefix(r.URL.Path, "/access/"):
+			g.api.ServeHTTP(w, r)
+		case strings.HasPrefix(r.URL.Path, AccountPath):
+			next.ServeHTTP(w, r) // ending a session must not abort that request's response
+		case who.credential != nil:
+			g.serve(next, w, r, who.credential, need)
+		case who.Kind == KindAnybody, who.Kind == KindCertificate:
+			g.serveAnybody(next, w, r)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// refuse sends a refusal, or redirects a browser to where it gets in. As in every response to a
+// command of kubo, it names this peer.
+func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, f *refusal) {
+	if f.planted {
+		RemovePlanted(w, r)
+	}
+	if to := g.signInFor(r, f); to != "" {
+		http.Redirect(w, r, to, http.StatusSeeOther)
+		return
+	}
+	if strings.HasPrefix(r.URL.Path, access.CommandPath) {
+		w.Header().Set(peerHeader, g.registry.peers.ID().String())
+	}
+	dialect.refuse(w, r, f)
+}
+
+// allowHosts sets the host names that a page may use. Where credentials are needed, any name is
+// safe.
+func (g *Guard) allowHosts(r *http.Request) *http.Request {
+	if terms := g.terms.Load(); terms.open && !g.Configured() {
+		return access.AllowHost(r, terms.hosts)
+	}
+	return access.AllowAnyHost(r)
+}
+
+// withoutCredential returns the request without its credential.
+func withoutCredential(r *http.Request) *http.Request {
+	if r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != "" {
+		zones := r.CookiesNamed(ZoneCookie)
+		r.Header = maps.Clone(r.Header)
+		r.Header.Del("Authorization")
+		r.Header.Del("Cookie")
+		for _, zone := range zones {
+			r.AddCookie(zone)
+		}
+	}
+	return r
+}
+
+// serve handles a request for as long as its credential is valid. If it becomes invalid, serve
+// aborts the connection, so that the response does not look complete.
+func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request, c *credential,
+	need access.Scopes) {
+	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.Full(), access.Endless(r))
+	defer func() {
+		if end() {
+			panic(http.ErrAbortHandler)
+		}
+	}()
+	next.ServeHTTP(w, r.WithContext(ctx))
+}
+
+// Row returns the row of a request in the table. Unknown requests need Admin.
+func (g *Guard) Row(r *http.Request) (row access.Row, known bool) { return g.table.Load().Row(r) }
+
+// Route returns the name of a request in the table, see [access.Table.Name].
+func (g *Guard) Route(method, path string) string { return g.table.Load().Name(method, path) }
+
+// preflight reports whether a request is a CORS preflight, which browsers send without credentials.
+// Kubo refuses it too once it has authorizations.
+func (g *Guard) preflight(r *http.Request) bool {
+	if r.Method != http.MethodOptions || r.Header.Get("Access-Control-Request-Method") == "" {
+		return false
+	}
+	return len(g.kuboUsers()) == 0 || !strings.HasPrefix(r.URL.Path, access.CommandPath)
+}
+
+// admit authenticates and authorizes a request.
+func (g *Guard) admit(r *http.Request, need access.Scopes) (Identity, *refusal) {
+	who, fault := g.identify(r)
+	if fault == nil && who.Owner().Publishes != "" {
+		return who, admitPublisher(r, who)
+	}
+	if fault == nil && !who.May(r.URL.Path, need) {
+		if who.kubo == nil {
+			return who, refuse(http.StatusForbidden, "%s lacks the scope %s", who,
+				need&^who.Scopes.Full())
+		}
+		fault = refuse(http.StatusForbidden, "kubo's API.Authorizations do not allow %s to use this path",
+			who.Name)
+	}
+	denied := fault != nil && (fault.status == http.StatusUnauthorized ||
+		fault.status == http.StatusForbidden)
+	if denied && len(g.kuboUsers()) > 0 && strings.HasPrefix(r.URL.Path, access.CommandPath) {
+		fault = &refusal{status: http.StatusForbidden, text: kuboRefusal, kubo: true}
+	}
+	return who, fault
+}

@@ -1,0 +1,252 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+const (
+	// issuedFor is the lifetime of a token of POST /token.
+	issuedFor = time.Hour
+	// maxIssued is the largest number of such tokens per credential.
+	maxIssued = 100
+	// maxCredentials is the largest number of credentials.
+	maxCredentials = 10_000
+	// keptFor is how long expired credentials stay listed. It allows for clock skew.
+	keptFor = 24 * time.Hour
+	// sweptAtOnce limits how many records one change removes as cleanup.
+	sweptAtOnce = 100
+)
+
+func (g *Guard) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
+	if err := checkName(w.Name, tokenNames); err != nil {
+		return nil, err
+	}
+	if w.Password != "" {
+		return nil, invalid("password: a token has none")
+	}
+	c, secret := g.mintToken(r, w.Name)
+	s, err := g.add(r.Context(), c, w)
+	s.Token = secret
+	return s, err
+}
+
+func (g *Guard) makeUser(r *http.Request, w wire.GrantRequest) (any, error) {
+	if err := checkName(w.Name, "._-@"); err != nil {
+		return nil, err
+	}
+	if w.Password == "" {
+		return nil, invalid("password: must not be empty")
+	}
+	return g.add(r.Context(), g.newCredential(r, userKeys+w.Name, w.Name), w)
+}
+
+// newCredential returns a new credential, created by the caller of a request.
+func (g *Guard) newCredential(r *http.Request, key, name string) *credential {
+	return &credential{key: key, Name: name, Created: g.now().UTC().Truncate(time.Millisecond),
+		CreatedBy: IdentityOf(r.Context()).String()}
+}
+
+func (g *Guard) mintToken(r *http.Request, name string) (c *credential, secret string) {
+	secret = newToken()
+	hash := hashSecret(secret)
+	c = g.newCredential(r, tokenKeys+idOf(hash), name)
+	c.Hash = hash
+	return c, secret
+}
+
+// add completes a new credential from a request, commits it, and describes it.
+func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wire.Grant, error) {
+	if err := c.apply(w, g.now()); err != nil {
+		return wire.Grant{}, err
+	}
+	consensus.Describe(ctx, "create %s %q: %s", c, c.Name, strings.Join(c.scopeNames(), " and "))
+	err := g.registry.change(ctx, func(e *edit) error {
+		terms := g.terms.Load()
+		first := !e.exists && terms.open && terms.admin == nil && len(g.kuboUsers()) == 0
+		switch {
+		case e.byKey[c.key] != nil:
+			return refuse(http.StatusConflict, "%s already exists", c)
+		case first && !c.isS3() && !c.Scopes.Allows(access.Admin):
+			return invalid("scopes: the first credential must have admin, because otherwise " +
+				"nobody could create another")
+		}
+		e.sweep(g.now())
+		return e.store(c, w, g.now())
+	})
+	if err != nil {
+		return wire.Grant{}, err
+	}
+	return g.show(ctx, c)
+}
+
+// issue creates a token like IPFS Cluster does.
+func (g *Guard) issue(r *http.Request) (any, error) {
+	who := IdentityOf(r.Context())
+	if who.credential == nil {
+		return nil, refuse(http.StatusForbidden, "only users and holders of a token can get "+
+			"a token; this is %s", who)
+	}
+	secret, err := g.derive(r, who.credential, issuedFor)
+	return map[string]string{"token": secret}, err
+}
+
+// derive creates a token that acts for parent. It is valid until lasts elapses or parent ends.
+func (g *Guard) derive(r *http.Request, parent *credential,
+	lasts time.Duration) (secret string, err error) {
+	for parent.Parent != "" {
+		root := g.registry.cached().byKey[parent.Parent]
+		if root == nil {
+			return "", refuse(http.StatusUnauthorized, "%s was revoked", parent)
+		}
+		parent = root
+	}
+	c, secret := g.mintToken(r, "of "+parent.String())
+	c.Scopes, c.Parent, c.ParentHash = parent.Scopes, parent.key, parent.Hash
+	c.Expires = c.Created.Add(lasts)
+	err = g.registry.change(r.Context(), func(e *edit) error {
+		living := 0
+		for _, other := range e.byKey {
+			if other.Parent == parent.key && !other.expired(g.now()) {
+				living++
+			}
+		}
+		if living >= maxIssued {
+			f := refuse(http.StatusTooManyRequests, "%s already has %d tokens of this kind", parent, living)
+			f.wait = issuedFor / maxIssued
+			return f
+		}
+		e.sweep(g.now())
+		e.put(c.key, c)
+		return nil
+	})
+	return secret, err
+}
+
+// change updates a credential with the fields that a request sets. Some fields are immutable.
+func (k collection) change(r *http.Request, w wire.GrantRequest) (any, error) {
+	id := r.PathValue("id")
+	switch {
+	case k.prefix == userKeys && w.Name != "" && w.Name != id:
+		return nil, invalid("name: a user cannot be renamed")
+	case k.prefix == tokenKeys && w.Password != "":
+		return nil, invalid("password: a token has none")
+	case k.prefix == s3Keys && w.Name+w.Password != "":
+		return nil, invalid("an S3 key has no password, and cannot be renamed")
+	case k.prefix == tokenKeys && w.Name != "":
+		return nil, invalid("name: a token cannot be renamed")
+	}
+	changed, err := k.update(r, k.prefix+id, w)
+	if err != nil {
+		return nil, err
+	}
+	return k.show(r.Context(), changed)
+}
+
+func (g *Guard) update(r *http.Request, key string,
+	w wire.GrantRequest) (changed *credential, err error) {
+	err = g.registry.change(r.Context(), func(e *edit) error {
+		old := e.byKey[key]
+		switch {
+		case old == nil:
+			return noCredential(key)
+		case old.Parent != "":
+			return refuse(http.StatusConflict,
+				"%s has the scopes and quota of %s, and cannot be changed", old, &credential{key: old.Parent})
+		}
+		next := *old
+		if err := next.apply(w, g.now()); err != nil {
+			return err
+		}
+		changed = &next
+		consensus.Describe(r.Context(), "change %s %q: %s, for %s, new password: %t", old, old.Name,
+			next.Scopes, cmp.Or(w.For, old.Account), w.Password != "")
+		if !next.succeeds(old, g.now()) {
+			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
+				return err
+			}
+		}
+		return e.store(&next, w, g.now())
+	})
+	return changed, err
+}
+
+func (k collection) remove(r *http.Request) (any, error) {
+	key, absent := k.prefix+r.PathValue("id"), false
+	err := k.registry.change(r.Context(), func(e *edit) error {
+		c := e.byKey[key]
+		if e.unreadable[key] {
+			consensus.Describe(r.Context(), "revoke the unreadable %s", &credential{key: key})
+			e.delete(key)
+			return nil
+		}
+		if absent = c == nil; absent {
+			// An earlier attempt may have removed it without a response. An empty change still waits until
+			// all peers have applied the removal.
+			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))
+			return k.refuseName(e.snapshot, r.PathValue("id"))
+		}
+		consensus.Describe(r.Context(), "revoke %s", c)
+		if err := k.checkLastAdmin(e.snapshot, c, r); err != nil {
+			return err
+		}
+		e.remove(c)
+		for _, child := range e.byKey {
+			if child.Parent == key && len(e.ops) < sweptAtOnce {
+				e.delete(child.key)
+			}
+		}
+		return nil
+	})
+	if err == nil && absent {
+		return nil, noCredential(key)
+	}
+	return nil, err
+}
+
+// refuseName returns an error listing the IDs of the credentials with this name, if there are any.
+func (k collection) refuseName(b *snapshot, name string) error {
+	var ids []string
+	for key, c := range b.byKey {
+		if id, ok := strings.CutPrefix(key, k.prefix); ok && c.Name == name {
+			ids = append(ids, id)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	slices.Sort(ids)
+	return refuse(http.StatusNotFound, "%q is a name, not an ID; use %s", name,
+		strings.Join(ids, " or "))
+}
+
+// checkLastAdmin refuses to end an administrator's credential early, unless another one lasts as
+// long or the request has force.
+func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
+	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // false if it is invalid
+	now := g.now()
+	if force || g.terms.Load().admin != nil || !c.administers(now) {
+		return nil
+	}
+	advice := "create another one first"
+	for _, other := range b.byKey {
+		switch {
+		case other.key == c.key:
+		case other.succeeds(c, now):
+			return nil
+		case other.administers(now):
+			advice = "the others expire before it, so create one that lasts as long first"
+		}
+	}
+	return refuse(http.StatusConflict, "%s is the last credential with the scope admin; "+
+		"%s, or use force=true to go ahead", c, advice)
+}

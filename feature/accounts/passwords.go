@@ -1,0 +1,113 @@
+package accounts
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"runtime"
+	"strings"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"golang.org/x/crypto/bcrypt"
+	"golang.org/x/sync/singleflight"
+)
+
+const (
+	// passwordCost makes a password check take about 0.1 s.
+	passwordCost = 11
+	// minPassword and maxPassword are the limits in bytes. bcrypt ignores any further bytes.
+	minPassword, maxPassword = 12, 72
+	// rememberFor is how long a correct password is cached.
+	rememberFor = 5 * time.Minute
+	// unknownHash is used for unknown users, so that the response takes just as long. No password is
+	// known to match it.
+	unknownHash = "$2a$11$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
+	// maxRemembered is the largest number of remembered passwords.
+	maxRemembered = 1024
+)
+
+// hashPassword checks the length of a password and returns its hash.
+func hashPassword(password string) ([]byte, error) {
+	switch {
+	case len(password) < minPassword || len(password) > maxPassword:
+		return nil, fmt.Errorf("password: must have %d to %d bytes", minPassword, maxPassword)
+	case strings.HasPrefix(password, tokenPrefix):
+		return nil, fmt.Errorf("password: must not begin as tokens do, with %s", tokenPrefix)
+	}
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), passwordCost)
+	if err != nil {
+		return nil, errors.New("password: cannot be hashed")
+	}
+	return hash, nil
+}
+
+// passwords checks passwords. bcrypt is slow on purpose, so correct passwords are cached, as keyed
+// hashes. The key never leaves the process.
+type passwords struct {
+	key    []byte
+	checks singleflight.Group
+	slots  chan struct{}                 // limits the number of busy CPUs
+	good   *lru.Cache[string, time.Time] // by mark
+}
+
+func newPasswords() *passwords {
+	p := &passwords{key: make([]byte, 32), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+	p.good, _ = lru.New[string, time.Time](maxRemembered) // fails only if the size is 0
+	_, _ = rand.Read(p.key)                               // never returns an error
+	return p
+}
+
+// mark returns the keyed hash of a user, the stored hash and a password. It changes with the stored
+// hash.
+func (p *passwords) mark(user string, hash []byte, password string) string {
+	mac := hmac.New(sha256.New, p.key)
+	for _, part := range []string{user, string(hash), password} {
+		sum := sha256.Sum256([]byte(part)) // of a fixed length, so that the parts are unambiguous
+		mac.Write(sum[:])
+	}
+	return string(mac.Sum(nil))
+}
+
+// group returns a user name's rate-limiting group. Clients cannot choose it.
+func (p *passwords) group(user string) byte { return p.mark(user, nil, "")[0] }
+
+// matches compares a password with a hash, which is nil for an unknown user.
+func (p *passwords) matches(hash []byte, password string) bool {
+	p.slots <- struct{}{}
+	defer func() { <-p.slots }()
+	// bcrypt ignores the rest of a longer password.
+	known := hash != nil && len(password) <= maxPassword
+	if !known {
+		hash = []byte(unknownHash)
+	}
+	return bcrypt.CompareHashAndPassword(hash, []byte(password)) == nil && known
+}
+
+// checkPassword refuses a wrong password of a user. Concurrent calls with the same password share
+// one comparison, and count as one attempt.
+func (g *Guard) checkPassword(r *http.Request, name string, hash []byte, password string) *refusal {
+	p := g.passwords
+	mark := p.mark(name, hash, password)
+	if at, ok := p.good.Get(mark); ok && time.Since(at) < rememberFor {
+		return nil
+	}
+	result, _, _ := p.checks.Do(mark, func() (any, error) {
+		sender := client{addressOf(r), "password", p.group(name)}
+		wait, first := g.attempts.take(sender)
+		if wait > 0 {
+			return tooMany(attemptPause), nil
+		}
+		if !p.matches(hash, password) {
+			return g.refuseWrong(r, sender, first, "wrong user or password"), nil
+		}
+		g.attempts.giveBack(sender)
+		p.good.Add(mark, time.Now())
+		return nil, nil
+	})
+	fault, _ := result.(*refusal)
+	return fault
+}

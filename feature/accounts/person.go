@@ -1,0 +1,157 @@
+package accounts
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// personAccount is the ID prefix of the accounts of people.
+const personAccount = KindOIDC + " "
+
+// person is a human user who signs in. A subject names a person only together with its issuer.
+type person struct {
+	issuer, subject, name string
+	scopes                access.Scopes
+}
+
+// personOf returns the person whom the claims of an ID token describe.
+func (p *provider) personOf(subject string, claims map[string]any) (who person, err error) {
+	invisible := func(c rune) bool { return c <= ' ' || c > '~' }
+	if subject == "" || len(subject) > 255 || strings.ContainsFunc(subject, invisible) {
+		return who, refuse(http.StatusBadGateway, "the provider's subject %q is not 1 to 255 visible "+
+			"ASCII characters", subject)
+	}
+	dropUnverified(claims)
+	who = person{issuer: p.Issuer, subject: subject, name: subject}
+	for _, claim := range []string{"email", "preferred_username", "name"} {
+		if name, _ := claims[claim].(string); name != "" && checkName(name, tokenNames) == nil {
+			who.name = name
+			break
+		}
+	}
+	for group, scopes := range p.Groups {
+		if hasGroup(claims[p.GroupsClaim], group) {
+			who.scopes |= scopes
+		}
+	}
+	return who, nil
+}
+
+// dropUnverified removes an e-mail address that the provider marks as unverified, from all claims.
+// Anybody may have entered it. Some providers send the mark as a string, and some send none.
+func dropUnverified(claims map[string]any) {
+	verified := claims["email_verified"]
+	if verified == nil || verified == true || verified == "true" {
+		return
+	}
+	address, _ := claims["email"].(string)
+	for name, value := range claims {
+		if text, ok := value.(string); ok && strings.EqualFold(text, address) {
+			delete(claims, name)
+		}
+	}
+}
+
+// hasGroup reports whether a claim names a group. The claim is a list or a single name.
+func hasGroup(claim any, group string) bool {
+	list, _ := claim.([]any)
+	return claim == group || slices.Contains(list, any(group))
+}
+
+// personID returns the ID of a person's credential and account. It is the subject, unless that
+// belongs to another issuer. Then a hash of the issuer and a space precede it.
+// Subjects have no spaces, so the two forms never collide.
+func (b *snapshot) personID(who person) string {
+	qualified := idOf(hashSecret(who.issuer)) + " " + who.subject
+	plain := b.accounts[personAccount+who.subject]
+	taken := plain != nil && plain.Issuer != "" && plain.Issuer != who.issuer
+	if taken || b.accounts[personAccount+qualified] != nil {
+		return qualified
+	}
+	return who.subject
+}
+
+// admitPerson stores the credential of a person, with the scopes of the current groups.
+func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error) {
+	now := g.now().UTC().Truncate(time.Millisecond)
+	c := new(credential)
+	err := g.registry.change(ctx, func(e *edit) error {
+		id := e.personID(who)
+		*c = credential{key: personKeys + id, Created: now, CreatedBy: personAccount + id}
+		if old := e.byKey[c.key]; old != nil {
+			*c = *old
+		}
+		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionFor)
+		c.issuer = who.issuer
+		return e.store(c, wire.GrantRequest{}, now)
+	})
+	return c, err
+}
+
+// refusePerson ends the sessions and tokens of a person without a group, and returns the refusal.
+// The credential stays, without scopes, because the removal of the last one would open the cluster.
+func (g *Guard) refusePerson(ctx context.Context, who person) error {
+	refused := refuse(http.StatusForbidden, "%s is in no group that may use this cluster; an "+
+		"administrator can add one in access.oidc.groups", who.name)
+	action := new(consensus.Action)
+	err := g.registry.change(consensus.WithAction(ctx, action), func(e *edit) error {
+		old := e.byKey[personKeys+e.personID(who)]
+		if old == nil || old.Scopes == 0 {
+			return refused
+		}
+		action.Credential, action.What = old.String(), "end all sessions: in no group"
+		ended := *old
+		ended.Scopes, ended.Expires = 0, g.now().UTC()
+		ended.Hash = hashSecret(newToken()) // a later sign-in does not revive the sessions
+		e.put(ended.key, &ended)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return refused
+}
+
+// unbound returns the accounts of people that an earlier release has stored without an issuer.
+func (b *snapshot) unbound() []*account {
+	return b.accountsWhere(func(a *account) bool {
+		return strings.HasPrefix(a.id, personAccount) && a.Issuer == "" && !b.unreadable[accountKeys+a.id]
+	})
+}
+
+var errAllBound = errors.New("all accounts have an issuer")
+
+// bindAccounts assigns some unbound accounts to this peer's issuer. It does not wait for their
+// owners to sign in, because the provider may change before they do.
+func (r *Registry) bindAccounts(ctx context.Context) error {
+	issuer := r.issuer.Load()
+	if issuer == nil || *issuer == "" || len(r.cached().unbound()) == 0 {
+		return nil
+	}
+	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings},
+		What: "assign the accounts of people to the issuer " + *issuer}
+	err := r.change(consensus.WithAction(ctx, action), func(e *edit) error {
+		unbound := e.unbound()
+		if len(unbound) == 0 {
+			return errAllBound
+		}
+		for _, old := range unbound[:min(len(unbound), sweptAtOnce)] {
+			next := *old
+			next.Issuer = *issuer
+			e.storeAccount(old, &next)
+		}
+		return nil
+	})
+	if errors.Is(err, errAllBound) { // another peer was faster
+		return nil
+	}
+	return err
+}

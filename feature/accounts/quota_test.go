@@ -1,0 +1,93 @@
+package accounts
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// ownerBehind returns the account of a request that passed the guard.
+func ownerBehind(r *rig, credential string) (owner consensus.Owner) {
+	handler := r.guard.Wrap(http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
+		owner = consensus.OwnerOf(req.Context())
+	}), Private)
+	handler.ServeHTTP(httptest.NewRecorder(), r.request("POST", "/pins/x", credential, ""))
+	return owner
+}
+
+// Requests act for their credential, or for its parent, with the current limits.
+func TestRequestsActForTheirCredential(t *testing.T) {
+	r := newRigs(t, 2, withAdmin)
+	id, token := r[0].token(adminToken, `"pin"`, `"max_pins": 3, "max_bytes": 4000`)
+	freeID, free := r[0].token(adminToken, `"pin"`)
+	r[0].want(201, "POST", "/access/users", adminToken,
+		`{"name": "alice", "password": "correct horse", "scopes": ["pin"], "max_pins": 5}`)
+	var child struct{ Token string }
+	if err := json.Unmarshal([]byte(r[1].want(200, "POST", "/token", "alice:correct horse", "")),
+		&child); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		name, credential string
+		want             consensus.Owner
+	}{
+		{"token", token, consensus.Owner{Name: "token " + id, Confined: true, MaxPins: 3,
+			MaxBytes: 4000}},
+		{"user", "alice:correct horse", consensus.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
+		{"token of a user", child.Token, consensus.Owner{Name: "user alice", Confined: true, MaxPins: 5}},
+		{"token without a quota", free, consensus.Owner{Name: "token " + freeID, Confined: true}},
+		{"administrator", adminToken, consensus.Owner{}},
+	} {
+		if got := ownerBehind(r[1], c.credential); got != c.want {
+			t.Errorf("%s acts for %+v, want %+v", c.name, got, c.want)
+		}
+	}
+	r[1].want(200, "PUT", "/access/users/alice", adminToken, `{"max_bytes": 7, "max_pins": null}`)
+	r[1].want(200, "PUT", "/access/tokens/"+id, adminToken, `{"max_pins": 1, "max_bytes": null}`)
+	if got := ownerBehind(r[0], child.Token); got != (consensus.Owner{Name: "user alice",
+		Confined: true, MaxBytes: 7}) {
+		t.Errorf("after a change, pins count for %+v", got)
+	}
+	if got := ownerBehind(r[0], token); got != (consensus.Owner{Name: "token " + id, Confined: true,
+		MaxPins: 1}) {
+		t.Errorf("after a change, pins count for %+v", got)
+	}
+	r[1].want(200, "PUT", "/access/tokens/"+id, adminToken, `{"max_pins": null}`)
+	if ownerBehind(r[0], token).Limited() {
+		t.Error("without a quota, pins count")
+	}
+}
+
+// A credential and administrators can see its usage.
+func TestUsageIsShown(t *testing.T) {
+	r := newRigs(t, 2, withAdmin)
+	id, token := r[0].token(adminToken, `"read"`, `"max_pins": 3`)
+	c, err := cid.Decode("bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pin := pinset.PinOp(api.PinCid(api.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
+		MaxPins: 3, Bytes: 12, Known: true})
+	if done, err := r[0].values.CommitAtomic(t.Context(), pin); err != nil || done.Errs[0] != nil {
+		t.Fatal(err, done.Errs)
+	}
+	const want = `"max_pins":3,"used":{"pins":1,"bytes":12}`
+	for path, credential := range map[string]string{
+		"/access/self": token, "/access/tokens": adminToken, "/access/tokens/" + id: adminToken,
+	} {
+		if got := r[1].want(200, "GET", path, credential, ""); !strings.Contains(got, want) {
+			t.Errorf("%s: %s lacks %s", path, got, want)
+		}
+	}
+	if got := r[1].want(200, "GET", "/access/self", adminToken, ""); strings.Contains(got, "used") {
+		t.Errorf("the administrator has a quota: %s", got)
+	}
+}

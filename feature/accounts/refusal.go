@@ -1,0 +1,91 @@
+package accounts
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	cmds "github.com/ipfs/go-ipfs-cmds"
+
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// refusal is an error with a status.
+type refusal struct {
+	status  int
+	text    string
+	wait    time.Duration // for Retry-After
+	kubo    bool          // has the form of kubo's own errors
+	planted bool          // the request has a session cookie that another page has set
+}
+
+func (f *refusal) Error() string { return f.text }
+
+// HTTPStatus is the status of the response.
+func (f *refusal) HTTPStatus() int { return f.status }
+
+func refuse(status int, format string, args ...any) *refusal {
+	return &refusal{status: status, text: fmt.Sprintf(format, args...)}
+}
+
+// invalid refuses a request with the status 400.
+func invalid(format string, args ...any) *refusal {
+	return refuse(http.StatusBadRequest, format, args...)
+}
+
+// unavailableWait is the Retry-After of a peer without a leader.
+const unavailableWait = time.Second
+
+func unavailable(err error) *refusal {
+	f := refuse(http.StatusServiceUnavailable, "this peer cannot check the credential now: %s", err)
+	f.wait = unavailableWait
+	return f
+}
+
+func tooMany(wait time.Duration) *refusal {
+	f := refuse(http.StatusTooManyRequests, "too many wrong credentials from this address; "+
+		"try again later")
+	f.wait = wait
+	return f
+}
+
+// Dialect writes an error in the form of an API.
+type Dialect func(w http.ResponseWriter, r *http.Request, status int, text string)
+
+// Private chooses the dialect by the path, for listeners that serve several APIs.
+func Private(w http.ResponseWriter, r *http.Request, status int, text string) {
+	switch {
+	case strings.HasPrefix(r.URL.Path, access.CommandPath):
+		fault.WriteJSON(w, status, cmds.Errorf(cmds.ErrNormal, "%s", text))
+	case strings.HasPrefix(r.URL.Path, "/psa/"):
+		Pinning(w, r, status, text)
+	default:
+		fault.WriteJSON(w, status, api.Error{Code: status, Message: text})
+	}
+}
+
+// Pinning is the dialect of the pinning service API.
+func Pinning(w http.ResponseWriter, _ *http.Request, status int, text string) {
+	fault.WritePinning(w, status, "", text)
+}
+
+// refuse sends a refusal.
+func (d Dialect) refuse(w http.ResponseWriter, r *http.Request, f *refusal) {
+	if f.wait > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(f.wait.Seconds()))))
+	}
+	if f.status == http.StatusUnauthorized && !fromScript(r) {
+		w.Header()["Www-Authenticate"] = []string{`Bearer realm="underlay"`,
+			`Basic realm="underlay", charset="UTF-8"`}
+	}
+	if f.kubo {
+		http.Error(w, f.text, f.status)
+		return
+	}
+	d(w, r, f.status, f.text)
+}

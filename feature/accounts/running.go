@@ -1,0 +1,91 @@
+package accounts
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// errCut is the cancellation cause of a request whose credential is no longer valid.
+var errCut = errors.New("the credential is no longer valid")
+
+// cutEvery is the interval at which running requests are checked for expired credentials.
+const cutEvery = time.Second
+
+// running tracks in-flight requests, so that they can be cancelled with their credentials.
+type running struct {
+	mu       sync.Mutex
+	requests map[*inFlight]struct{}
+}
+
+type inFlight struct {
+	anybody bool // has no credential, because the cluster had none
+	key     string
+	hash    []byte
+	need    access.Scopes
+	endless bool
+	seesAll bool // may see other accounts' data
+	cut     context.CancelCauseFunc
+}
+
+// mayContinue reports whether the request may continue. Expiry and tenancy stop only endless ones.
+func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
+	if q.anybody {
+		return !b.exists
+	}
+	c := b.find(q.key)
+	return c != nil && bytes.Equal(c.Hash, q.hash) && c.Scopes.Allows(q.need) &&
+		!(q.endless && (c.expired(now) || q.seesAll && b.tenancy.on() && c.owner().Confined))
+}
+
+// begin returns a request context that is cancelled if the credential is revoked. The caller must
+// call end after the request; end reports whether that happened.
+func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
+	endless bool) (_ context.Context, end func() (cut bool)) {
+	return r.track(ctx, &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless,
+		seesAll: !consensus.OwnerOf(ctx).Apart})
+}
+
+// track is begin for any request.
+func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, end func() bool) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	q.cut = cancel
+	r.running.mu.Lock()
+	r.running.requests[q] = struct{}{}
+	r.running.mu.Unlock()
+	if !q.mayContinue(r.cached(), r.peers.Now()) { // it was revoked meanwhile
+		q.cut(errCut)
+	}
+	return ctx, func() bool {
+		r.running.mu.Lock()
+		delete(r.running.requests, q)
+		r.running.mu.Unlock()
+		defer cancel(nil)
+		return errors.Is(context.Cause(ctx), errCut)
+	}
+}
+
+// expire cancels endless requests with an expired credential, until ctx ends.
+func (r *Registry) expire(ctx context.Context) error {
+	for syncs.Sleep(ctx, cutEvery) {
+		r.running.cut(r.cached(), r.peers.Now())
+	}
+	return nil
+}
+
+// cut cancels the requests whose credential is no longer valid.
+func (n *running) cut(b *snapshot, now time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for q := range n.requests {
+		if !q.mayContinue(b, now) {
+			q.cut(errCut)
+		}
+	}
+}

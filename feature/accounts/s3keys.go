@@ -1,0 +1,80 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"net/http"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// KindS3 is a key of the S3 API. It is valid for no other API, so those stay open if they were.
+const KindS3 = "s3"
+
+// s3Keys is followed by an access key.
+const s3Keys = prefix + "s3/"
+
+// S3 configures the keys of the S3 API.
+type S3 struct {
+	Sealer           records.Sealer // signatures need the secrets themselves, not their hashes
+	Endpoint, Region string         // for the holder of a new key
+}
+
+// S3Key is a valid key of the S3 API.
+type S3Key struct {
+	ID, Secret      string
+	Owner           consensus.Owner
+	Bucket          string // the only bucket it may use; empty: any
+	Writes, Creates bool   // may write to buckets; may create buckets
+}
+
+// S3Key returns the key with an ID. If there is no valid one, the error has status 403.
+func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
+	b, err := g.registry.current(ctx)
+	if err != nil {
+		return S3Key{}, unavailable(err)
+	}
+	c := b.find(s3Keys + id)
+	if c == nil || c.expired(g.now()) || !c.Scopes.Allows(access.Read) {
+		return S3Key{}, refuse(http.StatusForbidden, "the key is unknown, expired or revoked")
+	}
+	secret, err := g.s3.Sealer.Open(c.key, c.Sealed)
+	return S3Key{ID: id, Secret: string(secret), Owner: c.owner(), Bucket: c.Bucket,
+		Writes: c.Scopes.Allows(access.Pin), Creates: c.Scopes.Allows(access.Add | access.Pin)}, err
+}
+
+func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
+	if w.ID == "" && w.Secret == "" {
+		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
+		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
+	}
+	c, s3 := g.newCredential(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3
+	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames)); err != nil {
+		return nil, err
+	}
+	c.Scopes, c.Bucket = access.Add|access.Pin, w.Bucket
+	c.Sealed = s3.Sealer.Seal(c.key, []byte(w.Secret))
+	shown, err := g.add(r.Context(), c, w.GrantRequest)
+	return wire.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region}, err
+}
+
+func checkS3Key(w wire.S3KeyRequest) error {
+	switch {
+	case !isName(w.ID, "._-") || w.ID == consensus.ByCluster ||
+		strings.HasPrefix(w.ID, "ASIA"):
+		return invalid("id: must be 1 to 64 letters, digits and . _ -, and neither be cluster nor " +
+			"begin with ASIA, as temporary keys do")
+	case len(w.Secret) < 8 || len(w.Secret) > 128:
+		return invalid("secret: must have 8 to 128 bytes")
+	case w.Password != "":
+		return invalid("password: an S3 key has none")
+	case w.Bucket != "" && !isName(w.Bucket, ".-"):
+		return invalid("bucket: must be the name of a bucket, without s3://")
+	}
+	return nil
+}

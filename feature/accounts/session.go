@@ -1,0 +1,231 @@
+package accounts
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// Paths of the console, which the guard handles specially.
+const (
+	consolePath = "/ui/"
+	// SignInPath is where browsers sign in. It is open to everybody.
+	SignInPath = consolePath + "sign-in"
+	// AccountPath is the user's own account page. The sign-out route is below it.
+	AccountPath = consolePath + "account"
+	// tenantsPage is the first page for tenants, who cannot open the overview.
+	tenantsPage = consolePath + "buckets"
+)
+
+const (
+	// sessionFor is the maximum lifetime of a browser session.
+	sessionFor = 12 * time.Hour
+	// readTimeout is how long a console page waits for the leader to confirm a credential.
+	readTimeout = time.Second
+)
+
+// SignIn starts a browser session, given a user name and password, or a token as the password.
+// Failures are rate-limited as in other requests. The cookie is nil if no sign-in is required.
+func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, error) {
+	asked := r.Clone(r.Context())
+	asked.SetBasicAuth(name, secret)
+	who, fault := g.identify(asked)
+	switch {
+	case fault != nil:
+		return nil, fault
+	case who.Kind == KindAnybody || who.Kind == KindCertificate:
+		return nil, nil
+	case who.Kind == KindSettings:
+		// This token works without a leader, and so without the audit log.
+		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readTimeout)
+		defer cancel()
+		if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
+			g.logger.Warn("a sign-in with the admin token may be missing in the audit log", "client",
+				r.RemoteAddr, "error", err)
+		}
+		end := g.now().Add(sessionFor)
+		return cookie(r, sessionCookie, ownSession(g.terms.Load().admin, end), sessionFor), nil
+	case who.credential == nil:
+		return nil, refuse(http.StatusForbidden, "%s cannot open the console", who)
+	}
+	return g.openSession(r, who.credential)
+}
+
+func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error) {
+	secret, err := g.derive(g.signingIn(r, identityOf(c)), c, sessionFor)
+	if err != nil {
+		return nil, err
+	}
+	return cookie(r, sessionCookie, secret, sessionFor), nil
+}
+
+// SignOut ends the session of a request that the guard has admitted. The returned cookie clears the
+// browser's session cookie.
+func (g *Guard) SignOut(r *http.Request) (*http.Cookie, error) {
+	if who := IdentityOf(r.Context()); who.Session && who.credential != nil {
+		consensus.Describe(r.Context(), "sign out")
+		err := g.registry.change(r.Context(), func(e *edit) error {
+			if e.byKey[who.credential.key] != nil {
+				e.delete(who.credential.key)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return cookie(r, sessionCookie, "", -time.Second), nil
+}
+
+// ChangePassword changes the password of the user who sent a request. It ends all sessions of this
+// user, and returns the cookie of a new one.
+func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Cookie, error) {
+	who := IdentityOf(r.Context())
+	if who.Kind != KindUser {
+		return nil, refuse(http.StatusForbidden, "only users have a password; this is %s", who)
+	}
+	if _, fault := g.user(r, who.Name, old); fault != nil {
+		if fault.status == http.StatusUnauthorized {
+			return nil, refuse(http.StatusForbidden, "the present password is wrong")
+		}
+		return nil, fault
+	}
+	if password == "" {
+		return nil, invalid("password: must not be empty")
+	}
+	changed, err := g.update(r, userKeys+who.Name, wire.GrantRequest{Password: password})
+	if err != nil {
+		return nil, err
+	}
+	return g.openSession(r, changed)
+}
+
+// session authenticates a browser by its cookie. Browsers send it whichever page makes the request,
+// so cross-site requests are refused here, for every API.
+func (g *Guard) session(r *http.Request) (Identity, *refusal) {
+	if err := access.CheckOrigin(r); err != nil {
+		return Identity{}, refuse(http.StatusForbidden, "%s", err)
+	}
+	all, fault := g.sessions(r)
+	if fault != nil {
+		return Identity{}, fault
+	}
+	if len(all) == 0 {
+		return Identity{}, refuse(http.StatusUnauthorized, "your session has ended; sign in again")
+	}
+	if slices.ContainsFunc(all, func(who Identity) bool { return who.String() != all[0].String() }) {
+		return Identity{}, &refusal{status: http.StatusForbidden, planted: true,
+			text: "this browser has the sessions of several users, because another page has set a " +
+				"cookie; try again, or delete the browser's cookies for this site"}
+	}
+	return all[0], nil
+}
+
+// sessions returns the valid sessions among the cookies of a request.
+func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
+	var tokens []string
+	admin := g.terms.Load().admin
+	for _, c := range cookies(r, sessionCookie) {
+		if looksLikeToken(c.Value) {
+			tokens = append(tokens, c.Value)
+		} else if admin != nil && isOwnSession(admin, c.Value, g.now()) {
+			valid = append(valid, Identity{Kind: KindSettings, Scopes: access.Admin, Session: true})
+		}
+	}
+	if len(tokens) == 0 { // sessions of the admin token need no leader
+		return valid, nil
+	}
+	b, stale, fault := g.snapshot(r)
+	if fault != nil {
+		return nil, fault
+	}
+	for _, secret := range tokens {
+		c := b.token(secret)
+		if c == nil || c.Parent == "" || c.expired(g.now()) {
+			continue
+		}
+		who := identityOf(b.byKey[c.Parent])
+		who.Scopes, who.credential, who.Session, who.Stale = c.Scopes, c, true, stale
+		valid = append(valid, who)
+	}
+	return valid, nil
+}
+
+// snapshot returns the credentials for a check. Without a leader, the last known ones are enough to
+// read the console, so that it can explain the outage. In that case stale is true.
+func (g *Guard) snapshot(r *http.Request) (b *snapshot, stale bool, fault *refusal) {
+	ctx, reads := r.Context(), readsConsole(r)
+	if reads {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+	}
+	b, err := g.registry.current(ctx)
+	switch {
+	case err == nil:
+		return b, false, nil
+	case reads && !g.state.Now().Refuses(peerstate.Rules):
+		return g.registry.cached(), true, nil
+	}
+	return nil, false, unavailable(err)
+}
+
+func readsConsole(r *http.Request) bool {
+	return r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path+"/", consolePath)
+}
+
+// opensPage reports whether the request is a browser navigating to a console page.
+func opensPage(r *http.Request) bool {
+	return readsConsole(r) && strings.Contains(r.Header.Get("Accept"), "text/html")
+}
+
+// fromScript reports whether a page's script sent the request. An authentication challenge would
+// make the browser open a login dialog over the page.
+func fromScript(r *http.Request) bool {
+	return !opensPage(r) && (len(cookies(r, sessionCookie)) > 0 || r.Header.Get("HX-Request") != "")
+}
+
+// signInFor returns the URL at which a browser signs in to open a page, or "". Without a leader no
+// session can start, so the browser prompts for the password itself.
+func (g *Guard) signInFor(r *http.Request, f *refusal) string {
+	if f.planted { // the browser's own session is enough
+		return againWithoutPlanted(r)
+	}
+	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {
+		return ""
+	}
+	if _, stale, _ := g.snapshot(r); stale {
+		return ""
+	}
+	return SignInPath + "?" + url.Values{"next": {r.URL.RequestURI()}}.Encode()
+}
+
+// ownSession returns the session cookie for the configured admin token. Neither the token nor its
+// sessions are replicated: they are valid wherever the token is, even without a leader.
+func ownSession(admin []byte, end time.Time) string {
+	at := strconv.FormatInt(end.Unix(), 10)
+	mac := hmac.New(sha256.New, admin)
+	mac.Write([]byte("session until " + at))
+	return at + "." + hex.EncodeToString(mac.Sum(nil))
+}
+
+func isOwnSession(admin []byte, value string, now time.Time) bool {
+	at, _, _ := strings.Cut(value, ".")
+	end, err := strconv.ParseInt(at, 10, 64)
+	if err != nil || !now.Before(time.Unix(end, 0)) {
+		return false
+	}
+	return hmac.Equal([]byte(value), []byte(ownSession(admin, time.Unix(end, 0))))
+}

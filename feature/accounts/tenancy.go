@@ -1,0 +1,149 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// tenancyKey is in the credentials' space, so peers learn of both the same way. It lacks their
+// prefix, because earlier releases treat every value under it as a credential.
+const tenancyKey = space.Access
+
+// tenancy records who has asked the cluster to isolate its accounts.
+type tenancy struct {
+	Chosen bool      `json:"chosen,omitempty"` // by an administrator
+	Peers  []peer.ID `json:"peers,omitempty"`  // whose settings ask for it; they may have left since
+}
+
+func (t tenancy) on() bool { return t.Chosen || len(t.Peers) > 0 }
+
+// tenants reports whether accounts are isolated. This peer's setting applies before it is shared.
+func (r *Registry) tenants() bool { return r.asks.Load() || r.cached().tenancy.on() }
+
+// askForTenants records this peer's setting.
+func (r *Registry) askForTenants(asks bool) {
+	r.asks.Store(asks)
+	syncs.Notify(r.compare)
+}
+
+// shareSettings keeps this peer's settings in the cluster's records, until ctx ends.
+func (r *Registry) shareSettings(ctx context.Context) error {
+	for {
+		select {
+		case <-r.compare:
+		case <-ctx.Done():
+			return nil
+		}
+		err := errors.Join(r.shareTenants(ctx), r.bindAccounts(ctx))
+		if err != nil && syncs.Sleep(ctx, unavailableWait) {
+			r.logger.Debug("could not share the access settings; retrying", "error", err)
+			syncs.Notify(r.compare)
+		}
+	}
+}
+
+// shareTenants records this peer's setting. It waits for the first credential, because a new
+// cluster must stay empty.
+func (r *Registry) shareTenants(ctx context.Context) error {
+	self, b, asks := r.peers.ID(), r.cached(), r.asks.Load()
+	if asks == slices.Contains(b.tenancy.Peers, self) || asks && !b.exists {
+		return nil
+	}
+	what := fmt.Sprintf("access.tenants: %t", asks)
+	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
+	err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
+		if t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self }); asks {
+			t.Peers = append(t.Peers, self)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	r.logger.Info("access.tenants holds for the whole cluster while any peer has it", "here", asks,
+		"cluster", r.tenants())
+	return nil
+}
+
+// changeTenancy commits a change of the record, and forgets the peers that have left.
+func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) error) error {
+	return r.change(ctx, func(e *edit) error {
+		members, err := r.peers.Names(ctx)
+		if err != nil {
+			return err
+		}
+		next := tenancy{Chosen: e.tenancy.Chosen}
+		for _, id := range e.tenancy.Peers {
+			if _, stays := members[id]; stays {
+				next.Peers = append(next.Peers, id)
+			}
+		}
+		if err := decide(&next); err != nil {
+			return err
+		}
+		if next.on() {
+			data, err := json.Marshal(next)
+			e.ops = append(e.ops, pinset.SetValueOp(tenancyKey, data))
+			return err
+		}
+		if e.tenancy.on() { // a restore only adds missing values
+			e.delete(tenancyKey)
+		}
+		return nil
+	})
+}
+
+// peerNames returns the names of peers, or their IDs.
+func (r *Registry) peerNames(ctx context.Context, ids []peer.ID) (names []string) {
+	members, _ := r.peers.Names(ctx)
+	for _, id := range ids {
+		names = append(names, cmp.Or(members[id], id.String()))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (g *Guard) tenants(r *http.Request) (any, error) {
+	b, err := g.registry.refresh(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return wire.Tenants{On: g.registry.tenants(),
+		Peers: g.registry.peerNames(r.Context(), b.tenancy.Peers)}, nil
+}
+
+type tenantsRequest = struct {
+	On *bool `json:"on"`
+}
+
+func (g *Guard) setTenants(r *http.Request, w tenantsRequest) (any, error) {
+	if w.On == nil {
+		return nil, invalid("on: must be true or false")
+	}
+	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
+	err := g.registry.changeTenancy(r.Context(), func(t *tenancy) error {
+		if t.Chosen = *w.On; !t.Chosen && (t.on() || g.registry.asks.Load()) {
+			return refuse(http.StatusConflict, "access.tenants is in the settings of %s; remove it there",
+				cmp.Or(strings.Join(g.registry.peerNames(r.Context(), t.Peers), ", "), "this peer"))
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return g.tenants(r)
+}

@@ -1,0 +1,167 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipld/go-ipld-prime/datamodel"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/rest"
+)
+
+const (
+	// maxShown is how many of the added files a page lists.
+	maxShown = 100
+	// resolveTimeout limits the time to resolve a path or name to a CID.
+	resolveTimeout = 20 * time.Second
+)
+
+// addData is the input of the template for uploads.
+type addData struct {
+	CanPin bool
+	Halted string            // why the cluster accepts no content now
+	Stored int               // stored files and folders
+	Roots  []row             // pinned content, up to maxShown
+	More   int               // further roots
+	Files  []api.AddedOutput // stored files and folders, up to maxShown
+
+	folder string // the last top-level folder with stored entries
+}
+
+// addPage shows the form for uploads.
+func addPage(c *call) error { return c.showAdd(addData{}) }
+
+func (c *call) showAdd(d addData) error {
+	if d.CanPin = c.can(pinsRoot, access.Pin); c.cluster.Leader == "" {
+		d.Halted = noLeader(c.cluster).Error()
+	}
+	return c.show("add", "Add content", d)
+}
+
+// add stores and pins an upload. The page lists the stored files, even after an error.
+func add(c *call) error {
+	options, err := c.addOptions()
+	if err != nil {
+		return err
+	}
+	var d addData
+	c.failed = c.feedAdder(options, func(o api.AddedOutput) { d.note(c, o) })
+	if c.failed != nil { // the roots before the failure may be pinned
+		c.ctx = consensus.WithStale(c.ctx) // the leader may be gone
+		d.More, d.Roots = 0, slices.DeleteFunc(d.Roots, func(root row) bool {
+			cid, err := parseCID(root.CID)
+			return err != nil || c.checkEditable(cid) != nil
+		})
+	}
+	return c.showAdd(d)
+}
+
+// feedAdder streams the files of the upload to the adder.
+func (c *call) feedAdder(options url.Values, added func(api.AddedOutput)) error {
+	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
+		return c.o.Add(c.ctx, options, multipart.NewReader(files, boundary), added)
+	})
+}
+
+// addOptions converts the form to options of the REST API.
+func (c *call) addOptions() (url.Values, error) {
+	if !c.form.Has("copies") { // the form of earlier releases
+		c.form.Set("copies", c.field("replication"))
+	}
+	low, high, err := parseCopies(c.field("copies"))
+	if err != nil {
+		return nil, err
+	}
+	version := cmp.Or(c.form.Get("version"), "1")
+	if version != "0" && version != "1" {
+		return nil, badRequest("the CID version must be 0 or 1, not %q", version)
+	}
+	end, err := parseExpiry(c.field("expires"), c.o.Pins.Now())
+	if err != nil {
+		return nil, err
+	}
+	q := c.nameAndProject()
+	q.Set("replication-min", strconv.Itoa(low))
+	q.Set("replication-max", strconv.Itoa(high))
+	q.Set("cid-version", version)
+	q.Set("raw-leaves", strconv.FormatBool(version == "1"))
+	q.Set("wrap-with-directory", strconv.FormatBool(c.form.Get("wrap") != ""))
+	if !end.IsZero() {
+		q.Set("expire-at", end.Format(time.RFC3339))
+	}
+	return q, nil
+}
+
+// nameAndProject returns these fields of the form as options of a pin.
+func (c *call) nameAndProject() url.Values {
+	q := url.Values{"name": {c.form.Get("name")}}
+	if project := c.field("project"); project != "" {
+		q.Set("meta-"+projectKey, project)
+	}
+	return q
+}
+
+// note adds a stored file or folder to the result.
+func (d *addData) note(c *call, o api.AddedOutput) {
+	d.Stored++
+	top, _, inFolder := strings.Cut(o.Name, "/")
+	if inFolder {
+		d.folder = top // a folder comes after its entries
+	}
+	if wrap := c.form.Get("wrap") != ""; wrap && o.Name == "" || !wrap && !inFolder {
+		root := row{Name: o.Name, CID: o.Cid.String(), Size: human.Size(o.Size)}
+		if o.Name == "" {
+			root.Name = cmp.Or(c.form.Get("name"), "Folder with all files")
+		}
+		root.Open, _ = c.links(root.CID, o.Name, o.Name == "" || o.Name == d.folder)
+		if len(d.Roots) < maxShown {
+			d.Roots = append(d.Roots, root)
+		} else {
+			d.More++
+		}
+	}
+	if len(d.Files) < maxShown && o.Name != "" {
+		d.Files = append(d.Files, o)
+	}
+}
+
+// Hidden returns how many stored files and folders the page omits.
+func (d addData) Hidden() int { return d.Stored - len(d.Files) }
+
+// pinByCID pins the content of a CID, a path or a link. An existing pin keeps the options that the
+// form does not set.
+func pinByCID(c *call) error {
+	wanted, err := parse.Path(c.form.Get("cid"))
+	if err != nil {
+		return fault.With(http.StatusBadRequest, err)
+	}
+	o, err := rest.ParsePinOptions(c.nameAndProject(), c.o.Pins.Now())
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, resolveTimeout)
+	defer cancel()
+	pin, err := c.o.Pins.PinPath(consensus.WithAdd(ctx), wanted.String(), o)
+	if _, ok := errors.AsType[datamodel.ErrWrongKind](err); ok {
+		return fault.Errorf(http.StatusNotFound, "%s does not exist: a part of it is not a folder",
+			wanted)
+	} else if err != nil {
+		return err
+	}
+	return c.done(pinPath(pin.Cid), "pinned")
+}

@@ -1,0 +1,150 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// adminRoot is the path of the Admin page. The routes of its forms are below it.
+const adminRoot = Root + "admin"
+
+// adminData is the input of the template for the Admin page.
+type adminData struct {
+	Open        bool // no credentials are required yet
+	Done        notice
+	Rights      []option
+	Credentials []credential
+	NewToken    *wire.Grant // the page shows it only once
+	Snippet     string      // commands that use NewToken
+	Collected   []collected
+	Deleted     int // blocks on all peers
+}
+
+// credential is a token or a user.
+type credential struct {
+	wire.Grant
+	Kind string
+}
+
+// collected is the error of a garbage collection on one peer, if any.
+type collected struct{ Peer, Fault string }
+
+func adminPage(c *call) error { return c.showAdmin(adminData{}) }
+
+// showAdmin shows the page with the result of an action in d.
+func (c *call) showAdmin(d adminData) error {
+	for kind, route := range map[string]string{"token": tokensRoute, "user": usersRoute} {
+		var found []wire.Grant
+		if err := c.callAPI(http.MethodGet, route, nil, &found); err != nil {
+			return err
+		}
+		for _, one := range found {
+			if one.ID = cmp.Or(one.ID, one.Name); one.Parent == "" { // revocation includes children
+				d.Credentials = append(d.Credentials, credential{one, kind})
+			}
+		}
+	}
+	slices.SortFunc(d.Credentials, func(a, b credential) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	d.Rights, d.Open = rights(), len(d.Credentials) == 0 && c.isAnonymous()
+	d.Done = noticeOf(c.r)
+	if q := c.r.URL.Query(); q.Get("done") == "user" && slices.ContainsFunc(d.Credentials,
+		func(one credential) bool { return one.Kind == "user" && one.Name == q.Get("name") }) {
+		d.Done.Text = q.Get("name") + " can sign in now."
+	}
+	return c.show("admin", "Admin", d)
+}
+
+// isAnonymous reports whether the user got in without a credential.
+func (c *call) isAnonymous() bool {
+	kind := accounts.IdentityOf(c.ctx).Kind
+	return kind == accounts.KindAnybody || kind == accounts.KindCertificate
+}
+
+// backToAdmin redirects to a section of the page, with the notice of an action.
+func (c *call) backToAdmin(action, section string) error {
+	return c.seeOther(adminRoot + "?done=" + action + "#" + section)
+}
+
+// createToken creates a token, and shows it with commands that use it.
+func createToken(c *call) error {
+	created, err := c.createCredential(tokensRoute)
+	if err != nil {
+		return err
+	}
+	return c.showAdmin(adminData{NewToken: &created, Snippet: snippet(c.r, created)})
+}
+
+func createUser(c *call) error {
+	created, err := c.createCredential(usersRoute)
+	if err != nil {
+		return err
+	}
+	if c.isAnonymous() { // creating the first user ends open access, so sign them in
+		session, err := c.o.Sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
+		if err == nil && session != nil {
+			http.SetCookie(c.w, session)
+		}
+	}
+	return c.backToAdmin("user&name="+url.QueryEscape(created.Name), "access")
+}
+
+// revoke revokes a token or deletes a user.
+func revoke(c *call) error {
+	route := tokensRoute
+	if c.form.Get("kind") == "user" {
+		route = usersRoute
+	}
+	return c.delete(route, "revoked", "access")
+}
+
+// removeMember removes a peer from the cluster.
+func removeMember(c *call) error {
+	return c.delete("/peers", "left", "members")
+}
+
+// delete deletes the resource below route that the form names.
+func (c *call) delete(route, action, section string) error {
+	route += "/" + url.PathEscape(c.form.Get("id"))
+	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
+		text, _, _ := strings.Cut(err.Error(), ", or use force=true") // the console cannot force
+		return fault.Errorf(fault.Status(err), "%s", text)
+	}
+	return c.backToAdmin(action, section)
+}
+
+// collect runs a garbage collection on all peers.
+func collect(c *call) error {
+	var all struct {
+		PeerMap map[string]struct {
+			Peername string
+			Keys     []struct{ Error string }
+			Error    string
+		} `json:"peer_map"`
+	}
+	if err := c.callAPI(http.MethodPost, "/ipfs/gc", nil, &all); err != nil {
+		return err
+	}
+	var d adminData
+	for id, one := range all.PeerMap {
+		peer := collected{Peer: cmp.Or(one.Peername, id), Fault: one.Error}
+		for _, key := range one.Keys {
+			if key.Error == "" {
+				d.Deleted++
+			} else {
+				peer.Fault = cmp.Or(peer.Fault, key.Error)
+			}
+		}
+		d.Collected = append(d.Collected, peer)
+	}
+	slices.SortFunc(d.Collected, func(a, b collected) int { return cmp.Compare(a.Peer, b.Peer) })
+	return c.showAdmin(d)
+}

@@ -1,0 +1,33 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// foundData is the input of the template about a pin in the public network.
+type foundData struct {
+	CID       string
+	Announced []string
+	Check     *wire.Check
+}
+
+// announcementsPage shows the announcements of a pin, and on request looks for it as an outside
+// node would.
+func announcementsPage(c *call) error {
+	d := foundData{CID: c.r.PathValue("cid")}
+	var all []wire.Announcement
+	err := c.callAPI(http.MethodGet, "/pins/"+url.PathEscape(d.CID)+"/announcements", nil, &all)
+	if err == nil && c.r.URL.Query().Has("check") {
+		err = c.callAPI(http.MethodGet, "/check?name="+url.QueryEscape(d.CID), nil, &d.Check)
+	}
+	if err != nil {
+		return err
+	}
+	d.Announced = human.Announcements(all, time.Now())
+	return c.show("found", "In the public IPFS network", d)
+}

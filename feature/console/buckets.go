@@ -1,0 +1,220 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"mime"
+	"mime/multipart"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+const (
+	bucketsRoot = Root + "buckets"
+	// objectsShown is the number of objects and folders on a page.
+	objectsShown = 100
+)
+
+func (c *Console) bucketRoutes() []access.Route {
+	return []access.Route{
+		c.route("GET", bucketsRoot, withLeader(bucketList)),
+		c.route("POST", bucketsRoot, withForm(createBucket)),
+		c.route("GET", bucketsRoot+"/{bucket}", withLeader(bucketPage)),
+		c.route("POST", bucketsRoot+"/{bucket}", withForm(changeBucket)),
+		c.route("POST", bucketsRoot+"/{bucket}/upload", withUpload(uploadObjects)),
+	}
+}
+
+// bucketsData is the input of the template for the list of buckets, and for a folder of one.
+type bucketsData struct {
+	CanChange bool
+	Rows      []objectRow
+
+	Bucket        *buckets.Bucket // nil in the list
+	Prefix        string
+	Above         []anchor
+	Website, Next string
+	TakenDown     string // page of the website's name, if that is taken down
+}
+
+// objectRow is a bucket or folder, which has a Page, or an object.
+type objectRow struct{ Name, Note, Page, Key, Link, Download string }
+
+func bucketPath(name, prefix string) string {
+	return withQuery(bucketsRoot+"/"+name, url.Values{"prefix": {prefix}})
+}
+
+func bucketList(c *call) error {
+	all, err := c.o.Buckets.List(c.ctx)
+	if err != nil {
+		return err
+	}
+	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin)}
+	for _, b := range all {
+		d.Rows = append(d.Rows, objectRow{Name: b.Name, Page: bucketPath(b.Name, ""),
+			Note: "of " + c.o.AccountName(b.Shown().Account) + ", made " + human.Ago(b.Created, time.Now())})
+	}
+	return c.show("buckets", "Buckets", d)
+}
+
+// ownBucket returns the bucket of the request, and the decisions of its policy.
+func (c *call) ownBucket() (*buckets.Bucket, buckets.Permission, error) {
+	b, err := c.o.Buckets.OwnBucket(c.ctx, c.r.PathValue("bucket"))
+	if err != nil {
+		return nil, nil, err
+	}
+	may, err := b.Permission(c.r)
+	return b, may, err
+}
+
+func bucketPage(c *call) error {
+	b, may, err := c.ownBucket()
+	if err != nil {
+		return err
+	}
+	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin), Bucket: b,
+		Prefix: c.r.FormValue("prefix"), Above: []anchor{{Path: bucketsRoot, Title: "Buckets"}}}
+	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
+		Limit: objectsShown}
+	if err := may(buckets.Act{Action: buckets.ListBucket, List: q}); err != nil {
+		return err
+	}
+	page, err := b.List(c.ctx, q)
+	if err != nil {
+		return err
+	}
+	title, at := b.Name, ""
+	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
+		if name != "" {
+			d.Above = append(d.Above, anchor{Path: bucketPath(b.Name, at), Title: title})
+			title, at = path.Base(name), at+name
+		}
+	}
+	for _, folder := range page.Folders {
+		d.Rows = append(d.Rows, objectRow{Name: folder[len(d.Prefix):], Page: bucketPath(b.Name, folder)})
+	}
+	for _, o := range page.Objects {
+		d.Rows = append(d.Rows, c.rowOfObject(o, d.Prefix, may))
+	}
+	if page.More {
+		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
+	}
+	if b.Site.On {
+		switch name, err := b.Website(c.ctx); {
+		case err != nil && fault.Status(err) != http.StatusNotFound:
+			return err
+		case name.Gone != nil:
+			d.TakenDown = namePath(name.IPNS)
+		case err == nil:
+			d.Website = name.Address(c.Gateway())
+		}
+	}
+	return c.show("buckets", title, d)
+}
+
+// rowOfObject returns the row of an object. It has links only if the user may read the object.
+func (c *call) rowOfObject(o buckets.Object, prefix string, may buckets.Permission) objectRow {
+	row := objectRow{Name: cmp.Or(o.Key[len(prefix):], "(this folder)"), Key: o.Key,
+		Note: human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now())}
+	if may(buckets.Act{Action: buckets.GetObject, Key: o.Key}) != nil {
+		return row
+	}
+	row.Link, row.Download = c.links(o.Cid, path.Base(o.Key), false)
+	if o.Imported != "" {
+		row.Link, _ = c.links(o.Imported, "", false)
+	}
+	return row
+}
+
+// bucketOf returns the bucket that is published as a name, if the user sees one.
+func (c *call) bucketOf(n wire.Name) string {
+	if c.o.Buckets == nil {
+		return ""
+	}
+	all, _ := c.o.Buckets.List(c.ctx) // only for a notice
+	for _, b := range all {
+		if b.Shown().Website == n.IPNS {
+			return b.Name
+		}
+	}
+	return ""
+}
+
+func createBucket(c *call) error {
+	if err := c.o.Buckets.Create(c.ctx, c.r.FormValue("name"), buckets.Settings{}); err != nil {
+		return err
+	}
+	return c.seeOther(bucketPath(c.r.FormValue("name"), ""))
+}
+
+func changeBucket(c *call) error {
+	b, may, err := c.ownBucket()
+	if err != nil {
+		return err
+	}
+	next := bucketPath(b.Name, c.r.FormValue("prefix"))
+	var act buckets.Act
+	var do func(context.Context) error
+	switch c.r.FormValue("do") {
+	case "publish":
+		act.Action, do = buckets.PutBucketWebsite, b.Publish
+	case "unpublish":
+		act.Action, do = buckets.DeleteBucketWebsite, b.Unpublish
+	case "delete":
+		act = buckets.Act{Action: buckets.DeleteObject, Key: c.r.FormValue("key")}
+		do = func(ctx context.Context) error {
+			d := &buckets.Deletion{Key: act.Key}
+			err := b.Delete(ctx, d)
+			return cmp.Or(err, d.Refused)
+		}
+	case "remove":
+		act.Action, do, next = buckets.DeleteBucket, b.Remove, bucketsRoot
+	default:
+		return badRequest("the form names no action")
+	}
+	if err := may(act); err != nil {
+		return err
+	}
+	if err := do(c.ctx); err != nil {
+		return err
+	}
+	return c.seeOther(next)
+}
+
+func uploadObjects(c *call) error {
+	b, may, err := c.ownBucket()
+	if err != nil {
+		return err
+	}
+	prefix := c.r.URL.Query().Get("prefix")
+	put := func(name string, part *multipart.Part) error {
+		o := buckets.Object{Key: prefix + name,
+			Type: cmp.Or(mime.TypeByExtension(path.Ext(name)), part.Header.Get("Content-Type"))}
+		if part.Header.Get("Content-Type") == emptyFolder {
+			o.Key += "/"
+		}
+		if err := may(buckets.Act{Action: buckets.PutObject, Key: o.Key}); err != nil {
+			return err
+		}
+		_, err := b.Put(c.ctx, o, buckets.FromReader(incoming{part}), func(old buckets.Object) error {
+			if old.Exists() && b.Versioning != "Enabled" {
+				return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", o.Key)
+			}
+			return nil
+		})
+		return err
+	}
+	if err := c.upload.eachFile(put); err != nil {
+		return err
+	}
+	return c.seeOther(bucketPath(b.Name, prefix))
+}

@@ -1,0 +1,191 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+const (
+	// maxForm is the maximum size of most forms without files.
+	maxForm = 64 << 10
+	// electionTimeout is how long a page waits for a leader. An election takes about a second.
+	electionTimeout = 2 * time.Second
+)
+
+// call is one request to the console.
+type call struct {
+	*Console
+	w   http.ResponseWriter
+	r   *http.Request
+	ctx context.Context
+
+	cluster wire.Overview // set by withOverview and withLeader
+	form    url.Values    // set by withForm and withUpload
+	upload  *upload       // set by withUpload
+	failed  error         // for the page to show
+	status  int           // of the page, unless the call has failed
+}
+
+// handler serves a page or an action. If it returns an error, it has not written a response.
+type handler func(*call) error
+
+// serve returns an HTTP handler that shows the error of handle as a page.
+func (c *Console) serve(handle handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		_ = handle.orShow(errorPage)(&call{Console: c, w: w, r: r, ctx: r.Context(),
+			status: http.StatusOK}) // errorPage never fails
+	}
+}
+
+// orShow returns a handler that shows a page if the action fails, with the error and the user's
+// input. If the page fails too, the error of the action is the more useful one.
+func (action handler) orShow(page handler) handler {
+	return func(c *call) error {
+		err := action(c)
+		if c.failed = err; err != nil && page(c) != nil {
+			return err
+		}
+		return nil
+	}
+}
+
+func errorPage(c *call) error {
+	title, advice := explain(fault.Status(c.failed))
+	return c.show("error", title, advice)
+}
+
+// errorText returns the text of an error. For a quota it omits the steps that led to it.
+func errorText(err error) string {
+	if quota, ok := errors.AsType[*consensus.QuotaError](err); ok {
+		return quota.Error()
+	}
+	return err.Error()
+}
+
+// explain returns the heading of the error page for an HTTP status, and the next step.
+func explain(status int) (title, advice string) {
+	switch status {
+	case http.StatusNotFound:
+		return "Not found", "Check the address, or search for it in Content."
+	case http.StatusUnauthorized:
+		return "Not signed in", "Sign in, and try again."
+	case http.StatusInsufficientStorage:
+		return "Not enough room", "Remove some content, or ask an administrator for more room."
+	case http.StatusForbidden:
+		return "Not allowed", "Ask an administrator for access."
+	case http.StatusTooManyRequests:
+		return "Too many attempts", "Wait a minute, and try again."
+	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return "Not available", "Try again in a moment. The overview shows what is wrong."
+	case http.StatusBadRequest, http.StatusConflict:
+		return "Request refused", "Go back, correct your input, and try again."
+	}
+	return "Something went wrong", "Try again. If it still fails, check the log of this peer."
+}
+
+// withOverview loads the overview for a page that also works without a leader. In that case the
+// page reads this peer's last known state.
+func withOverview(page handler) handler {
+	return func(c *call) (err error) {
+		if c.cluster, err = c.o.Overview(c.ctx); err != nil {
+			return err
+		}
+		if c.cluster.Leader == "" {
+			c.ctx = consensus.WithStale(c.ctx)
+		}
+		return page(c)
+	}
+}
+
+// withLeader loads the overview, and fails fast if the cluster has no leader. Without this check,
+// handle would wait much longer for one.
+func withLeader(handle handler) handler {
+	return func(c *call) (err error) {
+		for begin := time.Now(); ; {
+			if c.cluster, err = c.o.Overview(c.ctx); err != nil {
+				return err
+			}
+			if c.cluster.Leader != "" {
+				return handle(c)
+			}
+			if time.Since(begin) > electionTimeout || !syncs.Sleep(c.ctx, electionTimeout/8) {
+				return noLeader(c.cluster)
+			}
+		}
+	}
+}
+
+// noLeader is the error of requests that need a leader while there is none.
+func noLeader(o wire.Overview) error {
+	return fault.Errorf(http.StatusServiceUnavailable, "the cluster has no leader, so this "+
+		"is not possible now. %d of %s answer; a leader needs more than half of them", o.Answering(),
+		human.Plural(len(o.Peers), "peer"))
+}
+
+// withForm parses a form without files before it calls handle.
+func withForm(handle handler) handler { return withFormUpTo(maxForm, handle) }
+
+func withFormUpTo(limit int64, handle handler) handler {
+	return func(c *call) error {
+		c.r.Body = http.MaxBytesReader(c.w, c.r.Body, limit)
+		err := c.r.ParseForm()
+		if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
+			return err
+		} else if err != nil {
+			return badRequest("cannot read the form: %w", err)
+		}
+		c.form = c.r.PostForm
+		return handle(c)
+	}
+}
+
+// field returns a field of the form, without surrounding spaces.
+func (c *call) field(name string) string { return strings.TrimSpace(c.form.Get(name)) }
+
+// seeOther ends an action with a redirect, so that a reload does not repeat it.
+func (c *call) seeOther(to string) error {
+	http.Redirect(c.w, c.r, to, http.StatusSeeOther)
+	return nil
+}
+
+// done redirects to a page that shows the notice of an action.
+func (c *call) done(to, action string) error {
+	return c.seeOther(withQuery(to, url.Values{"done": {action}}))
+}
+
+// send writes a complete response.
+func (c *call) send(status int, contentType, caching string, body []byte) error {
+	h := c.w.Header()
+	h.Set("Content-Type", contentType)
+	h.Set("Cache-Control", caching)
+	// With Content-Length, the browser sees the end of a page even while it is still uploading.
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	c.w.WriteHeader(status)
+	_, _ = c.w.Write(body) // fails only if the browser has disconnected
+	return nil
+}
+
+// can reports whether the user may send a request to a path that requires these scopes. Pages offer
+// only such actions.
+func (c *call) can(path string, need access.Scopes) bool {
+	user := accounts.IdentityOf(c.ctx)
+	return user.Kind == "" || user.May(path, need)
+}
+
+// badRequest returns an error with the HTTP status 400.
+func badRequest(format string, args ...any) error {
+	return fault.Errorf(http.StatusBadRequest, format, args...)
+}

@@ -1,0 +1,96 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// The routes of the credentials API.
+const tokensRoute, usersRoute = "/access/tokens", "/access/users"
+
+// quotaData is a limit of a credential, with its usage.
+type quotaData struct {
+	Text string
+	Bar  bar
+}
+
+func quotasOf(c wire.Quota) (all []quotaData) {
+	used := cmp.Or(c.Used, new(wire.Usage))
+	if c.MaxBytes > 0 {
+		all = append(all, quotaData{human.Size(used.Bytes) + " of " +
+			human.Size(c.MaxBytes), barOf(used.Bytes, c.MaxBytes)})
+	}
+	if c.MaxPins > 0 {
+		all = append(all, quotaData{count(used.Pins) + " of " + count(c.MaxPins) +
+			" pins", barOf(used.Pins, c.MaxPins)})
+	}
+	return all
+}
+
+// rights lists the choices of permissions. Each value has scopes, separated by commas.
+func rights() []option {
+	return []option{
+		{"add", "add content"},
+		{"add,pin", "publish, add and remove content"},
+		{"read", "read everything"},
+		{"admin", "do everything"},
+	}
+}
+
+// rightsText describes scopes in words.
+func rightsText(scopes []string) string {
+	sorted := strings.Join(slices.Sorted(slices.Values(scopes)), ",")
+	for _, r := range rights() {
+		if r.Value == sorted {
+			return r.Title
+		}
+	}
+	return strings.Join(scopes, " and ")
+}
+
+// createCredential creates the token or user that the form describes.
+func (c *call) createCredential(route string) (created wire.Grant, err error) {
+	wanted := wire.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
+		For: c.field("for"), Scopes: strings.Split(c.form.Get("may"), ",")}
+	if text := c.field("bytes"); text != "" {
+		bytes, err := human.ParseSize(text)
+		if err != nil {
+			return created, badRequest("the size %s", err)
+		}
+		wanted.MaxBytes = wire.Limit(bytes)
+	}
+	if text := c.field("pins"); text != "" {
+		pins, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return created, badRequest("the number of pins must be a whole number, not %q", text)
+		}
+		wanted.MaxPins = wire.Limit(pins)
+	}
+	if text := c.field("days"); text != "" {
+		days, err := strconv.Atoi(text)
+		if err != nil || days < 1 {
+			return created, badRequest("%q is not a number of days", text)
+		}
+		wanted.ExpireIn = new(fmt.Sprintf("%dd", days))
+	}
+	err = c.callAPI(http.MethodPost, route, wanted, &created)
+	return created, err
+}
+
+// snippet returns shell commands that use a new token.
+func snippet(r *http.Request, c wire.Grant) string {
+	text := fmt.Sprintf("export UNDERLAY_API=%s://%s\nexport UNDERLAY_TOKEN=%s\n", access.Scheme(r),
+		r.Host, c.Token)
+	if slices.Contains(c.Scopes, "add") || slices.Contains(c.Scopes, "admin") {
+		return text + "underlay add -r --name website public/"
+	}
+	return text + "underlay status"
+}

@@ -1,0 +1,66 @@
+package console
+
+import (
+	"html/template"
+	"net/http"
+	"strings"
+
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// refusedPage is the page for requests that the guard refuses. The script for uploads shows the
+// element "outcome" in its own page.
+const refusedPage = `<!DOCTYPE html>
+<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>{{.Title}} - underlay</title>
+<main><h1>{{.Title}}</h1><div id="outcome">
+<p class="notice grave" role="alert">{{.Text}} {{.Advice}}</p>
+<p>{{range .Links}}<a class="button" href="{{.Path}}">{{.Title}}</a> {{end}}</p></div></main></html>
+`
+
+// waysOut returns links to the pages that help after a refusal.
+func waysOut(status int) []anchor {
+	signIn := anchor{Path: accounts.SignInPath, Title: "Sign in"}
+	switch status {
+	case http.StatusUnauthorized:
+		return []anchor{signIn}
+	case http.StatusForbidden: // tenants can open these
+		return []anchor{{Path: bucketsRoot, Title: "Buckets"},
+			{Path: accounts.AccountPath, Title: "Your account"}, signIn}
+	}
+	return []anchor{{Path: Root, Title: "Overview"}}
+}
+
+// Dialect refuses requests for the console with an HTML page, and all others in the given dialect.
+func Dialect(others accounts.Dialect) accounts.Dialect {
+	page := template.Must(template.New("refused").Parse(refusedPage))
+	return func(w http.ResponseWriter, r *http.Request, status int, text string) {
+		if !strings.HasPrefix(r.URL.Path+"/", Root) {
+			others(w, r, status, text)
+			return
+		}
+		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.Header().Set("Cache-Control", "no-store")
+		w.WriteHeader(status)
+		if status == http.StatusUnauthorized && r.Header.Get("Authorization") == "" {
+			text = "you are signed out" // instead of advice for programs
+		}
+		title, advice := explain(status)
+		_ = page.Execute(w, map[string]any{"Title": title, "Text": human.Visible(sentence(text)),
+			"Advice": advice, "Links": waysOut(status)}) // fails only if the browser has disconnected
+	}
+}
+
+// FromRoot redirects browsers from / to the console. All other requests go to next.
+func FromRoot(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/" && r.Method == http.MethodGet &&
+			strings.Contains(r.Header.Get("Accept"), "text/html") {
+			http.Redirect(w, r, Root, http.StatusSeeOther)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,36 @@
+package console
+
+import (
+	"time"
+
+	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/proxy/rest"
+)
+
+// peerPins is the pinAPI of a real peer.
+type peerPins struct {
+	peer.API
+	nodeBlocks
+}
+
+// Open returns the console of a peer.
+func Open(p *peer.Peer, o Options) (*Console, error) {
+	node := nodeBlocks{node: p.Node(), pins: p.LocalPins()}
+	return New(Sources{
+		Options:    o,
+		Pins:       peerPins{p.API(), node},
+		Contents:   newContentIndex(node.Describe, p).Describe,
+		Unfinished: newPendingLister(p, p).List,
+		Add:        rest.NewAdder(p.API()).Add,
+		Events:     p.Events(),
+		Outages:    link.NewSurvey(p, "/node/outages", time.Second, p.Outages).Ask,
+		Audit:      p.Audit(),
+	}), nil
+}
+
+// Feature describes the console to the daemon.
+func (c *Console) Feature() feature.Feature {
+	return feature.Feature{Routes: append(rows(), c.pageRoutes()...), Path: Root, Handler: c}
+}

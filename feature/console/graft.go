@@ -1,0 +1,75 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	uio "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/ipfs/kubo/core"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// nodeBlocks reads and builds content on this peer's node.
+type nodeBlocks struct {
+	node *core.IpfsNode
+	pins *ipfs.LocalPins
+}
+
+// graftTimeout limits the wait for folders that only other members hold.
+const graftTimeout = 20 * time.Second
+
+// Graft stores a copy of the folder root with child placed at a path such as /a/b; cid.Undef
+// removes that entry. The copy is safe from garbage collection until release is called.
+func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
+	child cid.Cid) (_ cid.Cid, release func(), err error) {
+	defer s.node.Blockstore.PinLock(ctx).Unlock(ctx)
+	ctx, cancel := context.WithTimeout(ctx, graftTimeout)
+	defer cancel()
+	folder, err := s.node.DAG.Get(ctx, root)
+	if err == nil {
+		folder, err = graft(ctx, s.node.DAG, folder, strings.TrimPrefix(path, "/"), child)
+	}
+	if err != nil {
+		return cid.Undef, nil, fmt.Errorf("change %s in %s: %w", path, root, err)
+	}
+	return folder.Cid(), s.pins.HoldPart(folder.Cid()), nil
+}
+
+func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path string,
+	child cid.Cid) (ipld.Node, error) {
+	dir, err := uio.NewDirectoryFromNode(dag, folder)
+	if err != nil {
+		return nil, err
+	}
+	if folder.Cid().Prefix().MhType == multihash.IDENTITY { // such a CID has room for few entries
+		dir.SetCidBuilder(cid.V1Builder{Codec: cid.DagProtobuf, MhType: multihash.SHA2_256})
+	}
+	var entry ipld.Node
+	name, rest, deeper := strings.Cut(path, "/")
+	switch {
+	case deeper:
+		if entry, err = dir.Find(ctx, name); err == nil {
+			entry, err = graft(ctx, dag, entry, rest, child)
+		}
+	case child.Defined():
+		entry, err = dag.Get(ctx, child)
+	default:
+		err = dir.RemoveChild(ctx, name)
+	}
+	if err == nil && entry != nil {
+		err = dir.AddChild(ctx, name, entry)
+	}
+	if err == nil {
+		folder, err = dir.GetNode()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return folder, dag.Add(ctx, folder)
+}

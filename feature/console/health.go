@@ -1,0 +1,201 @@
+package console
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/internal/metrics"
+	"github.com/underlay/underlay/peer/link"
+)
+
+// healthData is the input of the template for the health page.
+type healthData struct {
+	Graph   graphData
+	Figures []figure
+	Absent  string // names of the peers that do not answer
+}
+
+// healthPage shows the connections between the peers, and their metrics in the last hour.
+func healthPage(c *call) error {
+	links, err := c.o.Links(c.ctx)
+	if err != nil {
+		return err
+	}
+	hours, err := c.o.Hours(c.ctx)
+	if err != nil {
+		return err
+	}
+	past := newHour(hours)
+	return c.show("health", "Health",
+		healthData{newGraph(links), past.Figures, strings.Join(past.Absent, ", ")})
+}
+
+// hourJSON returns the values of the charts, for the script of the page.
+func hourJSON(c *call) error {
+	hours, err := c.o.Hours(c.ctx)
+	if err != nil {
+		return err
+	}
+	body, err := json.Marshal(newHour(hours))
+	if err != nil {
+		return err
+	}
+	if c.useGzip() {
+		body = zip(gzip.NewWriter(nil), body)
+	}
+	return c.send(http.StatusOK, "application/json", "no-store", body)
+}
+
+// figures lists the charts, by the names of their metrics in a peer's history.
+func figures() []figure {
+	return []figure{
+		{Name: "commit", Title: "Time to commit a change"},
+		{Name: "operations", Title: "Pinset changes"},
+		{Name: "unsettled", Title: "Unfinished pins"},
+		{Name: "rpc", Title: "IPFS API requests"},
+		{Name: "gateway", Title: "Gateway requests"},
+		{Name: "gateway_errors", Title: "Gateway errors"},
+		{Name: "disk_free", Title: "Free disk space"},
+		{Name: "memory", Title: "Memory"},
+		{Name: "cpu", Title: "CPU"},
+	}
+}
+
+// figure is a chart of one metric of all peers over the last hour.
+type figure struct {
+	Name  string  `json:"name"`
+	Title string  `json:"title"`
+	Unit  string  `json:"unit"`
+	Scale float64 `json:"scale"` // divides the values, to convert them to Unit
+	Lines []line  `json:"lines"`
+}
+
+// line is the line of one peer.
+type line struct {
+	Label         string     `json:"label"`
+	Values        []*float64 `json:"values"`
+	Now, Min, Max string     `json:"-"` // empty without values
+	Hue, Dash     int        `json:"-"` // CSS classes
+}
+
+// styles is the number of line colours, and of dash patterns. Neighbours differ in both.
+const styles = 5
+
+// hour has the charts of the last hour.
+type hour struct {
+	Times   []int64  `json:"times"`
+	Figures []figure `json:"figures"`
+	Absent  []string `json:"-"` // peers that do not answer
+}
+
+// newHour combines the samples of all peers. Samples of the same interval get the same time.
+func newHour(answers link.Answers[metrics.Hour]) hour {
+	const interval = int64(metrics.SampleInterval / time.Second)
+	h := hour{Times: []int64{}, Figures: figures()}
+	first, last := int64(math.MaxInt64), int64(0)
+	for _, a := range answers.All {
+		if a.Err != nil {
+			h.Absent = append(h.Absent, a.Label())
+		}
+		for _, s := range a.Value.Samples {
+			first, last = min(first, s.At/interval), max(last, s.At/interval)
+		}
+	}
+	first = max(first, last-int64(3600/interval)) // the clock of a peer may be wrong
+	for slot := first; slot <= last; slot++ {
+		h.Times = append(h.Times, slot*interval)
+	}
+	for i := range h.Figures {
+		f := &h.Figures[i]
+		for n, a := range answers.All {
+			l := line{Label: a.Label(), Hue: n % styles, Dash: (n + n/styles) % styles,
+				Values: make([]*float64, len(h.Times))}
+			if column := column(a.Value, f); column >= 0 {
+				for _, s := range a.Value.Samples {
+					if slot := s.At/interval - first; slot >= 0 && column < len(s.Values) {
+						l.Values[slot] = s.Values[column]
+					}
+				}
+			}
+			f.Lines = append(f.Lines, l)
+		}
+		f.format()
+	}
+	return h
+}
+
+// column returns the index of a metric in a peer's samples, and sets the unit of its chart. It
+// returns -1 if the peer runs a version that lacks this metric.
+func column(h metrics.Hour, f *figure) int {
+	i := slices.IndexFunc(h.Lines, func(l metrics.Line) bool { return l.Name == f.Name })
+	if i >= 0 {
+		f.Unit = h.Lines[i].Unit
+	}
+	return i
+}
+
+// format chooses a unit for the largest value, and fills in the table below the chart.
+func (f *figure) format() {
+	var largest float64
+	known := make([][]float64, len(f.Lines))
+	for i, l := range f.Lines {
+		for _, v := range l.Values {
+			if v != nil {
+				known[i], largest = append(known[i], *v), max(largest, *v)
+			}
+		}
+	}
+	f.Unit, f.Scale = fitUnit(f.Unit, largest)
+	for i, values := range known {
+		if l := &f.Lines[i]; len(values) > 0 {
+			l.Now = decimal(values[len(values)-1] / f.Scale)
+			l.Min, l.Max = decimal(slices.Min(values)/f.Scale), decimal(slices.Max(values)/f.Scale)
+		}
+	}
+}
+
+// decimal formats a number with about three significant digits.
+func decimal(v float64) string {
+	digits := 2
+	switch size := math.Abs(v); {
+	case size >= 100:
+		digits = 0
+	case size >= 10:
+		digits = 1
+	}
+	text := strconv.FormatFloat(v, 'f', digits, 64)
+	if strings.Contains(text, ".") {
+		text = strings.TrimRight(strings.TrimRight(text, "0"), ".")
+	}
+	return text
+}
+
+// fitUnit returns a readable unit for a value, and that unit's size in the original unit.
+func fitUnit(unit string, value float64) (name string, scale float64) {
+	type step struct {
+		name  string
+		scale float64
+	}
+	var steps []step
+	switch unit {
+	case "s":
+		steps = []step{{"s", 1}, {"ms", 1e-3}, {"µs", 1e-6}}
+	case "bytes":
+		steps = []step{{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}}
+	default:
+		return unit, 1
+	}
+	for _, s := range steps {
+		if value >= s.scale {
+			return s.name, s.scale
+		}
+	}
+	smallest := steps[len(steps)-1]
+	return smallest.name, smallest.scale
+}

@@ -1,0 +1,104 @@
+package console_test
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/internal/metrics"
+	"github.com/underlay/underlay/peer/link"
+)
+
+// fake is a cluster with the state that a test sets.
+type fake struct {
+	overview wire.Overview
+	links    link.Answers[wire.Links]
+	hours    link.Answers[metrics.Hour]
+	recent   []wire.Event
+	outages  link.Answers[[]wire.Outage]
+	settings []console.Setting
+	audit    []wire.AuditEntry
+	err      error
+	pins     *fakePins
+
+	names    names
+	adder    adder
+	commands commands
+	api      http.Handler
+}
+
+// Overview is the option Overview.
+func (f *fake) Overview(context.Context) (wire.Overview, error) {
+	o := f.overview
+	o.Verdict.Grade = cmp.Or(o.Verdict.Grade, wire.Good)
+	if len(o.Peers) == 0 {
+		o.Leader = cmp.Or(o.Leader, "somebody")
+	}
+	return o, f.err
+}
+
+// RecentEvents implements console.Events.
+func (f *fake) RecentEvents(int) ([]wire.Event, string) { return f.recent, "7-1" }
+
+// EventsBefore implements console.Events.
+func (f *fake) EventsBefore(_ context.Context, until time.Time, each func(wire.Event) bool) error {
+	for _, e := range slices.Backward(f.recent) {
+		if e.At.Before(until) && !each(e) {
+			break
+		}
+	}
+	return nil
+}
+
+// Entries implements rest.Audit.
+func (f *fake) Entries(context.Context, wire.AuditQuery) ([]wire.AuditEntry, error) {
+	return slices.Clone(f.audit), nil
+}
+
+// answers returns fixed answers of the members.
+func answers[T any](all link.Answers[T], err error) console.Survey[T] {
+	return func(context.Context) (link.Answers[T], error) { return all, err }
+}
+
+// newConsole creates the console of a fake cluster.
+func newConsole(t *testing.T, f *fake) *console.Console {
+	t.Helper()
+	if f.pins == nil {
+		f.pins = somePins(0)
+	}
+	if f.api == nil {
+		f.api = http.NotFoundHandler()
+	}
+	return console.New(console.Sources{
+		Pins: f.pins, Contents: f.pins.Describe, Unfinished: f.pins.List, Add: f.adder.Add,
+		Audit: f, Events: f, Outages: answers(f.outages, f.err),
+		Options: console.Options{
+			Overview: f.Overview, Names: &f.names, Commands: &f.commands, API: f.api,
+			Links: answers(f.links, f.err), Hours: answers(f.hours, f.err),
+			Settings:    func() ([]console.Setting, error) { return f.settings, nil },
+			AccountName: func(id string) string { return strings.TrimPrefix(id, "user ") },
+			Sessions:    &accounts.Guard{}, Gateway: console.Gateway{Port: "8080"},
+			Version: "1.2.3", Logger: slog.New(slog.DiscardHandler),
+		},
+	})
+}
+
+// get requests a path. header has names and values in turn.
+func get(h http.Handler, path string, header ...string) *httptest.ResponseRecorder {
+	r := httptest.NewRequest(http.MethodGet, path, nil)
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return w
+}

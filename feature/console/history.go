@@ -1,0 +1,154 @@
+package console
+
+import (
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/peer/link"
+)
+
+const (
+	// historyRoot is the path of the history.
+	historyRoot = Root + "history"
+	// historyLines is how many lines a page has, and historyEvents how many events it reads.
+	historyLines  = 100
+	historyEvents = 100_000
+	// historyChanges is how many of the latest changes of names it reads.
+	historyChanges = 5000
+)
+
+// historyData is the input of the template for the history.
+type historyData struct {
+	Periods []period
+	Shown   period
+	Days    []historyDay // the latest first
+	Earlier string       // URL of the next page, if there is one
+	Zone    string       // time zone
+	Live    bool         // the page reloads itself
+}
+
+// period is a time span that the user can choose.
+type period struct {
+	Path, Title string
+	from, until time.Time // zero: no limit
+}
+
+// historyDay has the lines of one day.
+type historyDay struct {
+	Title string
+	Lines []historyLine
+}
+
+// historyPage shows outages, and the changes of names and pins with their authors.
+func historyPage(c *call) error {
+	now, query := c.cluster.At.In(zoneOf(c.r)), c.r.URL.Query()
+	d := historyData{Periods: periods(now), Zone: now.Format("MST")}
+	d.Shown = d.Periods[max(0, slices.IndexFunc(d.Periods, func(p period) bool {
+		return p.Path == periodPath(query.Get("period"))
+	}))]
+	s := &summary{from: d.Shown.from, until: d.Shown.until, now: now, who: c.Who,
+		versions: make(map[string]bool), latest: make(map[string]*historyLine),
+		nameless: make(map[string][]*namedPin)}
+	if until, err := strconv.ParseInt(query.Get("until"), 10, 64); err == nil {
+		s.until = time.UnixMicro(until)
+	}
+	if d.Live = s.until.IsZero(); d.Live {
+		s.until = now.Add(time.Minute) // the leader's clock may be ahead
+	}
+	changes, err := c.o.Names.History(c.ctx, "", historyChanges)
+	if err != nil {
+		return err
+	}
+	for _, change := range changes {
+		s.versions[change.Cid] = true
+	}
+	if err := c.o.Events.EventsBefore(c.ctx, s.until, s.add); err != nil {
+		return err
+	}
+	s.addChanges(c.nameLines(changes, now))
+	if s.more {
+		query.Set("until", strconv.FormatInt(s.oldest.UnixMicro(), 10))
+		d.Earlier = historyRoot + "?" + query.Encode()
+		s.from = s.oldest
+	}
+	outages, err := c.o.Outages(c.ctx)
+	if err != nil {
+		return err
+	}
+	s.addOutages(mergeOutages(outages, c.cluster), c.cluster)
+	d.Days = s.days()
+	return c.show("history", "History", d)
+}
+
+// periods returns the time spans. The first one is the default.
+func periods(now time.Time) []period {
+	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
+	return []period{
+		{Path: historyRoot, Title: "Latest"},
+		{Path: periodPath("today"), Title: "Today", from: today},
+		{Path: periodPath("yesterday"), Title: "Yesterday", from: today.AddDate(0, 0, -1), until: today},
+		{Path: periodPath("week"), Title: "Last 7 days", from: today.AddDate(0, 0, -7)},
+	}
+}
+
+func periodPath(name string) string { return historyRoot + "?period=" + name }
+
+// zoneOf returns the time zone of the browser, or UTC if it is unknown. console.js sets the cookie,
+// but other pages may have set more of them.
+func zoneOf(r *http.Request) *time.Location {
+	all := r.CookiesNamed(accounts.ZoneCookie)
+	differs := func(c *http.Cookie) bool { return c.Value != all[0].Value }
+	if len(all) == 0 || slices.ContainsFunc(all, differs) {
+		return time.UTC
+	}
+	minutes, err := strconv.Atoi(all[0].Value)
+	if err != nil || minutes == 0 || minutes < -24*60 || minutes > 24*60 {
+		return time.UTC
+	}
+	name := "UTC" + time.Time{}.In(time.FixedZone("", minutes*60)).Format("-07:00")
+	return time.FixedZone(name, minutes*60)
+}
+
+// Who returns the display name of an account.
+func (c *call) Who(account string) string {
+	if account == "" {
+		return "Operator"
+	}
+	return c.o.AccountName(account)
+}
+
+// mergeOutages merges the outages that the members have recorded. Members notice the same outage at
+// slightly different times.
+func mergeOutages(seen link.Answers[[]wire.Outage], o wire.Overview) (all []wire.Outage) {
+	for _, a := range seen.All {
+		for _, outage := range a.Value {
+			if p, ok := o.Peer(outage.Peer); ok && outage.To.IsZero() && p.Answers() {
+				outage.To = o.At // that member has not noticed its end yet
+			}
+			i := slices.IndexFunc(all, func(m wire.Outage) bool { return isSameOutage(m, outage) })
+			if i < 0 {
+				all = append(all, outage)
+				continue
+			}
+			m := &all[i]
+			if outage.From.Before(m.From) {
+				m.From = outage.From
+			}
+			if outage.To.IsZero() || !m.To.IsZero() && outage.To.After(m.To) {
+				m.To = outage.To
+			}
+		}
+	}
+	return all
+}
+
+// isSameOutage reports whether two records are of the same peer and overlap, or nearly do.
+func isSameOutage(a, b wire.Outage) bool {
+	const slack = 30 * time.Second
+	return a.Peer == b.Peer && (a.To.IsZero() || b.From.Before(a.To.Add(slack))) &&
+		(b.To.IsZero() || a.From.Before(b.To.Add(slack)))
+}

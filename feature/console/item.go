@@ -1,0 +1,151 @@
+package console
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+const (
+	// entriesShown is how many names, or entries of a folder, a page lists.
+	entriesShown = 100
+	// previewTimeout is how long a page waits for a text or for the entries of a folder.
+	previewTimeout = time.Minute
+	// previewText is how many bytes of a text the preview shows.
+	previewText = 1500
+)
+
+// itemData is the input of the template for a file or folder of a place.
+type itemData struct {
+	row
+	Base, Path string
+	Above      []anchor
+	Targets    []anchor // folders to move it into
+	Preview    preview
+	CanChange  bool
+	Versioned  bool      // each change is a new version of a name
+	Published  *nameData // only on the top page of a name
+	Begun      bool      // part of a failed upload may be stored
+	Done       *historyLine
+}
+
+// preview shows content: an image, the beginning of a text, or a page of a folder.
+type preview struct {
+	Picture, Text, Fault string
+	Folder               bool
+	Entries              []row
+	pager
+}
+
+// itemPage shows the file or folder at the path of the request.
+func itemPage(c *call, pl place) error {
+	p, err := c.path("/")
+	if err != nil {
+		return err
+	}
+	e, err := pl.stat(p)
+	if err != nil && (pl.name == nil || p != "/") { // names without content can be managed too
+		return err
+	}
+	at := located{e, pl, p}
+	d := itemData{row: c.rows(at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
+		CanChange: pl.Base == filesRoot && c.can(filesRoot+"/folder", access.Add|access.Pin),
+		Begun:     c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
+	d.Preview = c.previewOf(at, d.row, previewTimeout)
+	if pl.name != nil {
+		if err := c.describeName(&d, *pl.name); err != nil {
+			return err
+		}
+	}
+	if d.CanChange && p != "/" {
+		d.Targets = c.targets(pl, p)
+	}
+	return c.show("item", human.Visible(d.Name), d)
+}
+
+// targets returns the ancestor and sibling folders of p. If that fails, the user can type a path.
+func (c *call) targets(pl place, p string) (folders []anchor) {
+	dir := path.Dir(p)
+	for up := dir; up != "/"; {
+		up = path.Dir(up)
+		folders = append(folders, anchor{Title: pl.nameAt(up), Path: strings.TrimSuffix(up, "/") + "/"})
+	}
+	above, _ := pl.stat(dir)
+	entries, _ := c.list(c.ctx, above.Hash)
+	for _, e := range entries[:min(len(entries), entriesShown)] {
+		if to := path.Join(dir, e.Name); e.isFolder() && to != p {
+			folders = append(folders, anchor{Title: e.Name, Path: to + "/"})
+		}
+	}
+	return folders
+}
+
+// previewOf returns a preview. It reads only content that the cluster has.
+func (c *call) previewOf(at located, shown row, timeout time.Duration) (p preview) {
+	ctx, cancel := context.WithTimeout(c.ctx, timeout)
+	defer cancel()
+	switch {
+	case shown.Picture != "":
+		p.Picture = shown.Picture + "?large"
+	case shown.Kind == "text", shown.Kind == "table", shown.Kind == "file":
+		if text, err := c.content(ctx, at.Hash, previewText); err == nil && isText(text) {
+			p.Text = strings.ToValidUTF8(string(text), "")
+		}
+	case shown.Folder():
+		entries, err := c.list(ctx, at.Hash)
+		if p.Folder = true; err != nil {
+			p.Fault = "cannot list this folder: " + err.Error()
+		}
+		entries, p.pager = pageOf(c.r, entries, at.place.page(at.path))
+		below := make([]located, len(entries))
+		for i, e := range entries {
+			below[i] = located{entry: e}
+			if checkName(e.Name) == nil { // other names cannot appear in a path
+				below[i] = located{e, at.place, path.Join(at.path, e.Name)}
+			}
+		}
+		p.Entries = c.rows(below...)
+	}
+	return p
+}
+
+// pager is the position in a long list. First and Last count from 1.
+type pager struct {
+	First, Last, Total int
+	Previous, Next     string
+}
+
+// pageOf returns the part of a list that the parameter "page" selects. self is the list's URL.
+func pageOf[T any](r *http.Request, all []T, self string) ([]T, pager) {
+	page, _ := strconv.Atoi(r.URL.Query().Get("page"))
+	page = max(1, min(page, (len(all)+entriesShown-1)/entriesShown))
+	p := pager{First: (page-1)*entriesShown + 1, Last: min(page*entriesShown, len(all)),
+		Total: len(all)}
+	if page > 1 {
+		p.Previous = withQuery(self, url.Values{"page": {strconv.Itoa(page - 1)}})
+	}
+	if p.Last < p.Total {
+		p.Next = withQuery(self, url.Values{"page": {strconv.Itoa(page + 1)}})
+	}
+	return all[p.First-1 : p.Last], p
+}
+
+// isText reports whether the beginning of a file is readable text.
+func isText(b []byte) bool {
+	if len(b) == previewText { // the limit may split a character
+		for n := 0; n < utf8.UTFMax && !utf8.Valid(b); n++ {
+			b = b[:len(b)-1]
+		}
+	}
+	return len(b) > 0 && utf8.Valid(b) && strings.IndexFunc(string(b), func(r rune) bool {
+		return r < ' ' && r != '\n' && r != '\r' && r != '\t'
+	}) < 0
+}

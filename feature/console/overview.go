@@ -1,0 +1,180 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// overviewData is the input of the template for the overview.
+type overviewData struct {
+	Used, Free uint64              // disk space on all peers
+	Actions    map[string][]action // by the kind of alert that they repair
+	Fetching   []fetching          // some of the copies in progress
+}
+
+// action is a link, or a button that sends a POST request.
+type action struct {
+	Path, Title string
+	Post        bool
+	need        access.Scopes
+	alerts      []string
+}
+
+// diskData is the disk usage of a peer.
+type diskData struct {
+	Use, Forecast string
+	Bar           bar
+}
+
+// bar is a usage bar.
+type bar struct {
+	Percent int
+	Class   string // warn, bad, or empty
+}
+
+// barOf returns a usage bar. Its colour warns when little is left.
+func barOf(used, all uint64) bar {
+	b := bar{Percent: int(100 * float64(used) / float64(max(all, 1)))}
+	if used > 0 {
+		b.Percent = max(1, b.Percent) // always visible
+	}
+	switch {
+	case b.Percent >= 95:
+		b.Class = "bad"
+	case b.Percent >= 85:
+		b.Class = "warn"
+	}
+	return b
+}
+
+// overviewPage shows the state of the whole cluster.
+func overviewPage(c *call) error {
+	d := overviewData{Actions: make(map[string][]action)}
+	for _, p := range c.cluster.Peers {
+		d.Used, d.Free = d.Used+p.Disk.Used, d.Free+p.Disk.Free
+	}
+	for _, a := range actions() {
+		for _, kind := range a.alerts {
+			if c.can(a.Path, a.need) {
+				d.Actions[kind] = append(d.Actions[kind], a)
+			}
+		}
+	}
+	if left := c.cluster.Unfinished(); left.Queued+left.Pinning > 0 {
+		d.Fetching = c.fetching()
+	}
+	return c.show("overview", "Overview", d)
+}
+
+// actions lists the buttons of alerts.
+func actions() []action {
+	return []action{
+		{pinsRoot + "?state=error", "Show pins", false, access.Read, []string{wire.AlertPins}},
+		{Root + "retry", "Retry now", true, access.Pin, []string{wire.AlertPins}},
+		{adminRoot + "#members", "Members", false, access.Admin, []string{wire.AlertDown}},
+		{adminRoot + "#upkeep", "Maintenance", false, access.Admin,
+			[]string{wire.AlertDisk, wire.AlertBlocks}},
+		{Root + "health", "Connections", false, access.Read,
+			[]string{wire.AlertLeader, wire.AlertBehind}},
+	}
+}
+
+// retryAll makes all peers retry their failed pins immediately.
+func retryAll(c *call) error {
+	if err := c.callAPI(http.MethodPost, "/pins/recover", nil, nil); err != nil {
+		return err
+	}
+	return c.seeOther(Root)
+}
+
+// unknown is the placeholder for a value that a peer has not reported.
+const unknown = "–"
+
+func newDiskData(disk wire.DiskVitals) diskData {
+	all := disk.Used + disk.Free
+	if all == 0 {
+		return diskData{Use: unknown}
+	}
+	d := diskData{Use: human.Size(disk.Used) + " of " + human.Size(all), Bar: barOf(disk.Used, all)}
+	if left := time.Duration(disk.FullIn) * time.Second; left > 0 {
+		d.Forecast = "Full in " + inDays(left) + " at the current rate"
+	}
+	return d
+}
+
+// inDays formats the duration of a forecast, which is not exact.
+func inDays(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d > 2*365*day:
+		return "more than two years"
+	case d > 90*day:
+		return human.Plural(int(d/(30*day)), "month")
+	case d > day:
+		return human.Plural(int(d/day), "day")
+	}
+	return "less than a day"
+}
+
+// fetchingShown is how many copies in progress the overview shows.
+const fetchingShown = 5
+
+// fetching is a pin that some peers are fetching.
+type fetching struct {
+	Path, Name string
+	Peers      []fetcher
+}
+
+// fetcher is the progress of one peer.
+type fetcher struct{ Name, Progress string }
+
+// fetching returns some of the pins that peers are fetching or will fetch next. It ignores errors,
+// because the overview shows the total number in any case.
+func (c *call) fetching() (list []fetching) {
+	ctx, cancel := context.WithTimeout(consensus.WithStale(c.ctx), statusTimeout)
+	defer cancel()
+	var listed []api.Pin
+	for _, filter := range []api.TrackerStatus{api.TrackerStatusPinning,
+		api.TrackerStatusPinQueued} {
+		q := pins.Query{Limit: fetchingShown - len(listed), Keep: func(p api.Pin) bool {
+			return !slices.Contains(cidsOf(listed), p.Cid)
+		}}
+		if from := c.source(filter, &q, new([]string)); q.Limit > 0 {
+			more, _, _ := pins.CollectMatches(ctx, from, q)
+			listed = append(listed, more...)
+		}
+	}
+	found, err := c.o.Pins.StatusOf(ctx, listed, api.TrackerStatusPinning|api.TrackerStatusPinQueued)
+	if err != nil {
+		return nil
+	}
+	for i, pin := range listed {
+		f := fetching{Path: pinPath(pin.Cid), Name: cmp.Or(pin.Name, pin.Cid.String())}
+		if found[i] == nil {
+			continue
+		}
+		for _, p := range c.cluster.Peers {
+			switch found[i].PeerMap[p.ID].Status {
+			case api.TrackerStatusPinning:
+				f.Peers = append(f.Peers, fetcher{p.Label(), human.Size(found[i].Progress[p.ID].Bytes)})
+			case api.TrackerStatusPinQueued:
+				f.Peers = append(f.Peers, fetcher{p.Label(), "waiting"})
+			}
+		}
+		if len(f.Peers) > 0 {
+			list = append(list, f)
+		}
+	}
+	return list
+}

@@ -1,0 +1,108 @@
+// Package console lists pins that some peer does not hold yet, or failed to fetch. Each peer
+// keeps its own table of them, so finished pins add nothing to the cost of a page.
+//
+// Not promised: a peer that has just started may not have found all its unfinished pins yet.
+//
+// Start reading at [pendingLister.List].
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/peer/link"
+)
+
+const (
+	pendingTimeout = 1500 * time.Millisecond // for an answer
+	// maxPending is the largest page.
+	maxPending = 1000
+)
+
+// pendingSource is this peer.
+type pendingSource interface {
+	// UnfinishedPins returns up to limit CIDs that match a filter and follow from, sorted by their
+	// bytes. With backward they precede it.
+	UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool, limit int) (cids []api.Cid,
+		scanning bool)
+}
+
+// PendingQuery selects the pins after From, or before it if Backward is set. An undefined From is
+// the start.
+type PendingQuery struct {
+	Filter   api.TrackerStatus
+	From     api.Cid
+	Backward bool
+	Limit    int
+}
+
+// PendingList is a page of pins, sorted by the bytes of the CIDs.
+type PendingList struct {
+	Cids     []api.Cid
+	More     bool     // there is another page
+	Scanning bool     // a peer is still searching for its unfinished pins
+	Away     []string // the names of peers that did not answer
+}
+
+// question is a Query for one member.
+type question struct {
+	Filter   int     `json:"filter,string"`
+	From     api.Cid `json:"from,omitzero"`
+	Backward bool    `json:"backward,string"`
+	Limit    int     `json:"limit,string"`
+}
+
+// answer is the answer of one member.
+type answer struct {
+	Cids     []api.Cid `json:"cids"`
+	Scanning bool      `json:"scanning"`
+}
+
+// pendingLister queries all members. It is safe for concurrent use.
+type pendingLister struct {
+	question *link.Question[question, answer]
+}
+
+// newPendingLister returns a lister, which answers the other members too.
+func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
+	here := func(_ context.Context, q question) (a answer, err error) {
+		if q.Limit < 1 || q.Limit > maxPending+1 {
+			return a, fmt.Errorf("limit: %d is not a number from 1 to %d", q.Limit, maxPending+1)
+		}
+		a.Cids, a.Scanning = self.UnfinishedPins(api.TrackerStatus(q.Filter), q.From, q.Backward, q.Limit)
+		return a, nil
+	}
+	return &pendingLister{link.NewQuestion(peers, "/node/unfinished", pendingTimeout, here)}
+}
+
+// List returns a page of the unfinished pins of all members. It only fails if this peer does not
+// know the members.
+func (l *pendingLister) List(ctx context.Context, q PendingQuery) (list PendingList, err error) {
+	// One more than the limit shows whether there is another page.
+	answers, err := l.question.All(ctx, question{int(q.Filter), q.From, q.Backward, q.Limit + 1})
+	if err != nil {
+		return PendingList{}, fmt.Errorf("list unfinished pins: %w", err)
+	}
+	for _, a := range answers {
+		if a.Err != nil {
+			list.Away = append(list.Away, a.Name)
+		}
+		list.Cids = append(list.Cids, a.Value.Cids...)
+		list.Scanning = list.Scanning || a.Value.Scanning
+	}
+	slices.SortFunc(list.Cids, func(a, b api.Cid) int {
+		return strings.Compare(a.KeyString(), b.KeyString())
+	})
+	list.Cids = slices.CompactFunc(list.Cids, api.Cid.Equals)
+	if q.Backward {
+		slices.Reverse(list.Cids)
+	}
+	list.More = len(list.Cids) > q.Limit
+	list.Cids = list.Cids[:min(q.Limit, len(list.Cids))]
+	return list, nil
+}

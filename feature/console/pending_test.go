@@ -1,0 +1,113 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+
+	"github.com/underlay/underlay/test/proxytest"
+)
+
+// left has the unfinished pins of a peer, in order.
+type left struct {
+	cids     []api.Cid
+	scanning bool
+}
+
+// UnfinishedPins implements pendingSource.
+func (l left) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
+	limit int) (cids []api.Cid, scanning bool) {
+	if filter != api.TrackerStatusPinError {
+		return nil, l.scanning
+	}
+	sorted := slices.Clone(l.cids)
+	if backward {
+		slices.Reverse(sorted)
+	}
+	for _, c := range sorted {
+		order := 1
+		if from.Defined() {
+			order = strings.Compare(c.KeyString(), from.KeyString())
+		}
+		if backward {
+			order = -order
+		}
+		if (order > 0 || !from.Defined()) && len(cids) < limit {
+			cids = append(cids, c)
+		}
+	}
+	return cids, l.scanning
+}
+
+// some returns the CIDs of a range of numbers, in order.
+func some(from, to int) (cids []api.Cid) {
+	for n := from; n < to; n++ {
+		cids = append(cids, api.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "%d", n)).Cid()))
+	}
+	slices.SortFunc(cids, func(a, b api.Cid) int {
+		return strings.Compare(a.KeyString(), b.KeyString())
+	})
+	return cids
+}
+
+// The list merges those of all members that answer, in both directions, and names the others.
+func TestList(t *testing.T) {
+	network := proxytest.NewNetwork()
+	lists := []left{{cids: some(0, 60)}, {cids: some(40, 100)}, {}}
+	var here *pendingLister
+	for i, l := range lists {
+		m := network.Join(t, fmt.Sprint("peer", i))
+		lister := newPendingLister(l, m)
+		if i < 2 { // the third is down
+			network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
+		}
+		if i == 0 {
+			here = lister
+		}
+	}
+	want := some(0, 100)
+	for _, backward := range []bool{false, true} {
+		var got []api.Cid
+		q := PendingQuery{Filter: api.TrackerStatusPinError, Backward: backward, Limit: 30}
+		for pages := 0; ; pages++ {
+			l, err := here.List(t.Context(), q)
+			if err != nil || !slices.Equal(l.Away, []string{"peer2"}) || l.Scanning ||
+				len(l.Cids) > q.Limit || pages > 4 {
+				t.Fatalf("%+v, %v", l, err)
+			}
+			if got = append(got, l.Cids...); !l.More {
+				break
+			}
+			q.From = l.Cids[len(l.Cids)-1]
+		}
+		if !slices.EqualFunc(got, want, api.Cid.Equals) {
+			t.Errorf("backward %t: %d CIDs, want %d in this order", backward, len(got), len(want))
+		}
+		slices.Reverse(want)
+	}
+}
+
+// Invalid queries are refused.
+func TestPendingRefuses(t *testing.T) {
+	h := proxytest.NewNetwork().Join(t, "alone")
+	newPendingLister(left{scanning: true}, h)
+	for query, status := range map[string]int{
+		"filter=0&backward=false&limit=5": 200, "": 500, "filter=x&backward=false&limit=5": 400,
+		"filter=0&backward=x&limit=5":    400,
+		"filter=0&backward=true&limit=0": 500, "filter=0&backward=true&limit=100000000": 500,
+		"filter=0&backward=true&limit=5&from=x": 400,
+	} {
+		w := httptest.NewRecorder()
+		if h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/node/unfinished?"+query,
+			nil)); w.Code != status {
+			t.Errorf("%q: %d %s", query, w.Code, w.Body)
+		}
+	}
+}

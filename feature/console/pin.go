@@ -1,0 +1,173 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// pinned is a pin with its revision.
+type pinned struct {
+	api.Pin
+	Revision uint64
+}
+
+// Path returns the path of the pin's page.
+func (p pinned) Path() string { return pinPath(p.Cid) }
+
+// Title returns the heading of the pin's page.
+func (p pinned) Title() string { return cmp.Or(p.Name, "Unnamed") }
+
+// Whole reports whether the pin is an ordinary one, rather than part of sharded content.
+func (p pinned) Whole() bool { return p.Type == api.DataType }
+
+// withPin loads the pin named in the request path before it calls handle.
+func withPin(handle func(*call, pinned) error) handler {
+	return func(c *call) error {
+		named, err := parseCID(c.r.PathValue("cid"))
+		if err != nil {
+			return err
+		}
+		pin, err := c.findPin(named)
+		if err != nil {
+			return err
+		}
+		return handle(c, pin)
+	}
+}
+
+func parseCID(text string) (api.Cid, error) {
+	c, err := api.DecodeCid(text)
+	if err != nil {
+		return c, badRequest("%q is not a CID", text)
+	}
+	return c, nil
+}
+
+// pinData is the input of the templates for one pin.
+type pinData struct {
+	pinned
+	Link, Size string
+	Done       notice
+	State      pinState
+	Owner      string
+	Preview    preview
+	Names      []place // names that have it as a version
+	Holders    []string
+	Peers      []pinPeer
+
+	CanPin, CanAdd bool
+	Removable      bool
+	ReadOnly       error // why the user cannot edit or replace it
+	Stuck          bool  // no peer has the complete content
+	Change         pinChange
+	Fault          string // of the last action
+}
+
+// Replaceable reports whether the user can upload a new version.
+func (d pinData) Replaceable() bool {
+	return d.CanAdd && d.ReadOnly == nil && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive &&
+		len(d.Names) == 0
+}
+
+// pinPeer is the state of the pin on one peer.
+type pinPeer struct {
+	api.PinInfoShort
+	ID      string
+	Fetched pinstatus.Progress
+	Percent int // of the content that the peer has fetched; 0: unknown
+}
+
+// pinPage shows a pin, or a path inside it.
+func pinPage(c *call, pin pinned) error {
+	if p, err := c.path("/"); err != nil {
+		return err
+	} else if p != "/" {
+		return itemPage(c, c.pinTop(nameOr(pin.Name, pin.Cid), pin.Cid).place)
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
+	defer cancel()
+	found, err := c.o.Pins.StatusOf(ctx, []api.Pin{pin.Pin}, api.TrackerStatusUndefined)
+	if err != nil {
+		return err
+	}
+	about := c.o.Contents(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
+	d := pinData{pinned: pin, Size: sizeOf(about), Done: noticeOf(c.r), Owner: c.ownersOf(pin.Cid),
+		Change: changeOf(pin.Pin, c.form), Fault: failureText(c.failed)}
+	d.CanPin = c.can(pin.Path(), access.Pin)
+	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
+	d.addStatus(*found[0], about.Bytes)
+	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
+		d.ReadOnly, d.Removable = c.checkEditable(pin.Cid), c.mayRemove(pin.Cid)
+		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
+		if at := c.pinTop(d.Title(), pin.Cid); !d.Stuck {
+			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more
+		}
+		if d.Names, err = c.namesOf(pin.Cid); err != nil {
+			return err
+		}
+	}
+	return c.show("pin", human.Visible(d.Title()), d)
+}
+
+// addStatus adds the state of the pin on all peers. size is the size of its content.
+func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
+	summary := s.Summary()
+	d.State, d.Stuck = pinStateOf(summary), !summary.Sharded && summary.Held() == 0
+	for _, id := range api.PeersToStrings(d.Allocations) {
+		d.Holders = append(d.Holders, cmp.Or(s.PeerMap[id].PeerName, id))
+	}
+	slices.Sort(d.Holders)
+	for id, p := range s.PeerMap {
+		p.PeerName = cmp.Or(p.PeerName, id)
+		d.Peers = append(d.Peers, pinPeer{p, id, s.Progress[id], percent(s.Progress[id].Bytes, size)})
+	}
+	slices.SortFunc(d.Peers, func(a, b pinPeer) int {
+		return cmp.Or(cmp.Compare(a.PeerName, b.PeerName), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// namesOf returns the names that have a CID as a version.
+func (c *call) namesOf(cid api.Cid) (found []place, err error) {
+	all, err := c.o.Names.List(c.ctx)
+	for _, n := range all {
+		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == cid.String() }) {
+			found = append(found, c.namePlace(n))
+		}
+	}
+	return found, err
+}
+
+// percent returns how much of a transfer is done. It is 1 to 99 once the transfer has begun.
+func percent(part, whole uint64) int {
+	if part == 0 || whole == 0 {
+		return 0
+	}
+	return int(max(1, min(99, part*100/whole)))
+}
+
+// failureText explains why an action has failed. It is empty without an error.
+func failureText(err error) string {
+	switch {
+	case err == nil:
+		return ""
+	case errors.Is(err, errOldPinKept):
+		return sentence(err.Error())
+	case errors.Is(err, consensus.ErrConflict):
+		return "Another user has changed this pin since you opened the page, so your change was not " +
+			"saved. Check the current values, and save again."
+	case errors.Is(err, consensus.ErrUnknownOutcome):
+		return "The cluster did not confirm your change in time, so it may or may not have been saved. " +
+			"Reload the page to check."
+	}
+	return "Nothing was changed: " + errorText(err) + "."
+}

@@ -1,0 +1,198 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/rest"
+)
+
+const (
+	// formTime is the format of a datetime-local input.
+	formTime = "2006-01-02T15:04:05"
+	// maxPinForm is the maximum size of the form of a pin. A pin can have 64 KiB of metadata, and form
+	// encoding can triple that.
+	maxPinForm = 256 << 10
+)
+
+// pinChange has the values of the form that changes a pin.
+type pinChange struct {
+	Name, Expires string
+	Copies        string // a number, or LOW-HIGH
+	Labels        map[string]string
+	Preferred     []string // peer IDs
+}
+
+// changeOf returns the user's input if form changes a pin, and otherwise the values of the pin.
+func changeOf(pin api.Pin, form url.Values) pinChange {
+	if !form.Has("revision") {
+		f := pinChange{Name: pin.Name, Labels: pin.Metadata,
+			Copies:    formatCopies(pin.ReplicationFactorMin, pin.ReplicationFactorMax),
+			Preferred: api.PeersToStrings(pin.UserAllocations)}
+		if !pin.ExpireAt.IsZero() {
+			f.Expires = pin.ExpireAt.UTC().Format(formTime)
+		}
+		return f
+	}
+	field := func(name string) string { return strings.TrimSpace(form.Get(name)) }
+	f := pinChange{Name: form.Get("name"), Expires: field("expires"), Copies: field("copies"),
+		Labels: make(map[string]string), Preferred: form["peer"]}
+	for i, key := range form["key"] {
+		if key = strings.TrimSpace(key); key != "" && i < len(form["value"]) {
+			f.Labels[key] = form["value"][i]
+		}
+	}
+	// The form of earlier releases has two numbers of copies, and no labels.
+	if !form.Has("copies") {
+		if f.Copies = field("min"); f.Copies != field("max") {
+			f.Copies += "-" + field("max")
+		}
+	}
+	if !form.Has("key") {
+		f.Labels = pin.Metadata
+	}
+	return f
+}
+
+// apply returns the options of a pin with the values of the form.
+func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error) {
+	low, high, err := parseCopies(f.Copies)
+	if err != nil {
+		return o, err
+	}
+	q := url.Values{"name": {f.Name}, "user-allocations": {strings.Join(f.Preferred, ",")},
+		"expire-at": {f.Expires}}
+	for key, value := range f.Labels {
+		q.Set("meta-"+key, value)
+	}
+	wanted, err := rest.ParsePinOptions(q, now)
+	o.Name, o.ReplicationFactorMin, o.ReplicationFactorMax = wanted.Name, low, high
+	o.UserAllocations, o.ExpireAt, o.PinUpdate = wanted.UserAllocations, wanted.ExpireAt, api.CidUndef
+	o.Metadata = wanted.Metadata
+	return o, err
+}
+
+// withPinForm parses a form about a pin. It calls handle if the pin still has the revision that the
+// page showed.
+func withPinForm(handle func(*call, pinned) error) handler {
+	return withFormUpTo(maxPinForm, withPin(func(c *call, pin pinned) error {
+		shown, err := strconv.ParseUint(c.form.Get("revision"), 10, 64)
+		if err != nil || shown == 0 {
+			return badRequest("the form has no valid revision: %q", c.form.Get("revision"))
+		}
+		if shown != pin.Revision {
+			return consensus.ErrConflict
+		}
+		return handle(c, pin)
+	}))
+}
+
+// changePin changes the options of a pin.
+func changePin(c *call, pin pinned) error {
+	o, err := changeOf(pin.Pin, c.form).apply(pin.PinOptions, c.o.Pins.Now())
+	if err != nil {
+		return err
+	}
+	if _, err := c.o.Pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
+		return c.explainRefusal(pin.Cid, err)
+	}
+	return c.done(pin.Path(), "changed")
+}
+
+// unpinPage asks the user to confirm the removal of a pin.
+func unpinPage(c *call, pin pinned) error {
+	return c.show("unpin", "Remove from the cluster", pinData{pinned: pin,
+		CanPin: c.can(pin.Path(), access.Pin), Removable: c.mayRemove(pin.Cid),
+		ReadOnly: c.checkEditable(pin.Cid), Fault: failureText(c.failed)})
+}
+
+func unpin(c *call, pin pinned) error {
+	undo, err := c.removePin(pin, nameOr(pin.Name, pin.Cid))
+	if err != nil {
+		return err
+	}
+	return c.seeOther(pinsRoot + "?done=remove&undo=" + undo)
+}
+
+// removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
+func (c *call) removePin(pin pinned, title string) (undo string, err error) {
+	if undo, err = c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: title, Pins: 1}); err != nil {
+		return "", err
+	}
+	return undo, c.explainRefusal(pin.Cid, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision))
+}
+
+// copiesOptions lists the choices for the number of copies in this cluster. They include current,
+// even if it is a range.
+func copiesOptions(o wire.Overview, current string) []option {
+	options := []option{{"0", "Default"}, {"-1", "All peers"}}
+	for n := range o.Peers {
+		options = append(options, option{strconv.Itoa(n + 1), human.Plural(n+1, "peer")})
+	}
+	low, high, err := parseCopies(current)
+	listed := low == high && high <= len(o.Peers)
+	if err == nil && !listed {
+		options = append(options, option{current, replication(low, high)})
+	}
+	return options
+}
+
+// formatCopies is the inverse of parseCopies.
+func formatCopies(low, high int) string {
+	if low == high {
+		return strconv.Itoa(low)
+	}
+	return fmt.Sprintf("%d-%d", low, high)
+}
+
+// parseCopies parses the value of an option: a number, or a range LOW-HIGH.
+func parseCopies(value string) (low, high int, err error) {
+	value = strings.TrimSpace(value)
+	if value == "" {
+		return 0, 0, nil
+	}
+	first, second, span := strings.Cut(value, "-")
+	if first == "" || !span { // negative, or one number
+		first, second = value, value
+	}
+	low, err = strconv.Atoi(first)
+	if err == nil {
+		high, err = strconv.Atoi(second)
+	}
+	if err != nil {
+		return 0, 0, badRequest("%q is not a number of copies", value)
+	}
+	if err := rest.CheckReplication(low, high); err != nil {
+		return 0, 0, badRequest("%q copies: %w", value, err)
+	}
+	return low, high, nil
+}
+
+// parseExpiry parses the expiry of a pin: a time, or a duration from now such as 30d. Empty means
+// never.
+func parseExpiry(text string, now time.Time) (time.Time, error) {
+	text = strings.TrimSpace(text)
+	if text == "" || text == "never" {
+		return time.Time{}, nil
+	}
+	if span, err := human.ParseLifetime(text); err == nil {
+		return now.Add(span).UTC().Truncate(time.Second), nil
+	}
+	at, err := human.ParseTime(text)
+	if err != nil {
+		return at, fault.With(http.StatusBadRequest, err)
+	}
+	return at, nil
+}

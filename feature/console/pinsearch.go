@@ -1,0 +1,167 @@
+package console
+
+import (
+	"cmp"
+	"net/url"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+const pinsRoot = Root + "pins"
+
+// pinSearch is a search in the list of content. The URL of the list contains it.
+type pinSearch struct {
+	Text    string // part of a name, of metadata or of a CID, or KEY=VALUE
+	Project string
+	State   string // one of pinFilters
+	Sort    string // one of pinSorts
+	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) appear in links from earlier releases.
+	CID, Name, Meta string
+	// After and Before are cursors. The page has the pins after or before that position.
+	After, Before string
+
+	hidden map[api.Cid]bool // versions of names
+}
+
+// projectKey is the metadata key that groups pins into projects.
+const projectKey = "project"
+
+const bySize, byName = "size", "name"
+
+// pinSorts lists the orders of the list.
+func pinSorts() []option {
+	return []option{{"", "Newest first"}, {byName, "By name"}, {bySize, "Largest first"}}
+}
+
+// pinFilter selects pins by their state.
+type pinFilter struct {
+	Value, Title string
+	unfinished   api.TrackerStatus // of any peer; 0: the filter is not about unfinished pins
+}
+
+const storedFilter = "held" // also appears in links from earlier releases
+
+func pinFilters() []pinFilter {
+	const waiting, fetching, failed = api.TrackerStatusPinQueued, api.TrackerStatusPinning,
+		api.TrackerStatusPinError
+	return []pinFilter{
+		{"", "Any state", 0},
+		{storedFilter, "Stored", 0},
+		{"unfinished", "Not stored yet", waiting | fetching | failed},
+		{"waiting", "Waiting", waiting},
+		{"fetching", "Fetching", fetching},
+		{"error", "Failed", failed},
+	}
+}
+
+func readSearch(q url.Values) pinSearch {
+	s := pinSearch{
+		Text: strings.TrimSpace(q.Get("q")), Project: q.Get("project"), State: q.Get("state"),
+		Sort: q.Get("sort"), CID: strings.TrimSpace(q.Get("cid")), Name: q.Get("name"),
+		Meta: strings.TrimSpace(q.Get("meta")), After: q.Get("after"), Before: q.Get("before"),
+	}
+	if s.Text == "" {
+		s.Text, s.CID = s.CID, ""
+	}
+	return s
+}
+
+// Searches reports whether the search excludes any pins.
+func (s pinSearch) Searches() bool {
+	return s.Text+s.Project+s.State+s.CID+s.Name+s.Meta != ""
+}
+
+// needsSort reports whether the console has to collect and sort all matches for the first page.
+func (s pinSearch) needsSort() bool {
+	return s.State == "" && (s.Sort == bySize || s.Searches())
+}
+
+// query returns the conditions of the search: those on the pin, and the one on its state.
+func (s pinSearch) query() (pins.Query, pinFilter, error) {
+	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.keeps}
+	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {
+		q.Meta[key] = value
+	} else if s.Meta != "" {
+		return q, pinFilter{}, badRequest("%q has no key before the equals sign", s.Meta)
+	}
+	if s.Project != "" {
+		q.Meta[projectKey] = cmp.Or(q.Meta[projectKey], s.Project) // so that the scan uses the index
+	}
+	for _, f := range pinFilters() {
+		if f.Value == s.State {
+			return q, f, nil
+		}
+	}
+	return q, pinFilter{}, badRequest("unknown state %q", s.State)
+}
+
+// keeps reports whether a pin is visible, is in the project and matches the search text.
+func (s pinSearch) keeps(p api.Pin) bool {
+	return !s.hidden[p.Cid] && (s.Project == "" || p.Metadata[projectKey] == s.Project) &&
+		hasText(p, s.Text) && hasText(p, s.CID)
+}
+
+// hasText searches the name, the metadata and the CID of a pin.
+func hasText(p api.Pin, text string) bool {
+	if text == "" || containsFold(p.Name, text) {
+		return true
+	}
+	wantedKey, wantedValue, isPair := strings.Cut(text, "=")
+	for key, value := range p.Metadata {
+		if containsFold(value, text) || containsFold(key, text) ||
+			isPair && strings.EqualFold(key, wantedKey) && containsFold(value, wantedValue) {
+			return true
+		}
+	}
+	start, end, isShort := strings.Cut(text, "…") // as in the output of short
+	if !isShort && (len(text) < minCIDPart || strings.ContainsAny(text, " ._-")) {
+		return false
+	}
+	c := p.Cid.String()
+	return isShort && strings.HasPrefix(c, start) && strings.HasSuffix(c, end) ||
+		!isShort && strings.Contains(c, text)
+}
+
+// minCIDPart is the minimum length of a text that is searched for in CIDs.
+const minCIDPart = 6
+
+// containsFold is a case-insensitive strings.Contains.
+func containsFold(s, part string) bool {
+	return strings.Contains(strings.ToLower(s), strings.ToLower(part))
+}
+
+// url returns the URL of the list with this search.
+func (s pinSearch) url() string {
+	q := make(url.Values)
+	for key, value := range map[string]string{
+		"q": s.Text, "project": s.Project, "state": s.State, "sort": s.Sort,
+		"cid": s.CID, "name": s.Name, "meta": s.Meta, "after": s.After, "before": s.Before,
+	} {
+		if value != "" {
+			q.Set(key, value)
+		}
+	}
+	if len(q) == 0 {
+		return pinsRoot
+	}
+	return pinsRoot + "?" + q.Encode()
+}
+
+// at returns the URL of another page of the same search.
+func (s pinSearch) at(after, before string) string {
+	s.After, s.Before = after, before
+	return s.url()
+}
+
+// findCID finds the CID in a pasted text, such as a link. In a path, it is the root.
+func findCID(text string) (c api.Cid, ok bool) {
+	p, err := parse.Path(text)
+	if err == nil {
+		c, err = api.DecodeCid(p.Segments()[1])
+	}
+	return c, err == nil
+}

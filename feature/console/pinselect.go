@@ -1,0 +1,224 @@
+package console
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+const (
+	// maxSelected is how many pins one form can change.
+	maxSelected = 250_000
+	// maxAttempts is how many times a change is tried when it conflicts with other users' changes.
+	maxAttempts = 5
+)
+
+// selection is a set of pins selected in the list, or all results of a search.
+type selection struct {
+	search pinSearch
+	cids   []api.Cid
+	title  string
+}
+
+// pinAction changes one pin.
+type pinAction func(api.Cid) error
+
+// changeSelected applies the same action to many pins.
+func changeSelected(c *call) error {
+	s, err := c.selected()
+	result := url.Values{"done": {c.form.Get("do")}, "n": {fmt.Sprint(len(s.cids))}}
+	var act pinAction
+	if err == nil {
+		act, err = c.action(s, result)
+	}
+	if err == nil {
+		if errs := request.Each(c.ctx, s.cids, act); len(errs) > 0 {
+			err = fmt.Errorf("%d of %s not changed: %w", len(errs), human.Plural(len(s.cids), "pin"),
+				errs[0])
+			if len(errs) == len(s.cids) {
+				result.Del("undo")
+			}
+		}
+	}
+	if c.failed = err; err != nil {
+		return c.showPins(pinsData{pinSearch: s.search,
+			Done: notice{Text: err.Error(), Undo: result.Get("undo"), Bad: true}})
+	}
+	to := s.search.url()
+	if c.form.Get("do") == "remove" && c.form.Has("all") {
+		to = pinsRoot // the search has no results any more
+	}
+	return c.seeOther(withQuery(to, result))
+}
+
+// selected returns the pins that the form selects.
+func (c *call) selected() (s selection, err error) {
+	search, err := url.ParseQuery(strings.TrimPrefix(c.form.Get("search"), pinsRoot+"?"))
+	if s.search = readSearch(search); err != nil {
+		return s, badRequest("the form has an invalid search: %w", err)
+	}
+	if c.form.Has("all") {
+		s.search.After, s.search.Before = "", ""
+		s.title = s.search.title()
+		s.cids, err = c.allPins(s.search)
+	} else {
+		for _, text := range c.form["cid"] {
+			cid, err := parseCID(text)
+			if err != nil {
+				return s, err
+			}
+			s.cids = append(s.cids, cid)
+		}
+	}
+	if err == nil && len(s.cids) == 0 {
+		err = badRequest("Select some content first")
+	}
+	if err == nil && s.title == "" {
+		pin, _, _ := c.o.Pins.PinRevision(consensus.WithStale(c.ctx), s.cids[0]) // only for the name
+		s.title = nameOr(pin.Name, s.cids[0])
+		if more := len(s.cids) - 1; more > 0 {
+			s.title += fmt.Sprintf(" and %d more", more)
+		}
+	}
+	return s, err
+}
+
+// WholeProject reports whether the search has a project and no other filter.
+func (s pinSearch) WholeProject() bool {
+	return s.Project != "" && s.Text+s.State+s.CID+s.Name+s.Meta == ""
+}
+
+// title describes the results of a search in the list of removals.
+func (s pinSearch) title() string {
+	switch {
+	case s.WholeProject():
+		return "Project " + s.Project
+	case s.Text != "":
+		return "Search results for " + s.Text
+	}
+	return "Search results"
+}
+
+// allPins returns all results of a search.
+func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
+	if s.State == storedFilter {
+		return nil, badRequest("select these pins one by one, because their state can change")
+	}
+	if s.State == "" { // as in the list
+		names, err := c.o.Names.List(c.ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.hidden = c.versionPins(names)
+	}
+	q, filter, err := s.query()
+	if err != nil {
+		return nil, err
+	}
+	from := c.source(filter.unfinished, &q, new([]string))
+	_, err = pins.EachMatch(c.ctx, from, q, pins.Unchanged, func(pin api.Pin) error {
+		if cids = append(cids, pin.Cid); len(cids) > maxSelected {
+			return badRequest("these are more than %d pins; select fewer", maxSelected)
+		}
+		return nil
+	})
+	return cids, err
+}
+
+// action returns the action of the form. For a removal, it adds the ID for undo to result.
+func (c *call) action(s selection, result url.Values) (pinAction, error) {
+	switch c.form.Get("do") {
+	case "remove":
+		id, err := c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: s.title, Pins: len(s.cids)})
+		result.Set("undo", id)
+		return func(cid api.Cid) error {
+			return c.explainRefusal(cid, c.o.Pins.Remove(c.ctx, id, cid, 0))
+		}, err
+	case "retry":
+		return func(cid api.Cid) error {
+			_, err := c.o.Pins.Recover(c.ctx, cid)
+			return err
+		}, nil
+	}
+	change, err := optionsChange(c.form, c.o.Pins.Now())
+	return func(cid api.Cid) error { return c.repin(cid, change) }, err
+}
+
+// optionsChange returns the change that a form makes to the options of each pin.
+func optionsChange(form url.Values, now time.Time) (func(*api.PinOptions), error) {
+	switch form.Get("do") {
+	case "label":
+		key, value, _ := strings.Cut(form.Get("label"), "=")
+		if key = strings.TrimSpace(key); key == "" {
+			return nil, badRequest("a label has the form key=value")
+		}
+		return setLabel(key, strings.TrimSpace(value)), nil
+	case "project":
+		return setLabel(projectKey, strings.TrimSpace(form.Get("project"))), nil
+	case "extend":
+		end, err := parseExpiry(form.Get("expires"), now)
+		return func(o *api.PinOptions) { o.ExpireAt = end }, err
+	case "copies":
+		low, high, err := parseCopies(form.Get("copies"))
+		return func(o *api.PinOptions) {
+			o.ReplicationFactorMin, o.ReplicationFactorMax = low, high
+		}, err
+	}
+	return nil, badRequest("unknown action %q", form.Get("do"))
+}
+
+// setLabel sets a metadata key, or removes it if the value is empty.
+func setLabel(key, value string) func(*api.PinOptions) {
+	return func(o *api.PinOptions) {
+		labels := make(map[string]string)
+		maps.Copy(labels, o.Metadata)
+		if labels[key] = value; value == "" {
+			delete(labels, key)
+		}
+		o.Metadata = labels
+	}
+}
+
+// repin changes the options of a pin. It retries if another user changes the pin at the same time.
+func (c *call) repin(cid api.Cid, change func(*api.PinOptions)) error {
+	for try := 1; ; try++ {
+		pin, revision, err := c.o.Pins.PinRevision(c.ctx, cid)
+		if err != nil {
+			return notPinned(cid, err)
+		}
+		o := pin.PinOptions
+		o.PinUpdate = api.CidUndef
+		change(&o)
+		_, err = c.o.Pins.RepinAt(c.ctx, cid, o, revision)
+		if !errors.Is(err, consensus.ErrConflict) || try == maxAttempts {
+			return c.explainRefusal(cid, err)
+		}
+	}
+}
+
+// undo restores the pins of a removal. A replacement pin is kept too, because garbage collection
+// may have removed the old blocks.
+func undo(c *call) error {
+	r, err := c.o.Pins.UndoRemoval(c.ctx, c.form.Get("id"))
+	if errors.Is(err, clusterstate.ErrNotFound) {
+		err = fault.Errorf(http.StatusNotFound, "cannot undo this removal: it is too old, or "+
+			"already undone")
+	}
+	if err != nil {
+		return err
+	}
+	return c.seeOther(fmt.Sprintf("%s?done=undone&n=%d", pinsRoot, r.Pins))
+}

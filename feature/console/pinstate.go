@@ -1,0 +1,84 @@
+package console
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// state is a state in words, with its CSS class: good, warn, bad, or empty for a neutral one.
+type state struct{ Class, Text string }
+
+// stateOf returns the state of a pin on one peer.
+func stateOf(s api.TrackerStatus) state {
+	switch s {
+	case api.TrackerStatusPinned:
+		return state{"good", "stored"}
+	case api.TrackerStatusPinQueued:
+		return state{"warn", "waiting"}
+	case api.TrackerStatusPinning:
+		return state{"warn", "fetching"}
+	case api.TrackerStatusPinError:
+		return state{"bad", "failed"}
+	case api.TrackerStatusUnexpectedlyUnpinned:
+		return state{"bad", "lost"}
+	case api.TrackerStatusClusterError:
+		return state{"bad", "does not answer"}
+	case api.TrackerStatusUnpinQueued, api.TrackerStatusUnpinning:
+		return state{"warn", "removing"}
+	case api.TrackerStatusUnpinError:
+		return state{"bad", "removal failed"}
+	case api.TrackerStatusSharded:
+		return state{"", "split into several pins"}
+	case api.TrackerStatusRemote:
+		return state{"", "not assigned"}
+	}
+	return state{"", strings.ReplaceAll(s.String(), "_", " ")}
+}
+
+// pinState is the summary of a pin in words.
+type pinState struct {
+	state
+	Detail  string // how many peers have the content
+	settled bool   // no reachable holder has work left
+}
+
+// pinStateOf describes the summary of a pin.
+func pinStateOf(s pinstatus.Summary) pinState {
+	detail := fmt.Sprintf("on %d of %s", s.Held(), human.Plural(s.Wanted(), "peer"))
+	if s.Away > 0 {
+		detail += fmt.Sprintf(", no answer from %d", s.Away)
+	}
+	shown := stateOf(api.TrackerStatusPinQueued)
+	switch s.State() {
+	case pinstatus.Sharded:
+		return pinState{stateOf(api.TrackerStatusSharded), "", true}
+	case pinstatus.Stored:
+		if s.BelowMinimum() {
+			return pinState{state{"warn", "too few copies"}, "stored " + detail, true}
+		}
+		return pinState{stateOf(api.TrackerStatusPinned), detail, true}
+	case pinstatus.Failed:
+		shown = stateOf(api.TrackerStatusPinError)
+	case pinstatus.Fetching:
+		shown = stateOf(api.TrackerStatusPinning)
+	case pinstatus.Unreachable:
+		shown = state{"bad", "unreachable"}
+	}
+	return pinState{shown, "stored " + detail, false}
+}
+
+// replication describes a number of copies in words.
+func replication(low, high int) string {
+	switch {
+	case low < 0:
+		return "all peers"
+	case low == high:
+		return human.Plural(low, "peer")
+	}
+	return fmt.Sprintf("%d to %s", low, human.Plural(high, "peer"))
+}

@@ -1,0 +1,126 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+const filesRoot = Root + "files"
+
+// place is an entry on the Content page that can be browsed: a published name, a pin, or the tree
+// of `ipfs files`.
+type place struct {
+	Title, Base string     // Base is the path of its page, and the prefix of its actions
+	name        *wire.Name // nil unless it is a published name
+	tree
+}
+
+func (c *call) filesPlace() place { return place{"Files", filesRoot, nil, filesTree{c}} }
+
+func (c *call) namePlace(n wire.Name) place {
+	return place{n.Called(), namePath(n.IPNS), &n, version{c, n.Current(), n}}
+}
+
+// pinTop returns the root of a pin's place. No route changes its files.
+func (c *call) pinTop(title string, cid api.Cid) located {
+	content := version{c: c, at: wire.Version{Cid: cid.String()}}
+	return located{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
+}
+
+// withPlace calls handle with the name in the request path, or otherwise with the tree of `ipfs
+// files`.
+func withPlace(handle func(*call, place) error) handler {
+	return func(c *call) error {
+		if c.r.PathValue("name") == "" {
+			return handle(c, c.filesPlace())
+		}
+		n, err := c.o.Names.Get(c.ctx, c.r.PathValue("name"))
+		if err != nil {
+			return err
+		}
+		return handle(c, c.namePlace(n))
+	}
+}
+
+// page returns the URL of the page for a path.
+func (pl place) page(p string) string {
+	if p == "/" {
+		return pl.Base
+	}
+	return withQuery(pl.Base, url.Values{"path": {p}})
+}
+
+// withQuery adds parameters to a URL.
+func withQuery(to string, q url.Values) string {
+	if strings.Contains(to, "?") {
+		return to + "&" + q.Encode()
+	}
+	return to + "?" + q.Encode()
+}
+
+// nameAt returns the name of the file or folder at a path.
+func (pl place) nameAt(p string) string {
+	if p == "/" {
+		return pl.Title
+	}
+	return path.Base(p)
+}
+
+// crumbs returns the pages above a path, from Content down.
+func (pl place) crumbs(p string) (above []anchor) {
+	for p != "/" {
+		p = path.Dir(p)
+		above = append(above, anchor{Title: pl.nameAt(p), Path: pl.page(p)})
+	}
+	above = append(above, anchor{Title: "Content", Path: pinsRoot})
+	slices.Reverse(above)
+	return above
+}
+
+// checkFree returns an error if a path exists, or is not in a folder.
+func (pl place) checkFree(p string) error {
+	if _, err := pl.stat(p); err == nil {
+		return fault.Errorf(http.StatusConflict, "%s already exists", p)
+	} else if fault.Status(err) != http.StatusNotFound {
+		return err
+	}
+	above, err := pl.stat(path.Dir(p))
+	if err == nil && !above.isFolder() {
+		return badRequest("%s is not a folder", pl.nameAt(path.Dir(p)))
+	}
+	return err
+}
+
+func noSuchPath(p string) error {
+	return fault.Errorf(http.StatusNotFound, "%s does not exist", p)
+}
+
+// path returns the parameter "path" of the form or the URL, or a default.
+func (c *call) path(fallback string) (string, error) {
+	if err := fault.CheckURL(c.r); err != nil {
+		return "", err
+	}
+	return cleanPath(cmp.Or(c.form.Get("path"), c.r.URL.Query().Get("path"), fallback))
+}
+
+// cleanPath rejects paths that are not absolute or not in their shortest form.
+func cleanPath(p string) (string, error) {
+	if !strings.HasPrefix(p, "/") || path.Clean(p) != p {
+		return "", badRequest("%q is not a valid path", p)
+	}
+	for name := range strings.SplitSeq(p[1:], "/") {
+		if err := checkName(name); err != nil && p != "/" {
+			return "", err
+		}
+	}
+	return p, nil
+}

@@ -1,0 +1,132 @@
+package console
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// temporaryPin returns add options for a pin that only has to last until a name holds the content.
+func temporaryPin() url.Values {
+	return url.Values{"expire-in": {"1h"}, "cid-version": {"1"}, "raw-leaves": {"true"}}
+}
+
+func sameContent() error {
+	return fault.Errorf(http.StatusConflict, "the new version has the same content")
+}
+
+// takenDown refuses a new version, which would bring the name back.
+func takenDown() error {
+	return fault.Errorf(http.StatusConflict, "it is taken down; bring it back first")
+}
+
+// addWhole stores an upload under one CID, and returns the request that publishes it. Several files
+// need the field "wrap", and become a folder.
+func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
+	form := c.upload
+	top, _, _ := strings.Cut(form.first, "/")
+	req := wire.NameRequest{Title: top, Uploaded: true}
+	var tops []string
+	options.Set("wrap-with-directory", strconv.FormatBool(form.several))
+	if form.onTop = onlyOne(); form.several {
+		form.onTop = func(top string) error { tops = append(tops, top); return nil }
+	} else if c.isOneFile() {
+		req.File, req.Title = top, titleOf(top)
+	}
+	err := c.feedAdder(options, func(o api.AddedOutput) {
+		req.Cid = o.Cid.String() // the root comes last
+	})
+	if len(tops) > 0 {
+		req.Title = titleOf(tops[0])
+	}
+	if len(tops) > 1 {
+		req.Title += " and " + human.Plural(len(tops)-1, "other")
+	}
+	return req, err
+}
+
+// isOneFile reports whether the upload is a single file.
+func (c *call) isOneFile() bool {
+	return !c.upload.several && !strings.Contains(c.upload.first, "/") &&
+		c.upload.next.Header.Get("Content-Type") != emptyFolder
+}
+
+// titleOf returns the name of a file without its extension.
+func titleOf(file string) string { return cmp.Or(strings.TrimSuffix(file, path.Ext(file)), file) }
+
+// publishUpload publishes an upload under a new name.
+func publishUpload(c *call) error {
+	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
+	c.upload.public = true
+	req, err := c.addWhole(temporaryPin())
+	if err != nil {
+		return err
+	}
+	return c.createName(req)
+}
+
+// publishPin publishes pinned content under a new name. The pin is kept.
+func publishPin(c *call, pin pinned) error {
+	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
+	if c.describe(c.ctx, req.Cid)[req.Cid].Kind == "file" {
+		req.File, req.Title = path.Base(req.Title), titleOf(req.Title)
+	}
+	return c.createName(req)
+}
+
+// createName publishes under a new name, and opens its page. It never replaces another name.
+func (c *call) createName(req wire.NameRequest) error {
+	req.Over = wire.OverNothing
+	return withFreeLabel(req.Title, func(label string) error {
+		n, err := c.o.Names.Change(c.ctx, label, req)
+		if err != nil {
+			return err
+		}
+		return c.changed(c.namePlace(n), "/")
+	})
+}
+
+// withFreeLabel calls try with labels for a title until one is not taken: price-list, price-list-2,
+// and finally one with a random suffix.
+func withFreeLabel(title string, try func(label string) error) error {
+	const numbered, random = 9, 6
+	stem := cmp.Or(parse.Label(title), "shared")
+	stem = parse.Label(stem[:min(len(stem), parse.MaxLabel-random-1)])
+	for n, next := 1, stem; n <= numbered; n, next = n+1, fmt.Sprint(stem, "-", n+1) {
+		err := try(next)
+		if err == nil || fault.Status(err) >= http.StatusInternalServerError {
+			return err
+		}
+	}
+	return try(stem + "-" + strings.ToLower(rand.Text()[:random]))
+}
+
+// replaceName publishes an upload as the next version of a name, or as a preview.
+func (c *call) replaceName(n wire.Name) error {
+	if n.Gone != nil {
+		return takenDown()
+	}
+	req, err := c.addWhole(temporaryPin())
+	if err != nil {
+		return err
+	}
+	req.Title, req.Over, req.Preview = "", c.form.Get("over"), c.form.Has("preview")
+	after, err := c.o.Names.Change(c.ctx, n.IPNS, req)
+	if err == nil && !req.Preview && after.Current() == n.Current() {
+		return sameContent()
+	}
+	return err
+}

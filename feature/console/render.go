@@ -1,0 +1,226 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"embed"
+	"fmt"
+	"html/template"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+//go:embed templates
+var templates embed.FS
+
+// layout is the template around every page. parts has templates that several pages share.
+const layout, parts = "layout.html", "parts.html"
+
+// loadPages parses the template of each page, by its file name without extension.
+func loadPages(a assets) map[string]*template.Template {
+	shared := template.Must(template.New(layout).Funcs(functions(a)).
+		ParseFS(templates, "templates/"+layout, "templates/"+parts))
+	pages := make(map[string]*template.Template)
+	entries, _ := templates.ReadDir("templates") // embedded files are always readable
+	for _, e := range entries {
+		if file := e.Name(); file != layout && file != parts {
+			page := template.Must(template.Must(shared.Clone()).ParseFS(templates, "templates/"+file))
+			pages[strings.TrimSuffix(file, ".html")] = page
+		}
+	}
+	return pages
+}
+
+// anchor is a link to a page.
+type anchor struct{ Path, Icon, Title string }
+
+// option is a choice in a form.
+type option struct{ Value, Title string }
+
+// navigation lists the pages of the main menu.
+func navigation() []anchor {
+	return []anchor{
+		{Root, "overview", "Overview"},
+		{pinsRoot, "content", "Content"},
+		{bucketsRoot, "archive", "Buckets"},
+		{historyRoot, "history", "History"},
+		{Root + "health", "health", "Health"},
+		{adminRoot, "admin", "Admin"},
+	}
+}
+
+// section returns the main menu entry that a page belongs to.
+func section(p string) string {
+	if p == Root+"events" {
+		return historyRoot
+	}
+	if strings.HasPrefix(p, filesRoot) || strings.HasPrefix(p, namesRoot) {
+		return pinsRoot
+	}
+	for _, l := range navigation() {
+		if l.Path != Root && strings.HasPrefix(p, l.Path+"/") {
+			return l.Path
+		}
+	}
+	return p
+}
+
+// view is the input of all templates. Its methods return the data that many pages share.
+type view struct {
+	Title   string
+	Data    any           // of the page's own template
+	Cluster wire.Overview // empty unless the route loads it
+	Query   url.Values
+	Form    form
+	Version string
+
+	// The sign-in page has none of these.
+	Path   string // of the current entry in Nav
+	Nav    []anchor
+	CanAdd bool
+	User   accounts.Identity
+
+	*call
+}
+
+// form is the user's input, with the error of the request.
+type form struct {
+	url.Values
+	What  string // the action: the field "do", otherwise the last path element
+	Fault string
+}
+
+// Failed returns the form if this action has failed, and otherwise an empty form.
+func (f form) Failed(what string) form {
+	if f.What != what || f.Fault == "" {
+		return form{}
+	}
+	return f
+}
+
+// SignedIn reports whether the user has an account page.
+func (v view) SignedIn() bool { return v.User.Session || v.HasPassword() }
+
+// HasPassword reports whether the user is a local one.
+func (v view) HasPassword() bool { return v.User.Kind == accounts.KindUser }
+
+// Now returns the time of the cluster.
+func (v view) Now() time.Time { return v.o.Pins.Now() }
+
+// Local returns a time in the browser's time zone.
+func (v view) Local(t time.Time) time.Time { return t.In(zoneOf(v.r)) }
+
+// Peer returns the name of a member, or an empty string if there is none with this ID.
+func (v view) Peer(id string) string {
+	p, _ := v.Cluster.Peer(id)
+	return p.Label()
+}
+
+// show renders a page. It sends nothing before the page is complete, so an error never follows half
+// a page. It reports its own errors, and returns nil for the convenience of handlers.
+func (c *call) show(name, title string, data any) error {
+	v := view{Title: title, Data: data, Cluster: c.cluster, Query: c.r.URL.Query(), call: c,
+		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
+		Version: c.o.Version}
+	if name != "signin" {
+		tenant := consensus.OwnerOf(c.ctx).Apart // the other pages show all accounts' resources
+		v.Path, v.CanAdd = section(c.r.URL.Path), !tenant && c.can(Root+"add", access.Add)
+		v.User = accounts.IdentityOf(c.ctx)
+		v.Nav = slices.DeleteFunc(navigation(), func(l anchor) bool {
+			return tenant && l.Path != bucketsRoot ||
+				l.Path == adminRoot && !c.can(adminRoot, access.Admin)
+		})
+	}
+	if c.failed != nil {
+		v.Form.Fault = errorText(c.failed)
+		c.status = fault.Log(c.o.Logger, "console request failed", c.r, c.failed)
+		if c.status == http.StatusServiceUnavailable {
+			c.w.Header().Set("Retry-After", fault.RetryAfter)
+		}
+		if c.upload != nil {
+			c.w.Header().Set("Connection", "close") // instead of reading the rest
+		}
+	}
+	var html bytes.Buffer
+	if err := c.pages[name].ExecuteTemplate(&html, "page", v); err != nil {
+		c.o.Logger.Error("cannot render a console page", "page", name, "error", err)
+		http.Error(c.w, "cannot render this page: "+err.Error(), http.StatusInternalServerError)
+		return nil
+	}
+	return c.send(c.status, "text/html; charset=utf-8", "no-store", human.VisibleInPage(html.Bytes()))
+}
+
+// userText describes the user and their permissions in the footer.
+func userText(user accounts.Identity) string {
+	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes) // admin includes the others
+	switch user.Kind {
+	case accounts.KindAnybody, accounts.KindCertificate, "":
+		return "No sign-in required: you can do everything"
+	case accounts.KindSettings:
+		return "Signed in with the admin token of this peer's settings"
+	case accounts.KindKubo:
+		return "Signed in as " + user.String()
+	case accounts.KindOIDC:
+		return fmt.Sprintf("Signed in as %s (%s)", user.Name, scopes)
+	}
+	return fmt.Sprintf("Signed in as %s (%s)", user, scopes)
+}
+
+// notice reports the result of the last action at the top of a page. Undo is the ID of a removal
+// that the user can undo.
+type notice struct {
+	Text, Undo string
+	Bad        bool
+}
+
+// noticeOf returns the notice for the action in the query of a URL. Anybody can craft a link, so
+// the text itself never comes from the URL.
+func noticeOf(r *http.Request) notice {
+	q := r.URL.Query()
+	n, err := strconv.Atoi(q.Get("n"))
+	if err != nil || n < 1 {
+		n = 1
+	}
+	pins := human.Plural(n, "pin")
+	switch q.Get("done") {
+	case "changed", "project", "label", "extend", "copies":
+		return notice{Text: fmt.Sprintf("Saved: %s changed.", pins)}
+	case "recovered", "retry":
+		return notice{Text: fmt.Sprintf("Retrying: the peers fetch the missing parts of %s.", pins)}
+	case "remove":
+		return notice{Text: fmt.Sprintf("Removed %s. You can undo this until the next garbage "+
+			"collection frees the space.", pins), Undo: q.Get("undo")}
+	case "undone":
+		return notice{Text: fmt.Sprintf("Restored %s, with all labels.", pins)}
+	case "pinned":
+		return notice{Text: "Pinned. The peers are fetching it."}
+	case "replaced":
+		return notice{Text: "New version uploaded. Undo restores the old one beside it.",
+			Undo: q.Get("undo")}
+	case "saved":
+		return notice{Text: "Saved."}
+	case "revoked":
+		return notice{Text: "Access revoked."}
+	case "left":
+		return notice{Text: "The peer is no longer a member."}
+	case "deleted":
+		return notice{Text: "Deleted, with all its versions."}
+	case "mended":
+		return notice{Text: "Missing content uploaded. The other peers are fetching it."}
+	case "address":
+		return notice{Text: "Source added. The peers are trying to fetch from it."}
+	}
+	return notice{}
+}

@@ -1,0 +1,61 @@
+package console
+
+import (
+	"slices"
+
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// rows has the access rows of the pages. Most cover several pages, which share a name in the
+// metrics.
+func rows() []access.Route {
+	return slices.Concat(
+		access.Row{Needs: access.Public, On: "this peer"}.For("GET /ui/static/{name}"),
+		access.Row{Needs: access.Public, On: "the credential itself"}.For(
+			"GET /ui/sign-in",
+			"POST /ui/sign-in",
+			"GET /ui/sign-in/provider",
+			"GET /ui/sign-in/return",
+		),
+		access.Row{Needs: access.Read, On: "the cluster", Shared: true}.For(
+			"GET /ui",
+			"GET /ui/{rest...}",
+		),
+		access.Row{Needs: access.Pin, On: "pins", Does: access.Looks, Shared: true}.For(
+			"POST /ui/retry",
+			"POST /ui/pins",
+			"POST /ui/pins/{rest...}",
+		),
+		access.Row{Needs: access.Add, On: "content", Shared: true}.For("POST /ui/add"),
+		access.Row{Needs: access.Add | access.Pin, On: "files", Shared: true}.For(
+			"POST /ui/files/{rest...}",
+		),
+		access.Row{Needs: access.Add | access.Pin, On: "pins", Shared: true}.For(
+			"POST /ui/pins/{cid}/mend",
+			"POST /ui/pins/{cid}/name",
+			"POST /ui/pins/{cid}/replace",
+		),
+		access.Row{Needs: access.Add | access.Pin, On: "names", Shared: true, Audited: true}.For(
+			"POST /ui/names",
+			"POST /ui/names/{rest...}",
+		),
+		access.Row{Needs: access.Read, On: "one's own buckets"}.For(
+			"GET /ui/buckets",
+			"GET /ui/buckets/{bucket}",
+		),
+		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets"}.For(
+			"POST /ui/buckets",
+			"POST /ui/buckets/{rest...}",
+		),
+		access.Row{Needs: access.Admin, On: "the cluster", Audited: true}.For(
+			"GET /ui/admin",
+			"GET /ui/admin/{rest...}",
+			"POST /ui/admin/{rest...}",
+		),
+		access.Row{Needs: access.Read, On: "the credential itself", Audited: true}.For(
+			"GET /ui/account",
+			"POST /ui/account",
+			"POST /ui/account/sign-out",
+		),
+	)
+}

@@ -1,0 +1,30 @@
+// Package feature defines how an optional feature plugs into the core. Each feature has one folder
+// below this one, and one line in cmd/underlay/features.go.
+//
+// A feature has a function Open(*peer.Peer, Options), whose result has the method Feature. It may
+// import the core, and the features before it in this order: accounts, pinservice, sites, s3,
+// moves, console. The core imports no feature.
+package feature
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/proxy/access"
+)
+
+// Feature is everything that a feature adds to a peer. All fields are optional.
+type Feature struct {
+	// Routes need the scopes of their rows. The REST API serves them, unless Path is set.
+	Routes []access.Route
+	// Handler serves Routes and everything else below Path, such as /ui/, on the private listener.
+	Path    string
+	Handler http.Handler
+	// Serve runs on every member until its context ends, which is after the last client's request.
+	Serve func(context.Context) error
+	// Duties run on the leader.
+	Duties []duty.Duty
+	// Close is called after Serve has returned, and before the peer closes.
+	Close func() error
+}

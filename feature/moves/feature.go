@@ -1,0 +1,36 @@
+package moves
+
+import (
+	"path/filepath"
+
+	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/peer"
+)
+
+// Options are the features whose resources are adopted and exported. All are required.
+type Options struct {
+	Sites *sites.Sites
+	S3    *s3.Service
+}
+
+// Open returns a peer's adoptions and exports.
+func Open(p *peer.Peer, o Options) (*Moves, error) {
+	conf := p.Options()
+	return newMoves(parts{
+		ID: p.ID(), Name: conf.Name, Dir: filepath.Join(conf.Dir, "moves"), Public: conf.Public,
+		Dials: conf.Dials, Logger: conf.Logger,
+		State: p.Replicated(), Sealer: p.Secrets(), Node: p.Node(), Local: p.LocalPins(),
+		Pinset: p.Pinset(), Keys: p.SharedKeys(), Names: p.IPNS(), Files: p.Files(),
+		Settings: p.Settings(), Members: p, Now: p.Now,
+		Recover: p.API().Recover, Connected: p.API().Connected,
+		Account: accounts.OwnerNamed, Published: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
+	}), nil
+}
+
+// Feature describes the moves to the daemon.
+func (m *Moves) Feature() feature.Feature {
+	return feature.Feature{Routes: m.routes(), Serve: m.Serve}
+}

@@ -1,0 +1,282 @@
+// Package moves brings content into the cluster and out of it. A move reads a source, commits its
+// pins in batches, and waits until their holders have the blocks.
+//
+// Promise: every step is idempotent. A move therefore keeps no position: after a stop or a crash it
+// starts over and skips finished items. Its record is replicated, so any peer can show and stop it.
+// It waits for missing content only while blocks arrive.
+//
+// Not promised: that another member continues a move, because its paths are local.
+//
+// Start reading at run.go. The sources are in kubo.go, lists.go and services.go. release.go copies
+// the blocks out of an adopted repository, and export.go writes CAR files.
+package moves
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/shared/files"
+	"github.com/underlay/underlay/peer/shared/ipns"
+	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/peer/shared/settings"
+)
+
+// parts are the parts of a peer and of other features that moves use. All are required.
+type parts struct {
+	ID     peer.ID
+	Name   string
+	Dir    string // for lists and problems; created when it is needed
+	Public bool   // the node is in the public network
+	Dials  reach.Rule
+
+	State     *consensus.Consensus
+	Sealer    records.Sealer
+	Node      *core.IpfsNode
+	Local     *ipfs.LocalPins
+	Pinset    *pins.Pinset
+	Keys      *keys.Keys
+	Names     *ipns.Service
+	Published *sites.Sites
+	Files     *files.Files
+	Settings  *settings.Settings
+	Buckets   s3.Exporter
+	Members   link.Members
+	Now       func() time.Time // by the clocks of all members
+	Logger    *slog.Logger
+	// Account returns the account with a name or ID; may be nil.
+	Account func(context.Context, records.State, string) (consensus.Owner, error)
+	// Recover makes the holders of a pin retry immediately.
+	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
+	// Connected reports whether this peer reaches another member.
+	Connected func(peer.ID) bool
+}
+
+// Moves are the moves of a cluster. Any goroutine may use them, for administrators only.
+type Moves struct {
+	o     parts
+	table records.Table[move]
+	// tidying keeps tidy from removing a list whose record is not committed yet.
+	tidying sync.Mutex
+
+	noting     sync.Mutex
+	unreadable logging.Throttle
+}
+
+// move is the replicated record of a move.
+type move struct {
+	wire.MoveStatus
+	Request  wire.MoveRequest `json:"request"` // without the list; cleared when done
+	Owner    consensus.Owner  `json:"owner"`
+	Anywhere bool             `json:"anywhere,omitempty"` // it may connect to any address
+	Nodes    []string         `json:"nodes,omitempty"`    // all members connect to them
+	Identity string           `json:"identity,omitempty"` // ID of the node whose repository it adopts
+}
+
+// end sets a final state, and drops the credentials.
+func (m *move) end(state string) { m.State, m.Request, m.Nodes = state, wire.MoveRequest{}, nil }
+
+// kept is the number of moves to keep. Older finished ones are deleted.
+const kept = 50
+
+// newMoves returns the moves. They run in Serve.
+func newMoves(o parts) *Moves {
+	return &Moves{o: o, table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
+		Codec: records.JSON[move](1), Sealer: o.Sealer},
+		unreadable: logging.Throttle{Logger: o.Logger, Works: "all moves are readable again",
+			Fails: "some moves are unreadable; this peer neither lists nor runs them"}}
+}
+
+// Start begins a move on this peer, for the owner of ctx. If the same request is still running,
+// Start returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
+func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
+	anywhere bool) (wire.MoveStatus, error) {
+	if err := m.o.Settings.Sync(ctx); err != nil {
+		return wire.MoveStatus{}, err
+	}
+	if err := m.complete(&r); err != nil {
+		return wire.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
+	}
+	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
+	next := move{Request: r, Owner: who, Anywhere: anywhere, MoveStatus: wire.MoveStatus{
+		ID: digest(r, who.Name, m.o.ID), Kind: r.Kind, Place: placeOf(r), Peer: m.o.ID.String(),
+		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: wire.MoveWaiting,
+		Started: now, Updated: now}}
+	next.Request.List = ""
+	m.tidying.Lock()
+	defer m.tidying.Unlock()
+	err := os.MkdirAll(m.o.Dir, 0o700)
+	if err == nil && r.List != "" {
+		err = disk.WritePrivate(m.file(next.ID, "list"), []byte(r.List))
+	}
+	if err != nil {
+		return wire.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
+	}
+	return m.change(ctx, next.ID, func(old *move) error {
+		if old.ID == "" || old.Ended() {
+			*old = next
+		}
+		return nil
+	})
+}
+
+// digest returns a short hash of the values.
+func digest(values ...any) string {
+	sum := sha256.New()
+	_ = json.NewEncoder(sum).Encode(values) // plain data
+	return hex.EncodeToString(sum.Sum(nil)[:6])
+}
+
+func (m *Moves) file(id, kind string) string { return filepath.Join(m.o.Dir, id+"."+kind) }
+
+// change edits the record of a move, which is zero if there is none.
+func (m *Moves) change(ctx context.Context, id string,
+	edit func(*move) error) (wire.MoveStatus, error) {
+	var r records.Record[move]
+	_, err := m.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
+		if r, err = m.table.Get(ctx, id); err != nil {
+			return nil, err
+		}
+		if err := edit(&r.Value); err != nil {
+			return nil, err
+		}
+		return []pinset.Op{m.table.Set(r)}, nil
+	})
+	return r.Value.MoveStatus, err
+}
+
+// all returns the moves that this program can read, latest first, and logs the others.
+func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
+	all, _, err := m.stored(ctx)
+	return all, err
+}
+
+// stored is all, and also returns the IDs of the unreadable moves.
+func (m *Moves) stored(ctx context.Context) (
+	all []records.Record[move], unreadable []string, err error) {
+	var faults error
+	all, err = m.table.Readable(ctx, func(u records.Unreadable) {
+		unreadable = append(unreadable, u.ID)
+		faults = errors.Join(faults, u.Err)
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	slices.SortFunc(all, func(a, b records.Record[move]) int {
+		return b.Value.Started.Compare(a.Value.Started)
+	})
+	m.noting.Lock()
+	defer m.noting.Unlock()
+	m.unreadable.Note(faults)
+	return all, unreadable, nil
+}
+
+// List returns the moves of all members, latest first.
+func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
+	all, err := m.all(ctx)
+	list := make([]wire.MoveStatus, len(all))
+	for i, r := range all {
+		list[i] = m.shown(r.Value.MoveStatus)
+	}
+	return list, err
+}
+
+// shown sets PeerDown in a status, because a peer cannot record that it is down.
+func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
+	id, err := peer.Decode(s.Peer)
+	s.PeerDown = err == nil && !s.Ended() && id != m.o.ID && !m.o.Connected(id)
+	return s
+}
+
+func noMove(id string) error {
+	return httperr.With(http.StatusNotFound, fmt.Errorf("there is no move %.40q", id))
+}
+
+// Get returns a move of any member.
+func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
+	r, err := m.table.Get(ctx, id)
+	if err == nil && r.Revision == 0 {
+		err = noMove(id)
+	}
+	return m.shown(r.Value.MoveStatus), err
+}
+
+// Stop cancels a move of any member within seconds. Adopted items stay.
+func (m *Moves) Stop(ctx context.Context, id string) (wire.MoveStatus, error) {
+	return m.change(ctx, id, func(old *move) error {
+		if old.ID == "" {
+			return noMove(id)
+		}
+		if !old.Ended() {
+			old.end(wire.MoveStopped)
+		}
+		return nil
+	})
+}
+
+// Problems returns all problems of a move of this peer, as JSON lines.
+func (m *Moves) Problems(of wire.MoveStatus) (io.ReadCloser, error) {
+	file, err := os.Open(m.file(of.ID, "problems"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return http.NoBody, nil
+	}
+	return file, err
+}
+
+// tidy deletes old moves and their files on this peer.
+func (m *Moves) tidy(ctx context.Context) error {
+	m.tidying.Lock()
+	defer m.tidying.Unlock()
+	all, unreadable, err := m.stored(ctx)
+	if err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(m.o.Dir)
+	for _, r := range all[min(kept, len(all)):] {
+		if r.Value.Ended() {
+			err = errors.Join(err, records.Commit(ctx, m.o.State, m.table.Delete(r)))
+		}
+	}
+	for _, entry := range entries {
+		id, kind, _ := strings.Cut(entry.Name(), ".")
+		if slices.Contains(unreadable, id) {
+			continue
+		}
+		i := slices.IndexFunc(all, func(r records.Record[move]) bool { return r.ID == id })
+		if i < 0 || kind == "list" && all[i].Value.Ended() {
+			err = errors.Join(err, os.Remove(m.file(id, kind)))
+		}
+	}
+	return err
+}

@@ -1,0 +1,181 @@
+package moves
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/internal/weburl"
+	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+)
+
+// requestBytes bounds a request without its list, because it is part of a replicated value.
+const requestBytes = 8 << 10
+
+func isWeb(place string) bool {
+	u, err := url.Parse(place)
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+}
+
+func hasUser(place string) bool {
+	u, err := url.Parse(place)
+	return err == nil && u.User != nil
+}
+
+// hasRawPassword reports whether the password in a URL has unescaped characters that end it early.
+// The remainder would be displayed, and looked up as a host.
+func hasRawPassword(place string) bool {
+	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
+		return false
+	}
+	u, err := url.Parse(place)
+	return err != nil || u.User != nil && strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")
+}
+
+func isBucket(place string) bool {
+	name, ok := strings.CutPrefix(place, "s3://")
+	return ok && name != "" && name[0] != '/'
+}
+
+// redacted returns a path or URL without credentials.
+func redacted(place string) string {
+	if strings.Contains(place, "://") {
+		return weburl.URL(place).Bare()
+	}
+	return place
+}
+
+func placeOf(r wire.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }
+
+func patienceOf(r wire.MoveRequest) (time.Duration, error) {
+	return human.ParseDuration(cmp.Or(r.Patience, "2m"))
+}
+
+// complete checks a request and sets its kind.
+func (m *Moves) complete(r *wire.MoveRequest) error {
+	if err := check(*r); err != nil {
+		return err
+	}
+	if hasUser(r.From) {
+		r.Token = "" // it would replace the password
+	}
+	kinds, err := m.kindsOf(r)
+	if err != nil {
+		return err
+	}
+	if r.Kind = cmp.Or(r.Kind, kinds[0]); !slices.Contains(kinds, r.Kind) {
+		return fmt.Errorf("kind: %s can only be %s", placeOf(*r), strings.Join(kinds, " or "))
+	}
+	if (r.Release || r.BlocksOnly) && r.Kind != wire.MoveRepo {
+		return fmt.Errorf("%s is not a kubo repository, which release and blocks_only need", placeOf(*r))
+	}
+	return nil
+}
+
+func check(r wire.MoveRequest) error {
+	if min(len(r.From), 1)+min(len(r.List), 1)+min(len(r.To), 1) != 1 {
+		return errors.New("a move needs exactly one of from, list and to")
+	}
+	if hasRawPassword(r.From) || slices.ContainsFunc(r.Gateways, hasRawPassword) {
+		return errors.New("percent-encode the password in the URL: %40 for @, %2F for /, %23 for #, " +
+			"%3F for ? and %25 for %")
+	}
+	r.List = ""
+	if raw, _ := json.Marshal(r); len(raw) > requestBytes { // plain data never fails
+		return fmt.Errorf("the request has more than %d bytes besides its list", requestBytes)
+	}
+	if patience, err := patienceOf(r); err != nil || patience < time.Second {
+		return fmt.Errorf("patience: %q is not a time of at least 1s", r.Patience)
+	}
+	for _, gateway := range r.Gateways {
+		if !isWeb(gateway) {
+			return fmt.Errorf("gateways: %q is not a URL such as https://example.org", redacted(gateway))
+		}
+	}
+	for _, node := range r.Nodes {
+		if _, err := peer.AddrInfoFromString(node); err != nil {
+			return fmt.Errorf("nodes: %q is not a multiaddress that ends with /p2p/ID", node)
+		}
+	}
+	switch {
+	case r.S3.Endpoint != "" && !isWeb(r.S3.Endpoint):
+		return errors.New("s3.endpoint: must be a URL such as https://s3.example.org")
+	case r.Lost && !r.Release:
+		return errors.New("lost requires release")
+	case r.To == "" && r.Name+r.Label+r.Account != "":
+		return errors.New("name, label and account select only for an export")
+	case r.To != "" && !isBucket(r.To) && !filepath.IsAbs(r.To):
+		return errors.New("to: must be an absolute path or s3://BUCKET/PREFIX")
+	}
+	return nil
+}
+
+// kindsOf returns the possible kinds of a move, the likeliest first. It resolves symbolic links and
+// the name of a service.
+func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
+	switch {
+	case r.To != "":
+		return []string{wire.MoveExport}, nil
+	case r.List != "":
+		return []string{wire.MoveFile}, nil
+	case isBucket(r.From):
+		return []string{wire.MoveFolder, wire.MoveFilebase}, nil
+	case isWeb(r.From) && r.Token != "":
+		return []string{wire.MoveService, wire.MoveCluster}, nil
+	case isWeb(r.From) && strings.Count(strings.TrimSuffix(r.From, "/"), "/") == 2:
+		return []string{wire.MoveCluster, wire.MoveService, wire.MoveFile}, nil
+	case isWeb(r.From):
+		return []string{wire.MoveFile, wire.MoveCluster, wire.MoveService}, nil
+	case filepath.IsAbs(r.From):
+		kind, err := m.kindOfPath(r)
+		return []string{kind}, err
+	}
+	if _, err := parse.CID(r.From); err == nil {
+		return nil, fmt.Errorf("%s is a CID; pin it with \"underlay pin add\"", r.From)
+	}
+	conf, err := m.o.Node.Repo.Config()
+	if err != nil {
+		return nil, err
+	}
+	service, ok := conf.Pinning.RemoteServices[r.From]
+	if !ok {
+		return nil, fmt.Errorf("%s is not an absolute path, a URL, a bucket, or a service that "+
+			"\"ipfs pin remote\" has in this cluster; name other services by their URL",
+			redacted(r.From))
+	}
+	r.From, r.Token = service.API.Endpoint, service.API.Key
+	return []string{wire.MoveService}, nil
+}
+
+func (m *Moves) kindOfPath(r *wire.MoveRequest) (string, error) {
+	resolved, _ := filepath.EvalSymlinks(r.From) // Stat reports the error
+	r.From = cmp.Or(resolved, filepath.Clean(r.From))
+	if tier := m.o.Local.Adopted(); tier != nil {
+		if _, adopted := tier.Repo(r.From); adopted {
+			return wire.MoveRepo, nil
+		}
+	}
+	info, err := os.Stat(r.From)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("%w; the path must be readable for the process of the peer %s", err,
+			m.o.Name)
+	case kuborepo.Is(r.From):
+		return wire.MoveRepo, nil
+	case info.IsDir():
+		return wire.MoveFolder, nil
+	}
+	return wire.MoveFile, nil
+}

@@ -1,0 +1,68 @@
+package moves
+
+import (
+	"io"
+	"net/http"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/proxy/rest"
+)
+
+// routes returns the routes in the REST API.
+func (m *Moves) routes() []access.Route {
+	manage := access.Row{Needs: access.Admin, On: "the cluster", Audited: true}
+	start := manage
+	start.Does = access.Calls + ", reads and writes files of its machine"
+	return []access.Route{
+		{Pattern: "GET /moves", Row: manage, Handle: rest.Returns(m.serveList)},
+		{Pattern: "POST /moves", Row: start, Handle: rest.Returns(m.serveStart)},
+		{Pattern: "GET /moves/{id}", Row: manage, Handle: rest.Returns(m.serveStatus)},
+		{Pattern: "DELETE /moves/{id}", Row: manage, Handle: rest.Returns(m.serveStop)},
+		{Pattern: "GET /moves/{id}/problems", Row: manage, Handle: m.serveProblems, Forwarded: true},
+	}
+}
+
+func (m *Moves) serveStart(r *http.Request) (any, error) {
+	var body wire.MoveRequest
+	if err := fault.ReadJSON(r, 2*wire.MoveListBytes, &body); err != nil {
+		return nil, err
+	}
+	return m.Start(r.Context(), body, access.DialsAnywhere(r.Context()))
+}
+
+func (m *Moves) serveList(r *http.Request) (any, error) {
+	return m.List(r.Context())
+}
+
+func (m *Moves) serveStatus(r *http.Request) (any, error) {
+	return m.Get(r.Context(), r.PathValue("id"))
+}
+
+func (m *Moves) serveStop(r *http.Request) (any, error) {
+	return m.Stop(r.Context(), r.PathValue("id"))
+}
+
+// serveProblems is served by the peer that runs the move.
+func (m *Moves) serveProblems(w http.ResponseWriter, r *http.Request) error {
+	status, err := m.Get(r.Context(), r.PathValue("id"))
+	if err != nil {
+		return err
+	}
+	send := func(w http.ResponseWriter, _ *http.Request) error {
+		lines, err := m.Problems(status)
+		if err != nil {
+			return err
+		}
+		defer lines.Close()
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		if _, err := io.Copy(w, lines); err != nil {
+			panic(http.ErrAbortHandler) // lines are missing
+		}
+		return nil
+	}
+	r.Header.Set(member.Header, status.Peer)
+	return rest.Addressed(m.o.Members, m.o.Logger, send)(w, r)
+}

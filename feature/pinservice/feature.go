@@ -1,0 +1,31 @@
+package pinservice
+
+import (
+	"log/slog"
+	"net/http"
+
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/peer"
+)
+
+// Options configure the pinning service.
+type Options struct {
+	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
+	// Without them no site may.
+	HTTPHeaders map[string][]string
+	Logger      *slog.Logger
+}
+
+// Open returns the pinning service of a peer.
+func Open(p *peer.Peer, o Options) (*Service, error) {
+	return newService(p.Replicated(), p.API(), o), nil
+}
+
+// Feature describes the pinning service to the daemon.
+func (s *Service) Feature() feature.Feature {
+	return feature.Feature{
+		Routes: s.routes(), Path: Path + "/", Handler: http.StripPrefix(Path, s.Handler()),
+		Duties: []duty.Duty{s.Settling()},
+	}
+}

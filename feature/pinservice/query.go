@@ -1,0 +1,214 @@
+package pinservice
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+// Limits set by the specification.
+const (
+	maxName      = 255 // characters
+	maxOrigins   = 20
+	maxMeta      = 1000
+	maxCids      = 10
+	maxLimit     = 1000
+	defaultLimit = 10
+)
+
+// parameters lists the parameters of GET /pins.
+func parameters() []string {
+	return []string{"cid", "name", "match", "status", "before", "after", "limit", "meta"}
+}
+
+// query selects the requests that meet all its conditions.
+type query struct {
+	cids          []api.Cid         // any of these; none: all
+	name          func(string) bool // nil: any name
+	meta          map[string]string // all of these
+	pairs         [][]byte          // the encoded items of meta
+	statuses      statusSet
+	before, after time.Time // zero: unbounded
+	limit         int
+}
+
+// parseQuery parses the parameters of GET /pins. Errors name the parameter.
+func parseQuery(q url.Values) (query, error) {
+	out := query{limit: defaultLimit}
+	for _, parse := range []func(url.Values) error{
+		out.parseCids, out.parseName, out.parseMeta, out.parseStatuses, out.parseTimes, out.parseLimit,
+	} {
+		if err := parse(q); err != nil {
+			return out, err
+		}
+	}
+	if out.statuses == 0 {
+		out.statuses = allStatuses
+		if len(out.cids) == 0 && out.name == nil && out.meta == nil {
+			// According to the specification, a list without filters has only successful pins.
+			out.statuses = statusSet(0).with(statusPinned)
+		}
+	}
+	return out, nil
+}
+
+// listed returns the values of a parameter, which are separated by commas or repeated.
+func listed(q url.Values, name string) []string {
+	if q.Get(name) == "" {
+		return nil
+	}
+	return strings.Split(strings.Join(q[name], ","), ",")
+}
+
+func (o *query) parseCids(q url.Values) error {
+	cids := listed(q, "cid")
+	if len(cids) > maxCids {
+		return badField("cid", "%d CIDs, at most %d", len(cids), maxCids)
+	}
+	for _, s := range cids {
+		c, err := parse.CID(s)
+		if err != nil {
+			return badField("cid", "%w", err)
+		}
+		o.cids = append(o.cids, api.NewCid(c))
+	}
+	return nil
+}
+
+func (o *query) parseName(q url.Values) error {
+	name := q.Get("name")
+	if n := utf8.RuneCountInString(name); n > maxName {
+		return badField("name", "%d characters, at most %d", n, maxName)
+	}
+	var match func(string) bool
+	folded := strings.ToLower(name)
+	switch m := q.Get("match"); m {
+	case "", "exact":
+		match = func(s string) bool { return s == name }
+	case "iexact":
+		match = func(s string) bool { return strings.EqualFold(s, name) }
+	case "partial":
+		match = func(s string) bool { return strings.Contains(s, name) }
+	case "ipartial":
+		match = func(s string) bool { return strings.Contains(strings.ToLower(s), folded) }
+	default:
+		return badField("match", "%q is not exact, iexact, partial or ipartial", m)
+	}
+	if name != "" {
+		o.name = match
+	}
+	return nil
+}
+
+func (o *query) parseMeta(q url.Values) error {
+	s := q.Get("meta")
+	if s == "" {
+		return nil
+	}
+	if err := json.Unmarshal([]byte(s), &o.meta); err != nil || o.meta == nil {
+		return badField("meta", "%q is not a JSON object with strings", s)
+	}
+	for k, v := range o.meta {
+		pair, err := encodeJSON(map[string]string{k: v})
+		if err != nil {
+			return badField("meta", "%w", err)
+		}
+		o.pairs = append(o.pairs, bytes.Trim(pair, "{}\n"))
+	}
+	return nil
+}
+
+func (o *query) parseStatuses(q url.Values) error {
+	for _, s := range listed(q, "status") {
+		if !slices.Contains(statuses(), status(s)) {
+			return badField("status", "%q is not queued, pinning, pinned or failed", s)
+		}
+		o.statuses = o.statuses.with(status(s))
+	}
+	return nil
+}
+
+func (o *query) parseTimes(q url.Values) error {
+	for name, to := range map[string]*time.Time{"before": &o.before, "after": &o.after} {
+		s := q.Get(name)
+		if s == "" {
+			continue
+		}
+		t, err := human.ParseTime(s)
+		if err != nil {
+			return badField(name, "%q %w", s, err)
+		}
+		*to = t
+	}
+	return nil
+}
+
+func (o *query) parseLimit(q url.Values) error {
+	s := q.Get("limit")
+	if s == "" {
+		return nil
+	}
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 1 || n > maxLimit {
+		return badField("limit", "%q is not a number from 1 to %d", s, maxLimit)
+	}
+	o.limit = n
+	return nil
+}
+
+// matches checks name and metadata.
+func (o *query) matches(r record) (bool, error) {
+	if o.name != nil && !o.name(r.pin.Name) {
+		return false, nil
+	}
+	if len(o.meta) == 0 {
+		return true, nil
+	}
+	for _, pair := range o.pairs { // avoids decoding most records
+		if !bytes.Contains(r.rest, pair) {
+			return false, nil
+		}
+	}
+	r, err := r.whole()
+	for k, v := range o.meta {
+		if have, ok := r.pin.Meta[k]; !ok || have != v {
+			return false, err
+		}
+	}
+	return true, err
+}
+
+// keys returns the keys of the records in the time range. to is not included.
+func (o *query) keys() (from, to string) {
+	from, to = recordSpace, recordSpace+"\x7f"
+	if !o.before.IsZero() {
+		if micros := ceilMicro(o.before); micros > 0 {
+			from += timeKey(micros - 1)
+		} else {
+			from = to
+		}
+	}
+	if micros := o.after.UnixMicro(); !o.after.IsZero() && micros >= 0 {
+		to = recordSpace + timeKey(micros)
+	}
+	return from, to
+}
+
+// ceilMicro rounds up to a microsecond.
+func ceilMicro(t time.Time) int64 {
+	micros := t.UnixMicro()
+	if time.UnixMicro(micros).Before(t) {
+		micros++
+	}
+	return micros
+}

@@ -1,0 +1,182 @@
+package pinservice
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// Keys of the replicated values. Times in keys are inverted, so the newest request comes first.
+const (
+	recordSpace = space.PSA + "/r/" // TIME: a record
+	indexSpace  = space.PSA + "/i/" // CID/TIME: an index entry without data
+	waitSpace   = space.PSA + "/w/" // CID: a note that the pin is not known to be held; see settle
+)
+
+// Pin is the requested pin.
+type Pin struct {
+	Cid     api.Cid           `json:"cid"`
+	Name    string            `json:"name,omitempty"`
+	Origins []api.Multiaddr   `json:"origins,omitempty"`
+	Meta    map[string]string `json:"meta,omitempty"`
+}
+
+// requestID is the unique creation time of a request, and a random secret.
+type requestID struct {
+	time   int64 // microseconds since 1970
+	secret [8]byte
+}
+
+func newRequestID(now time.Time) requestID {
+	id := requestID{time: now.UnixMicro()}
+	_, _ = rand.Read(id.secret[:]) // never returns an error
+	return id
+}
+
+// requestIDLen is the length of an encoded identifier.
+const requestIDLen = 16 + 2*len(requestID{}.secret)
+
+func (id requestID) String() string { return fmt.Sprintf("%016x%x", uint64(id.time), id.secret) }
+
+// parseRequestID parses an identifier.
+func parseRequestID(s string) (id requestID, ok bool) {
+	raw, err := hex.DecodeString(s)
+	if err != nil || len(s) != requestIDLen {
+		return id, false
+	}
+	id = requestID{int64(binary.BigEndian.Uint64(raw)), [8]byte(raw[8:])}
+	return id, id.time >= 0 && id.String() == s // refuses upper case
+}
+
+// timeKey returns the form of a time in keys.
+func timeKey(micros int64) string { return fmt.Sprintf("%016x", ^uint64(micros)) }
+
+func parseTimeKey(s string) (micros int64, err error) {
+	n, err := strconv.ParseUint(s, 16, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: time %q of a request: %w", consensus.ErrCorrupt, s, err)
+	}
+	return int64(^n), nil
+}
+
+// request is one request to pin.
+type request struct {
+	id      requestID
+	account string // the request's owner; see consensus.Owner.May
+	pin     Pin
+}
+
+func (r request) created() time.Time { return time.UnixMicro(r.id.time).UTC() }
+func (r request) key() string        { return recordSpace + timeKey(r.id.time) }
+func (r request) indexKey() string   { return indexKeys(r.pin.Cid) + timeKey(r.id.time) }
+
+// indexKeys returns the prefix of the index entries of a CID.
+func indexKeys(c api.Cid) string { return indexSpace + c.String() + "/" }
+
+func waitKey(c api.Cid) string { return waitSpace + c.String() }
+
+// recordVersion is the first byte of a record. The secret follows, then the CID and the name with
+// their lengths, and the rest as JSON.
+const recordVersion = 1
+
+// recordRest is the part of a record that is only decoded when it is needed.
+type recordRest struct {
+	Origins []api.Multiaddr   `json:"origins,omitempty"`
+	Meta    map[string]string `json:"meta,omitempty"`
+	Account *string           `json:"account,omitempty"` // absent in records of earlier releases
+}
+
+func (r request) encode() ([]byte, error) {
+	b := append([]byte{recordVersion}, r.id.secret[:]...)
+	for _, field := range [][]byte{r.pin.Cid.Bytes(), []byte(r.pin.Name)} {
+		b = append(binary.AppendUvarint(b, uint64(len(field))), field...)
+	}
+	more := recordRest{Origins: r.pin.Origins, Meta: r.pin.Meta}
+	if r.account != consensus.Anybody {
+		more.Account = &r.account
+	}
+	rest, err := encodeJSON(more)
+	if err != nil {
+		return nil, fmt.Errorf("encode request for %s: %w", r.pin.Cid, err)
+	}
+	return append(b, rest...), nil
+}
+
+// encodeJSON encodes v the way records do, without HTML escaping.
+func encodeJSON(v any) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(v)
+	return out.Bytes(), err
+}
+
+// record is a stored request whose JSON part is not decoded yet.
+type record struct {
+	request
+	rest     []byte
+	revision uint64
+}
+
+func decodeRecord(v pinset.Value) (record, error) {
+	r, err := splitRecord(v)
+	if err != nil {
+		return record{}, fmt.Errorf("decode request %s: %w", v.Key, err)
+	}
+	return r, nil
+}
+
+var errShort = errors.New("too short")
+
+func splitRecord(v pinset.Value) (r record, err error) {
+	r.revision = v.Revision
+	if r.id.time, err = parseTimeKey(v.Key[len(recordSpace):]); err != nil {
+		return r, err
+	}
+	b := v.Data
+	if len(b) < 1+len(r.id.secret) {
+		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, errShort)
+	}
+	if b[0] != recordVersion {
+		return r, fmt.Errorf("version %d is unknown to this program", b[0])
+	}
+	b = b[1+copy(r.id.secret[:], b[1:]):]
+	var fields [2][]byte
+	for i := range fields {
+		size, n := binary.Uvarint(b)
+		if n <= 0 || size > uint64(len(b)-n) {
+			return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, errShort)
+		}
+		fields[i], b = b[n:n+int(size)], b[n+int(size):]
+	}
+	if r.pin.Cid, err = api.CastCid(fields[0]); err != nil {
+		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, err)
+	}
+	r.pin.Name, r.rest = string(fields[1]), b
+	return r, nil
+}
+
+// whole returns the record with its JSON part decoded.
+func (r record) whole() (record, error) {
+	var rest recordRest
+	if err := json.Unmarshal(r.rest, &rest); err != nil {
+		return r, fmt.Errorf("decode request %s: %w: %w", r.id, consensus.ErrCorrupt, err)
+	}
+	r.pin.Origins, r.pin.Meta, r.account = rest.Origins, rest.Meta, consensus.Anybody
+	if rest.Account != nil {
+		r.account = *rest.Account
+	}
+	return r, nil
+}

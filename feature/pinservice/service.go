@@ -1,0 +1,204 @@
+// Package pinservice serves the IPFS Pinning Service API, version 1.0.0, for a cluster.
+//
+// Requests are replicated values, so all peers have the same ones. Each request has a claim on the
+// pin of its CID (pinset.Claim), and is committed together with it, so the pin exists as long as a
+// request needs it. An administrator can remove the claims through another API. The requests then
+// have the status failed, until the CID is requested again.
+//
+// A claim cannot replace the request's record: members running earlier releases find requests only
+// by their records, and may remove a claim that has none.
+//
+// Start reading at the routes below. record.go has the stored form, change.go and claim.go create
+// and delete requests, list.go lists them, and status.go finds their status.
+package pinservice
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/rs/cors"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// Cluster allocates pins and knows their status.
+type Cluster interface {
+	// Claim adds the claim of an owner to an entry.
+	Claim(ctx context.Context, e pinset.Entry, owner string, pin api.Pin) (pinset.Entry, error)
+	// TrimHolders removes superfluous holders from an entry that has lost claims.
+	TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry
+	// Summaries returns the status of the pin of each CID.
+	Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error)
+	// Nodes returns the addresses of the members' IPFS nodes, with their peer IDs.
+	Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
+}
+
+// Service is a pinning service. It is safe for concurrent use, and all peers may change its state.
+type Service struct {
+	state   *consensus.Consensus
+	cluster Cluster
+	logger  *slog.Logger
+	headers map[string][]string
+	notes   records.Table[[]byte] // by CID, see waitSpace
+	refused records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
+	orphans orphans
+}
+
+func newService(state *consensus.Consensus, cluster Cluster, o Options) *Service {
+	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
+		notes: records.Table[[]byte]{State: state, Prefix: waitSpace, Codec: records.Bytes()},
+		refused: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
+			Codec: records.Bytes()}}
+}
+
+// Path is the place of the API on the private listener. On its own listener it is at the root.
+const Path = "/psa"
+
+// routes returns the routes, with Path in front.
+func (s *Service) routes() []access.Route {
+	read := access.Row{Needs: access.Read, On: "pins"}
+	write := access.Row{Needs: access.Pin, On: "pins", Does: access.Looks}
+	return []access.Route{
+		{Pattern: "GET /psa/pins", Row: read, Handle: fault.JSON(http.StatusOK, s.getPins)},
+		{Pattern: "POST /psa/pins", Row: write, Handle: fault.JSON(http.StatusAccepted, s.postPin)},
+		{Pattern: "GET /psa/pins/{id}", Row: read, Handle: onRequest(http.StatusOK, s.getPin)},
+		{Pattern: "POST /psa/pins/{id}", Row: write,
+			Handle: onRequest(http.StatusAccepted, s.postReplacement)},
+		{Pattern: "DELETE /psa/pins/{id}", Row: write,
+			Handle: onRequest(http.StatusAccepted, s.deletePin)},
+	}
+}
+
+// Handler serves the API, without the prefix /psa. It refuses writes by pages of other sites. The
+// server checks credentials and sets timeouts.
+func (s *Service) Handler() http.Handler {
+	mux := http.NewServeMux()
+	for _, route := range append(s.routes(),
+		access.Route{Pattern: "/psa/pins", Handle: refuseMethod("GET", "POST")},
+		access.Route{Pattern: "/psa/pins/{id}", Handle: refuseMethod("GET", "POST", "DELETE")},
+		access.Route{Pattern: "/psa/", Handle: refuseRoute},
+	) {
+		pattern := strings.Replace(route.Pattern, Path, "", 1)
+		mux.Handle(pattern, s.answer(func(w http.ResponseWriter, r *http.Request) error {
+			err := cmp.Or(fault.CheckURL(r, "cid", "status"), fault.CheckNames(r, parameters()))
+			if err != nil {
+				return err
+			}
+			return route.Handle(w, r)
+		}))
+	}
+	return access.WithCORS(s.headers, cors.Options{AllowedHeaders: []string{"Authorization"}},
+		s.answer(func(w http.ResponseWriter, r *http.Request) error {
+			if err := access.CheckOrigin(r); err != nil {
+				return fault.With(http.StatusForbidden, err)
+			}
+			mux.ServeHTTP(w, r)
+			return nil
+		}))
+}
+
+// answer adapts handle to http.Handler. It logs each error and sends it with its status.
+func (s *Service) answer(handle fault.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := handle(w, r); err != nil {
+			status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
+			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
+				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // per the specification
+			}
+			fault.WritePinning(w, status, reason, err.Error())
+		}
+	})
+}
+
+func refuseRoute(http.ResponseWriter, *http.Request) error {
+	return fault.Errorf(http.StatusNotFound, "not found; requests are at /pins")
+}
+
+func refuseMethod(allowed ...string) fault.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		return fault.NotAllowed(w, r, allowed)
+	}
+}
+
+func (s *Service) getPins(r *http.Request) (any, error) {
+	q, err := parseQuery(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	return s.list(r.Context(), q)
+}
+
+func (s *Service) postPin(r *http.Request) (any, error) { return s.accept(r, s.create) }
+
+func (s *Service) postReplacement(r *http.Request, id requestID) (any, error) {
+	return s.accept(r, func(ctx context.Context, pin Pin) (request, error) {
+		return s.replace(ctx, id, pin)
+	})
+}
+
+// accept commits a request for the pin in the body. It reports the status queued, without querying
+// other peers.
+func (s *Service) accept(r *http.Request,
+	commit func(context.Context, Pin) (request, error)) (any, error) {
+	pin, err := readPin(r)
+	if err != nil {
+		return nil, err
+	}
+	made, err := commit(r.Context(), pin)
+	if err != nil {
+		return nil, err
+	}
+	_, tracker, err := s.newTracker(consensus.WithStale(r.Context()))
+	if err != nil {
+		return nil, err
+	}
+	tracker.unheld[pin.Cid] = outcome{status: statusQueued}
+	return tracker.showOne(r.Context(), record{request: made})
+}
+
+func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
+	ctx, tracker, err := s.newTracker(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.findOwn(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := tracker.load(ctx, found.request); err != nil {
+		return nil, err
+	}
+	return tracker.showOne(ctx, found)
+}
+
+func (s *Service) deletePin(r *http.Request, id requestID) (any, error) {
+	return nil, s.remove(r.Context(), id)
+}
+
+// onRequest makes the handler of a route with the identifier of a request in its path.
+func onRequest(status int, call func(*http.Request, requestID) (any, error)) fault.Handler {
+	return fault.JSON(status, func(r *http.Request) (any, error) {
+		id, ok := parseRequestID(r.PathValue("id"))
+		if !ok {
+			return nil, errNoRequest
+		}
+		return call(r, id)
+	})
+}
+
+// badField returns the error for an invalid field or parameter.
+func badField(name, format string, args ...any) error {
+	return fault.Errorf(http.StatusBadRequest, "%s: %w", name, fmt.Errorf(format, args...))
+}

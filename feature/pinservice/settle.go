@@ -1,0 +1,93 @@
+package pinservice
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// Settling returns the duty that removes the notes of held CIDs, so that lists need not query their
+// peers.
+func (s *Service) Settling() duty.Duty {
+	return duty.Duty{Name: "check requested pins", Every: time.Second, Space: space.PSA,
+		Do: func(ctx context.Context) (more bool, err error) {
+			return s.settle(consensus.WithStale(ctx))
+		}}
+}
+
+// settle checks all CIDs with a note. waiting reports whether some are left.
+func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
+	err = s.eachNote(ctx, func(cids []api.Cid, notes []pinset.Value) error {
+		settled, err := s.settleSome(ctx, cids, notes)
+		waiting = waiting || settled < len(notes)
+		return err
+	})
+	return waiting || err != nil, err
+}
+
+// settleSome returns the number of removed notes.
+func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
+	notes []pinset.Value) (settled int, err error) {
+	found, err := s.cluster.Summaries(ctx, cids)
+	if err != nil {
+		return 0, err
+	}
+	var ops []pinset.Op
+	for i, v := range notes {
+		switch {
+		case len(v.Data) > 0:
+			done, err := s.releaseReplaced(ctx, cids[i], v)
+			if err != nil {
+				return settled, err
+			}
+			if done {
+				settled++
+			}
+		case found[i].Safe() || !found[i].Pinned:
+			ops = append(ops, pinset.DelValueOp(v.Key).IfRevision(v.Revision))
+		}
+	}
+	if len(ops) == 0 {
+		return settled, nil
+	}
+	_, err = s.state.Commit(ctx, ops...) // a note that has changed is kept
+	return settled + len(ops), err
+}
+
+// releaseReplaced removes the claims of replaced requests once the successor is held or gone.
+func (s *Service) releaseReplaced(ctx context.Context, c api.Cid,
+	note pinset.Value) (done bool, err error) {
+	if next, err := s.notes.Get(ctx, string(note.Data)); err != nil || next.Revision != 0 {
+		return false, err
+	}
+	err = s.change(ctx, func(d *draft) error {
+		on, err := d.on(c)
+		if err != nil {
+			return err
+		}
+		return d.sweep(on)
+	})
+	return err == nil, err
+}
+
+// eachNote calls f with pages of notes and their CIDs.
+func (s *Service) eachNote(ctx context.Context, f func([]api.Cid, []pinset.Value) error) error {
+	return eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(notes []pinset.Value) error {
+		cids := make([]api.Cid, len(notes))
+		for i, v := range notes {
+			c, err := api.DecodeCid(v.Key[len(waitSpace):])
+			if err != nil {
+				return fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
+			}
+			cids[i] = c
+		}
+		return f(cids, notes)
+	})
+}

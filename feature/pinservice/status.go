@@ -1,0 +1,290 @@
+package pinservice
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// status is a status of the specification.
+type status string
+
+const (
+	statusQueued  status = "queued"
+	statusPinning status = "pinning"
+	statusPinned  status = "pinned"
+	statusFailed  status = "failed"
+)
+
+func statuses() []status {
+	return []status{statusQueued, statusPinning, statusPinned, statusFailed}
+}
+
+// statusSet is a set of statuses.
+type statusSet uint8
+
+const allStatuses statusSet = 1<<4 - 1
+
+func (s statusSet) with(one status) statusSet { return s | 1<<slices.Index(statuses(), one) }
+
+func (s statusSet) has(one status) bool { return s&statusSet(0).with(one) != 0 }
+
+// outcome is the status of a request with details.
+type outcome struct {
+	status status
+	info   map[string]string
+}
+
+// outcomeOf converts the summary of a pin. Clients give up on a failed request, so a request only
+// fails when no holder is still working on it.
+func outcomeOf(p pinstatus.Summary) outcome {
+	if !p.Pinned {
+		return outcome{statusFailed, map[string]string{"status_details": "the pin was removed through " +
+			"another API; request it again"}}
+	}
+	info := map[string]string{
+		"peers_pinned": strconv.Itoa(p.Held()),
+		"peers_wanted": strconv.Itoa(p.Wanted()),
+	}
+	var most pinstatus.Progress
+	var reasons []string
+	for _, h := range p.Holders {
+		most.Nodes, most.Bytes = max(most.Nodes, h.Nodes), max(most.Bytes, h.Bytes)
+		if h.Error != "" && !slices.Contains(reasons, h.Error) {
+			reasons = append(reasons, h.Error)
+		}
+	}
+	result := func(s status, format string, args ...any) outcome {
+		info["status_details"] = fmt.Sprintf(format, args...)
+		return outcome{s, info}
+	}
+	switch state := p.State(); {
+	case p.Safe():
+		return result(statusPinned, "%s", p)
+	case p.Any(api.TrackerStatusPinning):
+		info["blocks"], info["bytes"] = strconv.Itoa(most.Nodes), strconv.FormatUint(most.Bytes, 10)
+		return result(statusPinning, "%s; fetched so far: %d blocks, %d bytes", p, most.Nodes, most.Bytes)
+	case state == pinstatus.Failed && !p.Any(api.TrackerStatusPinQueued):
+		return result(statusFailed, "%s; retrying: %s", p, strings.Join(reasons, "; "))
+	case state == pinstatus.Stored, state == pinstatus.Unreachable:
+		return result(statusQueued, "waiting for %s", human.Plural(p.Away, "unreachable peer"))
+	}
+	return result(statusQueued, "waiting in a queue; %s", p)
+}
+
+// tracker finds the status of requests. It queries the peers only about CIDs that are not known to
+// be held, and once about each.
+type tracker struct {
+	*Service
+	pins consensus.PinReader
+	// unheld has the CIDs that are not known to be held. An outcome is empty until ask sets it.
+	unheld map[api.Cid]outcome
+	// overQuota has the owners of the requests that a quota has refused. Others may hold their CIDs.
+	overQuota map[string]bool
+}
+
+// newTracker returns a tracker that sees all changes that were acknowledged before the call. With
+// the returned context, further reads see them too, without another query to the leader.
+func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, error) {
+	pins, err := s.state.Pins(ctx)
+	return consensus.WithStale(ctx), &tracker{s, pins, make(map[api.Cid]outcome),
+		make(map[string]bool)}, err
+}
+
+// load loads the state of one request.
+func (t *tracker) load(ctx context.Context, r request) error {
+	refusal, err := t.refused.Get(ctx, r.owner())
+	if err != nil {
+		return err
+	}
+	t.overQuota[r.owner()] = refusal.Revision != 0
+	c := r.pin.Cid
+	note, failed := t.notes.Get(ctx, c.String())
+	pinned, err := t.pins.Has(ctx, c)
+	if !pinned {
+		t.unheld[c] = outcomeOf(pinstatus.Summary{})
+	} else if note.Revision != 0 {
+		t.unheld[c] = outcome{}
+	}
+	return cmp.Or(failed, err)
+}
+
+// loadAll loads the state of all CIDs.
+func (t *tracker) loadAll(ctx context.Context) error {
+	refusals, err := t.refused.All(ctx)
+	if err != nil {
+		return err
+	}
+	for _, refusal := range refusals {
+		t.overQuota[refusal.ID] = true
+	}
+	gone, err := t.orphansNow(ctx)
+	if err != nil {
+		return err
+	}
+	err = t.eachNote(ctx, func(cids []api.Cid, _ []pinset.Value) error {
+		for _, c := range cids {
+			t.unheld[c] = outcome{}
+		}
+		return nil
+	})
+	removed := outcomeOf(pinstatus.Summary{})
+	for c := range gone {
+		t.unheld[c] = removed
+	}
+	return err
+}
+
+// ask queries the peers for the missing outcomes of requests.
+func (t *tracker) ask(ctx context.Context, requests []record) error {
+	var cids []api.Cid
+	for _, r := range requests {
+		if t.outcome(r).status == "" {
+			t.unheld[r.pin.Cid] = outcome{status: statusQueued} // so that a CID is listed once
+			cids = append(cids, r.pin.Cid)
+		}
+	}
+	found, err := t.cluster.Summaries(ctx, cids)
+	for i, pin := range found {
+		t.unheld[cids[i]] = outcomeOf(pin)
+	}
+	return err
+}
+
+// outcome returns the outcome of a request, after ask.
+func (t *tracker) outcome(r record) outcome {
+	if len(t.overQuota) > 0 && t.overQuota[r.owner()] {
+		return outcome{statusFailed, map[string]string{"status_details": "the content exceeds the " +
+			"account's quota (max_bytes); make room, and request it again"}}
+	}
+	if o, ok := t.unheld[r.pin.Cid]; ok {
+		return o
+	}
+	return outcome{status: statusPinned}
+}
+
+// PinStatus is a request in the form of the API.
+type PinStatus struct {
+	RequestID string            `json:"requestid"`
+	Status    status            `json:"status"`
+	Created   string            `json:"created"`
+	Pin       Pin               `json:"pin"`
+	Delegates []api.Multiaddr   `json:"delegates"`
+	Info      map[string]string `json:"info,omitempty"`
+}
+
+// maxDelegates is the specification's limit.
+const maxDelegates = 20
+
+// createdFormat has the full precision of a request.
+const createdFormat = "2006-01-02T15:04:05.000000Z"
+
+// show converts requests to the form of the API.
+func (t *tracker) show(ctx context.Context, requests []record) ([]PinStatus, error) {
+	if err := t.ask(ctx, requests); err != nil {
+		return nil, err
+	}
+	nodes, err := t.cluster.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	everywhere := delegates(nodes, nil)
+	shown := make([]PinStatus, len(requests))
+	for i, r := range requests {
+		o := t.outcome(r)
+		shown[i] = PinStatus{
+			RequestID: r.id.String(), Status: o.status, Created: r.created().Format(createdFormat),
+			Pin: r.pin, Delegates: everywhere, Info: o.info,
+		}
+		pin, err := t.pins.Get(ctx, r.pin.Cid)
+		switch {
+		case errors.Is(err, state.ErrNotFound):
+		case err != nil:
+			return nil, err
+		case !pin.IsPinEverywhere():
+			shown[i].Delegates = delegates(nodes, pin.Allocations)
+		}
+	}
+	return shown, nil
+}
+
+func (t *tracker) showOne(ctx context.Context, r record) (any, error) {
+	shown, err := t.show(ctx, []record{r})
+	if err != nil {
+		return nil, err
+	}
+	return shown[0], nil
+}
+
+// delegates returns addresses of the holders' nodes, or of all nodes if no holder is known. The
+// limit is shared fairly between the nodes.
+func delegates(nodes map[peer.ID][]api.Multiaddr, holders []peer.ID) []api.Multiaddr {
+	holders = slices.DeleteFunc(slices.Clone(holders),
+		func(id peer.ID) bool { return len(nodes[id]) == 0 })
+	if len(holders) == 0 {
+		holders = slices.Sorted(maps.Keys(nodes))
+	}
+	addrs := []api.Multiaddr{}
+	for round := 0; ; round++ {
+		more := false
+		for _, id := range holders {
+			if round < len(nodes[id]) && len(addrs) < maxDelegates {
+				addrs, more = append(addrs, nodes[id][round]), true
+			}
+		}
+		if !more {
+			return addrs
+		}
+	}
+}
+
+// orphans caches the requested CIDs whose pin was removed through another API. An update only
+// checks the latest removals.
+type orphans struct {
+	mu   sync.Mutex
+	seen uint64 // log index that the cache reflects
+	cids map[api.Cid]bool
+}
+
+// orphansNow returns the current orphans. The caller must not change them.
+func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
+	o := &s.orphans
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found := make(map[api.Cid]bool)
+	check := func(c api.Cid) error {
+		if pinned, err := s.state.Local().Has(ctx, c); err != nil || pinned {
+			return err
+		}
+		requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+		if len(requests) > 0 {
+			found[c] = true
+		}
+		return err
+	}
+	removed, now, known := s.state.Removed(o.seen)
+	var err error
+	if !known || o.cids == nil { // a restore can bring back requests without their pins
+		err = s.eachRecord(ctx, query{}, each(func(r record) error { return check(r.pin.Cid) }))
+	}
+	if err = cmp.Or(err, each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))); err != nil {
+		return nil, fmt.Errorf("find requests without a pin: %w", err)
+	}
+	o.seen, o.cids = now, found
+	return found, nil
+}

@@ -1,0 +1,125 @@
+package s3
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/backend"
+	"github.com/versity/versitygw/s3api/utils"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+// The library authorizes some requests for another key or action than theirs. The checks in this
+// file repeat its decision with the right ones.
+
+// fixedPolicy makes the library evaluate a given policy.
+type fixedPolicy struct {
+	backend.BackendUnsupported
+	policy []byte
+}
+
+func (f fixedPolicy) GetBucketPolicy(context.Context, string) ([]byte, error) {
+	return f.policy, nil
+}
+
+func (c *call) isAnonymous() bool { return utils.ContextKeyPublicBucket.IsSet(c.routed) }
+
+// may authorizes an action on an object. An ACL allows it if it grants the permission.
+func (c *call) may(b *buckets.Bucket, key string, action auth.Action, by auth.Permission) error {
+	acl, err := parsedACL(b)
+	if err != nil {
+		return err
+	}
+	if !c.isAnonymous() {
+		return auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: acl, Acc: c.account(),
+			AclPermission: by, Bucket: b.Name, Object: key, Actions: []auth.Action{action}})
+	}
+	statements := append([]any{}, applied(b, "")...) // the library needs a list, even an empty one
+	if acl.IsPublic(by) {
+		statements = append(statements, everything("Allow", "*", b.Name))
+	}
+	policy, err := policyOf(statements...)
+	if err != nil {
+		return err
+	}
+	return auth.VerifyPublicAccess(c.routed, fixedPolicy{policy: policy}, action, by, b.Name, key)
+}
+
+// mayUseVersion authorizes a request with the parameter versionId, for the action on a version. The
+// library has checked an anonymous request only for the latest version. It has checked a signed one
+// only for a version, although an empty parameter means the latest.
+func mayUseVersion(ctx context.Context, name, key string, action auth.Action) error {
+	return do(ctx, name, func(c *call, b *buckets.Bucket) error {
+		named := c.query("versionId") != ""
+		if !c.fast.QueryArgs().Has("versionId") || named != c.isAnonymous() {
+			return nil // the library has checked the right action
+		}
+		if !named {
+			action = auth.Action(strings.Replace(string(action), "Version", "", 1))
+		}
+		if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
+			return c.may(b, key, action, auth.PermissionRead)
+		}
+		return c.may(b, key, action, auth.PermissionWrite)
+	})
+}
+
+// mayOnVersion is may for a version that the URL does not name. Conditions on s3:VersionId read it
+// from there.
+func (c *call) mayOnVersion(b *buckets.Bucket, key, version string, action auth.Action,
+	by auth.Permission) error {
+	c.fast.QueryArgs().Set("versionId", version)
+	defer c.fast.QueryArgs().Del("versionId")
+	return c.may(b, key, action, by)
+}
+
+// checkConditionKeys refuses a request with a value that its operation does not use, but that the
+// library would offer to the conditions of a policy.
+func (c *call) checkConditionKeys() error {
+	reads := c.r.Method == http.MethodGet || c.r.Method == http.MethodHead
+	if c.r.Header.Get(aclHeader) != "" && (reads || c.r.Method == http.MethodDelete) {
+		return refusal(http.StatusBadRequest, "InvalidArgument", "This operation takes no ACL.")
+	}
+	has := c.fast.QueryArgs().Has
+	if !has("prefix") && !has("delimiter") && !has("max-keys") {
+		return nil
+	}
+	settings := []string{"acl", "cors", "lifecycle", "object-lock", "ownershipControls", "policy",
+		"policyStatus", "tagging", "versioning", "website"}
+	if !reads || c.Target(c.r) != "bucket" || slices.ContainsFunc(settings, has) {
+		return refusal(http.StatusBadRequest, "InvalidArgument",
+			"Only a listing takes prefix, delimiter and max-keys.")
+	}
+	return nil
+}
+
+// mayUpload authorizes an upload. The library has not checked the key of a form, an ACL outside the
+// headers, or the tags and the lock of a form or an anonymous upload.
+func (c *call) mayUpload(b *buckets.Bucket, o buckets.Object) error {
+	switch fields := c.formFields(); { // conditions on s3:x-amz-acl read the header
+	case fields != nil:
+		c.fast.Request.Header.Set(aclHeader, fields[aclField])
+	case c.query(aclHeader) != "":
+		c.fast.Request.Header.Set(aclHeader, c.query(aclHeader))
+	case !c.isAnonymous():
+		return nil
+	}
+	for action, needed := range map[auth.Action]bool{
+		auth.PutObjectAction:          true,
+		auth.PutObjectTaggingAction:   len(o.Tags) > 0,
+		auth.PutObjectRetentionAction: o.Lock.Mode != "",
+		auth.PutObjectLegalHoldAction: o.Lock.Legal != "",
+	} {
+		if !needed {
+			continue
+		}
+		if err := c.may(b, o.Key, action, auth.PermissionWrite); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package buckets
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/test/testkit/peertest"
+)
+
+// clocked is a peer whose clock a test can put forward.
+type clocked struct {
+	peer.API
+	days atomic.Int64
+}
+
+func (c *clocked) Now() time.Time { return time.Now().UTC().AddDate(0, 0, int(c.days.Load())) }
+
+// OpenStore returns the store of a real peer that is alone.
+func OpenStore(t testing.TB) *Store {
+	p := peertest.Start(t, nil)
+	names, err := sites.Open(p, sites.Options{Logger: slog.New(slog.DiscardHandler)})
+	check(t, err)
+	return New(Options{State: p.Replicated(), Pins: &clocked{API: p.API()}, Names: names,
+		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
+		ForReads: blocks.ForVisitor})
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Make creates a bucket.
+func (s *Store) Make(t testing.TB, name string, with Settings) *Bucket {
+	check(t, s.Create(t.Context(), name, with))
+	b, err := s.Bucket(t.Context(), name)
+	check(t, err)
+	return b
+}
+
+func put(t testing.TB, b *Bucket, o Object, text string) Object {
+	t.Helper()
+	o, err := b.Put(t.Context(), o, FromReader(strings.NewReader(text)), nil)
+	check(t, err)
+	return o
+}
+
+// Fill stores many objects with the same content, much faster than Put.
+func (b *Bucket) Fill(t testing.TB, n int, key func(int) string) {
+	o := put(t, b, Object{Key: "first", Type: "text/plain"}, "content")
+	o.Checksum = Checksum{Algorithm: "CRC32", Value: "/sUwqQ=="}
+	for from := 0; from < n; from += 2000 {
+		check(t, b.commit(t.Context(), nil, func(ctx context.Context, c *change) (err error) {
+			for i := from; i < min(n, from+2000) && err == nil; i++ {
+				o.Key = key(i)
+				_, err = c.push(ctx, Object{}, o)
+			}
+			return err
+		}))
+	}
+}
+
+// isEmpty checks that no record of an object and no pin is left.
+func isEmpty(t *testing.T, s *Store) {
+	t.Helper()
+	left, err := s.o.State.Values(t.Context(), "object/")
+	check(t, err)
+	for _, v := range left {
+		t.Errorf("the record %.60s is left", v.Key)
+	}
+	if n, err := s.o.State.Local().Len(t.Context()); n != 0 || err != nil {
+		t.Errorf("got %d pins, %v, want none", n, err)
+	}
+}

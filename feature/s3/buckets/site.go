@@ -1,0 +1,162 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// Site is the published name that shows a bucket.
+type Site struct {
+	On      bool   `json:"on,omitempty"`      // the name follows the bucket
+	IPNS    string `json:"ipns,omitempty"`    // finds the name even if it was renamed
+	Problem string `json:"problem,omitempty"` // why the last change was not published
+}
+
+// Website returns the name that the bucket was published under.
+func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
+	return b.s.o.Names.Get(b.asOwner(ctx), cmp.Or(b.Site.IPNS, parse.Label(b.Name)))
+}
+
+// Publish publishes the bucket as a name of its account. The leader publishes later changes.
+func (b *Bucket) Publish(ctx context.Context) error {
+	name, err := b.Website(ctx)
+	if err != nil && fault.Status(err) == http.StatusNotFound {
+		name, err = b.s.o.Names.Get(b.asOwner(ctx), parse.Label(b.Name))
+	}
+	if err != nil && fault.Status(err) != http.StatusNotFound {
+		return err
+	}
+	if err := b.checkFree(ctx, name); err != nil {
+		return err
+	}
+	if name, err = b.publish(ctx, name); err != nil {
+		return err
+	}
+	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
+		return err
+	}
+	return records.Commit(ctx, b.s.o.State, b.note(siteNotes)) // for writes in the meantime
+}
+
+// checkFree refuses a name that follows another bucket.
+func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
+	all, err := b.s.List(b.asOwner(ctx))
+	if err != nil {
+		return err
+	}
+	for _, other := range all {
+		if other.ID != b.ID && other.Site.On && other.Site.IPNS == name.IPNS {
+			return inUse(name)
+		}
+	}
+	return nil
+}
+
+func inUse(name wire.Name) error {
+	return fault.Errorf(http.StatusConflict, "the published name %s is in use; take "+
+		"that website down, or choose another bucket", name.Label)
+}
+
+func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
+	return b.Change(ctx, func(s *Settings) error { edit(&s.Site); return nil })
+}
+
+// publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
+// content. One that shows the same may be left from a request whose outcome was unknown.
+func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
+	var root api.Cid
+	release, err := b.s.o.Pins.Stage(ctx, b.asFolder(&root, nil))
+	if err != nil {
+		return wire.Name{}, err
+	}
+	defer release()
+	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
+	if foreign && as.Current().Cid != root.String() {
+		return wire.Name{}, inUse(as)
+	}
+	address, change := as.IPNS, wire.NameRequest{Cid: root.String()}
+	if address == "" {
+		address, change.Over = parse.Label(b.Name), wire.OverNothing
+	}
+	name, err := b.s.o.Names.Change(b.asOwner(ctx), address, change)
+	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
+		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
+			"administrator can hand it over with \"underlay names give\"", address)
+	}
+	if err != nil {
+		return name, fmt.Errorf("publish bucket %s: %w", b.Name, err)
+	}
+	return name, nil
+}
+
+// Unpublish takes the bucket's name down. The name keeps its versions.
+func (b *Bucket) Unpublish(ctx context.Context) error {
+	if err := b.takeDown(ctx); err != nil {
+		return err
+	}
+	return b.setSite(ctx, func(s *Site) { s.On, s.Problem = false, "" })
+}
+
+func (b *Bucket) takeDown(ctx context.Context) error {
+	if !b.Site.On {
+		return nil
+	}
+	_, err := b.s.o.Names.Change(b.asOwner(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
+	if isLost(err) {
+		return nil
+	}
+	return err
+}
+
+// isLost reports whether err says that the name was removed or given away.
+func isLost(err error) bool {
+	return err != nil && (fault.Status(err) == http.StatusNotFound ||
+		fault.Status(err) == http.StatusForbidden)
+}
+
+// permanent reports whether err is a refusal that a retry does not change.
+func permanent(err error) bool {
+	return err != nil && fault.Status(err) < http.StatusInternalServerError
+}
+
+// republish makes the name show the current objects. It records a refusal for the bucket's owner.
+func (b *Bucket) republish(ctx context.Context) error {
+	if !b.Site.On {
+		return nil
+	}
+	name, err := b.Website(ctx)
+	var problem string
+	var later error
+	switch {
+	case isLost(err):
+		problem, err = `its name was removed, or handed over to another account; "aws s3 website" `+
+			"publishes the bucket again", nil
+	case name.Gone != nil:
+		problem, later = `its name was taken down; "underlay names up" brings it back`, errLater
+	case err == nil:
+		_, err = b.publish(ctx, name)
+		if _, full := errors.AsType[*consensus.QuotaError](err); full {
+			problem, err, later = fmt.Sprintf(`%s; each kept version of the website counts, so run `+
+				`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), nil, errNoRoom
+		} else if err != nil && fault.Status(err) == http.StatusInsufficientStorage {
+			problem, err, later = err.Error(), nil, errNoRoom
+		} else if permanent(err) {
+			problem, err = err.Error(), nil
+		}
+	}
+	if err == nil && problem != b.Site.Problem {
+		err = b.setSite(ctx, func(s *Site) { s.Problem = problem })
+	}
+	return cmp.Or(err, later)
+}

@@ -1,0 +1,284 @@
+package buckets
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/feature/accounts"
+)
+
+// storing stores blocks on this peer, and returns the roots that records will use.
+type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
+
+// Pins stores and claims content, see peer.API.
+type Pins interface {
+	Keep(ctx context.Context, owner string, store storing,
+		decide func(context.Context) ([]records.Use, []pinset.Op, error)) error
+	Stage(ctx context.Context, store storing) (release func(), err error)
+	Whole(ctx context.Context, c api.Cid) (bool, error)
+	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
+	Now() time.Time
+}
+
+// Names publishes websites, see sites.Sites.
+type Names interface {
+	Get(ctx context.Context, address string) (wire.Name, error)
+	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
+}
+
+// Options are all required.
+type Options struct {
+	State *consensus.Consensus
+	Pins  Pins
+	Names Names
+	DAG   ipld.NodeGetter                      // reads from all members
+	Owner func(account string) consensus.Owner // returns an account with its quota
+	// ForReads marks reads whose fetched blocks are only cached, so that a full peer can serve them.
+	ForReads  func(context.Context) context.Context
+	Documents Documents
+}
+
+// Store manages a cluster's buckets. It is safe for concurrent use.
+type Store struct {
+	o       Options
+	buckets records.Table[Settings]
+	checked checkedDocuments
+}
+
+// New returns the store.
+func New(o Options) *Store {
+	return &Store{o: o, buckets: records.NewTable[Settings](o.State, space.Bucket+"/named/")}
+}
+
+// The states of versioning. It is empty until it is first enabled.
+const (
+	Enabled   = "Enabled"
+	Suspended = "Suspended"
+)
+
+// Settings is the record of a bucket.
+type Settings struct {
+	// ID is the name with a random suffix. A later bucket of the same name gets a new ID.
+	ID         string    `json:"id"`
+	Account    string    `json:"account,omitempty"` // empty: the operator's
+	Created    time.Time `json:"created"`
+	Versioning string    `json:"versioning,omitempty"`
+	Retain     Retain    `json:"retain,omitzero"`
+	Rules      []Rule    `json:"rules,omitempty"`
+	Site       Site      `json:"site,omitzero"`
+	// Documents are settings that only package s3 reads, such as the policy.
+	Documents map[string]string `json:"documents"`
+	// Closing announces a removal, see [Bucket.Remove].
+	Closing bool `json:"closing,omitempty"`
+}
+
+// Retain is the default retention for new objects.
+type Retain struct {
+	Mode  string `json:"mode"`
+	Years int    `json:"years,omitempty"`
+	Days  int    `json:"days,omitempty"`
+}
+
+// Bucket is a handle for one request. Its reads see every change that was acknowledged before it
+// was looked up, and do not ask the leader again.
+type Bucket struct {
+	Settings
+	Name string
+
+	s        *Store
+	revision uint64
+}
+
+func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
+	return &Bucket{r.Value, r.ID, s, r.Revision}
+}
+
+// Bucket returns a bucket of any account, or ErrNoBucket.
+func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
+	r, err := s.buckets.Get(ctx, name)
+	if err == nil && r.Revision == 0 {
+		err = fmt.Errorf("%.63s: %w", name, ErrNoBucket)
+	}
+	return s.bucketOf(r), err
+}
+
+// OwnBucket is like Bucket, but returns ErrNoBucket unless the owner of ctx may change the bucket.
+// Its policy may still deny that, see [Bucket.Permission].
+func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
+	b, err := s.Bucket(ctx, name)
+	if err == nil && !b.belongsTo(consensus.OwnerOf(ctx)) {
+		return nil, fmt.Errorf("%.63s: %w", name, ErrNoBucket)
+	}
+	return b, err
+}
+
+func (b *Bucket) belongsTo(who consensus.Owner) bool {
+	return who.May(consensus.Change, consensus.AClaim, b.Account)
+}
+
+// List returns the buckets that the owner of ctx may change, by name.
+func (s *Store) List(ctx context.Context) (list []*Bucket, err error) {
+	all, err := s.buckets.All(ctx)
+	for _, r := range all {
+		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
+			list = append(list, b)
+		}
+	}
+	return list, err
+}
+
+// Create makes a bucket for the owner of ctx, or returns ErrExists.
+func (s *Store) Create(ctx context.Context, name string, with Settings) error {
+	if !validName(name) {
+		return fmt.Errorf("%.64q: %w", name, ErrBadName)
+	}
+	if strings.Contains(name, "..") { // an earlier release may have created it
+		_, err := s.Bucket(ctx, name)
+		if errors.Is(err, ErrNoBucket) {
+			return fmt.Errorf("%q: %w", name, ErrBadName)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
+	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Pins.Now().UTC()
+	if with.Documents == nil {
+		with.Documents = make(map[string]string)
+	}
+	err := records.Commit(ctx, s.o.State, s.buckets.Put(name, with).IfRevision(0))
+	if errors.Is(err, consensus.ErrConflict) {
+		return fmt.Errorf("%s: %w", name, ErrExists)
+	}
+	return err
+}
+
+func validName(name string) bool {
+	_, notIP := netip.ParseAddr(name)
+	return len(name) >= 3 && len(name) <= 63 && notIP != nil && strings.Trim(name, ".-") == name &&
+		strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789.-") == "" &&
+		name != "healthz" && name != "readyz" // the paths of the health checks
+}
+
+// reload returns the bucket as this peer knows it now.
+func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
+	now, err := b.s.Bucket(consensus.WithStale(ctx), b.Name)
+	if err == nil && now.ID != b.ID {
+		err = fmt.Errorf("%s: %w", b.Name, ErrNoBucket)
+	}
+	return now, err
+}
+
+// Change changes the settings. edit may be called several times.
+func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
+	var now *Bucket
+	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
+		if now, err = b.reload(ctx); err != nil {
+			return nil, err
+		}
+		now.Closing = false
+		if err := edit(&now.Settings); err != nil {
+			return nil, err
+		}
+		return []pinset.Op{b.s.buckets.Put(b.Name, now.Settings).IfRevision(now.revision)}, nil
+	})
+	if err != nil {
+		return err
+	}
+	b.Settings, b.revision = now.Settings, done.Index
+	return b.s.o.State.WaitApplied(ctx, done.Index)
+}
+
+// Remove deletes an empty bucket with its unfinished uploads, and takes its website down.
+//
+// Writers do not lock the bucket, so Remove announces itself before it looks for objects, and each
+// writer looks for that announcement after its commit. At least one of the two sees the other.
+func (b *Bucket) Remove(ctx context.Context) error {
+	for {
+		if err := b.Change(ctx, func(s *Settings) error { s.Closing = true; return nil }); err != nil {
+			return err
+		}
+		for _, err := range b.heads(ctx, "") {
+			if err == nil {
+				err = fmt.Errorf("%s: %w", b.Name, ErrNotEmpty)
+			}
+			return err
+		}
+		if err := b.takeDown(ctx); err != nil {
+			return err
+		}
+		err := records.Commit(ctx, b.s.o.State,
+			pinset.DelValueOp(b.s.buckets.Prefix+b.Name).IfRevision(b.revision))
+		if err == nil {
+			return b.sweep(ctx)
+		}
+		if !errors.Is(err, consensus.ErrConflict) {
+			return err
+		}
+	}
+}
+
+// Give hands the bucket and its website over to the account with a name or ID. The objects count
+// toward its quota and may exceed it. The website must fit the quota, or nothing changes.
+func (b *Bucket) Give(ctx context.Context, account string) error {
+	to, err := accounts.OwnerNamed(ctx, b.s.o.State, account)
+	if err == nil && b.Site.On {
+		_, err = b.s.o.Names.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
+	}
+	if err == nil {
+		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })
+	}
+	if err != nil {
+		return err
+	}
+	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
+	if _, err := b.s.o.Pins.HandOver(unlimited, consensus.ForBucket+b.ID, to); err != nil {
+		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
+			b.Name, err)
+	}
+	return nil
+}
+
+// HandOver gives the buckets of an account to another. Their claims move along with the account's
+// other claims.
+func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
+	for i, b := range all {
+		if err := b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil }); err != nil {
+			return i, err
+		}
+	}
+	return len(all), err
+}
+
+// asOwner returns a context for work on behalf of the bucket's account, charged to its quota.
+func (b *Bucket) asOwner(ctx context.Context) context.Context {
+	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
+}
+
+// keyPrefix returns the key prefix for one kind of the bucket's records.
+func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
+
+// Shown returns the bucket as clients see it.
+func (b *Bucket) Shown() wire.Bucket {
+	shown := wire.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
+		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults()}
+	if b.Site.On {
+		shown.Website, shown.Problem = b.Site.IPNS, b.Site.Problem
+	}
+	return shown
+}

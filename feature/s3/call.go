@@ -1,0 +1,140 @@
+package s3
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/gofiber/fiber/v3"
+	"github.com/valyala/fasthttp"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/backend"
+	"github.com/versity/versitygw/s3api/utils"
+	"github.com/versity/versitygw/s3err"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/internal/request"
+)
+
+// store implements backend.Backend. Its methods are the operations of S3 with the same names. Each
+// finds its request in the context.
+type store struct{ backend.BackendUnsupported }
+
+// call is one request.
+type call struct {
+	*Handler
+	ctx    context.Context
+	r      *http.Request
+	header http.Header // of the response; the library's headers replace these
+	body   body
+	fast   fasthttp.RequestCtx
+	routed fiber.Ctx // valid while the library serves the request
+
+	key         accounts.S3Key  // zero: the request is anonymous
+	firstBucket *buckets.Bucket // later lookups of it cost nothing
+	reply       any             // replaces the library's document in a successful response
+	action      string          // the operation, once the library has responded
+	failed      error           // the error of that response
+}
+
+type callKey struct{}
+
+func callOf(ctx context.Context) *call { return ctx.Value(callKey{}).(*call) }
+
+func (c *call) query(name string) string { return string(c.fast.QueryArgs().Peek(name)) }
+
+// account returns the signer of the request. The library stops a request with a wrong signature
+// before it calls store again.
+func (c *call) account() auth.Account {
+	a, _ := c.fast.UserValue(string(utils.ContextKeyAccount)).(auth.Account)
+	return a
+}
+
+// admit applies the limits of the request's key, which no policy lifts.
+func (c *call) admit(bucket string) (err error) {
+	id := c.account().SessionToken
+	if id == "" {
+		return nil
+	}
+	if c.key.ID == "" {
+		if c.key, err = c.o.Keys.S3Key(c.ctx, id); err != nil {
+			return err
+		}
+		c.ctx = consensus.WithOwner(c.ctx, c.key.Owner)
+		request.SetAccount(c.ctx, principal(c.key.Owner.Name))
+	}
+	switch {
+	case c.key.Bucket != "" && bucket != "" && bucket != c.key.Bucket:
+		return refusal(http.StatusForbidden, "AccessDenied", "This key is only for the bucket %s.",
+			c.key.Bucket)
+	case !c.key.Writes && c.r.Method != http.MethodGet && c.r.Method != http.MethodHead:
+		return refusal(http.StatusForbidden, "AccessDenied", "This key may only read.")
+	}
+	return nil
+}
+
+// bucket returns a bucket that the request's key may use. Only the first call queries the leader.
+func (c *call) bucket(name string) (b *buckets.Bucket, err error) {
+	switch err = c.admit(name); {
+	case err != nil:
+	case c.firstBucket == nil:
+		if b, err = c.o.Buckets.Bucket(c.ctx, name); err == nil {
+			c.firstBucket = b
+		}
+	case c.firstBucket.Name == name:
+		b = c.firstBucket
+	default:
+		b, err = c.o.Buckets.Bucket(consensus.WithStale(c.ctx), name)
+	}
+	return b, c.translate(err, name)
+}
+
+// within runs an operation on a bucket, and translates its error.
+func within[T any](ctx context.Context, name string,
+	f func(*call, *buckets.Bucket) (T, error)) (out T, err error) {
+	c := callOf(ctx)
+	b, err := c.bucket(name)
+	if err != nil {
+		return out, err
+	}
+	out, err = f(c, b)
+	return out, c.translate(err, name)
+}
+
+// do is within for an operation without a result.
+func do(ctx context.Context, name string, f func(*call, *buckets.Bucket) error) error {
+	_, err := within(ctx, name, func(c *call, b *buckets.Bucket) (any, error) { return nil, f(c, b) })
+	return err
+}
+
+// unsupported refuses requests that the library would mistake for others, or serve without the
+// encryption that they ask for.
+func (c *call) unsupported() s3err.S3Error {
+	for _, name := range []string{"X-Amz-Server-Side-Encryption", "X-Amz-Write-Offset-Bytes",
+		"X-Amz-Server-Side-Encryption-Customer-Algorithm"} {
+		if c.r.Header.Get(name) != "" {
+			return errUnsupported("The header " + name)
+		}
+	}
+	for _, name := range []string{"abac", "append", "encryption", "metadataConfiguration",
+		"metadataTable", "renameObject", "session", "torrent"} {
+		if c.fast.QueryArgs().Has(name) {
+			return errUnsupported("The parameter " + name)
+		}
+	}
+	return nil
+}
+
+// text returns the empty string for nil.
+func text(s *string) string { return backend.GetStringFromPtr(s) }
+
+// optional returns nil for the empty string.
+func optional(s string) *string { return backend.GetPtrFromString(s) }
+
+// acl returns the ACL of the request's bucket. It is zero until the library has checked the
+// signature.
+func (c *call) acl() auth.ACL {
+	acl, _ := c.fast.UserValue(string(utils.ContextKeyParsedAcl)).(auth.ACL)
+	return acl
+}

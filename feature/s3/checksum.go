@@ -1,0 +1,105 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"reflect"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3api/utils"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+// defaultChecksum is computed when a client chooses none.
+const defaultChecksum = string(types.ChecksumAlgorithmCrc64nvme)
+
+// A dozen S3 types have a field for each of ten algorithms. The next three functions take a pointer
+// to any of these types.
+
+func checksumField(of any, algorithm string) reflect.Value {
+	return reflect.ValueOf(of).Elem().FieldByName("Checksum" + algorithm)
+}
+
+func checksumsIn(in any) (all []buckets.Checksum) {
+	for _, algorithm := range types.ChecksumAlgorithm("").Values() {
+		if f := checksumField(in, string(algorithm)); f.IsValid() && !f.IsNil() {
+			all = append(all, buckets.Checksum{Algorithm: string(algorithm), Value: f.Elem().String()})
+		}
+	}
+	return all
+}
+
+func withChecksum[T any](out *T, sum buckets.Checksum) *T {
+	if f := checksumField(out, sum.Algorithm); f.IsValid() && sum.Value != "" {
+		f.Set(reflect.ValueOf(&sum.Value))
+	}
+	return out
+}
+
+func typeOf(sum buckets.Checksum) types.ChecksumType {
+	switch {
+	case sum.Algorithm == "":
+		return ""
+	case sum.Composite:
+		return types.ChecksumTypeComposite
+	}
+	return types.ChecksumTypeFullObject
+}
+
+func hashType(algorithm string) utils.HashType { return utils.HashType(strings.ToLower(algorithm)) }
+
+// summed is content with a checksum, which is verified and available at EOF.
+type summed struct {
+	io.Reader
+	algorithm string // empty: none
+	sum       func() string
+}
+
+// sent returns the content of a request with the checksum in its trailer or headers, if there is
+// one.
+func sent(in any, content io.Reader) (summed, error) {
+	if trailer, ok := content.(middlewares.ChecksumReader); ok && trailer.Algorithm() != "" {
+		return summed{content, strings.ToUpper(trailer.Algorithm()), trailer.Checksum}, nil
+	}
+	for _, want := range checksumsIn(in) {
+		r, err := utils.NewHashReader(content, want.Value, hashType(want.Algorithm))
+		return summed{r, want.Algorithm, r.Sum}, err
+	}
+	return summed{Reader: content}, nil
+}
+
+// source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
+// unless size is negative.
+func (s summed) source(algorithm string, size int64) buckets.Source {
+	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
+		if algorithm = cmp.Or(algorithm, defaultChecksum); algorithm != s.algorithm {
+			r, err := utils.NewHashReader(s.Reader, "", hashType(algorithm))
+			if err != nil {
+				return buckets.Content{}, err
+			}
+			s = summed{r, algorithm, r.Sum}
+		}
+		c, err := buckets.FromReader(s)(ctx, to)
+		if err == nil && size >= 0 && c.Size != size || errors.Is(err, io.ErrUnexpectedEOF) {
+			err = errIncomplete(io.ErrUnexpectedEOF)
+		}
+		c.Checksum = buckets.Checksum{Algorithm: algorithm, Value: s.sum()}
+		return c, err
+	}
+}
+
+// expect raises the limit of the body to maxContent, and returns its size, or -1 if it is unknown.
+func (c *call) expect(b *buckets.Bucket, declared int64) (size int64, err error) {
+	c.body.left = maxContent + maxContent/64 // with the signatures of chunks
+	if size = declared; c.r.Method == http.MethodPost || c.r.ContentLength < 0 && declared == 0 {
+		size = -1
+	}
+	return size, b.Fits(declared)
+}

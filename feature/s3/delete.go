@@ -1,0 +1,96 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"encoding/xml"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/backend"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3response"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+func deletion(key, version, match *string, modified *time.Time, size *int64) *buckets.Deletion {
+	return &buckets.Deletion{Key: text(key), Version: text(version),
+		When: func(o buckets.Object) error {
+			if match != nil && !matches(*match, o) {
+				return s3err.GetPreconditionFailedErr(s3err.ConditionIfMatch)
+			}
+			return backend.EvaluateObjectDeletePreconditions(o.ETag, o.Modified(), o.Size,
+				backend.ObjectDeletePreconditions{IfMatchLastModTime: modified, IfMatchSize: size})
+		}}
+}
+
+func deleted(d *buckets.Deletion) types.DeletedObject {
+	out := types.DeletedObject{Key: &d.Key, VersionId: optional(d.Version), DeleteMarker: new(false)}
+	if d.Result.IsMarker() {
+		out.DeleteMarker, out.DeleteMarkerVersionId = new(true), new(d.Result.Version())
+	}
+	return out
+}
+
+func (store) DeleteObject(ctx context.Context,
+	in *s3.DeleteObjectInput) (*s3.DeleteObjectOutput, error) {
+	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.DeleteObjectVersionAction); err != nil {
+		return nil, err
+	}
+	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
+		d := deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
+		err := b.Delete(c.ctx, d)
+		done := deleted(d)
+		return &s3.DeleteObjectOutput{DeleteMarker: done.DeleteMarker,
+			VersionId: cmp.Or(done.VersionId, done.DeleteMarkerVersionId)}, cmp.Or(err, d.Refused)
+	})
+}
+
+func (store) DeleteObjects(ctx context.Context,
+	in *s3.DeleteObjectsInput) (s3response.DeleteResult, error) {
+	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (out s3response.DeleteResult,
+		err error) {
+		if len(in.Delete.Objects) > maxPage {
+			return out, s3err.GetAPIError(s3err.ErrMalformedXML)
+		}
+		var all []*buckets.Deletion
+		for _, o := range in.Delete.Objects {
+			if version := text(o.VersionId); version != "" && b.Documents[docPolicy] != "" {
+				err := c.mayOnVersion(b, text(o.Key), version, auth.DeleteObjectVersionAction,
+					auth.PermissionWrite)
+				if err != nil {
+					out.Error = append(out.Error,
+						s3err.ObjectDeleteError(o.Key, o.VersionId, c.translate(err, b.Name)))
+					continue
+				}
+			}
+			all = append(all, deletion(o.Key, o.VersionId, o.ETag, o.LastModifiedTime, o.Size))
+		}
+		err = b.Delete(c.ctx, all...)
+		for _, d := range all {
+			if d.Refused == nil {
+				out.Deleted = append(out.Deleted, deleted(d))
+			} else {
+				out.Error = append(out.Error,
+					s3err.ObjectDeleteError(&d.Key, optional(d.Version), c.translate(d.Refused, b.Name)))
+			}
+		}
+		return out, err
+	})
+}
+
+// dropSuccesses removes the successes from the response to a quiet DeleteObjects.
+func (c *call) dropSuccesses() controllers.Controller {
+	var asked struct{ Quiet bool }
+	if xml.Unmarshal(c.fast.Request.Body(), &asked) != nil || !asked.Quiet {
+		return nil
+	}
+	var out s3response.DeleteResult
+	err := xml.Unmarshal(c.fast.Response.Body(), &out)
+	out.Deleted = nil
+	return replyWith(out, err)
+}

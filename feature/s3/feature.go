@@ -1,0 +1,56 @@
+package s3
+
+import (
+	"log/slog"
+
+	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// Options configure S3. All are required, except Domain.
+type Options struct {
+	Accounts *accounts.Guard
+	Sites    *sites.Sites // for buckets that are websites
+	// Listens is false on a peer without an S3 listener, which still does its duties for buckets.
+	Listens bool
+	Region  string
+	Domain  string // its subdomains are buckets
+	Logger  *slog.Logger
+}
+
+// Service is a peer's part in the cluster's buckets.
+type Service struct {
+	buckets *buckets.Store
+	handler *Handler
+}
+
+// Open returns the buckets of a peer's cluster, and their API.
+func Open(p *peer.Peer, o Options) (*Service, error) {
+	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Names: o.Sites,
+		DAG: p.Node().DAG, Owner: o.Accounts.Owner, ForReads: blocks.ForVisitor,
+		Documents: NewDocuments()})
+	if !o.Listens {
+		return &Service{buckets: store}, nil
+	}
+	handler, err := NewHandler(HandlerOptions{Buckets: store, Keys: o.Accounts, Region: o.Region,
+		Domain: o.Domain, Logger: o.Logger})
+	if err != nil {
+		return nil, err
+	}
+	return &Service{buckets: store, handler: handler}, nil
+}
+
+// Feature describes S3 to the daemon.
+func (s *Service) Feature() feature.Feature {
+	return feature.Feature{Routes: s.routes(), Duties: s.buckets.Duties()}
+}
+
+// Buckets returns the store of buckets and objects.
+func (s *Service) Buckets() *buckets.Store { return s.buckets }
+
+// Handler returns the handler for the S3 listener, or nil if there is none.
+func (s *Service) Handler() *Handler { return s.handler }

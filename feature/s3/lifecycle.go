@@ -1,0 +1,179 @@
+package s3
+
+import (
+	"cmp"
+	"encoding/xml"
+	"net/http"
+	"time"
+
+	"github.com/gofiber/fiber/v3"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3api/controllers"
+	"github.com/versity/versitygw/s3api/middlewares"
+	"github.com/versity/versitygw/s3api/utils"
+	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3response"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+// lifecycle reads, replaces or deletes the rules by which objects expire.
+func (c *call) lifecycle(ctx fiber.Ctx) (*controllers.Response, error) {
+	b, out := c.firstBucket, &controllers.Response{}
+	action := auth.PutLifecycleConfigurationAction
+	if c.r.Method == http.MethodGet {
+		action = auth.GetLifecycleConfigurationAction
+	}
+	err := auth.VerifyAccess(ctx, store{}, auth.AccessOptions{Acl: c.acl(), Acc: c.account(),
+		AclPermission: auth.PermissionFullControl, Bucket: b.Name, Actions: []auth.Action{action},
+		IsPublicRequest: utils.ContextKeyPublicBucket.IsSet(ctx)})
+	var document []byte
+	var rules []buckets.Rule
+	switch {
+	case err != nil:
+	case c.r.Method == http.MethodDelete:
+		out.MetaOpts = &controllers.MetaOptions{Status: http.StatusNoContent}
+	case c.r.Method == http.MethodPut:
+		document = ctx.BodyRaw()
+		if err = middlewares.VerifyChecksums(false, true, false)(ctx); err == nil {
+			rules, err = parseRules(document)
+		}
+	case b.Documents[docLifecycle] == "":
+		err = refusal(http.StatusNotFound, "NoSuchLifecycleConfiguration", "The bucket has no rules.")
+	default:
+		out.Data = []byte(b.Documents[docLifecycle])
+		return out, nil
+	}
+	if err == nil {
+		err = b.Change(c.ctx, func(s *buckets.Settings) error {
+			s.Rules, s.Documents[docLifecycle] = rules, string(document)
+			return nil
+		})
+	}
+	if err == nil {
+		err = b.ExpireSoon(c.ctx)
+	}
+	return out, c.translate(err, b.Name)
+}
+
+// checkLifecycle refuses unsupported elements. Ignoring one might delete too much.
+func checkLifecycle(document []byte) error {
+	const limits = "Prefix Tag* ObjectSizeGreaterThan ObjectSizeLessThan"
+	return schema{
+		"": "Rule*",
+		"Rule": "ID Status Prefix Filter Expiration NoncurrentVersionExpiration " +
+			"AbortIncompleteMultipartUpload",
+		"Filter":                         limits + " And",
+		"And":                            limits,
+		"Tag":                            "Key Value",
+		"Expiration":                     "Days Date ExpiredObjectDeleteMarker",
+		"NoncurrentVersionExpiration":    "NoncurrentDays NewerNoncurrentVersions",
+		"AbortIncompleteMultipartUpload": "DaysAfterInitiation",
+	}.check(document)
+}
+
+type filter struct {
+	Prefix                                    string
+	Tag                                       []s3response.Tag
+	ObjectSizeGreaterThan, ObjectSizeLessThan *int64
+	And                                       *filter
+}
+
+type lifecycleRule struct {
+	ID, Status, Prefix string
+	Filter             filter
+	Expiration         struct {
+		Days                      *int
+		Date                      time.Time
+		ExpiredObjectDeleteMarker bool
+	}
+	NoncurrentVersionExpiration    struct{ NoncurrentDays, NewerNoncurrentVersions *int }
+	AbortIncompleteMultipartUpload struct{ DaysAfterInitiation *int }
+}
+
+// parseRules returns the enabled rules of a document.
+func parseRules(document []byte) (rules []buckets.Rule, err error) {
+	if err := checkLifecycle(document); err != nil {
+		return nil, err
+	}
+	var all struct{ Rule []lifecycleRule }
+	if xml.Unmarshal(document, &all) != nil || len(all.Rule) == 0 {
+		return nil, s3err.GetAPIError(s3err.ErrMalformedXML)
+	}
+	named := make(map[string]bool)
+	for _, given := range all.Rule {
+		rule, err := given.parse()
+		switch {
+		case err != nil:
+			return nil, err
+		case len(given.ID) > 255 || named[given.ID]:
+			return nil, given.invalid("an ID of its own, with at most 255 bytes")
+		case given.Status == "Enabled":
+			rules = append(rules, rule)
+		case given.Status != "Disabled":
+			return nil, s3err.GetAPIError(s3err.ErrMalformedXML)
+		}
+		named[given.ID] = given.ID != ""
+	}
+	return rules, nil
+}
+
+func (l lifecycleRule) invalid(need string) error {
+	return refusal(http.StatusBadRequest, "InvalidArgument", "The rule %q needs %s.", l.ID, need)
+}
+
+func (l lifecycleRule) parse() (r buckets.Rule, err error) {
+	number := func(n *int) int {
+		if n == nil {
+			return 0
+		}
+		if *n < 1 || *n > 1e6 {
+			err = l.invalid("days and versions from 1 to 1000000")
+		}
+		return *n
+	}
+	r = buckets.Rule{
+		ID: l.ID, Prefix: l.Prefix, Tags: make(map[string]string), Days: number(l.Expiration.Days),
+		Date: l.Expiration.Date.UTC(), Markers: l.Expiration.ExpiredObjectDeleteMarker,
+		EarlierDays: number(l.NoncurrentVersionExpiration.NoncurrentDays),
+		EarlierKept: number(l.NoncurrentVersionExpiration.NewerNoncurrentVersions),
+		UploadDays:  number(l.AbortIncompleteMultipartUpload.DaysAfterInitiation),
+	}
+	for f := &l.Filter; f != nil; f = f.And {
+		if !f.narrow(&r) {
+			return r, l.invalid("one prefix, one limit of each kind, and tags with different keys")
+		}
+	}
+	switch {
+	case r.EarlierKept != 0 && r.EarlierDays == 0:
+		return r, l.invalid("NoncurrentDays beside NewerNoncurrentVersions")
+	case r.UploadDays != 0 && (len(r.Tags) > 0 || r.Above != nil || r.Below != nil):
+		return r, l.invalid("a filter without tags and sizes to abort uploads")
+	case r.Markers && len(r.Tags) > 0:
+		return r, l.invalid("a filter without tags to expire delete markers")
+	case !r.Date.Truncate(24*time.Hour).Equal(r.Date) || r.Days != 0 && !r.Date.IsZero():
+		return r, l.invalid("either days or a date at midnight UTC")
+	case r.Days+r.EarlierDays+r.UploadDays == 0 && r.Date.IsZero() && !r.Markers:
+		return r, l.invalid("an action")
+	}
+	return r, err
+}
+
+// narrow adds a filter to a rule. It returns false if that would replace a part of the rule.
+func (f filter) narrow(r *buckets.Rule) bool {
+	if f.Prefix != "" && r.Prefix != "" && f.Prefix != r.Prefix ||
+		f.ObjectSizeGreaterThan != nil && r.Above != nil ||
+		f.ObjectSizeLessThan != nil && r.Below != nil {
+		return false
+	}
+	r.Prefix = cmp.Or(f.Prefix, r.Prefix)
+	r.Above = cmp.Or(f.ObjectSizeGreaterThan, r.Above)
+	r.Below = cmp.Or(f.ObjectSizeLessThan, r.Below)
+	for _, tag := range f.Tag {
+		if _, repeated := r.Tags[tag.Key]; repeated {
+			return false
+		}
+		r.Tags[tag.Key] = tag.Value
+	}
+	return true
+}

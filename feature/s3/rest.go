@@ -1,0 +1,80 @@
+package s3
+
+import (
+	"net/http"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/rest"
+)
+
+// maxRequestBytes is the limit of the body of POST /buckets/NAME/give.
+const maxRequestBytes = 64 << 10
+
+// routes returns the routes in the REST API.
+func (s *Service) routes() []access.Route {
+	read := access.Row{Needs: access.Read, On: "one's own buckets"}
+	write := access.Row{Needs: access.Add | access.Pin, On: "one's own buckets"}
+	give := access.Row{Needs: access.Admin, On: "buckets"}
+	return []access.Route{
+		{Pattern: "GET /buckets", Row: read, Handle: rest.Returns(s.listBuckets)},
+		{Pattern: "GET /buckets/{name}", Row: read, Handle: rest.WithParam(s.bucketParam, countBucket)},
+		{Pattern: "POST /buckets/{name}/snapshot", Row: write,
+			Handle: rest.WithParam(s.bucketParam, snapshotBucket)},
+		{Pattern: "POST /buckets/{name}/give", Row: give,
+			Handle: rest.WithParam(s.bucketParam, giveBucket)},
+	}
+}
+
+func (s *Service) listBuckets(r *http.Request) (any, error) {
+	all, err := s.buckets.List(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	list := make([]wire.Bucket, len(all))
+	for i, b := range all {
+		list[i] = b.Shown()
+	}
+	return list, nil
+}
+
+// bucketParam returns the bucket of a request, if it is one of the caller's.
+func (s *Service) bucketParam(r *http.Request) (*buckets.Bucket, error) {
+	return s.buckets.OwnBucket(r.Context(), r.PathValue("name"))
+}
+
+func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
+	may, err := b.Permission(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := may(buckets.Act{Action: buckets.ListBucket}); err != nil {
+		return nil, err
+	}
+	objects, bytes, err := b.Count(r.Context())
+	shown := b.Shown()
+	shown.Objects, shown.Bytes = &objects, &bytes
+	return shown, err
+}
+
+func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
+	may, err := b.Permission(r)
+	if err != nil {
+		return nil, err
+	}
+	root, err := b.Snapshot(r.Context(), may)
+	shown := b.Shown()
+	shown.Cid = root.String()
+	return shown, err
+}
+
+func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
+	var body wire.BucketRequest
+	err := fault.ReadJSON(r, maxRequestBytes, &body)
+	if err == nil {
+		err = b.Give(r.Context(), body.Account)
+	}
+	return b.Shown(), err
+}

@@ -1,0 +1,69 @@
+package sites
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/shared/denylist"
+)
+
+// deny keeps the cluster's denylist in sync with the denied versions. The rule of a version that is
+// no longer kept stays.
+//
+// It needs an administrator, because any account can make any CID a version.
+func (p *Sites) deny(ctx context.Context, s *step) (err error) {
+	who := consensus.OwnerOf(ctx)
+	for i, v := range s.after.Versions {
+		denied := denies(s.after, v)
+		if denied == denies(s.before.Name, v) || slices.IndexFunc(s.after.Versions, sameContent(v)) < i {
+			continue
+		}
+		var more []pinset.Op
+		switch {
+		case who.Confined:
+			return forbidden("only an administrator can deny the content of %s under its CID, or "+
+				"allow it again", s.of.Label)
+		case denied:
+			more, err = denylist.TakeDown(ctx, p.o.State, wire.DenyRule{Rule: v.Target(), At: p.now(),
+				By: cmp.Or(who.Name, consensus.ByCluster)})
+		default:
+			more, err = p.allow(ctx, s.after.IPNS, v)
+		}
+		if err != nil {
+			return err
+		}
+		s.add(more...)
+	}
+	return nil
+}
+
+// allow removes the rule for a version of a name, unless another name denies the same content.
+func (p *Sites) allow(ctx context.Context, id string, v wire.Version) ([]pinset.Op, error) {
+	all, err := p.names.All(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("check whether another name denies %s: %w", v.Target(), err)
+	}
+	for _, other := range all {
+		if other.ID != id && denies(other.Value, v) {
+			return nil, nil
+		}
+	}
+	return denylist.Reinstate(ctx, p.o.State, v.Target())
+}
+
+// sameContent selects the versions with the content of v.
+func sameContent(v wire.Version) func(wire.Version) bool {
+	key := denylist.Key(v.Target())
+	return func(other wire.Version) bool { return denylist.Key(other.Target()) == key }
+}
+
+// denies reports whether a name has taken down the content of v.
+func denies(n wire.Name, v wire.Version) bool {
+	return slices.ContainsFunc(n.Versions,
+		func(o wire.Version) bool { return o.Denied && sameContent(v)(o) })
+}

@@ -1,0 +1,11 @@
+// Package sites keeps the names under which people share files and folders. A name leads to its
+// current version, keeps earlier ones, and has any number of addresses.
+//
+// Promise: each change is atomic across the cluster. It sets the versions, their pins, the
+// addresses and the IPNS record together or not at all. A publisher cannot replace a current
+// version without having seen it. The kept versions are pinned for the account that owns the name.
+//
+// Not promised: that other networks forget content that was taken down.
+//
+// Start reading at [Sites.Change], then commit.go. Package ipns resolves the addresses.
+package sites

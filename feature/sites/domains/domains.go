@@ -1,0 +1,209 @@
+// Package domains knows the host names of the gateway, and checks the custom domains of published
+// names: whether they lead to the cluster, and why not.
+//
+// Promise: a check connects only to the resolver, to the gateway, and to addresses that
+// Options.Dials allows. Not promised: that every visitor's resolver agrees with this peer's.
+//
+// Start reading at [Domains.Check].
+package domains
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/internal/reach"
+)
+
+// Settings describe how visitors reach the gateway.
+type Settings struct {
+	Gateway string // its URL
+	// Hosts returns its other host names, which may begin with "*.". It may be nil.
+	Hosts    func() []string
+	Sites    string // domain whose subdomains are labels; empty: there is none
+	Resolver string // host:port; empty: the system's
+	// HTTPPort and HTTPSPort are the ports that visitors use, if the gateway itself serves HTTPS.
+	HTTPPort, HTTPSPort string
+}
+
+// Certificates are the certificates of an HTTPS gateway, see certs.Certs.
+type Certificates interface {
+	Has(ctx context.Context, host string) bool
+	Order(ctx context.Context, host string) error
+	Issuers(ctx context.Context) ([]string, error)
+}
+
+// Options configure Domains.
+type Options struct {
+	Settings
+	NameAt func(ctx context.Context, host string) (wire.Name, bool, error)
+	Certs  Certificates // nil: a balancer terminates TLS, or there is none
+	Dials  reach.Rule
+}
+
+// Domains are the host names of a cluster. Any goroutine may use them.
+type Domains struct {
+	o       Options
+	gateway url.URL
+	dnsPort string // of the name servers of zones
+}
+
+// New returns the host names for valid settings.
+func New(o Options) *Domains {
+	d := &Domains{o: o, dnsPort: "53"}
+	if u, err := url.Parse(strings.ToLower(o.Gateway)); err == nil {
+		d.gateway = *u
+	}
+	return d
+}
+
+// Gateway returns the URL of the gateway.
+func (d *Domains) Gateway() string { return d.o.Gateway }
+
+// HostOf returns the host name of a label, if labels have one.
+func (d *Domains) HostOf(label string) string {
+	if d.o.Sites == "" || label == "" {
+		return ""
+	}
+	return label + "." + d.o.Sites
+}
+
+// URL returns the address of a host that leads to the gateway. It is empty for no host.
+func (d *Domains) URL(host string) string {
+	switch {
+	case host == "":
+		return ""
+	case d.o.Certs != nil:
+		return origin("https", host, d.o.HTTPSPort) + "/"
+	}
+	return origin(d.gateway.Scheme, host, d.gateway.Port()) + "/"
+}
+
+func origin(scheme, host, port string) string {
+	if port != "" {
+		host = net.JoinHostPort(host, port)
+	}
+	return scheme + "://" + host
+}
+
+// WWWCounterpart returns a host name with www if it has none, and without it otherwise.
+func WWWCounterpart(host string) string {
+	if bare, ok := strings.CutPrefix(host, "www."); ok {
+		return bare
+	}
+	return "www." + host
+}
+
+// own returns the host names of the gateway itself.
+func (d *Domains) own() []string {
+	if d.o.Hosts == nil {
+		return []string{d.gateway.Hostname()}
+	}
+	return append(d.o.Hosts(), d.gateway.Hostname())
+}
+
+// Serves reports whether a domain belongs to the gateway or a name, or is its www counterpart.
+func (d *Domains) Serves(ctx context.Context, host string) (bool, error) {
+	if valid, ok := parse.Host(host); !ok || valid != host {
+		return false, nil
+	}
+	if slices.Contains(d.own(), host) {
+		return true, nil
+	}
+	if _, ok, err := d.o.NameAt(ctx, host); ok || err != nil {
+		return ok, err
+	}
+	n, _, err := d.o.NameAt(ctx, WWWCounterpart(host))
+	if err != nil {
+		return false, err
+	}
+	return slices.Contains(n.Hosts, WWWCounterpart(host)), nil
+}
+
+func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
+
+// Admit returns an error if the owner of ctx may not assign host to the given IPNS name. A name
+// must not capture the visitors of the gateway, of other names, or of a DNSLink website. The error
+// has the status 503 if DNS fails, and none otherwise.
+func (d *Domains) Admit(ctx context.Context, host, name string) error {
+	if within(host, d.o.Sites) {
+		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
+	}
+	confined := consensus.OwnerOf(ctx).Confined
+	for _, own := range append(d.own(), "localhost") {
+		below, star := strings.CutPrefix(own, "*.")
+		listed := host == own || star && within(host, below)
+		if host == d.gateway.Hostname() || within(host, "ipfs."+own) || within(host, "ipns."+own) ||
+			confined && listed {
+			return fmt.Errorf("%s is a host name of the gateway itself; choose another one", host)
+		}
+	}
+	if !confined {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	defer cancel()
+	if err := d.checkDNSLink(ctx, host, name); err != nil {
+		return err
+	}
+	if twin := WWWCounterpart(host); strings.Contains(twin, ".") { // it would redirect to host
+		return d.checkDNSLink(ctx, twin, name)
+	}
+	return nil
+}
+
+// checkDNSLink returns an error unless a host certainly has no DNSLink record for other content.
+func (d *Domains) checkDNSLink(ctx context.Context, host, name string) error {
+	links, err := d.query(ctx, "", "_dnslink."+host, dns.TypeTXT)
+	if err != nil {
+		return httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot tell whether %s has "+
+			"another website: %w; try again later, or ask an administrator", host, err))
+	}
+	for _, txt := range only[*dns.TXT](links) {
+		to, ok := strings.CutPrefix(strings.Join(txt.Txt, ""), "dnslink=")
+		if ok && strings.TrimSuffix(to, "/") != "/ipns/"+name {
+			return fmt.Errorf("%s has a DNSLink record for other content; remove the record, or ask an "+
+				"administrator", host)
+		}
+	}
+	return nil
+}
+
+// probePath serves the IPNS name published at a host, which lets a check recognize the cluster.
+const probePath = "/.well-known/underlay-name"
+
+// Wrap responds to domain check probes. It redirects visitors of a name to HTTPS once the host has
+// a certificate.
+func (d *Domains) Wrap(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		plain := d.o.Certs != nil && r.TLS == nil && r.Header.Get("X-Forwarded-Proto") != "https"
+		if r.URL.Path != probePath && !plain {
+			next.ServeHTTP(w, r)
+			return
+		}
+		host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
+		switch n, ok, err := d.o.NameAt(r.Context(), host); {
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		case ok && r.URL.Path == probePath:
+			w.Header().Set("Cache-Control", "no-store")
+			_, _ = io.WriteString(w, n.IPNS) // the client is gone if this fails
+		case ok && plain && d.o.Certs.Has(r.Context(), host):
+			http.Redirect(w, r, origin("https", host, d.o.HTTPSPort)+r.URL.RequestURI(),
+				http.StatusPermanentRedirect)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}

@@ -1,0 +1,106 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/feature/sites/domains"
+)
+
+// batch bounds the values that one run of a duty deletes.
+const batch = 500
+
+// Duties returns the leader's work for names.
+func (p *Sites) Duties() []duty.Duty {
+	duties := []duty.Duty{{Name: "end old versions of names", Every: time.Minute, Do: p.tidy}}
+	if p.o.Purge != nil {
+		duties = append(duties, duty.Duty{Name: "purge the CDN of changed names",
+			Every: 100 * time.Millisecond, Space: space.Purge, Do: p.purge})
+	}
+	return duties
+}
+
+// tidy removes old versions, old history, and plain names without a key.
+func (p *Sites) tidy(ctx context.Context) (more bool, err error) {
+	all, err := p.all(ctx)
+	if err != nil {
+		return false, err
+	}
+	var ops []pinset.Op
+	var failed error
+	for _, n := range all {
+		left := n.Name
+		switch trim(&left, p.now()); {
+		case !n.exists() && n.stored.Revision != 0:
+			ops = append(ops, p.names.Delete(n.stored))
+		case len(left.Versions) < len(n.Versions),
+			n.stored.Revision != 0 && n.Current() != n.stored.Value.Current():
+			_, err := p.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account,
+				edit: func(context.Context, *wire.Name) error { return nil }})
+			failed = errors.Join(failed, err)
+		}
+	}
+	history, err := p.o.State.Values(consensus.WithStale(ctx), p.history.Prefix)
+	for _, v := range history[min(len(history), keptChanges):] {
+		ops = append(ops, pinset.DelValueOp(v.Key))
+	}
+	for some := range slices.Chunk(ops, batch) {
+		_, err := p.o.State.Commit(ctx, some...)
+		failed = errors.Join(failed, err)
+	}
+	return false, errors.Join(failed, err)
+}
+
+// purge lists the content that a CDN must drop after a change.
+type purge struct {
+	Paths []string `json:"paths"`
+	Hosts []string `json:"hosts"`
+}
+
+func (p *Sites) purgeOf(s *step) purge {
+	out := purge{Paths: []string{"/ipns/" + s.after.IPNS, "/ipns/" + s.of.key.Name.Peer().String()}}
+	for _, address := range unique(append(addressesOf(s.before.Name), addressesOf(s.after)...)) {
+		out.Paths = append(out.Paths, "/ipns/"+address)
+		if strings.Contains(address, ".") {
+			out.Hosts = append(out.Hosts, address, domains.WWWCounterpart(address))
+		} else if host := p.o.Domains.HostOf(address); host != "" {
+			out.Paths, out.Hosts = append(out.Paths, "/ipns/"+host), append(out.Hosts, host)
+		}
+	}
+	return out
+}
+
+// purge sends the pending purges to the CDN. It need not wait for the other peers, because each
+// asks the leader before it resolves a name.
+func (p *Sites) purge(ctx context.Context) (more bool, err error) {
+	open, err := p.purges.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		p.o.Logger.Error("a purge is unreadable; the CDN may still serve an earlier version",
+			"error", u.Err)
+	})
+	if err != nil || len(open) == 0 {
+		return false, err
+	}
+	var paths, hosts []string
+	var done []pinset.Op
+	for _, r := range open[:min(len(open), batch)] {
+		paths, hosts = append(paths, r.Value.Paths...), append(hosts, r.Value.Hosts...)
+		done = append(done, p.purges.Delete(r))
+	}
+	if err := p.o.Purge(ctx, unique(paths), unique(hosts)); err != nil {
+		return true, fmt.Errorf("the CDN may still serve earlier versions: %w", err)
+	}
+	_, err = p.o.State.Commit(ctx, done...)
+	return len(open) > batch, err
+}
+
+func unique(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }

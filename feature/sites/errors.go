@@ -1,0 +1,43 @@
+package sites
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+func notFound(address string) error {
+	return httperr.With(http.StatusNotFound, fmt.Errorf("there is no published name %q", address))
+}
+
+func invalid(format string, args ...any) error {
+	return httperr.With(http.StatusBadRequest, fmt.Errorf(format, args...))
+}
+
+func forbidden(format string, args ...any) error {
+	return httperr.With(http.StatusForbidden, fmt.Errorf(format, args...))
+}
+
+func conflict(format string, args ...any) error {
+	return httperr.With(http.StatusConflict, fmt.Errorf(format, args...))
+}
+
+func taken(address string) error { return conflict("%s is taken; choose another one", address) }
+
+// operator is the name of the unnamed account in messages.
+const operator = "the cluster's operator"
+
+// changed returns the error for a publisher that lost to a concurrent change.
+func changed(n wire.Name) error {
+	now := n.Current()
+	if now.At.IsZero() {
+		return conflict("%s now leads to %s; look at it, then try again", n.Label,
+			cmp.Or(now.Target(), wire.OverNothing))
+	}
+	return conflict("%s was changed by %s at %s and now leads to %s; look at that version, then try "+
+		"again", n.Label, cmp.Or(now.By, operator), now.At.Format(time.RFC3339), now.Target())
+}

@@ -1,0 +1,64 @@
+package sites
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/feature/sites/certs"
+	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/peer"
+)
+
+// Options configure published names, their domains and their certificates.
+type Options struct {
+	// Account returns the account with a name or ID, with its quota.
+	// The error has status 400 if there is none.
+	Account func(ctx context.Context, s records.State, name string) (consensus.Owner, error)
+	// Purge removes content paths and whole hosts from a CDN; nil: there is none.
+	Purge  func(ctx context.Context, paths, hosts []string) error
+	Hosts  domains.Settings
+	HTTPS  *certs.Settings // nil: the gateway serves no HTTPS
+	Logger *slog.Logger
+}
+
+// Open returns the published names of a peer's cluster. From then on, publishing with the key of
+// such a name adds a version to it.
+func Open(p *peer.Peer, o Options) (*Sites, error) {
+	hosts := domains.Options{Settings: o.Hosts, NameAt: p.IPNS().At, Dials: p.Options().Dials}
+	var issued *certs.Certs
+	if o.HTTPS != nil {
+		issued = certs.Open(certs.Options{Settings: *o.HTTPS, State: p.Replicated(),
+			Sealer: p.Secrets(), Serves: domains.New(hosts).Serves, Now: p.Now, Logger: o.Logger})
+		hosts.Certs = issued
+	}
+	s := newSites(parts{Options: o, State: p.Replicated(), Names: p.IPNS(), Keys: p.SharedKeys(),
+		Domains: domains.New(hosts), Certs: issued, Pins: p.Pinset(), DAG: p.Node().DAG, Now: p.Now})
+	p.UseNames(s)
+	return s, nil
+}
+
+// Feature describes the published names to the daemon.
+func (p *Sites) Feature() feature.Feature {
+	f := feature.Feature{Routes: p.routes(), Duties: p.Duties()}
+	if p.o.Certs != nil {
+		f.Duties = append(f.Duties, p.o.Certs.Duties()...)
+		f.Close = p.o.Certs.Close
+	}
+	return f
+}
+
+// TLS returns the configuration of the gateway's HTTPS listener. It needs Options.HTTPS.
+func (p *Sites) TLS() *tls.Config { return p.o.Certs.TLS() }
+
+// FailedRenewals returns the gateway's certificates whose renewal has failed or is overdue.
+func (p *Sites) FailedRenewals(ctx context.Context) ([]wire.Certificate, error) {
+	if p.o.Certs == nil {
+		return nil, nil
+	}
+	return p.o.Certs.FailedRenewals(ctx)
+}

@@ -1,0 +1,102 @@
+package sites
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+)
+
+// keptChanges is the length of the history of all names together.
+const keptChanges = 10_000
+
+// History returns the last changes of the name at an address, latest first. Without an address it
+// covers all names that the owner of ctx may see.
+func (p *Sites) History(ctx context.Context, address string,
+	limit int) ([]wire.NameChange, error) {
+	var only wire.Name
+	var err error
+	if address != "" {
+		if only, err = p.Get(ctx, address); err != nil {
+			return nil, err
+		}
+	}
+	values, err := p.o.State.Values(ctx, p.history.Prefix)
+	if err != nil {
+		return nil, fmt.Errorf("read the history of names: %w", err)
+	}
+	who, changes := consensus.OwnerOf(ctx), []wire.NameChange{}
+	for _, v := range values {
+		if len(changes) >= limit || !strings.HasSuffix(v.Key, only.IPNS) {
+			continue
+		}
+		c, err := p.history.Codec.Decode(v.Data)
+		if err == nil && (address != "" || who.May(consensus.See, consensus.AKey, c.Account)) {
+			changes = append(changes, c)
+		}
+	}
+	return changes, nil
+}
+
+// logChange stores the history entry and the pending CDN purge.
+func (p *Sites) logChange(ctx context.Context, s *step) error {
+	if s.unchanged() {
+		return nil
+	}
+	// IDs sort latest first, and end with the name.
+	id := fmt.Sprintf("%016x-%s", math.MaxInt64-p.o.Now().UnixNano(), s.after.IPNS)
+	if c := s.describe(); c.Did != "" {
+		c.At, c.By = p.now(), consensus.OwnerOf(ctx).Name
+		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
+		s.add(p.history.Put(id, c))
+	}
+	if p.o.Purge != nil {
+		s.add(p.purges.Put(id, p.purgeOf(s)))
+	}
+	return nil
+}
+
+// describe names the main effect of a step. The expiry of old versions does not count.
+func (s *step) describe() wire.NameChange {
+	was, is := s.before.Name, s.after
+	c := wire.NameChange{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
+	from, to := was.Current(), is.Current()
+	switch {
+	case len(is.Versions) == 0:
+		c.Did = wire.DidRemove
+	case is.Gone != nil && (was.Gone == nil || s.request.Content):
+		c.Did, c.Undo = wire.DidTakeDown, &wire.NameRequest{Gone: new(false)}
+	case s.request.Preview:
+		c.Did, c.Cid = wire.DidPreview, s.request.Cid
+	case from.Target() != to.Target() && (from.Target() == "" || was.Gone != nil):
+		c.Did, c.Cid, c.Undo = wire.DidPublish, to.Cid, &wire.NameRequest{Gone: new(true), Over: to.Cid}
+	case from.Target() != to.Target():
+		if c.Did, c.Cid = wire.DidReplace, to.Cid; s.request.Return != "" &&
+			!slices.ContainsFunc(was.Versions, func(v wire.Version) bool {
+				return v.Preview && v.Cid == to.Cid
+			}) {
+			c.Did = wire.DidReturn
+		}
+		c.Undo = &wire.NameRequest{Return: cmp.Or(from.Path, from.Cid), Over: to.Cid}
+	case was.Gone != nil && is.Gone == nil:
+		c.Did, c.Undo = wire.DidRestore, &wire.NameRequest{Gone: new(true), Content: from.Denied}
+	case was.Account != is.Account:
+		c.Did = wire.DidHandOver
+		c.Undo = &wire.NameRequest{Account: cmp.Or(was.Account, consensus.ByCluster)}
+	case s.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
+		c.Did, c.Was, c.Undo = wire.DidRename, was.Called(), &wire.NameRequest{Title: was.Called()}
+		if !was.Plain {
+			c.Undo.Label = was.Label
+		}
+	case !slices.Equal(was.Hosts, is.Hosts):
+		c.Did, c.Undo = wire.DidSet, &wire.NameRequest{Hosts: new(append([]string{}, was.Hosts...))}
+	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
+		c.Did = wire.DidSet // no undo: expired versions cannot be restored
+	}
+	return c
+}

@@ -1,0 +1,83 @@
+package sites
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/gateway/website"
+)
+
+const (
+	// inspectLimit bounds the wait for blocks that this peer lacks.
+	inspectLimit = 3 * time.Second
+	// maxWarnings bounds the warnings for each file.
+	maxWarnings = 20
+)
+
+// pinned reports whether some account has pinned a version, or it points to another name.
+func (p *Sites) pinned(ctx context.Context, v wire.Version) (bool, error) {
+	c, err := api.DecodeCid(v.Cid)
+	if err != nil {
+		return true, nil
+	}
+	return p.o.State.Local().Has(ctx, c)
+}
+
+// checkAvailable refuses a version that is neither pinned nor still stored.
+func (p *Sites) checkAvailable(ctx context.Context, v wire.Version) error {
+	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	defer cancel()
+	pinned, err := p.pinned(ctx, v)
+	if err != nil || pinned || p.root(ctx, v) != nil {
+		return err
+	}
+	return conflict("the cluster no longer has %s; add that version again", v.Cid)
+}
+
+// root returns the first block of a version, or nil.
+func (p *Sites) root(ctx context.Context, v wire.Version) ipld.Node {
+	if c, err := cid.Decode(v.Cid); err == nil {
+		if node, err := p.o.DAG.Get(ctx, c); err == nil {
+			return node
+		}
+	}
+	return nil
+}
+
+// inspect returns the mistakes in the rule files of a website. Other content has none.
+func (p *Sites) inspect(ctx context.Context, v wire.Version) (warnings []wire.Warning) {
+	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	defer cancel()
+	folder, err := unixfs.NewDirectoryFromNode(p.o.DAG, p.root(ctx, v))
+	if err != nil || v.Path != "" {
+		return nil
+	}
+	for _, file := range []string{website.RedirectsFile, website.HeadersFile} {
+		node, err := folder.Find(ctx, file)
+		if err != nil {
+			continue
+		}
+		var text []byte
+		reader, err := unixfs.NewDagReader(ctx, node, p.o.DAG)
+		if err == nil {
+			text, err = io.ReadAll(io.LimitReader(reader, website.MaxSize+1))
+		}
+		mistakes := website.Check(file, text)
+		if err != nil {
+			mistakes = []website.Mistake{{Reason: "cannot be read: " + err.Error()}}
+		}
+		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
+			warnings = append(warnings, wire.Warning{File: file, Line: m.Line,
+				Text: fmt.Sprintf("%.200s", m.Reason)})
+		}
+	}
+	return warnings
+}

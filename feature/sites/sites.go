@@ -1,0 +1,49 @@
+package sites
+
+import (
+	"time"
+
+	ipld "github.com/ipfs/go-ipld-format"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/feature/sites/certs"
+	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/shared/ipns"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// parts are the parts of a peer that the names use.
+type parts struct {
+	Options
+	State   *consensus.Consensus
+	Names   *ipns.Service
+	Keys    *keys.Keys
+	Domains *domains.Domains
+	Certs   *certs.Certs // nil without HTTPS
+	Pins    *pins.Pinset
+	DAG     ipld.DAGService  // of this peer's node
+	Now     func() time.Time // by the clocks of all members
+}
+
+// Sites has the published names of a cluster. Its methods act for the owner of their context, and
+// may be called from any goroutine. They find a name by an address: a label, a custom domain or an
+// IPNS name.
+type Sites struct {
+	o         parts
+	names     records.Table[wire.Name]
+	addresses records.Table[ipns.Address]
+	history   records.Table[wire.NameChange]
+	purges    records.Table[purge]
+}
+
+func newSites(o parts) *Sites {
+	return &Sites{o: o, names: keys.Published(o.State), addresses: ipns.Addresses(o.State),
+		history: records.NewTable[wire.NameChange](o.State, space.NameLog+"/"),
+		purges:  records.NewTable[purge](o.State, space.Purge+"/")}
+}
+
+func (p *Sites) now() time.Time { return p.o.Now().UTC().Truncate(time.Millisecond) }

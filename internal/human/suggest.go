@@ -1,0 +1,62 @@
+package human
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file guesses the correct form of a misspelled name.
+
+// Closest returns the candidate that is most similar to name, or "" if none is similar.
+func Closest(name string, candidates []string) string {
+	best, bestDistance := "", len(name)/3+1
+	for _, c := range candidates {
+		d := distance(plain(name), plain(c))
+		if d < bestDistance || (best == "" && d == bestDistance) {
+			best, bestDistance = c, d
+		}
+	}
+	return best
+}
+
+// Misspelled returns the candidate that name is certainly a misspelling of. The two differ only in
+// separators or case, or, in a longer name, by one letter. It returns "" if name is itself a
+// candidate.
+func Misspelled(name string, candidates []string) string {
+	if slices.Contains(candidates, name) {
+		return ""
+	}
+	found := ""
+	for _, c := range candidates {
+		if d := distance(plain(name), plain(c)); d == 0 || d == 1 && len(c) > 5 {
+			found = c
+		}
+	}
+	return found
+}
+
+// plain removes separators and converts to lower case.
+func plain(name string) string {
+	return strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(name))
+}
+
+// distance returns the number of bytes to insert, delete or change to get from a to b.
+func distance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			cost := diagonal
+			if a[i] != b[j] {
+				cost++
+			}
+			diagonal = row[j+1]
+			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}

@@ -1,0 +1,48 @@
+package logging
+
+import (
+	"log/slog"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// This file logs repeated failures without flooding the log. It logs a failure once, and again when
+// its cause changes or a minute has passed.
+
+// interval is the interval at which the same cause is logged.
+const interval = time.Minute
+
+// Throttle tracks one operation that may fail. Only one goroutine at a time may use it.
+type Throttle struct {
+	Logger *slog.Logger
+	Fails  string // message when it fails
+	Works  string // message when it works again
+
+	cause  string // cause of the last failure; empty: it works
+	logged time.Time
+}
+
+// Note records the outcome of an attempt. Causes that differ only in digits, such as the port of a
+// DNS request, count as the same.
+func (c *Throttle) Note(err error) {
+	if err == nil {
+		if c.cause != "" {
+			c.Logger.Info(c.Works)
+		}
+		c.cause = ""
+		return
+	}
+	cause := strings.Map(withoutDigits, err.Error())
+	if cause != c.cause || time.Since(c.logged) >= interval {
+		c.Logger.Warn(c.Fails, "error", err)
+		c.cause, c.logged = cause, time.Now()
+	}
+}
+
+func withoutDigits(r rune) rune {
+	if unicode.IsDigit(r) {
+		return -1
+	}
+	return r
+}

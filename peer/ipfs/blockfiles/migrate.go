@@ -1,0 +1,209 @@
+package blockfiles
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ipfs/boxo/datastore/dshelp"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
+	"github.com/multiformats/go-multihash"
+	"golang.org/x/time/rate"
+
+	"github.com/underlay/underlay/peer/ipfs/packs"
+)
+
+// movePace bounds the bytes per second that move into packs.
+const movePace = 64 << 20
+
+// Migration holds blocks in pre-pack formats until all have been migrated. A nil *Mover has none.
+type Migration struct {
+	from  *store
+	to    *packs.Store
+	log   *slog.Logger
+	stop  context.CancelFunc
+	moved sync.WaitGroup
+
+	// moving is held while one block moves or is deleted, so that no deleted block is resurrected.
+	moving sync.Mutex
+
+	empty atomic.Bool // all blocks have moved
+}
+
+// Migrate opens the blocks of earlier formats in a repository, and starts to move them.
+func Migrate(repo string, to *packs.Store, logger *slog.Logger) (*Migration, error) {
+	if exists, err := Exists(repo); !exists || err != nil {
+		return nil, err
+	}
+	from, err := open(repo)
+	if err != nil {
+		return nil, fmt.Errorf("open blocks of an earlier format: %w", err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Migration{from: from, to: to, log: logger, stop: stop}
+	s.moved.Go(func() {
+		if err := s.migrate(ctx); err != nil && ctx.Err() == nil {
+			s.log.Error("blocks of an earlier format stay where they are until the next start", "error", err)
+		}
+	})
+	return s, nil
+}
+
+// Close stops the move. It resumes at the next start.
+func (s *Migration) Close() error {
+	if s == nil {
+		return nil
+	}
+	s.stop()
+	s.moved.Wait()
+	return s.from.Close()
+}
+
+// Any reports whether blocks are left.
+func (s *Migration) Any() bool { return s != nil && !s.empty.Load() }
+
+// Get returns a block after checking its hash, because the earlier formats have no checksums.
+func (s *Migration) Get(hash multihash.Multihash) ([]byte, error) {
+	data, err := s.from.Get(context.Background(), dshelp.MultihashToDsKey(hash))
+	if err != nil {
+		return nil, err
+	}
+	return data, Check(hash, data)
+}
+
+// Size returns the size of a block.
+func (s *Migration) Size(hash multihash.Multihash) (int, error) {
+	return s.from.GetSize(context.Background(), dshelp.MultihashToDsKey(hash))
+}
+
+// Remove deletes a block here and in the packs.
+func (s *Migration) Remove(hash multihash.Multihash, packed func(multihash.Multihash) error) error {
+	if !s.Any() {
+		return packed(hash)
+	}
+	s.moving.Lock()
+	defer s.moving.Unlock()
+	return errors.Join(s.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash)),
+		packed(hash))
+}
+
+// Each calls f for the blocks that have not moved yet, with their sizes.
+func (s *Migration) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
+	return s.from.Each(ctx, f)
+}
+
+// Usage returns the disk usage in bytes.
+func (s *Migration) Usage(ctx context.Context) (uint64, error) {
+	if !s.Any() {
+		return 0, nil
+	}
+	return s.from.DiskUsage(ctx)
+}
+
+// migrate stores all blocks in packs, after checking their hashes, and then removes the earlier
+// files.
+func (s *Migration) migrate(ctx context.Context) error {
+	s.log.Info("moving blocks of an earlier format into packs")
+	pace := rate.NewLimiter(movePace, movePace)
+	total := 0
+	for {
+		moved, err := s.pass(ctx, pace)
+		if err != nil {
+			return err
+		}
+		if moved == 0 {
+			break
+		}
+		total += moved
+	}
+	s.empty.Store(true)
+	s.log.Info("all blocks are in packs", "moved", total)
+	return s.from.Remove()
+}
+
+// pass moves the blocks of one listing and returns their number.
+func (s *Migration) pass(ctx context.Context, pace *rate.Limiter) (moved int, err error) {
+	var some []datastore.Key
+	err = s.from.Each(ctx, func(key datastore.Key, _ int) error {
+		moved++
+		if some = append(some, key); len(some) < 256 {
+			return nil
+		}
+		err := s.migrateSome(ctx, pace, some)
+		some = nil
+		return err
+	})
+	return moved, errors.Join(err, s.migrateSome(ctx, pace, some))
+}
+
+// migrateSome removes blocks only after they are synced to a pack.
+func (s *Migration) migrateSome(ctx context.Context, pace *rate.Limiter,
+	some []datastore.Key) error {
+	for _, key := range some {
+		if err := s.migrateOne(ctx, pace, key); err != nil {
+			return fmt.Errorf("move block %s: %w", key, err)
+		}
+	}
+	if err := s.to.Sync(); err != nil {
+		return err
+	}
+	for _, key := range some {
+		if err := s.from.Delete(ctx, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// migrateOne stores a block in a pack, unless it was deleted meanwhile. A damaged one is recorded
+// as missing.
+func (s *Migration) migrateOne(ctx context.Context, pace *rate.Limiter, key datastore.Key) error {
+	hash, err := dshelp.DsKeyToMultihash(key)
+	if err != nil {
+		return err
+	}
+	size, err := s.copyOne(hash)
+	if err != nil {
+		return err
+	}
+	return pace.WaitN(ctx, min(size, movePace))
+}
+
+// copyOne copies a block into a pack and returns its size.
+func (s *Migration) copyOne(hash multihash.Multihash) (size int, err error) {
+	s.moving.Lock()
+	defer s.moving.Unlock()
+	if _, err := s.Size(hash); errors.Is(err, datastore.ErrNotFound) {
+		return 0, nil
+	}
+	data, err := s.Get(hash)
+	if errors.Is(err, datastore.ErrNotFound) {
+		s.log.Warn("a block of an earlier format is damaged", "block", hash.B58String())
+		return 0, s.to.MarkMissing(cid.Raw, hash)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return len(data), s.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
+}
+
+// Check returns datastore.ErrNotFound if data does not match the hash.
+func Check(hash multihash.Multihash, data []byte) error {
+	decoded, err := multihash.Decode(hash)
+	if err != nil {
+		return err
+	}
+	sum, err := multihash.Sum(data, decoded.Code, decoded.Length)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(sum, hash) {
+		return datastore.ErrNotFound // a damaged block counts as absent
+	}
+	return nil
+}

@@ -1,0 +1,16 @@
+// Package exchange transfers blocks between the nodes of a cluster. It is an IPFS exchange that
+// asks the other members' nodes before the wider network. One stream per member carries many
+// concurrent requests.
+//
+// Promise: a block that a connected member has is found without the wider network. A block that no
+// member has is requested from the wider network after one round trip. Each block is checked
+// against its CID. A member that is down, slow or wrong costs a bounded time, once, and then is
+// skipped for a while. Members whose nodes are not connected use their fallback hosts. Only members
+// are served.
+//
+// Not promised: a member that gets a block later is not asked again. The wider network's exchange
+// notices such blocks.
+//
+// Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, and
+// offer.go the small blocks that are sent without a request.
+package exchange

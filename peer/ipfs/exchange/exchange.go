@@ -1,0 +1,114 @@
+package exchange
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/time/rate"
+)
+
+// The rate and burst limits for new bitswap sessions. Closing a session holds a global lock for a
+// time that grows with the number of open sessions. If sessions start faster than they end,
+// goroutines pile up without bound.
+const (
+	sessionRate  = 200
+	sessionBurst = 1000
+)
+
+// Exchange asks the nodes of members for blocks, and then the wider network's exchange for the
+// missing ones. It is safe for concurrent use. Create it with New, and release it with Close.
+type Exchange struct {
+	*members
+	wider  exchange.Interface
+	pace   *rate.Limiter // limits new sessions in the wider network
+	blocks blockstore.Blockstore
+	server *server
+}
+
+var _ exchange.SessionExchange = (*Exchange)(nil)
+
+// New returns an exchange that serves members from store, and stores the blocks that it gets from
+// them. It owns wider. It has no members before Admit.
+func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface) *Exchange {
+	x := &Exchange{members: &members{host: h, known: make(map[peer.ID]member)}, wider: wider,
+		pace: rate.NewLimiter(sessionRate, sessionBurst), blocks: store}
+	x.server = newServer(store, x.Admitted, x.storeOffers)
+	x.server.listen(h)
+	return x
+}
+
+// UseFallback gives the exchange another host, for members whose nodes are not connected to this
+// one. It is called once, before Admit. The host may close before the exchange.
+func (x *Exchange) UseFallback(h host.Host) {
+	x.server.listen(h)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.fallback = h
+}
+
+// Expel undoes Admit, and cancels all requests to and from that node.
+func (x *Exchange) Expel(node peer.ID) {
+	x.server.drop(x.members.expel(node))
+	x.server.drop(node)
+}
+
+// Close implements exchange.Interface. It cancels all requests and waits for them.
+func (x *Exchange) Close() error {
+	x.host.RemoveStreamHandler(Protocol)
+	x.host.RemoveStreamHandler(offerProtocol)
+	x.members.close()
+	x.server.close()
+	return x.wider.Close()
+}
+
+type storedKey struct{}
+
+// OnStored returns a context that calls f with all blocks that are stored with it. f must not
+// block.
+func OnStored(ctx context.Context, f func([]blocks.Block)) context.Context {
+	return context.WithValue(ctx, storedKey{}, f)
+}
+
+// NotifyNewBlocks implements exchange.Interface. Members are not notified, because they ask.
+func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) error {
+	if f, ok := ctx.Value(storedKey{}).(func([]blocks.Block)); ok {
+		f(fresh)
+	}
+	return x.wider.NotifyNewBlocks(ctx, fresh...)
+}
+
+// GetBlock implements exchange.Fetcher.
+func (x *Exchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	return (&session{Exchange: x}).GetBlock(ctx, c)
+}
+
+// GetBlocks implements exchange.Fetcher.
+func (x *Exchange) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+	return (&session{Exchange: x}).GetBlocks(ctx, cids)
+}
+
+// NewSession implements exchange.SessionExchange.
+func (x *Exchange) NewSession(ctx context.Context) exchange.Fetcher {
+	return &session{Exchange: x, lifetime: ctx}
+}
+
+var errMismatch = errors.New("the content does not hash to the CID")
+
+// verify checks a member's data against the CID and returns the block.
+func verify(c cid.Cid, data []byte) (blocks.Block, error) {
+	sum, err := c.Prefix().Sum(data)
+	if err != nil {
+		return nil, fmt.Errorf("hash block %s: %w", c, err)
+	}
+	if !sum.Equals(c) {
+		return nil, fmt.Errorf("block %s: %w", c, errMismatch)
+	}
+	return blocks.NewBlockWithCid(data, c)
+}

@@ -1,0 +1,142 @@
+package exchange
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// members are the nodes that are asked and served.
+type members struct {
+	host host.Host
+
+	mu       sync.Mutex
+	fallback host.Host // see Exchange.UseFallback; may be nil
+	known    map[peer.ID]member
+	closed   bool
+}
+
+// member is a node with its routes, the preferred one first.
+type member struct {
+	id     peer.ID // ID of its fallback host
+	routes []route
+}
+
+// route has several links, so that urgent requests do not queue behind the blocks of a large pin.
+type route struct{ prompt, bulk, offers *link }
+
+func newRoute(h host.Host, id peer.ID) route {
+	return route{newLink(h, id, Protocol, patience), newLink(h, id, Protocol, bulkPatience),
+		newLink(h, id, offerProtocol, patience)}
+}
+
+type bulkKey struct{}
+
+// Bulk marks a context for large fetches that are not urgent.
+func Bulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
+
+// route returns the first route with a connection, or the preferred one.
+func (m member) route() route {
+	i := slices.IndexFunc(m.routes, func(r route) bool { return r.prompt.connected() })
+	return m.routes[max(0, i)]
+}
+
+// link returns the link for requests with this context.
+func (m member) link(ctx context.Context) *link {
+	if ctx.Value(bulkKey{}) != nil {
+		return m.route().bulk
+	}
+	return m.route().prompt
+}
+
+func (m member) each(f func(*link)) {
+	for _, r := range m.routes {
+		f(r.prompt)
+		f(r.bulk)
+		f(r.offers)
+	}
+}
+
+// Admitted reports whether a host is a member's node or its fallback host.
+func (m *members) Admitted(id peer.ID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, ok := m.known[id]; ok {
+		return true
+	}
+	for _, other := range m.known {
+		if other.id == id {
+			return id != ""
+		}
+	}
+	return false
+}
+
+// Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The
+// exchange asks it for blocks and serves it. The caller has verified the membership. A repeated
+// call means that the node has restarted, and clears earlier failures.
+func (m *members) Admit(node, id peer.ID) {
+	if old := m.replace(node, id); old.id == id {
+		old.each((*link).revive)
+	} else {
+		old.each((*link).close)
+	}
+}
+
+// replace creates a member unless it is known with this fallback host, and returns the known one.
+func (m *members) replace(node, id peer.ID) (old member) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	old, ok := m.known[node]
+	if m.closed || node == m.host.ID() || ok && old.id == id {
+		return old
+	}
+	fresh := member{id, []route{newRoute(m.host, node)}}
+	if m.fallback != nil && id != "" {
+		fresh.routes = append(fresh.routes, newRoute(m.fallback, id))
+	}
+	m.known[node] = fresh
+	return old
+}
+
+// expel removes a member, closes its links, and returns the ID of its fallback host.
+func (m *members) expel(node peer.ID) (id peer.ID) {
+	m.mu.Lock()
+	old := m.known[node]
+	delete(m.known, node)
+	m.mu.Unlock()
+	old.each((*link).close)
+	return old.id
+}
+
+// usable lists the links for a request, the preferred one first if it is usable.
+func (m *members) usable(ctx context.Context, preferred *link) []*link {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	out := make([]*link, 0, len(m.known))
+	for _, other := range m.known { // random map order spreads the load
+		l := other.link(ctx)
+		if !l.usable() {
+			continue
+		}
+		if out = append(out, l); l == preferred {
+			last := len(out) - 1
+			out[0], out[last] = out[last], out[0]
+		}
+	}
+	return out
+}
+
+func (m *members) close() {
+	m.mu.Lock()
+	m.closed = true
+	known := m.known
+	m.known = nil
+	m.mu.Unlock()
+	for _, old := range known {
+		old.each((*link).close)
+	}
+}

@@ -1,0 +1,82 @@
+package exchange
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+const (
+	// MaxOffer is the size of the largest block that is sent without a request.
+	MaxOffer = 32 << 10
+	// maxOffers bounds the offers that wait to be sent to a member, or to be stored.
+	maxOffers = 64
+)
+
+// Offer sends a small block to the members with these fallback hosts, or to all if there are none.
+// It saves them a request, and promises nothing: it never waits, and drops the block for a member
+// that is slow, full or of an earlier release.
+func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
+	if !fits(block.Cid()) || len(block.RawData()) > MaxOffer {
+		return
+	}
+	m := x.members
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, other := range m.known {
+		if len(to) == 0 || slices.Contains(to, other.id) {
+			other.route().offers.offer(block)
+		}
+	}
+}
+
+// offer queues a block on the open stream. Without one it opens a stream for later offers.
+func (l *link) offer(block blocks.Block) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.now != nil:
+		l.now.offer(block)
+	case !l.closed && !l.resting():
+		l.running.Go(func() { _, _ = l.pipe(context.Background()) }) // a failure pauses the link
+	}
+}
+
+func (p *pipe) offer(block blocks.Block) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.offers) < maxOffers {
+		p.offers = append(p.offers, block)
+		p.signal()
+	}
+}
+
+func writeOffer(w *bufio.Writer, block blocks.Block) error {
+	return errors.Join(writeRequest(w, request{kindOffer, block.Cid()}),
+		writeAnswer(w, answer{answerBlock, block.RawData()}))
+}
+
+// readOffer reads and verifies the block that follows a request of kindOffer.
+func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
+	a, err := readAnswer(in, kindGet)
+	if err != nil {
+		return nil, noEOF(err)
+	}
+	if len(a.data) > MaxOffer {
+		return nil, fmt.Errorf("%w: an offer of %d bytes", errMalformed, len(a.data))
+	}
+	return verify(r.cid, a.data)
+}
+
+// storeOffers stores offered blocks as kept blocks, since a pin will soon ask for them. After an
+// error that pin fetches them, and reports the error if it persists.
+func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
+	if x.blocks.PutMany(ctx, offered) == nil {
+		_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes
+	}
+}

@@ -1,0 +1,79 @@
+package exchange
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"testing"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// offerUntilStored repeats an offer, because the first ones only open the stream.
+func offerUntilStored(t *testing.T, from, at *node, b blocks.Block, to ...peer.ID) {
+	t.Helper()
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); <-tick.C {
+		if has, _ := at.store.Has(t.Context(), b.Cid()); has {
+			return
+		}
+		from.Offer(b, to)
+	}
+	t.Fatal("the offered block was not stored")
+}
+
+func TestOffersReachOnlyTheNamedMembers(t *testing.T) {
+	nodes := newCluster(t, 3)
+	from, named, other := nodes[0], nodes[1], nodes[2]
+	from.Admit(named.host.ID(), "named")
+	small, large := makeBlocks(2, 4<<10), makeBlocks(1, MaxOffer+1)[0]
+	offerUntilStored(t, from, other, small[0]) // without names: all members
+	from.Offer(large, nil)
+	offerUntilStored(t, from, named, small[1], "named")
+	offerUntilStored(t, from, other, makeBlocks(1, 100)[0]) // follows all earlier offers
+	for _, b := range []blocks.Block{small[1], large} {
+		if has, _ := other.store.Has(t.Context(), b.Cid()); has {
+			t.Errorf("a member has a block of %d bytes that was not for it", len(b.RawData()))
+		}
+	}
+}
+
+func TestWrongOfferEndsTheStream(t *testing.T) {
+	nodes := newCluster(t, 2)
+	right := makeBlocks(2, 100)
+	wrong, _ := blocks.NewBlockWithCid(right[1].RawData(), right[0].Cid())
+	stream, err := nodes[0].host.NewStream(t.Context(), nodes[1].host.ID(), offerProtocol)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := bufio.NewWriter(stream)
+	if err := errors.Join(writeOffer(out, wrong), out.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	_ = stream.CloseWrite() // fails if the reset comes first
+	if _, err := io.ReadAll(stream); !errors.Is(err, network.ErrReset) {
+		t.Errorf("the stream ends with %v, want a reset", err)
+	}
+	if has, _ := nodes[1].store.Has(t.Context(), wrong.Cid()); has {
+		t.Error("the member has stored the wrong block")
+	}
+}
+
+// A member of an earlier release refuses offers, and still answers requests.
+func TestRefusedOffersLeaveRequestsAlone(t *testing.T) {
+	nodes := newCluster(t, 2)
+	nodes[1].host.RemoveStreamHandler(offerProtocol)
+	for _, b := range makeBlocks(20, 100) {
+		nodes[0].Offer(b, nil)
+		if err := nodes[1].store.Put(t.Context(), b); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := nodes[0].MembersOnly().GetBlock(t.Context(), b.Cid()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

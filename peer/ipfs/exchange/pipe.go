@@ -1,0 +1,164 @@
+package exchange
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// pipe is a stream with its open questions.
+type pipe struct {
+	link   *link
+	stream network.Stream
+	wake   chan struct{} // has a token while there is something to send
+	ended  chan struct{}
+
+	mu     sync.Mutex
+	fresh  []question     // not sent yet
+	sent   []question     // without an answer, oldest first
+	offers []blocks.Block // not sent yet
+	err    error          // why the stream has ended
+}
+
+func (p *pipe) send(q question) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err != nil {
+		return p.err
+	}
+	p.fresh = append(p.fresh, q)
+	p.signal()
+	return nil
+}
+
+func (p *pipe) signal() { syncs.Notify(p.wake) }
+
+// end closes the stream and fails all questions with the error. It may be called more than once.
+func (p *pipe) end(err error) {
+	p.mu.Lock()
+	if p.err != nil {
+		p.mu.Unlock()
+		return
+	}
+	p.err = err
+	open := append(p.sent, p.fresh...)
+	p.sent, p.fresh = nil, nil
+	p.mu.Unlock()
+	close(p.ended)
+	_ = p.stream.Reset() // the stream is not used again
+	for _, q := range open {
+		p.link.settle(q, answer{}, err)
+	}
+}
+
+// write sends questions and offers. Those that arrive together share a write.
+func (p *pipe) write() {
+	out := bufio.NewWriterSize(p.stream, bufferSize)
+	for {
+		select {
+		case <-p.wake:
+		case <-p.ended:
+			return
+		}
+		runtime.Gosched() // so that messages of runnable goroutines share this write
+		batch, offers, err := p.take()
+		for _, block := range offers {
+			if err == nil {
+				err = writeOffer(out, block)
+			}
+		}
+		for _, q := range batch {
+			if err == nil {
+				err = writeRequest(out, q.request)
+			}
+		}
+		if err == nil {
+			err = out.Flush()
+		}
+		if err != nil {
+			p.link.fail(p, fmt.Errorf("send: %w", err))
+			return
+		}
+	}
+}
+
+// take returns the next questions and offers. It marks the questions as sent.
+func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	batch, offers = p.fresh, p.offers
+	p.fresh, p.offers = nil, nil
+	idle := len(p.sent) == 0
+	p.sent = append(p.sent, batch...)
+	err = p.stream.SetWriteDeadline(time.Now().Add(stallTimeout))
+	if err == nil && idle && len(batch) > 0 {
+		err = p.stream.SetReadDeadline(time.Now().Add(stallTimeout))
+	}
+	return batch, offers, err
+}
+
+// read delivers answers. Each must arrive within stallTimeout of the previous one.
+func (p *pipe) read() {
+	in := bufio.NewReaderSize(countingReader{p.stream, &p.link.received}, bufferSize)
+	for {
+		if err := p.readOne(in); err != nil {
+			p.link.fail(p, fmt.Errorf("receive: %w", err))
+			return
+		}
+	}
+}
+
+// countingReader counts the reads that return data, so that the sender of a large block does not
+// seem silent.
+type countingReader struct {
+	io.Reader
+	received *atomic.Int64
+}
+
+// Read implements io.Reader.
+func (h countingReader) Read(b []byte) (int, error) {
+	n, err := h.Reader.Read(b)
+	if n > 0 {
+		h.received.Add(1)
+	}
+	return n, err
+}
+
+func (p *pipe) readOne(in *bufio.Reader) error {
+	if _, err := in.Peek(1); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	if len(p.sent) == 0 {
+		p.mu.Unlock()
+		return fmt.Errorf("%w: an answer to nothing", errMalformed)
+	}
+	q := p.sent[0]
+	p.mu.Unlock()
+	a, err := readAnswer(in, q.kind)
+	if err != nil {
+		return err
+	}
+	due := time.Time{}
+	p.mu.Lock()
+	if p.err != nil { // end has failed all questions
+		p.mu.Unlock()
+		return p.err
+	}
+	if p.sent = p.sent[1:]; len(p.sent) > 0 {
+		due = time.Now().Add(stallTimeout)
+	}
+	err = p.stream.SetReadDeadline(due)
+	p.mu.Unlock()
+	p.link.settle(q, a, nil)
+	return err
+}

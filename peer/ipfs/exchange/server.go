@@ -1,0 +1,168 @@
+package exchange
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs/boxo/blockstore"
+	block "github.com/ipfs/go-block-format"
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+const (
+	// maxStreams bounds the open streams of one member.
+	maxStreams = 6
+	// writeTimeout bounds a blocked write. Then the stream is reset.
+	writeTimeout = time.Minute
+	bufferSize   = 64 << 10
+)
+
+// server answers members from the node's own blocks, one request at a time on each stream. A block
+// is thus in memory only while it is sent, and a slow member slows only itself.
+type server struct {
+	blocks  blockstore.Blockstore
+	admits  func(peer.ID) bool
+	keep    func(context.Context, []block.Block) // stores offered blocks
+	ending  context.Context                      // cancelled by close
+	end     context.CancelFunc
+	running syncs.Gate
+
+	mu   sync.Mutex
+	open map[peer.ID][]network.Stream
+}
+
+func newServer(store blockstore.Blockstore, admits func(peer.ID) bool,
+	keep func(context.Context, []block.Block)) *server {
+	s := &server{blocks: store, admits: admits, keep: keep, open: make(map[peer.ID][]network.Stream)}
+	s.ending, s.end = context.WithCancel(blocks.ForVisitor(context.Background()))
+	return s
+}
+
+func (s *server) listen(h host.Host) {
+	h.SetStreamHandler(Protocol, s.handle)
+	h.SetStreamHandler(offerProtocol, s.handle)
+}
+
+// handle serves one incoming stream. It returns when the stream has ended.
+func (s *server) handle(stream network.Stream) {
+	from := stream.Conn().RemotePeer()
+	if !s.enter(from, stream) {
+		_ = stream.Reset() // a stranger gets no answer
+		return
+	}
+	defer s.leave(from, stream)
+	defer context.AfterFunc(s.ending, func() { _ = stream.Reset() })()
+	if err := s.serve(stream); !errors.Is(err, io.EOF) {
+		_ = stream.Reset()
+		return
+	}
+	_ = stream.Close()
+}
+
+func (s *server) enter(from peer.ID, stream network.Stream) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.admits(from) || len(s.open[from]) == maxStreams || !s.running.Enter() {
+		return false
+	}
+	s.open[from] = append(s.open[from], stream)
+	return true
+}
+
+func (s *server) leave(from peer.ID, stream network.Stream) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open[from] = slices.DeleteFunc(s.open[from],
+		func(other network.Stream) bool { return other == stream })
+	if len(s.open[from]) == 0 {
+		delete(s.open, from)
+	}
+	s.running.Leave()
+}
+
+// drop ends the streams of a node that is no longer a member.
+func (s *server) drop(node peer.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, stream := range s.open[node] {
+		_ = stream.Reset() // its handler returns then
+	}
+}
+
+// serve answers requests until the stream ends. The error is io.EOF if the other side has closed
+// it. It flushes answers and stores offered blocks when no further request is waiting.
+func (s *server) serve(stream network.Stream) error {
+	in, out := bufio.NewReaderSize(stream, bufferSize), bufio.NewWriterSize(stream, bufferSize)
+	var offered []block.Block
+	for {
+		if len(offered) == maxOffers || in.Buffered() == 0 && len(offered) > 0 {
+			s.keep(blocks.WithoutWaiting(context.Background()), offered)
+			offered = nil
+		}
+		if in.Buffered() == 0 && out.Buffered() > 0 {
+			if err := out.Flush(); err != nil {
+				return err
+			}
+		}
+		r, err := readRequest(in)
+		switch {
+		case err != nil:
+		case r.kind == kindOffer:
+			var b block.Block
+			b, err = readOffer(in, r)
+			offered = append(offered, b)
+		default:
+			err = s.reply(stream, out, r)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) error {
+	a, err := s.answer(r)
+	if err != nil {
+		return err
+	}
+	if err := stream.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+		return err
+	}
+	return writeAnswer(out, a)
+}
+
+// answer reads the block. An unreadable block counts as absent, because the member may get it
+// elsewhere.
+func (s *server) answer(r request) (answer, error) {
+	if r.kind == kindHas {
+		has, err := s.blocks.Has(s.ending, r.cid)
+		if has && err == nil {
+			return answer{kind: answerPresent}, nil
+		}
+		return answer{kind: answerAbsent}, s.ending.Err()
+	}
+	block, err := s.blocks.Get(s.ending, r.cid)
+	if errors.Is(err, context.Canceled) {
+		return answer{}, err
+	}
+	if err != nil || len(block.RawData()) > MaxBlock {
+		return answer{kind: answerAbsent}, nil
+	}
+	return answer{kind: answerBlock, data: block.RawData()}, nil
+}
+
+// close ends all streams and waits for their handlers.
+func (s *server) close() {
+	s.end()
+	s.running.Close()
+}

@@ -1,0 +1,268 @@
+package exchange
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// patience and bulkPatience bound the wait for a silent member. Then the next one is asked, and
+	// finally the wider network. Bulk fetches wait longer if no other member has the block, because a
+	// busy member is no reason to ask the network.
+	patience     = 300 * time.Millisecond
+	bulkPatience = 3 * time.Second
+	// window is the number of blocks that one call fetches concurrently, and so holds in memory.
+	window = 32
+	// batchSize is the number of blocks after which the wider network is asked for the missing ones.
+	batchSize = 128
+)
+
+// session fetches related blocks. It first asks the member that supplied the previous one.
+type session struct {
+	*Exchange
+	lifetime  context.Context // ends the session; nil: it serves a single call
+	preferred atomic.Pointer[link]
+
+	opening sync.Mutex
+	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
+}
+
+// network returns the fetcher of the wider network. It waits for the rate limiter if that starts a
+// session there, as even a single call does.
+func (s *session) network(ctx context.Context) (exchange.Fetcher, error) {
+	sessions, ok := s.wider.(exchange.SessionExchange)
+	switch {
+	case !ok:
+		return s.wider, nil
+	case s.lifetime == nil:
+		return s.wider, s.awaitTurn(ctx)
+	}
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if s.opened == nil {
+		if err := s.awaitTurn(ctx); err != nil {
+			return nil, err
+		}
+		s.opened = sessions.NewSession(s.lifetime)
+	}
+	return s.opened, nil
+}
+
+func (s *session) awaitTurn(ctx context.Context) error {
+	if err := s.pace.Wait(ctx); err != nil {
+		return fmt.Errorf("wait for a turn to ask the network: %w", err)
+	}
+	return nil
+}
+
+// GetBlock implements exchange.Fetcher.
+func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	if block := s.fromMembers(ctx, c); block != nil {
+		return block, nil
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	network, err := s.network(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return network.GetBlock(ctx, c)
+}
+
+// GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several
+// at a time. The caller, which would store them one by one, then finds them already stored.
+func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+	if len(s.members.usable(ctx, nil)) == 0 {
+		return s.fromNetwork(ctx, cids)
+	}
+	out := make(chan blocks.Block)
+	go func() {
+		defer close(out)
+		var widely sync.WaitGroup
+		defer widely.Wait()
+		for part := range slices.Chunk(cids, batchSize) {
+			if ctx.Err() != nil {
+				return
+			}
+			if absent := s.fetch(ctx, part, out); len(absent) > 0 {
+				widely.Go(func() { s.fetchWidely(ctx, absent, out) })
+			}
+		}
+	}()
+	return out, nil
+}
+
+// fetch gets blocks from members, sends them to out and returns the missing ones.
+func (s *session) fetch(ctx context.Context, cids []cid.Cid,
+	out chan<- blocks.Block) (absent []cid.Cid) {
+	var (
+		workers sync.WaitGroup
+		next    atomic.Int64
+		mu      sync.Mutex
+	)
+	for range min(window, len(cids)) {
+		workers.Go(func() {
+			for ctx.Err() == nil {
+				i := int(next.Add(1)) - 1
+				if i >= len(cids) {
+					return
+				}
+				block := s.fromMembers(ctx, cids[i])
+				if block == nil {
+					mu.Lock()
+					absent = append(absent, cids[i])
+					mu.Unlock()
+					continue
+				}
+				_ = s.blocks.Put(ctx, block)    // the caller gets the same error when it stores the block
+				_ = syncs.Send(ctx, out, block) // the loop checks ctx
+			}
+		})
+	}
+	workers.Wait()
+	return absent
+}
+
+func (s *session) fromNetwork(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+	network, err := s.network(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return network.GetBlocks(ctx, cids)
+}
+
+func (s *session) fetchWidely(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
+	found, err := s.fromNetwork(ctx, cids)
+	if err != nil {
+		return // the caller counts the received blocks
+	}
+	for block := range found {
+		if syncs.Send(ctx, out, block) != nil {
+			return
+		}
+	}
+}
+
+// fromMembers returns the block if a member has it, or nil. If no member is likely to have it, one
+// is asked for the block and the others whether they have it. If the first sends nothing for
+// patience, the block comes from any other member that has it.
+func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
+	if !fits(c) {
+		return nil
+	}
+	preferred := s.preferred.Load()
+	links := s.members.usable(ctx, preferred)
+	if len(links) == 0 {
+		return nil
+	}
+	first, others := links[0], links[1:]
+	var survey <-chan reply
+	if first != preferred {
+		survey = s.survey(ctx, c, others)
+	}
+	asked := make(chan reply, 1)
+	first.ask(ctx, request{kindGet, c}, asked)
+	r, received, answered := first.await(ctx, asked, patience)
+	if block := s.accept(c, r); block != nil || ctx.Err() != nil {
+		return block
+	}
+	if survey == nil {
+		survey = s.survey(ctx, c, others)
+	}
+	silent := make(map[*link]int64, len(links))
+	for _, l := range others {
+		silent[l] = l.received.Load()
+	}
+	if !answered {
+		silent[first] = received
+	}
+	return s.fromAny(ctx, c, first, silent, asked, survey)
+}
+
+// fromAny returns the block from the first link, or from a surveyed member that has it. silent has
+// the links without a reply yet, and how often each has sent something.
+func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent map[*link]int64,
+	asked, survey <-chan reply) blocks.Block {
+	late := time.NewTicker(first.patience)
+	defer late.Stop()
+	for len(silent) > 0 {
+		var r reply
+		select {
+		case r = <-asked:
+		case r = <-survey:
+		case <-late.C:
+			dropLate(silent)
+			continue
+		case <-ctx.Done():
+			return nil
+		}
+		delete(silent, r.from)
+		block := s.accept(c, r)
+		if r.err == nil && r.kind == answerPresent {
+			block = s.get(ctx, c, r.from)
+		}
+		if block != nil {
+			if received, waits := silent[first]; waits {
+				first.lateAt.Store(received + 1)
+			}
+			return block
+		}
+	}
+	return nil
+}
+
+// dropLate removes the links that have sent nothing since the last check, and marks them as late.
+func dropLate(silent map[*link]int64) {
+	for l, before := range silent {
+		received := l.received.Load()
+		if silent[l] = received; received == before {
+			l.lateAt.Store(received + 1)
+			delete(silent, l)
+		}
+	}
+}
+
+// survey asks members whether they have a block. Each sends one reply.
+func (s *session) survey(ctx context.Context, c cid.Cid, links []*link) <-chan reply {
+	replies := make(chan reply, len(links))
+	for _, l := range links {
+		l.ask(ctx, request{kindHas, c}, replies)
+	}
+	return replies
+}
+
+// get asks one member for the block. It returns nil if the member lacks it, fails or is too slow.
+func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
+	replies := make(chan reply, 1)
+	l.ask(ctx, request{kindGet, c}, replies)
+	r, received, answered := l.await(ctx, replies, l.patience)
+	if !answered && ctx.Err() == nil {
+		l.lateAt.Store(received + 1)
+	}
+	return s.accept(c, r)
+}
+
+// accept returns the block of a reply, or nil if it has none.
+func (s *session) accept(c cid.Cid, r reply) blocks.Block {
+	if r.err != nil || r.kind != answerBlock {
+		return nil
+	}
+	block, err := verify(c, r.data)
+	if err != nil {
+		r.from.distrust(err)
+		return nil
+	}
+	s.preferred.Store(r.from)
+	return block
+}

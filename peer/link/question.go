@@ -1,0 +1,215 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// This file lets members ask each other typed questions, over HTTP on the private network.
+//
+// Promise: a member that is down, slow or failing delays a question for its timeout at most, and
+// does not hide the answers of the others. The request's account and trace travel with it.
+//
+// Not promised: retries, or authorization. Members trust each other.
+//
+// The paths and JSON of questions are a protocol between releases: add fields, but change none.
+
+// QuestionTimeout is the usual time limit for a short answer.
+const QuestionTimeout = 5 * time.Second
+
+// maxQuestion bounds the size of a question in bytes.
+const maxQuestion = 1 << 20
+
+// Members gives access to the members of the cluster.
+type Members interface {
+	// ID returns this peer's ID.
+	ID() peer.ID
+	// Names returns the names of all members, this peer included.
+	Names(ctx context.Context) (map[peer.ID]string, error)
+	// Transport sends a request to the member whose ID is the host of the URL. It may be this peer.
+	Transport() http.RoundTripper
+	// Handle serves the members' requests that match a pattern of http.ServeMux.
+	Handle(pattern string, h http.Handler)
+}
+
+// Question sends a Q to members, which return an A. It is safe for concurrent use.
+//
+// Both travel as JSON, with three exceptions. A []byte is sent unchanged. A struct Q becomes the
+// parameters of the URL, so its fields must be strings in JSON. An A of struct{} is the status 204.
+type Question[Q, A any] struct {
+	// Fallback, unless nil, asks members whose release does not serve the path.
+	Fallback func(context.Context, peer.ID, Q) (A, error)
+
+	members Members
+	path    string
+	timeout time.Duration
+	answer  func(context.Context, Q) (A, error)
+}
+
+// NewQuestion returns the question at a path, and serves this peer's answer there. If answer is
+// nil, another handler serves the path, which may then have fixed parameters. A timeout of 0 means
+// none.
+func NewQuestion[Q, A any](m Members, path string, timeout time.Duration,
+	answer func(context.Context, Q) (A, error)) *Question[Q, A] {
+	q := &Question[Q, A]{members: m, path: path, timeout: timeout, answer: answer}
+	if answer != nil {
+		m.Handle(path, http.HandlerFunc(q.serve))
+	}
+	return q
+}
+
+// Ask returns the answer of one member, which may be this peer.
+func (q *Question[Q, A]) Ask(ctx context.Context, id peer.ID, in Q) (out A, err error) {
+	if q.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, q.timeout)
+		defer cancel()
+	}
+	if id == q.members.ID() && q.answer != nil {
+		return q.answer(ctx, in)
+	}
+	target := q.path
+	body, err := encode(in)
+	if err == nil && inURL[Q]() {
+		target, err = withParameters(target, body)
+		body = nil
+	}
+	if err != nil {
+		return out, fmt.Errorf("encode the question %s: %w", q.path, err)
+	}
+	body, err = Post(ctx, q.members.Transport(), id, target, body)
+	if q.Fallback != nil && errors.Is(err, errNotFound) {
+		return q.Fallback(ctx, id, in)
+	}
+	if err != nil || isEmpty[A]() {
+		return out, err
+	}
+	if err := decode(body, &out); err != nil {
+		return *new(A), fmt.Errorf("read the answer of peer %s: %w", id, err)
+	}
+	return out, nil
+}
+
+// Answer is the answer of one member, or the error that prevented it.
+type Answer[A any] struct {
+	ID    peer.ID
+	Name  string
+	Value A
+	Err   error
+}
+
+// Label returns the member's name, or its ID without one.
+func (a Answer[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
+
+// All asks all members concurrently, and sorts their answers by name. It fails only if this peer
+// cannot list the members.
+func (q *Question[Q, A]) All(ctx context.Context, in Q) ([]Answer[A], error) {
+	return q.allBut(ctx, "", in)
+}
+
+// Others is All without this peer.
+func (q *Question[Q, A]) Others(ctx context.Context, in Q) ([]Answer[A], error) {
+	return q.allBut(ctx, q.members.ID(), in)
+}
+
+func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answer[A], error) {
+	names, err := q.members.Names(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the members: %w", err)
+	}
+	delete(names, skip)
+	ids := slices.SortedFunc(maps.Keys(names), func(a, b peer.ID) int {
+		return cmp.Or(cmp.Compare(names[a], names[b]), cmp.Compare(a, b))
+	})
+	return syncs.Parallel(ids, func(id peer.ID) Answer[A] {
+		value, err := q.Ask(ctx, id, in)
+		return Answer[A]{id, names[id], value, err}
+	}), nil
+}
+
+// serve answers another member.
+func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
+	var in Q
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxQuestion))
+	if inURL[Q]() {
+		body, err = parameters(r)
+	}
+	if err == nil {
+		err = decode(body, &in)
+	}
+	if err != nil {
+		http.Error(w, "invalid question: "+err.Error(), http.StatusBadRequest)
+		return
+	}
+	out, err := q.answer(r.Context(), in)
+	if err == nil {
+		body, err = encode(out)
+	}
+	switch {
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+	case isEmpty[A]():
+		w.WriteHeader(http.StatusNoContent)
+	default:
+		_, _ = w.Write(body) // the member is gone if this fails
+	}
+}
+
+// inURL reports whether Q is a struct without custom JSON marshalling (CIDs have it).
+func inURL[Q any]() bool {
+	t := reflect.TypeFor[Q]()
+	return t.Kind() == reflect.Struct && !t.Implements(reflect.TypeFor[json.Marshaler]())
+}
+
+func isEmpty[A any]() bool { return reflect.TypeFor[A]() == reflect.TypeFor[struct{}]() }
+
+func encode(v any) ([]byte, error) {
+	if raw, ok := v.([]byte); ok {
+		return raw, nil
+	}
+	return json.Marshal(v)
+}
+
+func decode(data []byte, into any) error {
+	if raw, ok := into.(*[]byte); ok {
+		*raw = data
+		return nil
+	}
+	return json.Unmarshal(data, into)
+}
+
+// withParameters appends the fields of a JSON object to a path.
+func withParameters(path string, object []byte) (string, error) {
+	var fields map[string]string
+	err := json.Unmarshal(object, &fields)
+	path, fixed, _ := strings.Cut(path, "?")
+	query, _ := url.ParseQuery(fixed) // a constant
+	for name, value := range fields {
+		query.Set(name, value)
+	}
+	return path + "?" + query.Encode(), err
+}
+
+// parameters returns the parameters of a request as a JSON object.
+func parameters(r *http.Request) ([]byte, error) {
+	fields := make(map[string]string)
+	for name, values := range r.URL.Query() {
+		fields[name] = values[0]
+	}
+	return json.Marshal(fields)
+}

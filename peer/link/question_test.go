@@ -1,0 +1,136 @@
+package link_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/link"
+)
+
+// member is one of several members in a process. Its ID is its name.
+type member struct {
+	*http.ServeMux
+	id  peer.ID
+	all map[peer.ID]*member
+}
+
+func members(names ...string) (list []*member) {
+	all := make(map[peer.ID]*member)
+	for _, name := range names {
+		m := &member{http.NewServeMux(), peer.ID(name), all}
+		all[m.id], list = m, append(list, m)
+	}
+	return list
+}
+
+func (m *member) ID() peer.ID                  { return m.id }
+func (m *member) Transport() http.RoundTripper { return m }
+
+func (m *member) Names(context.Context) (map[peer.ID]string, error) {
+	names := make(map[peer.ID]string)
+	for id := range m.all {
+		names[id] = string(id)
+	}
+	return names, nil
+}
+
+func (m *member) RoundTrip(r *http.Request) (*http.Response, error) {
+	id := peer.ID("down")
+	for other := range m.all {
+		if other.String() == r.URL.Host {
+			id = other
+		}
+	}
+	if id == "down" {
+		return nil, errors.New("no route")
+	}
+	w := httptest.NewRecorder()
+	m.all[id].ServeHTTP(w, r)
+	return w.Result(), r.Context().Err()
+}
+
+type page struct {
+	From  string `json:"from,omitempty"`
+	Limit int    `json:"limit,string"`
+}
+
+// No member hides the answers of the others, whatever is wrong with it.
+func TestAll(t *testing.T) {
+	var question *link.Question[page, string]
+	for _, m := range members("slow", "old", "fine", "fails", "down", "self") {
+		if m.id == "old" {
+			continue
+		}
+		question = link.NewQuestion(m, "/q", time.Second,
+			func(ctx context.Context, p page) (string, error) {
+				switch m.id {
+				case "slow":
+					<-ctx.Done()
+				case "fails":
+					return "", errors.New("out of order")
+				}
+				return fmt.Sprint(string(m.id), p), nil
+			})
+	}
+	question.Fallback = func(context.Context, peer.ID, page) (string, error) { return "fallback", nil }
+	answers, err := question.All(t.Context(), page{"a&b", 7})
+	wants := []string{"down: .*no route", "fails: .*out of order", "fine: fine{a&b 7}",
+		"old: fallback", "self: self{a&b 7}", "slow: .*deadline exceeded"}
+	if err != nil || len(answers) != len(wants) {
+		t.Fatalf("%+v, %v", answers, err)
+	}
+	for i, want := range wants {
+		a := answers[i]
+		name, fault, fails := strings.Cut(want, ": .*")
+		if fails && (a.Name != name || !strings.Contains(fmt.Sprint(a.Err), fault)) ||
+			!fails && (a.Name+": "+a.Value != want || a.Err != nil) {
+			t.Errorf("got %+v, want %s", a, want)
+		}
+	}
+	if !errors.Is(answers[0].Err, link.ErrUnreachable) ||
+		errors.Is(answers[1].Err, link.ErrUnreachable) {
+		t.Errorf("unreachable: %v, but not %v", answers[0].Err, answers[1].Err)
+	}
+}
+
+// Members of other releases depend on these forms.
+func TestWire(t *testing.T) {
+	all := members("here", "there")
+	var sent string
+	all[1].HandleFunc("/q", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		sent = r.URL.RawQuery + "|" + string(body)
+	})
+	check := func(want string, _ struct{}, err error) {
+		t.Helper()
+		if err != nil || sent != want {
+			t.Errorf("sent %q, %v; want %q", sent, err, want)
+		}
+	}
+	ctx, there := t.Context(), all[1].id
+	none, err := link.NewQuestion[page, struct{}](all[0], "/q?a=b", 0, nil).Ask(ctx, there,
+		page{Limit: 7})
+	check("a=b&limit=7|", none, err)
+	none, err = link.NewQuestion[[]int, struct{}](all[0], "/q", 0, nil).Ask(ctx, there, []int{1, 2})
+	check("|[1,2]", none, err)
+	none, err = link.NewQuestion[[]byte, struct{}](all[0], "/q", 0, nil).Ask(ctx, there, []byte("a\n"))
+	check("|a\n", none, err)
+
+	link.NewQuestion(all[0], "/q", 0,
+		func(context.Context, page) (struct{}, error) { return none, nil })
+	for target, want := range map[string]int{"/q?limit=1&new=x": 204, "/q?limit=x": 400} {
+		w := httptest.NewRecorder()
+		if all[0].ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil)); w.Code != want {
+			t.Errorf("%s: status %d, want %d", target, w.Code, want)
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package link
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// surveyTimeout is the time limit for an answer. Members answer from memory.
+const surveyTimeout = 1500 * time.Millisecond
+
+// Survey asks all members the same question and caches their answers. Members must answer without
+// asking others. It is safe for concurrent use.
+type Survey[T any] struct {
+	question *Question[struct{}, T]
+	maxAge   time.Duration
+
+	mu   sync.Mutex // held while members are asked, so that concurrent calls share the answers
+	last Answers[T]
+}
+
+// Answers are the members' answers, sorted by name.
+type Answers[T any] struct {
+	At  time.Time
+	All []Answer[T]
+}
+
+// NewSurvey makes a survey whose answers stay cached for maxAge. self returns this peer's answer.
+func NewSurvey[T any](peers Members, path string, maxAge time.Duration,
+	self func(context.Context) (T, error)) *Survey[T] {
+	answer := func(ctx context.Context, _ struct{}) (T, error) { return self(ctx) }
+	return &Survey[T]{question: NewQuestion(peers, path, surveyTimeout, answer), maxAge: maxAge}
+}
+
+// Ask returns the answers of all members. It fails only if this peer cannot list the members.
+func (s *Survey[T]) Ask(ctx context.Context) (Answers[T], error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if age := time.Since(s.last.At); age >= 0 && age < s.maxAge {
+		return s.last, nil
+	}
+	// Concurrent calls wait for these answers, so they do not depend on the first caller's context.
+	all, err := s.question.All(context.WithoutCancel(ctx), struct{}{})
+	if err != nil {
+		return Answers[T]{}, err
+	}
+	s.last = Answers[T]{At: time.Now(), All: all}
+	return s.last, nil
+}

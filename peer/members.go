@@ -1,0 +1,172 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/members/genesis"
+)
+
+// openBallot reads this peer's vote for the first members.
+func (p *Peer) openBallot() (*genesis.Ballot, error) {
+	ballot, err := genesis.Open(p.dir.Genesis(), p.ID(), disk.WritePrivate)
+	if err == nil || !p.consensus.HasState() {
+		return ballot, err
+	}
+	// The cluster exists, so a damaged vote is no longer needed.
+	if err := os.Remove(p.dir.Genesis()); err != nil {
+		return nil, err
+	}
+	return genesis.Open(p.dir.Genesis(), p.ID(), disk.WritePrivate)
+}
+
+func (p *Peer) openMembers(context.Context) error {
+	ballot, err := p.openBallot()
+	if err != nil {
+		return err
+	}
+	p.members, err = members.New(members.Options{
+		Name: p.opts.Name, Version: p.opts.Version, Slot: p.opts.Slot, Machines: p.opts.Machines,
+		Discovery: p.opts.Discovery, Expect: p.opts.Expect, Stays: p.opts.Stays,
+		Host: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network, Node: p.node,
+		Consensus: p.consensus, Dir: p.dir.Cluster(),
+		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
+		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
+		Waiting: func(why error) { p.waiting.Store(&why) },
+		Inherit: func(ctx context.Context, from, to peer.ID) error {
+			return p.placement.Inherit(ctx, from, to)
+		},
+		Logger: p.logger,
+	})
+	if err != nil {
+		return err
+	}
+	p.secrets.Join(p.consensus, p.members)
+	p.secrets.Network.SetMemberCheck(func(id peer.ID) bool {
+		members, _ := p.consensus.Peers(context.Background()) // none outside a cluster
+		return slices.Contains(members, id)
+	})
+	return nil
+}
+
+// listenToMembers starts serving the other peers. It must run after the parts that it depends on.
+func (p *Peer) listenToMembers(context.Context) error {
+	end, err := p.members.Listen()
+	p.onClose("peer service", end)
+	return err
+}
+
+// Names returns the names of the members, this peer included. Outside a cluster a peer knows only
+// itself.
+func (p *Peer) Names(ctx context.Context) (map[peer.ID]string, error) {
+	return p.members.Names(ctx)
+}
+
+// Now returns the cluster's time, by which pins, credentials and names expire.
+func (p *Peer) Now() time.Time { return p.members.Now() }
+
+// Leadership returns the state for the leader's duties. Several of them remove expired things, so a
+// new leader waits until it can compare its clock with others.
+func (p *Peer) Leadership() duty.State { return leadership{p.consensus, p.members} }
+
+type leadership struct {
+	duty.State
+	others *members.Membership
+}
+
+func (o leadership) Leads() bool { return o.State.Leads() && o.others.KnowsTime() }
+
+// whyOutside returns the reason why this peer has not joined a cluster since its start, or nil if
+// it has.
+func (p *Peer) whyOutside() error {
+	if p.restored {
+		return errRestored
+	}
+	why := p.waiting.Load()
+	if why == nil || p.consensus.CaughtUp() { // nil while the consensus is being opened
+		return nil
+	}
+	return *why
+}
+
+// capacity returns the part of this peer's greeting that decides how many pins it gets.
+func (p *Peer) capacity(ctx context.Context) members.Capacity {
+	s := members.Capacity{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
+		Tags: p.opts.Tags}
+	if len(s.Tags) == 0 {
+		s.Tags = map[string]string{"group": "default"} // as in IPFS Cluster
+	}
+	if repo, err := p.connector.RepoStat(ctx); err == nil && repo.StorageMax > repo.RepoSize {
+		s.Room = repo.StorageMax - repo.RepoSize
+	}
+	return s
+}
+
+// Calls returns the listener and the handler for HTTP requests of the members, this peer included.
+// Their server must stop before Close.
+func (p *Peer) Calls() (net.Listener, http.Handler) { return p.calls, link.FromMembers(&p.routes) }
+
+// Handle adds a route for the requests of members.
+func (p *Peer) Handle(pattern string, h http.Handler) { p.routes.Handle(pattern, h) }
+
+// Transport sends HTTP requests to the member whose ID is the host of the URL; see link.Calls.
+func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }
+
+// handoverLimit bounds the transfer of leadership.
+const handoverLimit = 3 * time.Second
+
+// Yield hands over leadership if this peer has it, so that the cluster keeps a leader when this
+// peer stops. The peer stays a member and may lead again. Yield blocks until another peer leads,
+// for a few seconds at most.
+func (p *Peer) Yield(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
+	defer cancel()
+	return p.consensus.Handover(ctx)
+}
+
+// outageInterval is how often to check for absent members.
+const outageInterval = time.Second
+
+func (p *Peer) openOutages(context.Context) (err error) {
+	p.outages, err = members.OpenOutageLog(p.dir.Outages(), p.ID().String(), time.Now())
+	return err
+}
+
+// Outages lists the absences of members that this peer remembers.
+func (p *Peer) Outages(context.Context) ([]wire.Outage, error) { return p.outages.All(), nil }
+
+// watchOutages records absent members until ctx ends.
+func (p *Peer) watchOutages(ctx context.Context) error {
+	unsaved := logging.Throttle{Logger: p.logger, Fails: "cannot save the outage log",
+		Works: "the outage log is saved again"}
+	for syncs.Sleep(ctx, outageInterval) {
+		members, err := p.consensus.Peers(ctx)
+		if err != nil {
+			continue // outside a cluster
+		}
+		var away []string
+		for _, id := range members {
+			if !p.members.Connected(id) {
+				away = append(away, id.String())
+			}
+		}
+		if p.consensus.Status().Leader == "" {
+			away = append(away, "")
+		}
+		unsaved.Note(p.outages.Note(time.Now(), away))
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package members
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/disk"
+)
+
+// This file records when members were away, as seen by one peer.
+//
+// Promise: the log has a bounded size and survives restarts. After a start it also contains the
+// period in which this peer itself was down. Not promised: outages shorter than Grace.
+
+const (
+	// OutageGrace is the shortest outage.
+	OutageGrace = 5 * time.Second
+	// maxOutages bounds the number of outages in the log.
+	maxOutages = 500
+	// touchEvery is how often the file's modification time is updated while this peer runs.
+	touchEvery = 10 * time.Second
+)
+
+// OutageLog is a log of outages. Its methods may be called from any goroutine.
+type OutageLog struct {
+	path string
+
+	mu      sync.Mutex
+	all     []wire.Outage        // oldest first
+	since   map[string]time.Time // start of each absence that is not an outage yet
+	touched time.Time
+	stale   bool // there are unsaved changes
+}
+
+// OpenOutageLog reads the log from a file, which may be absent. Its modification time shows when
+// this peer, called self, last ran. Open writes nothing, so a peer also starts on a full disk.
+func OpenOutageLog(path, self string, now time.Time) (*OutageLog, error) {
+	l := &OutageLog{path: path, since: make(map[string]time.Time), touched: now}
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		l.stale = true
+		return l, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open the outage log: %w", err)
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("open the outage log: %w", err)
+	}
+	if json.Unmarshal(text, &l.all) != nil {
+		l.all = nil // the log is not essential: a peer with a damaged file must start
+	}
+	last := info.ModTime()
+	for i := range l.all {
+		if l.all[i].To.IsZero() {
+			l.all[i].To = last // this peer did not watch after that
+		}
+	}
+	if now.Sub(last) >= OutageGrace {
+		l.add(wire.Outage{Peer: self, From: last, To: now})
+	}
+	l.stale = true
+	return l, nil
+}
+
+// Note records the current absences: the IDs of members, and an empty string while there is no
+// leader.
+func (l *OutageLog) Note(now time.Time, away []string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	changed := l.stale
+	for i := range l.all {
+		if o := &l.all[i]; o.To.IsZero() && !slices.Contains(away, o.Peer) {
+			o.To, changed = now, true
+		}
+	}
+	for who := range l.since {
+		if !slices.Contains(away, who) {
+			delete(l.since, who)
+		}
+	}
+	for _, who := range away {
+		if l.lasts(who) {
+			continue
+		}
+		since, known := l.since[who]
+		if !known {
+			l.since[who] = now
+		} else if now.Sub(since) >= OutageGrace {
+			delete(l.since, who)
+			l.add(wire.Outage{Peer: who, From: since})
+			changed = true
+		}
+	}
+	if changed {
+		l.touched = now
+		return l.save()
+	}
+	if now.Sub(l.touched) < touchEvery {
+		return nil
+	}
+	l.touched = now
+	return os.Chtimes(l.path, now, now)
+}
+
+// lasts reports whether who has an ongoing outage.
+func (l *OutageLog) lasts(who string) bool {
+	return slices.ContainsFunc(l.all, func(o wire.Outage) bool {
+		return o.Peer == who && o.To.IsZero()
+	})
+}
+
+func (l *OutageLog) add(o wire.Outage) {
+	l.all = append(l.all, o)
+	l.all = l.all[max(0, len(l.all)-maxOutages):]
+}
+
+func (l *OutageLog) save() error {
+	text, err := json.Marshal(l.all)
+	if err != nil {
+		return fmt.Errorf("encode the outage log: %w", err)
+	}
+	err = disk.WritePrivate(l.path, text)
+	l.stale = err != nil
+	return err
+}
+
+// All returns the recorded outages, oldest first.
+func (l *OutageLog) All() []wire.Outage {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.all)
+}

@@ -1,0 +1,89 @@
+package members
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+func TestLog(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "outages.json")
+	start := time.Now().Truncate(time.Second).UTC()
+	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
+	l := open(t, path, at(0))
+	for second := range 60 {
+		var away []string
+		if second >= 10 && second < 30 {
+			away = append(away, "b")
+		}
+		if second == 12 || second >= 40 && second < 44 { // too short
+			away = append(away, "")
+		}
+		if second >= 50 {
+			away = append(away, "c")
+		}
+		if err := l.Note(at(second), away); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := []wire.Outage{{Peer: "b", From: at(10), To: at(30)}, {Peer: "c", From: at(50)}}
+	if got := l.All(); !slices.Equal(got, want) {
+		t.Fatalf("got %v, want %v", got, want)
+	}
+
+	// This peer was down for a minute and did not watch c.
+	if err := os.Chtimes(path, at(60), at(60)); err != nil {
+		t.Fatal(err)
+	}
+	want[1].To = at(60)
+	want = append(want, wire.Outage{Peer: "self", From: at(60), To: at(120)})
+	got := open(t, path, at(120)).All()
+	if !slices.EqualFunc(got, want, func(a, b wire.Outage) bool {
+		return a.Peer == b.Peer && a.From.Equal(b.From) && a.To.Equal(b.To)
+	}) {
+		t.Errorf("after the start: got %v, want %v", got, want)
+	}
+}
+
+func open(t *testing.T, path string, now time.Time) *OutageLog {
+	t.Helper()
+	l, err := OpenOutageLog(path, "self", now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// A peer starts although its log is damaged.
+func TestDamaged(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "outages.json")
+	if err := os.WriteFile(path, []byte(`[{"peer": "b`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := open(t, path, time.Now()).All(); len(got) > 0 {
+		t.Errorf("it has %v", got)
+	}
+}
+
+// A peer starts on a full disk, and saves its log when it can.
+func TestUnwritable(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "cluster")
+	now := time.Now()
+	l := open(t, filepath.Join(dir, "outages.json"), now)
+	if err := l.Note(now, nil); err == nil {
+		t.Error("the log was saved in a missing directory")
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Note(now, nil); err != nil {
+		t.Error(err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "outages.json")); err != nil {
+		t.Error(err)
+	}
+}

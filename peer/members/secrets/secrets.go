@@ -1,0 +1,160 @@
+// Package secrets keeps the cluster's secret and the data keys that it wraps.
+//
+// The secret lets peers into the private network. Values are sealed with a data key. The data keys
+// are a replicated value, sealed with the secret, so a new secret costs one commit and every old
+// value still opens.
+//
+// Promise: the members adopt a new secret while they run. An absent member returns with its old
+// secret and then adopts the new one. A former secret never becomes current again, even if some
+// peer's settings still have it.
+//
+// Not promised: a change while a member runs an earlier release, which knows one secret only.
+//
+// Start reading at ring.go, then change.go. Package link has the connections.
+package secrets
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/seal"
+	"github.com/underlay/underlay/peer/link"
+)
+
+// Options configure Secrets. All are required.
+type Options struct {
+	File       string // holds the secrets and data keys
+	SecretFile string // holds the current secret, for operators to read
+	Logger     *slog.Logger
+}
+
+// Secrets are the secrets of a cluster on one peer. They seal and open replicated values. Any
+// goroutine may use them.
+type Secrets struct {
+	// Network lets other peers in.
+	Network *link.Secrets
+
+	o       Options
+	state   records.State // nil before Join
+	members Members
+
+	mu  sync.Mutex // held while now is replaced
+	now atomic.Pointer[opened]
+
+	settled uint64 // revision of the ring with which all values are sealed; for the leader's duty
+}
+
+// opened is a ring in use.
+type opened struct {
+	ring
+	sealers []*seal.Sealer // one for each key
+}
+
+// Open returns the secrets of a peer's last run. configured is the one in its settings. If the
+// cluster has never had it, this peer uses it from now on, and offers it to the cluster, unless it
+// looks mistyped.
+func Open(o Options, configured []byte) (*Secrets, error) {
+	s := &Secrets{o: o, Network: link.NewSecrets(configured)}
+	var r ring
+	raw, err := os.ReadFile(o.File)
+	if err == nil {
+		err = json.Unmarshal(raw, &r)
+	}
+	if err != nil || len(r.Secrets) == 0 || len(r.Keys) == 0 {
+		if !errors.Is(err, fs.ErrNotExist) {
+			o.Logger.Error("the earlier secrets of this peer cannot be read; it gets them from the cluster",
+				"file", o.File, "error", err)
+		}
+		if r, err = newRing(configured); err != nil {
+			return nil, err
+		}
+	}
+	if r.position(configured) != 0 && len(r.Secrets) > 1 { // the settings no longer offer it
+		r = r.withdrawn()
+	}
+	switch at := r.position(configured); {
+	case at > 0:
+		o.Logger.Warn("cluster.secret is outdated, because the cluster has a new secret; this peer "+
+			"uses the new one. Copy it to the settings", "from", o.SecretFile)
+	case at < 0 && r.resembles(configured):
+		o.Logger.Error("cluster.secret looks mistyped; this peer keeps the cluster's secret. Copy it "+
+			"to the settings", "from", o.SecretFile)
+	case at < 0:
+		o.Logger.Warn("cluster.secret has changed; this peer gives the new secret to the whole cluster")
+		r = r.offering(configured)
+	}
+	return s, s.use(r)
+}
+
+// use saves a ring and starts using it.
+func (s *Secrets) use(r ring) error {
+	next := &opened{ring: r}
+	for _, key := range r.Keys {
+		sealer, err := seal.New(key)
+		if err != nil {
+			return err
+		}
+		next.sealers = append(next.sealers, sealer)
+	}
+	raw, err := json.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("encode the cluster's secrets: %w", err)
+	}
+	for _, file := range []struct {
+		name string
+		data []byte
+	}{{s.o.File, raw}, {s.o.SecretFile, []byte(hex.EncodeToString(r.Secrets[0]) + "\n")}} {
+		if old, err := os.ReadFile(file.name); err == nil && bytes.Equal(old, file.data) {
+			continue
+		}
+		if err := disk.WritePrivate(file.name, file.data); err != nil {
+			return fmt.Errorf("save the cluster's secrets: %w", err)
+		}
+	}
+	s.now.Store(next)
+	s.Network.Use(r.Secrets[0], r.Secrets[1:1+r.Late]...)
+	return nil
+}
+
+// First returns the oldest known secret. It identifies the cluster across changes of the secret.
+func (s *Secrets) First() []byte {
+	all := s.now.Load().Secrets
+	return all[len(all)-1]
+}
+
+// Seal encrypts a value for its key. See seal.Sealer.
+func (s *Secrets) Seal(key string, plain []byte) []byte {
+	return s.now.Load().sealers[0].Seal(key, plain)
+}
+
+// Open decrypts a value. The error matches seal.ErrSealed.
+func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
+	before := s.now.Load()
+	if plain, err = before.open(key, sealed); err == nil || s.state == nil {
+		return plain, err
+	}
+	// Another member may have sealed it with a data key that this peer is about to adopt.
+	if s.follow() != nil || s.now.Load() == before {
+		return nil, err
+	}
+	return s.now.Load().open(key, sealed)
+}
+
+func (o *opened) open(key string, sealed []byte) (plain []byte, err error) {
+	for _, sealer := range o.sealers {
+		if plain, err = sealer.Open(key, sealed); err == nil {
+			return plain, nil
+		}
+	}
+	return nil, err
+}

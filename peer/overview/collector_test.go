@@ -1,0 +1,183 @@
+package overview_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/overview"
+	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// self is a peer with a fixed state.
+type self struct {
+	vitals wire.Vitals
+	asked  atomic.Int64
+	hangs  atomic.Bool
+}
+
+// Vitals implements overview.Self.
+func (b *self) Caution(context.Context) string { return "" }
+
+func (b *self) Vitals(ctx context.Context) (wire.Vitals, error) {
+	b.asked.Add(1)
+	if b.hangs.Load() {
+		<-ctx.Done()
+		return wire.Vitals{}, ctx.Err()
+	}
+	return b.vitals, nil
+}
+
+// node is a member of a network, with its state.
+type node struct {
+	*self
+	member    proxytest.Member
+	collector *overview.Collector
+}
+
+// join creates members of one network.
+func join(t *testing.T, names ...string) (nodes []node) {
+	t.Helper()
+	network := proxytest.NewNetwork()
+	for _, name := range names {
+		m := network.Join(t, name)
+		b := &self{vitals: wire.Vitals{ID: m.ID().String(), Name: name, Version: "1",
+			Consensus: wire.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
+		c := overview.New(b, m, counter(t, nil))
+		network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
+		nodes = append(nodes, node{b, m, c})
+	}
+	for _, p := range nodes {
+		p.vitals.Consensus.Leader = nodes[0].member.ID().String()
+	}
+	return nodes
+}
+
+func (p node) look(t *testing.T) wire.Overview {
+	t.Helper()
+	o, err := p.collector.Overview(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+// find returns a peer from an overview.
+func find(t *testing.T, o wire.Overview, p node) wire.PeerOverview {
+	t.Helper()
+	found, ok := o.Peer(p.member.ID().String())
+	if !ok {
+		t.Fatalf("%s is not in the overview: %+v", p.vitals.Name, o)
+	}
+	return found
+}
+
+func TestOverview(t *testing.T) {
+	p := join(t, "a", "b", "c")
+	p[1].vitals.Consensus.Applied = 90
+	p[2].vitals.Pins = wire.PinVitals{Total: 5, Queued: 1, Failed: 2}
+	o := p[2].look(t)
+	if o.Leader != p[0].member.ID().String() || o.Term != 3 || o.Asked != p[2].member.ID().String() ||
+		o.Pins != 5 || o.Answering() != 3 {
+		t.Errorf("%+v", o)
+	}
+	for i, behind := range []uint64{0, 10, 0} {
+		if seen := find(t, o, p[i]); seen.Behind != behind || !seen.Answers() ||
+			seen.Name != p[i].vitals.Name || o.Peers[i].ID != seen.ID {
+			t.Errorf("peer %d: %+v", i, seen)
+		}
+	}
+	if left := o.Unfinished(); left != (wire.PinVitals{Queued: 1, Failed: 2}) {
+		t.Errorf("unfinished pins: %+v", left)
+	}
+	if len(o.Alerts) != 1 || o.Alerts[0].Grave || !strings.HasPrefix(o.Alerts[0].Text,
+		"c is missing 2 pins; retrying.") {
+		t.Errorf("alerts: %+v", o.Alerts)
+	}
+}
+
+// Several overviews at the same time cause only one request to each peer.
+func TestPeersAreAskedOnce(t *testing.T) {
+	p := join(t, "a", "b")
+	for range 20 {
+		p[0].look(t)
+	}
+	if asked := p[1].asked.Load(); asked > 2 { // two if the machine is very slow
+		t.Errorf("asked %d times", asked)
+	}
+}
+
+// Peers that are down or hang appear soon with their last known state.
+func TestPeersThatDoNotAnswer(t *testing.T) {
+	p := join(t, "a", "gone", "hangs")
+	p[1].vitals.Version, p[2].vitals.Version = "0.9", "0.9"
+	p[0].look(t)
+	p[0].member.Reach(p[1].member, "")
+	p[2].hangs.Store(true)
+	testkit.Eventually(t, proxytest.Patience, "both peers count as down", func() bool {
+		return p[0].look(t).Answering() == 1
+	})
+	o := p[0].look(t)
+	for _, other := range p[1:] {
+		seen := find(t, o, other)
+		if seen.Answers() || seen.Version != "0.9" || seen.Seen.IsZero() {
+			t.Errorf("%s: %+v", other.vitals.Name, seen)
+		}
+	}
+	if len(o.Alerts) != 2 || !o.Alerts[0].Grave || o.Alerts[0].Text != "gone does not answer." ||
+		o.Alerts[0].Since.IsZero() {
+		t.Errorf("alerts: %+v", o.Alerts)
+	}
+}
+
+// An isolated peer may report a former leader. The latest term decides.
+func TestLatestTermDecides(t *testing.T) {
+	p := join(t, "a", "b", "c")
+	p[0].vitals.Consensus = wire.ConsensusVitals{Leader: p[0].member.ID().String(), Term: 3,
+		Voter: true}
+	p[1].vitals.Consensus = wire.ConsensusVitals{Leader: p[2].member.ID().String(), Term: 4,
+		Voter: true}
+	p[2].vitals.Consensus = wire.ConsensusVitals{Term: 4, Voter: true}
+	if o := p[0].look(t); o.Leader != p[2].member.ID().String() || o.Term != 4 {
+		t.Errorf("leader %s of term %d", o.Leader, o.Term)
+	}
+	for _, one := range p {
+		one.vitals.Consensus = wire.ConsensusVitals{Term: 5, Voter: true}
+	}
+	testkit.Eventually(t, proxytest.Patience, "there is no leader", func() bool {
+		return p[0].look(t).Leader == ""
+	})
+	if o := p[0].look(t); len(o.Alerts) == 0 || !o.Alerts[0].Grave ||
+		!strings.Contains(o.Alerts[0].Text, "has no leader") {
+		t.Errorf("alerts: %+v", o.Alerts)
+	}
+}
+
+// Alerts name other versions, other secrets, and a member that a new one replaces.
+func TestAlertsAboutDifferences(t *testing.T) {
+	p := join(t, "a", "b", "b", "c")
+	p[1].vitals.Version = "2"
+	p[0].vitals.SecretDiffers, p[3].vitals.SecretDiffers = true, true
+	p[0].look(t)
+	p[0].member.Reach(p[2].member, "")
+	testkit.Eventually(t, proxytest.Patience, "the old peer counts as down", func() bool {
+		return p[0].look(t).Answering() == 3
+	})
+	texts := make(map[string]string)
+	for _, a := range p[0].look(t).Alerts {
+		texts[a.Kind] += a.Text + " " + a.Repair
+	}
+	for kind, want := range map[string]string{
+		wire.AlertVersion: "b runs version 2, but a runs version 1",
+		wire.AlertSecret:  "the settings of a, c.",
+		wire.AlertDown:    "underlay peers rm " + p[2].member.ID().String(),
+	} {
+		if !strings.Contains(texts[kind], want) {
+			t.Errorf("alert %s: %q, want %q", kind, texts[kind], want)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package overview
+
+import (
+	"fmt"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// verdict sums up the overview.
+func (o draft) verdict() wire.Verdict {
+	v := wire.Verdict{Grade: wire.Good, Text: o.content(), Next: o.next()}
+	switch {
+	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
+		v.Grade = wire.Bad
+	case len(o.Alerts) > 0:
+		v.Grade = wire.Warn
+	}
+	return v
+}
+
+// content says whether all content can be read.
+func (o draft) content() string {
+	down := o.down()
+	switch {
+	case len(down) == 0 && o.Pins == 0:
+		return "Everything works. Nothing is pinned yet."
+	case len(down) == 0 && o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0:
+		return "Everything is available."
+	}
+	return pinstatus.Availability(down, o.Pins, o.Copies)
+}
+
+// down returns the names of the peers that do not answer.
+func (o draft) down() (names []string) {
+	for _, p := range o.Peers {
+		if !p.Answers() {
+			names = append(names, p.Label())
+		}
+	}
+	return names
+}
+
+// noMarginText is the warning that one more failure would lose the quorum.
+const noMarginText = "If one more peer fails, nothing can be changed."
+
+// next describes the effect of another failure.
+func (o draft) next() string {
+	voters, online := 0, 0
+	for _, p := range o.Peers {
+		if !p.Consensus.Voter && !p.Seen.IsZero() {
+			continue
+		}
+		voters++
+		if p.Answers() {
+			online++
+		}
+	}
+	needed := voters/2 + 1
+	switch margin := online - needed; {
+	case o.Leader == "" && online < needed:
+		return fmt.Sprintf("Nothing can be changed until %d of %d peers answer (now: %d).", needed,
+			voters, online)
+	case o.Leader == "":
+		return "The peers are electing a leader. Until then, nothing can be changed."
+	case voters == 1:
+		return "This is the only peer. If it fails, nothing can be read."
+	case margin <= 0 && o.singles() > 0:
+		return noMarginText + " " + have(o.singles()) + " only one reachable copy."
+	case margin <= 0:
+		return noMarginText
+	case o.singles() > 0:
+		return have(o.singles()) + " only one reachable copy."
+	case margin == 1:
+		return "One peer can fail without an interruption."
+	default:
+		return fmt.Sprintf("%d peers can fail without an interruption.", margin)
+	}
+}
+
+// singles returns the number of pins with only one reachable copy, or 0 if it is unknown.
+func (o draft) singles() int {
+	if o.Copies == nil {
+		return 0
+	}
+	return o.Copies.Single
+}
+
+func have(pins int) string {
+	if pins == 1 {
+		return "1 pin has"
+	}
+	return fmt.Sprintf("%d pins have", pins)
+}

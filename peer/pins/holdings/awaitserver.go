@@ -1,0 +1,42 @@
+package holdings
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+const (
+	// maxAwait bounds how long one question stays open.
+	maxAwait = 10 * time.Second
+	// maxAwaits bounds the open questions of one stream. Excess questions wait in the stream.
+	maxAwaits = 4096
+)
+
+// await answers one question.
+type await func(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error)
+
+// serve answers the questions of a stream.
+func (answer await) serve(ctx context.Context, stream network.Stream) {
+	out := newOutbox(ctx, stream)
+	var work sync.WaitGroup
+	defer work.Wait()
+	defer out.end()
+	work.Go(out.run)
+	places := make(chan struct{}, maxAwaits)
+	each(stream, readQuestion, func(q awaitQuestion) {
+		places <- struct{}{}
+		work.Go(func() {
+			defer func() { <-places }()
+			reply, err := answer(out.ctx, q.AwaitRequest)
+			if err != nil {
+				reply.Error = err.Error()
+			}
+			out.post(awaitAnswer{q.number, reply}.append)
+		})
+	})
+}

@@ -1,0 +1,79 @@
+package holdings
+
+import (
+	"bufio"
+	"encoding/binary"
+	"math"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// awaitProtocol multiplexes many questions, each asking whether the other peer holds a pin. Answers
+// come in any order. A wait costs two short messages, and many messages share one write.
+//
+//	question: number, log index, time-out in ms (uvarints); CID, origin (each with a length)
+//	answer:   number, flags, blocks (uvarints); error (with a length)
+//
+// A length is a uvarint.
+const awaitProtocol protocol.ID = "/underlay/await/2"
+
+const (
+	awaitHeld = 1 << iota // a flag of an answer
+	awaitGone
+	awaitSurplus // earlier releases neither set nor read it
+)
+
+type awaitQuestion struct {
+	number uint64
+	reconcile.AwaitRequest
+}
+
+type awaitAnswer struct {
+	number uint64
+	reconcile.AwaitReply
+}
+
+func (q awaitQuestion) append(to []byte) []byte {
+	to = binary.AppendUvarint(to, q.number)
+	to = binary.AppendUvarint(to, q.Index)
+	to = binary.AppendUvarint(to, uint64(q.Timeout.Milliseconds()))
+	return appendText(appendText(to, q.Cid.KeyString()), q.Origin)
+}
+
+func readQuestion(r *bufio.Reader) (q awaitQuestion, err error) {
+	f := fields{in: r}
+	q.number, q.Index = f.number("number"), f.number("log index")
+	q.Timeout = min(time.Duration(min(f.number("timeout"), 1<<31))*time.Millisecond, maxAwait)
+	q.Cid, q.Origin = f.cid(), string(f.bytes("origin", maxOrigin))
+	return q, f.err
+}
+
+func (a awaitAnswer) append(to []byte) []byte {
+	var flags uint64
+	if a.Held {
+		flags |= awaitHeld
+	}
+	if a.Gone {
+		flags |= awaitGone
+	}
+	if a.Surplus {
+		flags |= awaitSurplus
+	}
+	to = binary.AppendUvarint(to, a.number)
+	to = binary.AppendUvarint(to, flags)
+	to = binary.AppendUvarint(to, uint64(a.Blocks))
+	return appendError(to, a.Error)
+}
+
+func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
+	f := fields{in: r}
+	a.number = f.number("number")
+	flags := f.number("flags")
+	a.Held, a.Gone = flags&awaitHeld != 0, flags&awaitGone != 0
+	a.Surplus = flags&awaitSurplus != 0
+	a.Blocks, a.Error = int(f.number("blocks")&math.MaxInt32), f.errorText()
+	return a, f.err
+}

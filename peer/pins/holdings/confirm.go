@@ -1,0 +1,51 @@
+package holdings
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// confirmRound is how long a holder may take to complete its copy before it confirms it.
+const confirmRound = time.Second
+
+// Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
+// index. This peer may then give up its own copy. A holder that fails or is slow has no copy.
+func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) bool {
+	need := max(pin.ReplicationFactorMin, 1)
+	var others []peer.ID
+	for _, id := range pin.Allocations {
+		if id != h.o.Host.ID() && h.connected(id) && h.o.Pinset.IsMember(id) {
+			others = append(others, id)
+		}
+	}
+	if len(others) < need {
+		return false
+	}
+	question := reconcile.AwaitRequest{Cid: pin.Cid, Index: index, Timeout: confirmRound}
+	held, _ := countCopies(ctx, others, 0, need, func(ctx context.Context, id peer.ID) error {
+		reply, err := h.Await(ctx, id, question)
+		if err == nil && !reply.Held {
+			return errNoCopy
+		}
+		return err
+	})
+	return held >= need
+}
+
+var errNoCopy = errors.New("the holder has no complete copy")
+
+// Lacks reports whether a member says that it does not hold a pin now. A member that does not
+// answer may hold it.
+func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c api.Cid) bool {
+	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookUpRound})
+	return err == nil && !reply.Held && !reply.Surplus
+}
+
+// lookUpRound is the time-out of a question that does not wait for a fetch.
+const lookUpRound = 100 * time.Millisecond

@@ -1,0 +1,59 @@
+package holdings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// LastCopies describes the pins that would be lost with a member.
+type LastCopies struct {
+	Count   int
+	Example api.Cid
+}
+
+// LastCopies finds the pins that a member may have, and that no other holder confirms. The copies
+// of the leaving members do not count.
+func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
+	leaving []peer.ID) (LastCopies, error) {
+	ignored := append(api.PeersToStrings(leaving), id.String())
+	var found LastCopies
+	err := h.StatusAll(ctx, api.TrackerStatusUndefined, func(s pinstatus.Status) error {
+		for member, info := range s.PeerMap {
+			if info.Status == api.TrackerStatusPinned && !slices.Contains(ignored, member) {
+				return nil
+			}
+		}
+		last, err := h.mayHave(ctx, id, s)
+		if last {
+			found.Count++
+			found.Example = s.Cid
+		}
+		return err
+	})
+	return found, err
+}
+
+// mayHave reports whether a member has a copy of a pin, or has failed to say.
+func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) (bool, error) {
+	status := s.PeerMap[id.String()].Status
+	if status != api.TrackerStatusRemote {
+		return status == api.TrackerStatusPinned || status == api.TrackerStatusClusterError, nil
+	}
+	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid, Index: h.o.Pinset.Applied(),
+		Timeout: awaitRound})
+	if err == nil && reply.Error != "" {
+		err = errors.New(reply.Error)
+	}
+	if err != nil {
+		return false, fmt.Errorf("ask for its copy of %s: %w", s.Cid, err)
+	}
+	return !reply.Gone || reply.Surplus, nil
+}

@@ -1,0 +1,44 @@
+package holdings
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// FuzzQuestions checks that a message is refused, or reads the same after it is written again.
+func FuzzQuestions(f *testing.F) {
+	f.Add(awaitQuestion{7, reconcile.AwaitRequest{Cid: someCID(f), Index: 300, Timeout: time.Second,
+		Origin: "id"}}.append(nil))
+	f.Add(awaitAnswer{9, reconcile.AwaitReply{Held: true, Blocks: 3, Error: "why"}}.append(nil))
+	f.Add(appendSurvey(nil, reconcile.Survey{Index: 300, Cids: []api.Cid{someCID(f), someCID(f)}}))
+	f.Add(surveyRecord{surveyDiffers, "key", api.PinInfoShort{Status: api.TrackerStatusPinning,
+		TS: time.Unix(1, 2), Error: "text"}, pinstatus.Progress{Nodes: 1, Bytes: 2}}.append(nil))
+	f.Add(surveyRecord{kind: surveyPassed, key: "key"}.append(nil))
+	f.Add(surveyRecord{kind: surveyEnd}.append(nil))
+	f.Add([]byte{surveyDiffers, 0xff, 0xff, 0xff, 0xff, 0x0f})
+	f.Add([]byte(strings.Repeat("\xff", 40)))
+	f.Add([]byte("\x02{}"))
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		testkit.ReadsAgain(t, "question", raw, readQuestion,
+			func(q awaitQuestion) []byte { return q.append(nil) })
+		testkit.ReadsAgain(t, "answer", raw, readAnswer, func(a awaitAnswer) []byte { return a.append(nil) })
+		testkit.ReadsAgain(t, "survey", raw, readSurvey,
+			func(s reconcile.Survey) []byte { return appendSurvey(nil, s) })
+		testkit.ReadsAgain(t, "record", raw, readSurveyRecord,
+			func(s surveyRecord) []byte { return s.append(nil) })
+		testkit.ReadsAgain(t, "self", raw, readSelf, func(self api.PinInfoShort) []byte {
+			text, err := appendSelf(nil, self)
+			if err != nil {
+				t.Fatalf("what was read cannot be written: %v", err)
+			}
+			return text
+		})
+	})
+}

@@ -1,0 +1,105 @@
+package holdings
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/host"
+
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+// origins is a log handler that keeps the request IDs of questions.
+type origins struct {
+	mu   sync.Mutex
+	seen map[string]string
+}
+
+func (o *origins) Enabled(context.Context, slog.Level) bool { return true }
+func (o *origins) WithAttrs([]slog.Attr) slog.Handler       { return o }
+func (o *origins) WithGroup(string) slog.Handler            { return o }
+func (o *origins) Handle(ctx context.Context, r slog.Record) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if strings.HasPrefix(r.Message, "asked") {
+		o.seen[request.ID(ctx)] = r.Message
+	}
+	return nil
+}
+
+func (o *origins) of(id string) string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.seen[id]
+}
+
+// settled is a peer that holds all its pins.
+type settled struct{}
+
+func (settled) Self() api.PinInfoShort { return api.PinInfoShort{PeerName: "settled"} }
+func (settled) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	return reconcile.AwaitReply{Held: true}, nil
+}
+func (settled) Follow(ctx context.Context, _ func(reconcile.Change) error) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+func (settled) Unsettled(context.Context, reconcile.Survey,
+	func(api.PinInfo, pinstatus.Progress) error, func(api.Cid) error) error {
+	return nil
+}
+
+func open(t testing.TB, h host.Host, log slog.Handler) *Holdings {
+	t.Helper()
+	opened := Open(Options{Host: h, Local: settled{}, Logger: slog.New(log)})
+	t.Cleanup(func() {
+		if err := opened.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return opened
+}
+
+// survey reads a whole answer.
+func survey(t testing.TB, from *Holdings, to host.Host, id string) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(request.WithID(t.Context(), id))
+	defer cancel()
+	answer := from.askSurvey(ctx, to.ID(), reconcile.Survey{}, nil)
+	if answer.of(api.PinCid(someCID(t))); !answer.whole || answer.self.PeerName != "settled" {
+		t.Fatalf("got %+v", answer)
+	}
+}
+
+// Every question carries the ID of the request that caused it.
+func TestQuestionsCarryTheRequest(t *testing.T) {
+	here, there := connectedHosts(t)
+	seen := &origins{seen: make(map[string]string)}
+	a := open(t, here, slog.DiscardHandler)
+	open(t, there, seen)
+	survey(t, a, there, "status")
+	if got := seen.of("status"); got != "asked for the status of pins" {
+		t.Errorf("a survey: %q", got)
+	}
+	reply, err := a.Await(request.WithID(t.Context(), "wait"), there.ID(),
+		reconcile.AwaitRequest{Cid: someCID(t)})
+	if got := seen.of("wait"); err != nil || !reply.Held || got != "asked to hold a pin" {
+		t.Errorf("a wait: %+v, %v, %q", reply, err, got)
+	}
+	ctx, cancel := context.WithCancel(request.WithID(t.Context(), "events"))
+	var following sync.WaitGroup
+	following.Go(func() {
+		_ = a.Follow(ctx, there.ID(), func(reconcile.Change) error { return nil })
+	})
+	eventually(t, "the question for changes arrives", func() bool {
+		return seen.of("events") == "asked for changes of pin status"
+	})
+	cancel()
+	following.Wait()
+}

@@ -1,0 +1,240 @@
+package holdings
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+)
+
+const (
+	// surveyPage is how many pins are read from the pinset at a time, so that no view of the state
+	// stays open for long.
+	surveyPage = 1024
+	// summaryPage is the number of CIDs in one survey for summaries.
+	summaryPage = 4096
+	// summaryTimeout is how long a member may take for such a survey. A slower one counts as away.
+	summaryTimeout = 2 * time.Second
+)
+
+// StatusAll calls f with the status of every pin on every member, in the order of the CIDs' bytes.
+// It omits a pin if no member's status matches the filter. A member that fails has the status
+// cluster_error, and is listed only if another member matches.
+//
+// The members' answers have the same order and are merged, so only one page of pins is in memory.
+func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
+	f func(pinstatus.Status) error) error {
+	pins, err := h.o.Pinset.VisiblePins(ctx)
+	if err != nil {
+		return err
+	}
+	reports, end, err := h.openReports(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer end()
+	return consensus.EachPage(ctx, pins, surveyPage, consensus.Every, func(page []api.Pin) error {
+		for _, pin := range page {
+			info, matches := merge(pin, reports, filter)
+			if !matches {
+				continue
+			}
+			if err := f(info); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// StatusOf is StatusAll for some pins of the pinset, at most maxSurveyed. It returns one item per
+// pin, nil where no member matches the filter.
+func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
+	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
+	if len(pins) == 0 {
+		return nil, nil
+	}
+	cids := make([]api.Cid, len(pins))
+	for i, pin := range pins {
+		cids[i] = pin.Cid
+	}
+	infos := make([]*pinstatus.Status, len(pins))
+	err := h.surveyOf(ctx, cids, func(i int, reports []*report) error {
+		if info, matches := merge(pins[i], reports, filter); matches {
+			infos[i] = &info
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return infos, nil
+}
+
+// Summarize returns the summary of each CID's pin. need is how many copies make a pin safe. Members
+// that fail or take more than two seconds count as away.
+func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
+	need int) ([]pinstatus.Summary, error) {
+	found := make([]pinstatus.Summary, len(cids))
+	for first := 0; first < len(cids); first += summaryPage {
+		page := cids[first:min(first+summaryPage, len(cids))]
+		timely, cancel := context.WithTimeout(ctx, summaryTimeout)
+		err := h.surveyOf(timely, page, func(n int, reports []*report) error {
+			pin, err := h.o.Pinset.Local().Get(ctx, page[n])
+			if errors.Is(err, state.ErrNotFound) {
+				return nil
+			} else if err != nil {
+				return fmt.Errorf("read pin of %s: %w", page[n], err)
+			}
+			status, _ := merge(pin, reports, api.TrackerStatusUndefined)
+			found[first+n] = status.Summary()
+			found[first+n].Need = need
+			return nil
+		})
+		if cancel(); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// Unpinned returns the status of a CID that is not in the pinset. It asks no other member.
+func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
+	info := api.GlobalPinInfo{Cid: c, Allocations: []peer.ID{},
+		PeerMap: make(map[string]api.PinInfoShort)}
+	members, err := h.o.Pinset.Peers(ctx)
+	for _, id := range members {
+		var member api.PinInfoShort
+		if id == h.o.Host.ID() {
+			member = h.o.Local.Self()
+		} else {
+			member = h.o.LastKnown(ctx, id)
+		}
+		member.Status, member.TS = api.TrackerStatusUnpinned, time.Now()
+		info.PeerMap[id.String()] = member
+	}
+	return pinstatus.Status{GlobalPinInfo: info}, err
+}
+
+// surveyOf asks every member about some CIDs, at most maxSurveyed. It calls f once per CID, with
+// the CID's index and all reports, in the order in which the reports must be read.
+func (h *Holdings) surveyOf(ctx context.Context, cids []api.Cid,
+	f func(i int, reports []*report) error) error {
+	order := make([]int, len(cids))
+	for i := range cids {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int {
+		return strings.Compare(cids[i].KeyString(), cids[j].KeyString())
+	})
+	sorted := make([]api.Cid, len(cids))
+	for n, i := range order {
+		sorted[n] = cids[i]
+	}
+	reports, end, err := h.openReports(ctx, sorted)
+	if err != nil {
+		return err
+	}
+	defer end()
+	for _, i := range order {
+		if err := f(i, reports); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openReports asks every member for the status of some CIDs, or of all pins if cids is empty. end
+// closes the reports.
+func (h *Holdings) openReports(ctx context.Context,
+	cids []api.Cid) (reports []*report, end func(), err error) {
+	members, err := h.o.Pinset.Peers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	question := reconcile.Survey{Index: h.o.Pinset.Applied(), Cids: cids}
+	var running sync.WaitGroup
+	reports = syncs.Parallel(members, func(id peer.ID) *report {
+		return h.askSurvey(ctx, id, question, &running)
+	})
+	return reports, func() { cancel(); running.Wait() }, nil
+}
+
+// merge combines the members' status of one pin. It reports whether one of them matches the filter.
+func merge(pin api.Pin, reports []*report, filter api.TrackerStatus) (pinstatus.Status, bool) {
+	info := pinstatus.Status{GlobalPinInfo: api.GlobalPinInfo{
+		Cid: pin.Cid, Name: pin.Name, Allocations: pin.Allocations, Origins: pin.Origins,
+		Created: pin.Timestamp, Metadata: pin.Metadata, PeerMap: make(map[string]api.PinInfoShort,
+			len(reports)),
+	}, Minimum: pin.ReplicationFactorMin}
+	matches := false
+	for _, a := range reports {
+		status, fetched := a.of(pin)
+		failed := status.Status == api.TrackerStatusClusterError
+		if status.Status.Match(filter) {
+			matches = true
+		} else if !failed {
+			continue
+		}
+		info.PeerMap[a.name] = status
+		if fetched != (pinstatus.Progress{}) {
+			if info.Progress == nil {
+				info.Progress = make(map[string]pinstatus.Progress)
+			}
+			info.Progress[a.name] = fetched
+		}
+	}
+	return info, matches
+}
+
+// report is one member's answer to a survey. It is read in the order of the CIDs' bytes.
+type report struct {
+	id   peer.ID
+	name string // the ID as text
+	self api.PinInfoShort
+	in   *bufio.Reader
+
+	ahead surveyRecord // the latest record that was read
+	whole bool         // the final record was read
+	err   error        // why the report ended early
+}
+
+// of returns the member's status of a pin. Pins must be asked for in order.
+func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
+	key := pin.Cid.KeyString()
+	for r.err == nil && !r.whole && r.ahead.key < key {
+		if r.ahead, r.err = readSurveyRecord(r.in); r.err == nil && r.ahead.kind == surveyFailed {
+			r.err = errors.New(r.ahead.Error)
+		}
+		r.whole = r.ahead.kind == surveyEnd
+	}
+	status = r.self
+	switch calm := reconcile.IdleStatus(pin, r.id); {
+	case r.err != nil && calm != api.TrackerStatusRemote: // remote follows from the pinset alone
+		status.Status, status.TS, status.Error = api.TrackerStatusClusterError, time.Now(), r.err.Error()
+	case r.err == nil && r.ahead.key == key && r.ahead.kind == surveyDiffers:
+		status.Status, status.TS = r.ahead.Status, r.ahead.TS
+		status.AttemptCount, status.Error = r.ahead.AttemptCount, r.ahead.Error
+		fetched = r.ahead.fetched
+	default:
+		status.Status, status.TS = calm, pin.Timestamp
+		if status.TS.IsZero() {
+			status.TS = time.Now()
+		}
+	}
+	return status, fetched
+}

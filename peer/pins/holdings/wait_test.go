@@ -1,0 +1,105 @@
+package holdings
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit/lone"
+)
+
+// fullPeer is a peer whose attempts at all pins have found no room.
+type fullPeer struct{ settled }
+
+func (fullPeer) Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	syncs.Sleep(ctx, r.Timeout)
+	return reconcile.AwaitReply{Error: "fetch: " + blocks.ErrFull.Error()}, nil
+}
+
+func TestNoWaitForAFullHolder(t *testing.T) {
+	here, _ := connectedHosts(t)
+	h := Open(Options{Host: here, Local: fullPeer{}, Logger: slog.New(slog.DiscardHandler),
+		Stalled: func() time.Duration { return time.Hour }})
+	defer h.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := h.Wait(ctx, here.ID(), Receipt{Pin: api.PinCid(someCID(t))})
+	if err == nil || !strings.Contains(err.Error(), "no room") {
+		t.Errorf("got %v, want the holder's error", err)
+	}
+}
+
+// answering is a peer that gives the same answer about every pin.
+type answering struct {
+	settled
+	reply reconcile.AwaitReply
+}
+
+func (a answering) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	return a.reply, nil
+}
+
+// A write is acknowledged with too few copies only if its pin is really gone.
+func TestHolderThatSaysGone(t *testing.T) {
+	gone := reconcile.AwaitReply{Gone: true}
+	for _, c := range []struct {
+		name  string
+		says  reconcile.AwaitReply
+		then  func(pin api.Pin, absent peer.ID) pinset.Op // follows the commit; may be nil
+		acked bool
+	}{
+		{name: "it holds the pin", says: reconcile.AwaitReply{Held: true}, acked: true},
+		{name: "an earlier release cannot read the pin",
+			says: reconcile.AwaitReply{Gone: true, Error: "input/output error"}},
+		{name: "the pin has not changed", says: gone},
+		{name: "the pin was removed", says: gone, acked: true,
+			then: func(pin api.Pin, _ peer.ID) pinset.Op { return pinset.UnpinOp(pin.Cid) }},
+		{name: "the pin has moved to a peer without a copy", says: gone,
+			then: func(pin api.Pin, absent peer.ID) pinset.Op {
+				pin.Allocations = []peer.ID{pin.Allocations[0], absent}
+				return pinset.PinOp(pin)
+			}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			here, state := lone.OpenHost(t, t.TempDir())
+			<-state.Ready(t.Context())
+			there, _ := connectedHosts(t)
+			here.Peerstore().AddAddrs(there.ID(), there.Addrs(), time.Hour)
+			log := slog.New(slog.DiscardHandler)
+			holder := Open(Options{Host: there, Local: answering{reply: c.says}, Logger: log})
+			defer holder.Close()
+			patience := time.Minute
+			if !c.acked {
+				patience = 100 * time.Millisecond
+			}
+			h := Open(Options{Host: here, Pinset: state, Local: settled{}, Logger: log,
+				Stalled: func() time.Duration { return patience }})
+			defer h.Close()
+
+			pin := api.PinWithOpts(someCID(t), api.PinOptions{ReplicationFactorMin: 2,
+				ReplicationFactorMax: 2})
+			pin.Allocations = []peer.ID{here.ID(), there.ID()}
+			done, err := state.Commit(t.Context(), pinset.PinOp(pin))
+			if err == nil && c.then != nil {
+				_, err = state.Commit(t.Context(), c.then(pin, testID(t)))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = h.WaitForCopies(t.Context(), Receipt{Pin: pin, Index: done.Index, Here: true}, 2)
+			if c.acked && err != nil || !c.acked && !errors.Is(err, ErrTooFewHolders) {
+				t.Errorf("got %v; want an acknowledgement: %t", err, c.acked)
+			}
+		})
+	}
+}

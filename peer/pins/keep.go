@@ -1,0 +1,98 @@
+package pins
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// Store stores blocks on this peer's node, and returns their roots. Blocks below them may be on
+// other members.
+type Store = func(context.Context, ipld.DAGService) ([]api.Cid, error)
+
+// Keep is CommitUses for the content that store returns. store may be nil if there is no content.
+// Keep returns when enough peers hold it.
+func (p *Pinset) Keep(ctx context.Context, owner string, store Store, decide Decide) error {
+	await, err := p.storeAndCommit(ctx, owner, store, decide)
+	if err != nil {
+		return err
+	}
+	return await(ctx)
+}
+
+func (p *Pinset) storeAndCommit(ctx context.Context, owner string, store Store,
+	decide Decide) (await func(context.Context) error, err error) {
+	if store == nil {
+		return p.CommitUses(ctx, owner, nil, decide)
+	}
+	lock := p.lockPins(ctx)
+	defer lock.release(ctx)
+	ctx, end := p.o.Prefetcher.Begin(ctx)
+	defer end()
+	roots, err := p.storeYielding(ctx, lock.held, store)
+	if err != nil {
+		return nil, err
+	}
+	return p.commitUses(ctx, owner, roots, lock.pause, decide)
+}
+
+// pinLock is a held pin lock of the node, which keeps garbage collection out.
+type pinLock struct {
+	locker blockstore.GCLocker
+	held   blockstore.Unlocker
+}
+
+func (p *Pinset) lockPins(ctx context.Context) *pinLock {
+	return &pinLock{p.o.Locker, p.o.Locker.PinLock(ctx)}
+}
+
+func (l *pinLock) release(ctx context.Context) { l.held.Unlock(ctx) }
+
+// pause releases the lock until resume is called.
+func (l *pinLock) pause(ctx context.Context) (resume func()) {
+	l.release(ctx)
+	return func() { l.held = l.locker.PinLock(ctx) }
+}
+
+// storeYielding runs store, which may take hours, and lets collections pass its pin lock meanwhile.
+func (p *Pinset) storeYielding(ctx context.Context, lock blockstore.Unlocker,
+	store Store) ([]api.Cid, error) {
+	resume := ipfs.Yield(ctx, lock)
+	defer resume()
+	return store(ctx, p.o.DAG)
+}
+
+// Stage protects store's single root from garbage collection until release is called.
+func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
+	lock := p.o.Locker.PinLock(ctx)
+	defer lock.Unlock(ctx)
+	roots, err := p.storeYielding(ctx, lock, store)
+	if err != nil {
+		return nil, err
+	}
+	return p.o.Node.HoldPart(roots[0].Cid), nil
+}
+
+// Uploads returns the store for the blocks of an upload, which is this peer's node. The holders
+// fetch blocks that are stored with the returned context while the upload runs. No collection
+// removes them before release is called. The caller calls stored before it pins them.
+func (p *Pinset) Uploads(ctx context.Context,
+	holders []peer.ID) (_ context.Context, to ipld.DAGService, stored, release func()) {
+	prefetcher := *p.o.Prefetcher
+	prefetcher.Holders = func(context.Context) ([]peer.ID, error) {
+		return p.o.EarlyHolders(holders), nil
+	}
+	lock := p.o.Locker.PinLock(ctx)
+	ctx, end := prefetcher.Begin(ctx)
+	release = sync.OnceFunc(func() {
+		end()
+		lock.Unlock(ctx)
+	})
+	return ctx, p.o.DAG, ipfs.Yield(ctx, lock), release
+}

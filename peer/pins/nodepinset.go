@@ -1,0 +1,218 @@
+package pins
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// NodePinset is the pinset for kubo's commands. Their blocks are on this peer's node, so they
+// change its local pins too.
+type NodePinset struct{ *Pinset }
+
+// ForNode returns the pinset for kubo's commands.
+func (p *Pinset) ForNode() NodePinset { return NodePinset{p} }
+
+// Now returns the cluster time (from all members' clocks) used to expire pins.
+func (p NodePinset) Now() time.Time { return p.o.Now() }
+
+// ClaimsRecursively reports whether the owner of ctx has an unexpired recursive claim on a CID. The
+// claims of others do not count, because they may end at any time.
+func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error) {
+	entry, err := p.currentEntry(ctx, api.NewCid(c))
+	if errors.Is(err, state.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("read pin of %s: %w", c, err)
+	}
+	own := entry.Of(consensus.OwnerOf(ctx).Name)
+	return own.Defined() && own.MaxDepth != 0 && !own.ExpiredAt(p.o.Now()), nil
+}
+
+// PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
+// missing blocks, unless pause is nil because the caller has just stored them. An existing pin
+// keeps its options except name, mode and expiry. await waits for the holders that an
+// acknowledgement needs, see awaitHolders.
+//
+// The caller must hold the node's pin lock during PinAndCommit, so that no collection removes the
+// blocks before they are pinned. pause releases the lock until resume is called. The caller must
+// not hold the lock during await. When the commit fails or is cancelled, PinAndCommit removes the
+// local pin.
+func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
+	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+	wanted := api.PinWithOpts(api.NewCid(c), api.PinOptions{Mode: mode})
+	if mode != api.PinModeRecursive {
+		old, err := p.currentEntry(ctx, wanted.Cid)
+		if err != nil && !errors.Is(err, state.ErrNotFound) {
+			return nil, err
+		}
+		// Check first, because the local pin must not change.
+		if err := checkMode(wanted, old.Of(consensus.OwnerOf(ctx).Name)); err != nil {
+			return nil, err
+		}
+		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
+	}
+	if pause != nil {
+		if err := p.fetchMissing(ctx, wanted, pause); err != nil {
+			return nil, err
+		}
+	}
+	return p.pinHere(ctx, wanted, p.keepOptions(wanted.Cid, mode, name))
+}
+
+// pinHere pins on this peer's node, which has all blocks, and commits the pin that decide returns
+// for the existing one. The locks and await are as in PinAndCommit.
+func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin,
+	decide decision) (await func(context.Context) error, err error) {
+	// The lock keeps the local pin until this peer has applied the commit.
+	defer p.o.Node.Lock(wanted.Cid.Cid)()
+	if err := p.o.Node.PinLocally(ctx, wanted); err != nil {
+		return nil, err
+	}
+	done, err := p.commitClaim(ctx, wanted.Cid, decide)
+	if err == nil {
+		err = p.awaitApplied(ctx, done.index)
+	}
+	if err != nil {
+		p.rollBack(wanted, err)
+		return nil, err
+	}
+	return p.awaitHolders(done.Pin, done.index), nil
+}
+
+// maxLockedWait is how long a fetch may wait for a block under the pin lock. A waiting collection
+// blocks every add.
+const maxLockedWait = 250 * time.Millisecond
+
+// fetchMissing fetches the missing blocks of a pin. The pin lock and pause are as in PinAndCommit.
+func (p *Pinset) fetchMissing(ctx context.Context, pin api.Pin,
+	pause func(context.Context) (resume func())) error {
+	defer p.o.Node.HoldPart(pin.Cid.Cid)()
+	whole, err := p.o.Node.Has(ctx, pin)
+	if !whole && err == nil && pin.Cid.Type() == cid.Raw { // one block needs no session
+		whole, err = p.o.Node.Whole(ctx, pin)
+	}
+	for !whole && err == nil {
+		var resume func()
+		progress, began := new(merkledag.ProgressTracker), time.Now()
+		err = p.o.Node.Fetch(ctx, pin, progress, func(idle time.Duration) error {
+			fetched := progress.ProgressStat().Bytes
+			if err := p.o.Consensus.CheckSize(consensus.OwnerOf(ctx), fetched); err != nil {
+				return err
+			}
+			inTheWay := time.Since(began) > ipfs.YieldAfter && p.o.Node.CollectionWaits(ctx)
+			if resume == nil && (idle > maxLockedWait || inTheWay) {
+				resume = pause(ctx)
+			}
+			return ipfs.GiveUpWhenStalled(idle)
+		})
+		if resume == nil {
+			return err
+		}
+		resume()
+		if err == nil { // a collection may have removed blocks meanwhile
+			_, whole, err = p.o.Node.Size(ctx, pin, 0)
+		}
+	}
+	return err
+}
+
+// Hold protects the DAG below c from garbage collection on this peer's node until release is
+// called. All its blocks must be here. It is not a pin, and does not survive a restart. The caller
+// holds the node's pin lock.
+func (p NodePinset) Hold(c cid.Cid) (release func()) {
+	return p.o.Node.Hold(api.PinCid(api.NewCid(c)))
+}
+
+// Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there
+// is none. Without other claims the holders remove their local pins in the background.
+func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
+	_, index, err := p.endClaim(ctx, api.NewCid(c))
+	if err != nil {
+		return err
+	}
+	if err := p.o.Consensus.WaitApplied(ctx, index); err != nil {
+		return fmt.Errorf("commit unpin of %s: %w", c, err)
+	}
+	return nil
+}
+
+// Update pins to, copying all options of from. If unpin is set, it atomically unpins from. The
+// error is state.ErrNotFound when from is not pinned or has expired, and consensus.ErrConflict when
+// one of the pins has changed meanwhile. The locks, pause and await are as in PinAndCommit.
+func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
+	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+	old, err := p.currentEntry(ctx, api.NewCid(from))
+	who := consensus.OwnerOf(ctx)
+	now := p.o.Now()
+	pin := who.Mask(old).As(who.Name, now)
+	if err == nil && (!who.Sees(old) || pin.ExpiredAt(now)) { // the new pin would expire immediately
+		err = state.ErrNotFound
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read pin of %s: %w", from, err)
+	}
+	entry, err := p.currentEntry(ctx, api.NewCid(to))
+	if err != nil && !errors.Is(err, state.ErrNotFound) {
+		return nil, fmt.Errorf("read pin of %s: %w", to, err)
+	}
+	var ops []pinset.Op
+	if unpin { // first, so that its bytes are free in the account
+		rest, err := p.release(ctx, old)
+		if err != nil {
+			return nil, fmt.Errorf("unpin %s: %w", from, err)
+		}
+		ops = append(ops, rest.Op())
+	}
+	pin.Cid, pin.PinUpdate, pin.Timestamp = api.NewCid(to), api.NewCid(from), now
+	claim := who.ClaimOf(who.Name)
+	claim.Pin = pin
+	if entry = entry.With(claim); len(entry.Claims) == 1 {
+		entry.Pin.Allocations = pin.Allocations
+	} else {
+		entry = p.TrimHolders(ctx, entry)
+	}
+	if err := p.fetchMissing(ctx, entry.Pin, pause); err != nil {
+		return nil, err
+	}
+	defer p.o.Node.Lock(to)()
+	if err := p.o.Node.PinLocally(ctx, entry.Pin); err != nil {
+		return nil, err
+	}
+	done, err := p.o.Consensus.CommitAtomic(ctx, append(ops, entry.Op())...)
+	if err = cmp.Or(err, done.Err()); err != nil {
+		p.rollBack(entry.Pin, err)
+		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)
+	}
+	p.o.Reconciler.Hint(to) // other peers may be the holders
+	return p.awaitHolders(entry.Pin, done.Index), nil
+}
+
+// keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an
+// existing pin except name, mode and expiry. This peer becomes a holder, because it has the blocks.
+func (p NodePinset) keepOptions(c api.Cid, mode api.PinMode, name string) decision {
+	return func(old api.Pin) (api.Pin, error) {
+		opts := old.PinOptions // empty without a pin
+		opts.Name, opts.Mode = name, mode
+		opts.ExpireAt = time.Time{}
+		opts.PinUpdate = api.CidUndef
+		pin := api.PinWithOpts(c, opts)
+		if len(opts.UserAllocations) == 0 {
+			pin.Allocations = []peer.ID{p.o.ID}
+		}
+		return pin, nil
+	}
+}

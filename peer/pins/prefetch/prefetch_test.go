@@ -1,0 +1,228 @@
+package prefetch
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
+	dssync "github.com/ipfs/go-datastore/sync"
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// transport answers as f does.
+type transport func(*http.Request) (*http.Response, error)
+
+func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func answer(status int) *http.Response {
+	return &http.Response{StatusCode: status, Status: http.StatusText(status), Body: http.NoBody}
+}
+
+// makeBlocks makes n different blocks of 1 MiB.
+func makeBlocks(n int) []blocks.Block {
+	all := make([]blocks.Block, n)
+	for i := range all {
+		data := make([]byte, 1<<20)
+		binary.BigEndian.PutUint64(data, uint64(i))
+		all[i] = blocks.NewBlock(data)
+	}
+	return all
+}
+
+// store says, as the node does, that an upload has stored a block.
+func store(ctx context.Context, b blocks.Block) {
+	ctx.Value(uploadKey{}).(*upload).note([]blocks.Block{b})
+}
+
+func holders(ids ...peer.ID) func(context.Context) ([]peer.ID, error) {
+	return func(context.Context) ([]peer.ID, error) { return ids, nil }
+}
+
+// What a large upload stores is announced to every holder, also after one has refused a list.
+func TestLargeUploadIsAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		got := map[string][]cid.Cid{}
+		refused := false
+		lists := make(chan struct{}, 1)
+		a := New(Options{Holders: holders("a", "b"),
+			Transport: transport(func(r *http.Request) (*http.Response, error) {
+				lists <- struct{}{}
+				defer func() { <-lists }()
+				if r.URL.Host == peer.ID("b").String() && !refused {
+					refused = true
+					return answer(http.StatusServiceUnavailable), nil
+				}
+				cids, err := readList(r.Body)
+				got[r.URL.Host] = append(got[r.URL.Host], cids...)
+				return answer(http.StatusNoContent), err
+			})})
+		ctx, end := a.Begin(t.Context())
+		all := makeBlocks(12)
+		for _, b := range all {
+			store(ctx, b)
+			synctest.Wait()
+		}
+		time.Sleep(2 * retryPause) // of the synctest clock
+		if ids := Holders(ctx); !slices.Contains(ids, "a") || !slices.Contains(ids, "b") {
+			t.Errorf("the holders are %v", ids)
+		}
+		end()
+		want := []cid.Cid{all[8].Cid(), all[9].Cid(), all[10].Cid(), all[11].Cid()}
+		if a := got[peer.ID("a").String()]; !slices.Equal(a, want) {
+			t.Errorf("one holder learns of %v, want %v", a, want)
+		}
+		if b := got[peer.ID("b").String()]; !slices.Equal(b, want[1:]) {
+			t.Errorf("the one that has refused the first list learns of %v, want %v", b, want[1:])
+		}
+	})
+}
+
+// Only the root goes to the holders, once, and only if it is small.
+func TestSmallRootIsOffered(t *testing.T) {
+	var offered []cid.Cid
+	a := New(Options{Offer: func(b blocks.Block, to []peer.ID) {
+		if offered = append(offered, b.Cid()); !slices.Equal(to, []peer.ID{"a"}) {
+			t.Errorf("offered to %v, want a", to)
+		}
+	}})
+	ctx, end := a.Begin(t.Context())
+	defer end()
+	root, large := blocks.NewBlock([]byte("root")), makeBlocks(1)[0]
+	for _, b := range []blocks.Block{large, root, blocks.NewBlock([]byte("wrapper"))} {
+		store(ctx, b)
+	}
+	for _, c := range []cid.Cid{large.Cid(), root.Cid(), root.Cid(), blocks.NewBlock(nil).Cid()} {
+		Offer(ctx, c, []peer.ID{"a"})
+	}
+	if want := []cid.Cid{root.Cid()}; !slices.Equal(offered, want) {
+		t.Errorf("offered %v, want %v", offered, want)
+	}
+}
+
+func TestSmallUploadIsNotAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := New(Options{Holders: func(context.Context) ([]peer.ID, error) {
+			t.Error("somebody looks for holders")
+			return nil, nil
+		}})
+		ctx, end := a.Begin(t.Context())
+		for _, b := range makeBlocks(7) {
+			store(ctx, b)
+		}
+		synctest.Wait()
+		end()
+		if ids := Holders(ctx); ids != nil {
+			t.Errorf("its holders are %v", ids)
+		}
+	})
+}
+
+// An upload takes no time for a holder that hangs or a cluster that chooses none.
+func TestUploadNeverWaits(t *testing.T) {
+	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	for name, o := range map[string]Options{
+		"a holder hangs": {Holders: holders("a"),
+			Transport: transport(func(r *http.Request) (*http.Response, error) {
+				return nil, hang(r.Context())
+			})},
+		"no holders are chosen": {Holders: func(ctx context.Context) ([]peer.ID, error) {
+			return nil,
+				hang(ctx)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				ctx, end := New(o).Begin(t.Context())
+				block := makeBlocks(1)[0]
+				for range 2 * backlog {
+					store(ctx, block)
+				}
+				synctest.Wait()
+				store(ctx, block)
+				end()
+				store(ctx, block) // a straggler
+				if took := time.Since(began); took > 0 {
+					t.Errorf("it took %s", took)
+				}
+			})
+		})
+	}
+}
+
+// members stands for the other peers. They have every block.
+type members struct {
+	exchange.SessionExchange
+	store   blockstore.Blockstore
+	all     []blocks.Block
+	fetched []cid.Cid
+}
+
+func (m *members) NewSession(context.Context) exchange.Fetcher { return m }
+
+func (m *members) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+	found := make(chan blocks.Block, len(cids))
+	defer close(found)
+	for _, b := range m.all {
+		if slices.Contains(cids, b.Cid()) {
+			m.fetched = append(m.fetched, b.Cid())
+			found <- b
+		}
+	}
+	return found, m.store.PutMany(ctx, m.all)
+}
+
+func TestAnnouncedBlocksAreFetched(t *testing.T) {
+	all := makeBlocks(3)
+	list := slices.Concat(all[0].Cid().Bytes(), all[1].Cid().Bytes(), all[2].Cid().Bytes())
+	crowded := func(yes bool, err error) func() (bool, error) {
+		return func() (bool, error) { return yes, err }
+	}
+	for name, test := range map[string]struct {
+		list    io.Reader
+		crowded func() (bool, error)
+		status  int
+		fetched int
+	}{
+		"those that are not here": {bytes.NewReader(list), crowded(false, nil), http.StatusNoContent, 2},
+		"no room": {bytes.NewReader(list), crowded(true, nil),
+			http.StatusServiceUnavailable, 0},
+		"room unknown": {bytes.NewReader(list), crowded(false, errors.New("no disk")),
+			http.StatusServiceUnavailable, 0},
+		"cut off": {bytes.NewReader(list[:len(list)-1]), crowded(false, nil),
+			http.StatusBadRequest, 0},
+		"nonsense": {strings.NewReader("nonsense"), crowded(false, nil),
+			http.StatusBadRequest, 0},
+		"too long": {bytes.NewReader(bytes.Repeat(list, maxList/len(list)+1)),
+			crowded(false, nil), http.StatusBadRequest, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			here := blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
+			if err := here.Put(t.Context(), all[1]); err != nil {
+				t.Fatal(err)
+			}
+			m := &members{store: here, all: all}
+			w := httptest.NewRecorder()
+			New(Options{Blocks: here, Members: m, NearlyFull: test.crowded}).ServeHTTP(w,
+				httptest.NewRequest(http.MethodPost, Path, test.list))
+			if w.Code != test.status || len(m.fetched) != test.fetched ||
+				slices.Contains(m.fetched, all[1].Cid()) {
+				t.Errorf("status %d, want %d; fetched %v", w.Code, test.status, m.fetched)
+			}
+		})
+	}
+}

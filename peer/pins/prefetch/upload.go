@@ -1,0 +1,147 @@
+package prefetch
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/link"
+)
+
+const (
+	// large is the upload size at which announcements begin. Smaller uploads finish too soon to gain.
+	large = 8 << 20
+	// backlog bounds the block lists queued for one peer. Excess lists are dropped.
+	backlog = 1024
+	// retryPause is the pause after a peer has failed or refused a list.
+	retryPause = time.Second
+	// lastBlocks is the number of small blocks that an upload remembers. Its root is among the last.
+	lastBlocks = 4
+)
+
+// upload announces the blocks of one request to their future holders.
+type upload struct {
+	*Prefetcher
+	ctx     context.Context // ends with the upload
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	stored  int // bytes
+	holders map[peer.ID]chan []byte
+	small   []blocks.Block // the latest ones, oldest first
+}
+
+type uploadKey struct{}
+
+// Begin announces the blocks that are stored with the returned context, until end is called. The
+// caller must call end.
+func (a *Prefetcher) Begin(ctx context.Context) (_ context.Context, end func()) {
+	u := &upload{Prefetcher: a}
+	var cancel context.CancelFunc
+	u.ctx, cancel = context.WithCancel(ctx)
+	return context.WithValue(exchange.OnStored(ctx, u.note), uploadKey{}, u), func() {
+		u.mu.Lock() // no goroutine starts after this
+		cancel()
+		u.mu.Unlock()
+		u.running.Wait()
+	}
+}
+
+// Holders returns the peers to which the upload of ctx is announced, so that its pin can prefer
+// them.
+func Holders(ctx context.Context) []peer.ID {
+	u, ok := ctx.Value(uploadKey{}).(*upload)
+	if !ok {
+		return nil
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Collect(maps.Keys(u.holders))
+}
+
+// Offer sends the root of the upload of ctx to its holders, or to all members if there are none.
+// Most uploads have no other block. It does nothing if the upload has not just stored that root.
+func Offer(ctx context.Context, root cid.Cid, holders []peer.ID) {
+	u, ok := ctx.Value(uploadKey{}).(*upload)
+	if !ok {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if i := slices.IndexFunc(u.small, func(b blocks.Block) bool { return b.Cid() == root }); i >= 0 {
+		u.Offer(u.small[i], holders)
+		u.small = slices.Delete(u.small, i, i+1)
+	}
+}
+
+// note announces blocks that were stored. It never waits for another peer.
+func (u *upload) note(fresh []blocks.Block) {
+	size, list := 0, make([]byte, 0, 40*len(fresh))
+	for _, b := range fresh {
+		size += len(b.RawData())
+		list = append(list, b.Cid().Bytes()...)
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, b := range fresh {
+		if len(b.RawData()) <= exchange.MaxOffer {
+			u.small = append(u.small[max(0, len(u.small)+1-lastBlocks):], b)
+		}
+	}
+	if u.stored < large && u.stored+size >= large && u.ctx.Err() == nil {
+		u.start(u.choose)
+	}
+	u.stored += size
+	for _, lists := range u.holders {
+		select {
+		case lists <- list:
+		default:
+		}
+	}
+}
+
+// start runs f alongside the upload, which continues if f fails.
+func (u *upload) start(f func() error) {
+	u.running.Go(func() { _ = request.Run(u.ctx, f) })
+}
+
+// choose picks the holders and starts announcing. If there are none, the pin picks its own later.
+func (u *upload) choose() error {
+	chosen, err := u.Holders(u.ctx)
+	if err != nil {
+		return err
+	}
+	holders := make(map[peer.ID]chan []byte, len(chosen))
+	for _, id := range chosen {
+		lists := make(chan []byte, backlog)
+		holders[id] = lists
+		u.start(func() error { return u.announce(id, lists) })
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.holders = holders
+	return nil
+}
+
+// announce sends block lists to one peer, waiting until it has fetched one before sending the next.
+func (u *upload) announce(id peer.ID, lists <-chan []byte) error {
+	for {
+		select {
+		case list := <-lists:
+			if _, err := link.Post(u.ctx, u.Transport, id, Path, list); err != nil { // nothing depends on it
+				syncs.Sleep(u.ctx, retryPause)
+			}
+		case <-u.ctx.Done():
+			return u.ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package pins
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// This file selects pins page by page, for the lists of the REST API and the console.
+//
+// Promise: a cursor stays valid while the pinset changes, and memory does not grow with the size of
+// the pinset. Not promised: a consistent snapshot, because pins are read in several chunks.
+
+// maxChunk is the largest number of pins in one scan.
+const maxChunk = 1000
+
+// Scanner scans pins in the order of an index.
+type Scanner interface {
+	// ScanPins calls f with the pins of a query. next is the cursor after them, or empty at the end.
+	// It sees all changes that were acknowledged before the call.
+	ScanPins(ctx context.Context, q pinset.Query, f func(api.Pin) error) (next string, err error)
+}
+
+// Query selects the pins that meet all its conditions. The order is the first that applies: by the
+// value of the first metadata key, by name if there is a prefix, ByName or ByDate, by CID.
+type Query struct {
+	NamePrefix     string
+	Meta           map[string]string  // an empty value matches any
+	Keep           func(api.Pin) bool // a further condition; may be nil
+	ByName, ByDate bool               // ByName omits pins without a name
+	Backward       bool
+	After          string // a cursor of the same query, in either direction
+	Limit          int    // of the results; 0: none
+	// Stop ends a search early, given the number of scanned pins. It may be nil.
+	Stop func(scanned int) bool
+	// Cursor returns the position after a pin, if the source is not the pinset.
+	Cursor func(api.Pin) string
+}
+
+// Span describes the part of the index that Each has read.
+type Span struct {
+	First   string // cursor of the first scanned pin; empty: there was none
+	Next    string // cursor for the following page; empty: there is none
+	Scanned int
+}
+
+// index returns the query for the index, which checks only one condition.
+func (q Query) index() pinset.Query {
+	index := pinset.Query{ByName: q.ByName, ByDate: q.ByDate, Backward: q.Backward, After: q.After}
+	if len(q.Meta) == 0 {
+		index.NamePrefix = q.NamePrefix
+		return index
+	}
+	index.MetaKey = slices.Min(slices.Collect(maps.Keys(q.Meta))) // the same one for every page
+	index.MetaValue = q.Meta[index.MetaKey]
+	return index
+}
+
+func (q Query) matches(pin api.Pin) bool {
+	for key, want := range q.Meta {
+		if value, ok := pin.Metadata[key]; !ok || want != "" && value != want {
+			return false
+		}
+	}
+	return strings.HasPrefix(pin.Name, q.NamePrefix) && (q.Keep == nil || q.Keep(pin))
+}
+
+// EachMatch calls take with a result for each selected pin, and stops at its first error. convert
+// turns a chunk of pins into one result each, or nil to skip a pin. An invalid cursor is a
+// consensus.ErrInvalid.
+func EachMatch[T any](ctx context.Context, from Scanner, q Query,
+	convert func(context.Context, []api.Pin) ([]*T, error), take func(T) error) (s Span, err error) {
+	index, taken, last := q.index(), 0, api.Pin{}
+	if q.Cursor == nil {
+		q.Cursor = index.CursorAfter
+	}
+	if index.Limit = maxChunk; q.Limit > 0 {
+		index.Limit = min(q.Limit+1, maxChunk) // one more shows whether another page follows
+	}
+	for {
+		var chunk []api.Pin
+		if s.Next, err = from.ScanPins(ctx, index, func(pin api.Pin) error {
+			if s.Scanned++; s.Scanned == 1 {
+				s.First = q.Cursor(pin)
+			}
+			if q.matches(pin) {
+				chunk = append(chunk, pin)
+			}
+			return nil
+		}); err != nil {
+			return s, err
+		}
+		results, err := convert(ctx, chunk)
+		if err != nil {
+			return s, err
+		}
+		for i, result := range results {
+			if result == nil {
+				continue
+			}
+			if q.Limit > 0 && taken == q.Limit {
+				s.Next = q.Cursor(last)
+				return s, nil
+			}
+			if err := take(*result); err != nil {
+				return s, err
+			}
+			taken, last = taken+1, chunk[i]
+		}
+		// Only a bounded search looks beyond a full page, because the next match may be far away.
+		full := q.Limit > 0 && taken == q.Limit
+		if s.Next == "" || q.Stop == nil && full || q.Stop != nil && q.Stop(s.Scanned) {
+			return s, nil
+		}
+		index.After, index.Limit = s.Next, min(4*index.Limit, maxChunk)
+		ctx = consensus.WithStale(ctx) // the first scan has brought this peer up to date
+	}
+}
+
+// CollectMatches returns the selected pins.
+func CollectMatches(ctx context.Context, from Scanner,
+	q Query) (found []api.Pin, s Span, err error) {
+	s, err = EachMatch(ctx, from, q, Unchanged, func(pin api.Pin) error {
+		found = append(found, pin)
+		return nil
+	})
+	return found, s, err
+}
+
+// Unchanged is the conversion for Each that keeps all pins as they are.
+func Unchanged(_ context.Context, pins []api.Pin) ([]*api.Pin, error) {
+	same := make([]*api.Pin, len(pins))
+	for i := range pins {
+		same[i] = &pins[i]
+	}
+	return same, nil
+}

@@ -1,0 +1,244 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+const (
+	// parkAfter is how long an attempt may wait for a block before it gives up its slot, so that pins
+	// with unavailable blocks do not block the others.
+	parkAfter = time.Second
+	// rootTimeoutMin is the timeout for fetching the root of a pin at the first attempt, while other
+	// pins wait. It doubles with each attempt, up to rootTimeoutMax.
+	rootTimeoutMin = 5 * time.Second
+	rootTimeoutMax = time.Minute
+	// maxParked bounds the attempts without a slot.
+	maxParked = 1024
+)
+
+var (
+	errUnwanted  = errors.New("the pinset no longer wants it here")
+	errAllParked = fmt.Errorf("%w, and %d others wait already", ipfs.ErrNoProgress, maxParked)
+)
+
+// dispatch starts an attempt for each queued CID, using one slot each.
+func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
+	for {
+		select {
+		case r.slots <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		c, err := r.queue.take(ctx)
+		if err != nil {
+			<-r.slots
+			return
+		}
+		g.Go(func() error {
+			a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots }),
+				lock: pinLock{locker: r.node.Blockstore}}
+			defer func() { a.release() }()
+			err := a.run(ctx)
+			if ctx.Err() == nil {
+				r.finishAttempt(c, err)
+			}
+			r.queue.done(c)
+			return nil
+		})
+	}
+}
+
+// attempt brings the local pin of one CID in line with the pinset.
+type attempt struct {
+	*Reconciler
+	cid     cid.Cid
+	release func() // frees the slot; may be called twice
+	lock    pinLock
+	waiting bool    // is parked and has no slot
+	fetched api.Pin // the pin whose blocks are all here; undefined before a fetch
+}
+
+func (a *attempt) run(ctx context.Context) error {
+	a.lock.take(ctx)
+	defer a.lock.drop(ctx)
+	for {
+		missing, err := a.decide(ctx)
+		if err != nil || !missing.Defined() {
+			return err
+		}
+		found, err := a.fetchRoot(ctx, missing)
+		if err == nil && !found {
+			if err = a.fetchRest(ctx, missing); err == nil {
+				a.fetched = missing
+			}
+		}
+		if err != nil && !errors.Is(err, errUnwanted) {
+			return err
+		}
+		a.lock.take(ctx)
+	}
+}
+
+// decide pins or unpins to match the pinset. If blocks are missing, it returns the pin to fetch.
+func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
+	defer a.pins.Lock(a.cid)()
+	pin, wanted, err := a.wanted(ctx, a.cid)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	if !wanted {
+		a.mark(a.cid, api.TrackerStatusUnpinning)
+		if a.heldElsewhere(pin) {
+			return api.Pin{}, a.keepSurplus(ctx, a.cid)
+		}
+		return api.Pin{}, a.unpin(ctx, a.cid)
+	}
+	missing, err = a.pinIfWhole(ctx, pin)
+	if err == nil && !missing.Defined() {
+		a.surplus.remove(a.cid) // the local pin protects the blocks
+	}
+	return missing, err
+}
+
+// pinIfWhole pins locally, or returns the pin if blocks are missing.
+func (a *attempt) pinIfWhole(ctx context.Context, pin api.Pin) (missing api.Pin, err error) {
+	held, err := a.pins.Has(ctx, pin)
+	if held || err != nil {
+		return api.Pin{}, err
+	}
+	here := a.fetched.Defined() && a.fetched.MaxDepth == pin.MaxDepth
+	if !here {
+		here, err = a.pins.Whole(ctx, pin)
+	}
+	if !here || err != nil {
+		return pin, err
+	}
+	return api.Pin{}, a.pins.PinLocally(ctx, pin)
+}
+
+// fetchRoot fetches the root of a pin if it is missing, and reports whether it did. The root may be
+// on no peer, so the fetch takes no slot, and its timeout is short while other pins wait.
+func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err error) {
+	here, err := a.node.Blockstore.Has(ctx, pin.Cid.Cid)
+	if here || err != nil {
+		return false, err
+	}
+	progress, began := a.mark(a.cid, api.TrackerStatusPinning), time.Now()
+	select {
+	case a.parked <- struct{}{}:
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	a.check.attempted(a.cid)
+	a.lock.drop(ctx)
+	a.release()
+	op, _ := a.operation(a.cid)
+	timeout := syncs.Backoff(rootTimeoutMin, rootTimeoutMax, op.attempts)
+	root := pin
+	root.MaxDepth = 0
+	err = a.pins.Fetch(ctx, root, progress, func(idle time.Duration) error {
+		if err := a.stillWanted(ctx); err != nil {
+			return err
+		}
+		if idle > timeout && len(a.parked) == cap(a.parked) {
+			return fmt.Errorf("%w for %s, and other pins are waiting", ipfs.ErrNoProgress, timeout)
+		}
+		return ipfs.GiveUpWhenStalled(idle)
+	})
+	a.traceFetch(a.cid, began, err)
+	<-a.parked
+	if err != nil {
+		return false, err
+	}
+	select {
+	case a.slots <- struct{}{}:
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+	a.release = sync.OnceFunc(func() { <-a.slots })
+	return true, nil
+}
+
+// fetchRest fetches the missing blocks of a pin.
+func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
+	progress, began := a.mark(a.cid, api.TrackerStatusPinning), time.Now()
+	resume := ipfs.Yield(ctx, a.lock.held)
+	err := a.pins.Fetch(ctx, pin, progress,
+		func(idle time.Duration) error { return a.watch(ctx, idle) })
+	resume()
+	a.traceFetch(a.cid, began, err)
+	if !a.waiting {
+		return err
+	}
+	<-a.parked
+	a.waiting = false
+	if err != nil {
+		return err
+	}
+	// A collection may have removed fetched blocks while the pin lock was free.
+	a.lock.take(ctx)
+	defer ipfs.Yield(ctx, a.lock.held)()
+	return a.pins.Fetch(ctx, pin, new(merkledag.ProgressTracker), ipfs.GiveUpWhenStalled)
+}
+
+// stillWanted returns errUnwanted when the pinset no longer wants the pin on this peer.
+func (a *attempt) stillWanted(ctx context.Context) error {
+	_, wanted, err := a.wanted(ctx, a.cid)
+	if err == nil && !wanted {
+		err = errUnwanted
+	}
+	return err
+}
+
+// watch checks a fetch once a second. A fetch without progress gives up its slot, and the pin lock,
+// which a garbage collection may need.
+func (a *attempt) watch(ctx context.Context, idle time.Duration) error {
+	if err := a.stillWanted(ctx); err != nil {
+		return err
+	}
+	if idle >= parkAfter && !a.waiting {
+		select {
+		case a.parked <- struct{}{}:
+		default:
+			return errAllParked
+		}
+		a.waiting = true
+		a.check.attempted(a.cid)
+		a.lock.drop(ctx)
+		a.release()
+	}
+	return ipfs.GiveUpWhenStalled(idle)
+}
+
+// pinLock is the node's pin lock. Several attempts may hold it, but not during a garbage
+// collection.
+type pinLock struct {
+	locker blockstore.GCLocker
+	held   blockstore.Unlocker
+}
+
+func (l *pinLock) take(ctx context.Context) {
+	if l.held == nil {
+		l.held = l.locker.PinLock(ctx)
+	}
+}
+
+func (l *pinLock) drop(ctx context.Context) {
+	if l.held != nil {
+		l.held.Unlock(ctx)
+		l.held = nil
+	}
+}

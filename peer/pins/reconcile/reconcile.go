@@ -1,0 +1,285 @@
+package reconcile
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/kubo/core"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// The pause before the next attempt at a failed pin. It doubles each time, within these bounds.
+const (
+	retryMin = time.Second
+	retryMax = 5 * time.Minute
+	// retryFull is retryMin for a pin that found no room. Its pause grows fourfold, because each
+	// attempt may fill the disk again. RetryFull ends the pause.
+	retryFull = 15 * time.Second
+)
+
+// Feed is the part of consensus that the reconciler follows.
+type Feed interface {
+	Ready(context.Context) <-chan struct{}
+	Local() consensus.PinReader
+	Next(context.Context) (pinset.Changes, error)
+	WaitApplied(context.Context, uint64) error
+}
+
+// Options configure a reconciler.
+type Options struct {
+	ID      peer.ID // of this peer
+	Name    string  // of this peer, for its status
+	Node    *core.IpfsNode
+	Pins    *ipfs.LocalPins // local pins of that node
+	Feed    Feed
+	Workers int // number of concurrent fetches, excluding parked ones
+	// Confirmed reports whether enough other holders have a pin, as of a log index.
+	Confirmed func(ctx context.Context, pin api.Pin, index uint64) bool
+	Logger    *slog.Logger
+}
+
+// Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
+// CID, and the reconciler decides from this peer's applied state. Lost, repeated and late hints are
+// thus harmless.
+type Reconciler struct {
+	id     peer.ID
+	name   string
+	node   *core.IpfsNode
+	pins   *ipfs.LocalPins
+	feed   Feed
+	queue  *queue
+	slots  chan struct{} // one per running attempt
+	parked chan struct{} // one per attempt that waits for blocks without progress
+
+	surplus   *surplus
+	confirmed func(context.Context, api.Pin, uint64) bool
+	// dropping is held from the decision to remove a copy until it is removed, so that lookUp does
+	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
+	dropping sync.RWMutex
+	log      *slog.Logger
+
+	rescan   chan struct{} // has a token when any pin may have changed
+	scanning atomic.Bool
+	check    *startCheck
+	changes  changes
+
+	mu        sync.Mutex
+	failures  failureLog
+	unsettled unsettled
+	watchers  map[cid.Cid]map[chan struct{}]context.Context
+}
+
+// operation describes the work on a CID whose local pin differs from the pinset.
+type operation struct {
+	status   api.TrackerStatus // the current step
+	since    time.Time         // when the shown status began
+	attempts int
+	failed   api.TrackerStatus // status of the latest attempt, if it failed
+	err      error             // its error
+	next     time.Time         // time of the next attempt, after a failure
+	progress *merkledag.ProgressTracker
+	place    *list.Element // its place among all operations, by age
+}
+
+// shown returns the status for users. After a failure it stays failed until an attempt succeeds,
+// even during retries.
+func (o operation) shown() api.TrackerStatus {
+	switch {
+	case o.failed == api.TrackerStatusPinError && (o.status == api.TrackerStatusPinQueued ||
+		o.status == api.TrackerStatusPinning):
+		return o.failed
+	case o.failed == api.TrackerStatusUnpinError && (o.status == api.TrackerStatusPinQueued ||
+		o.status == api.TrackerStatusUnpinning):
+		return o.failed
+	}
+	return o.status
+}
+
+// begin returns the operation with a new current step.
+func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressTracker) operation {
+	before := o.shown()
+	if o.status, o.progress = status, progress; o.shown() != before {
+		o.since = time.Now()
+	}
+	return o
+}
+
+// New returns a reconciler. Serve runs it.
+func New(o Options) *Reconciler {
+	return &Reconciler{
+		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
+		surplus: newSurplus(), confirmed: o.Confirmed, log: o.Logger,
+		failures: failureLog{log: o.Logger}, check: newStartCheck(),
+		queue:     newQueue(),
+		slots:     make(chan struct{}, o.Workers),
+		parked:    make(chan struct{}, maxParked),
+		rescan:    make(chan struct{}, 1),
+		unsettled: newUnsettled(),
+		watchers:  make(map[cid.Cid]map[chan struct{}]context.Context),
+	}
+}
+
+// Serve follows the pinset until ctx ends. It starts when this peer has caught up with its cluster.
+// Otherwise it could drop pins that are newer than its state.
+func (r *Reconciler) Serve(ctx context.Context) error {
+	defer r.queue.close()
+	defer r.surplus.queue.close()
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-r.feed.Ready(ctx):
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { r.dispatch(ctx, g); return nil })
+	g.Go(func() error { return r.follow(ctx) })
+	g.Go(func() error { return r.scanWhenAsked(ctx) })
+	g.Go(func() error { return r.serveSurplus(ctx) })
+	err := g.Wait()
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+func (r *Reconciler) follow(ctx context.Context) error {
+	for {
+		if err := r.queue.awaitRoom(ctx, maxFresh); err != nil {
+			return err
+		}
+		changes, err := r.feed.Next(ctx)
+		if err != nil {
+			return fmt.Errorf("follow the pinset: %w", err)
+		}
+		if changes.All {
+			syncs.Notify(r.rescan)
+		}
+		for _, c := range changes.CIDs {
+			r.enqueue(c.Cid, true)
+		}
+	}
+}
+
+// wants reports whether the pin belongs on this peer's node. Meta pins only describe other pins.
+func (r *Reconciler) wants(pin api.Pin) bool {
+	return pin.Type != api.MetaType && !pin.IsRemotePin(r.id)
+}
+
+// wanted reads the pin of c from the applied state. The pin is undefined if there is none.
+func (r *Reconciler) wanted(ctx context.Context, c cid.Cid) (pin api.Pin, wanted bool, err error) {
+	pin, err = r.feed.Local().Get(ctx, api.NewCid(c))
+	if errors.Is(err, state.ErrNotFound) {
+		return api.Pin{}, false, nil
+	}
+	if err != nil {
+		return pin, false, fmt.Errorf("read pin %s: %w", c, err)
+	}
+	return pin, r.wants(pin), nil
+}
+
+// Hint queues a check of c. It never blocks.
+func (r *Reconciler) Hint(c cid.Cid) { r.enqueue(c, true) }
+
+func (r *Reconciler) enqueue(c cid.Cid, fresh bool) {
+	r.markQueued(c)
+	r.queue.add(c, fresh)
+}
+
+// markQueued marks c as queued. The status and progress of a running attempt stay visible.
+func (r *Reconciler) markQueued(c cid.Cid) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op := r.unsettled.at(c)
+	if op.status == api.TrackerStatusPinning || op.status == api.TrackerStatusUnpinning {
+		return
+	}
+	r.unsettled.set(c, op.begin(api.TrackerStatusPinQueued, nil))
+}
+
+// mark sets the current step of c, and returns the counter for its blocks.
+func (r *Reconciler) mark(c cid.Cid, status api.TrackerStatus) *merkledag.ProgressTracker {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op := r.unsettled.at(c).begin(status, new(merkledag.ProgressTracker))
+	r.unsettled.set(c, op)
+	return op.progress
+}
+
+// finishAttempt records the result of an attempt and wakes its waiters. After a failure it
+// schedules the next attempt.
+func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
+	r.check.ended(c)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for watcher := range r.watchers[c] {
+		syncs.Notify(watcher)
+	}
+	op := r.unsettled.at(c)
+	ended, failed := api.TrackerStatusPinned, api.TrackerStatusPinError
+	if op.status == api.TrackerStatusUnpinning {
+		ended, failed = api.TrackerStatusUnpinned, api.TrackerStatusUnpinError
+	}
+	now := time.Now()
+	if err == nil {
+		r.unsettled.remove(c)
+		r.changes.add(Change{Cid: api.NewCid(c), Status: ended, At: now})
+		return
+	}
+	wait := syncs.Backoff(retryMin, retryMax, op.attempts)
+	if errors.Is(err, syscall.ENOSPC) {
+		wait = syncs.Backoff(retryFull, retryMax, 2*op.attempts)
+	}
+	if op.failed != failed {
+		op.since = now
+	}
+	r.unsettled.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
+		failed: failed, err: err, next: now.Add(wait)})
+	r.changes.add(Change{api.NewCid(c), failed, err.Error(), now})
+	r.failures.add(now, c, op.attempts+1, wait, err)
+	r.queue.addAfter(c, wait)
+}
+
+// RetryFull queues the pins that found no room. Call it when room has been freed.
+func (r *Reconciler) RetryFull() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c, op := range r.unsettled.operations {
+		if errors.Is(op.err, syscall.ENOSPC) {
+			r.queue.add(c, false)
+		}
+	}
+}
+
+// retry clears the failure of c and queues it, at a user's request.
+func (r *Reconciler) retry(c cid.Cid) {
+	r.mu.Lock()
+	if op := r.unsettled.at(c); op.failed != 0 {
+		op.failed, op.err = 0, nil
+		r.unsettled.set(c, op)
+	}
+	r.mu.Unlock()
+	r.Hint(c)
+}
+
+func (r *Reconciler) operation(c cid.Cid) (operation, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op, ok := r.unsettled.operations[c]
+	return op, ok
+}

@@ -1,0 +1,169 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+const (
+	// surplusWorkers is the number of pins whose holders are asked concurrently.
+	surplusWorkers = 32
+	// confirmMax is the longest pause between two questions to the holders of a pin.
+	confirmMax = time.Minute
+)
+
+// surplus tracks this peer's copies of pins that are assigned to other members. The holders may
+// not have fetched the pin yet, so such a copy may be the last one. It is protected until enough
+// holders have confirmed theirs.
+type surplus struct {
+	queue *queue
+
+	mu     sync.Mutex
+	copies map[cid.Cid]*surplusCopy
+}
+
+type surplusCopy struct {
+	release   func() // ends the protection of its blocks
+	questions int    // so far, without a confirmation
+}
+
+func newSurplus() *surplus {
+	return &surplus{queue: newQueue(), copies: make(map[cid.Cid]*surplusCopy)}
+}
+
+// add records a copy. It calls protect if the copy is new.
+func (s *surplus) add(c cid.Cid, protect func(cid.Cid) (release func())) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.copies[c] == nil {
+		s.copies[c] = &surplusCopy{release: protect(c)}
+	}
+	s.queue.add(c, true)
+}
+
+// remove forgets a copy, and ends its protection.
+func (s *surplus) remove(c cid.Cid) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if kept := s.copies[c]; kept != nil {
+		kept.release()
+		delete(s.copies, c)
+	}
+}
+
+// postpone schedules the next question about a copy that still exists.
+func (s *surplus) postpone(c cid.Cid) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if kept := s.copies[c]; kept != nil {
+		s.queue.addAfter(c, syncs.Backoff(retryMin, confirmMax, kept.questions))
+		kept.questions++
+	}
+}
+
+func (s *surplus) list() []cid.Cid {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.copies))
+}
+
+// heldElsewhere reports whether a pin has blocks, and is assigned to other members only. An
+// undefined pin is one that the pinset lacks.
+func (r *Reconciler) heldElsewhere(pin api.Pin) bool {
+	return pin.Defined() && pin.Type != api.MetaType && pin.IsRemotePin(r.id)
+}
+
+// hasCopy reports whether this peer has a local pin of c, or at least its root block. A power cut
+// may have removed the local pin.
+func (r *Reconciler) hasCopy(ctx context.Context, c cid.Cid) (bool, error) {
+	status, err := r.pins.Status(ctx, c)
+	if err != nil {
+		return false, fmt.Errorf("read the local pin of %s: %w", c, err)
+	}
+	if status != api.IPFSPinStatusUnpinned {
+		return true, nil
+	}
+	stored, err := r.node.Blockstore.Has(blocks.ForVisitor(ctx), c) // a cached block stays cached
+	if err != nil {
+		return false, fmt.Errorf("look for the block %s: %w", c, err)
+	}
+	return stored, nil
+}
+
+// keepSurplus protects this peer's copy of a pin that is held elsewhere, if there is one. The
+// caller holds the pin lock and the CID's lock.
+func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
+	here, err := r.hasCopy(ctx, c)
+	if here {
+		r.surplus.add(c, r.pins.HoldPart)
+	}
+	return err
+}
+
+// serveSurplus gives up the surplus copies as their holders confirm, until ctx ends.
+func (r *Reconciler) serveSurplus(ctx context.Context) error {
+	var workers errgroup.Group
+	workers.SetLimit(surplusWorkers)
+	for {
+		c, err := r.surplus.queue.take(ctx)
+		if err != nil {
+			return workers.Wait()
+		}
+		workers.Go(func() error {
+			if err := r.giveUp(ctx, c); err != nil && ctx.Err() == nil {
+				r.log.Warn("cannot remove a surplus copy; retrying", "cid", c, "error", err)
+			}
+			r.surplus.postpone(c)
+			r.surplus.queue.done(c)
+			return nil
+		})
+	}
+}
+
+// giveUp removes the surplus copy of c if enough holders confirm theirs. This is the only place
+// where a peer gives up a pin that still exists. The caller holds no lock.
+//
+// The confirmations are valid for one revision of the pin. A later revision may make this peer a
+// holder again, and another peer may then drop its copy because of this one.
+func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
+	asked, err := r.feed.Local().Entry(ctx, api.NewCid(c))
+	if err != nil {
+		return fmt.Errorf("read pin %s: %w", c, err)
+	}
+	if !r.heldElsewhere(asked.Pin) || !r.confirmed(ctx, asked.Pin, asked.Revision) {
+		return nil
+	}
+	defer r.node.Blockstore.PinLock(ctx).Unlock(ctx)
+	defer r.pins.Lock(c)()
+	r.dropping.Lock()
+	defer r.dropping.Unlock()
+	now, err := r.feed.Local().Entry(ctx, api.NewCid(c))
+	if err != nil {
+		return fmt.Errorf("read pin %s: %w", c, err)
+	}
+	if now.Revision != asked.Revision {
+		return nil // the change has queued c again
+	}
+	return r.unpin(ctx, c)
+}
+
+// unpin removes the local pin of c and the protection of its surplus copy. The caller holds the pin
+// lock and the CID's lock.
+func (r *Reconciler) unpin(ctx context.Context, c cid.Cid) error {
+	if err := r.pins.Unpin(ctx, c); err != nil {
+		return err
+	}
+	r.surplus.remove(c)
+	return nil
+}

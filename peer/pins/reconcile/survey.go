@@ -1,0 +1,75 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+// Self describes this peer in every status.
+func (r *Reconciler) Self() api.PinInfoShort {
+	return api.PinInfoShort{PeerName: r.name, IPFS: r.node.Identity, IPFSAddresses: ipfs.Addrs(r.node)}
+}
+
+// fetched returns the progress of a fetch.
+func (o operation) fetched() pinstatus.Progress {
+	if o.status != api.TrackerStatusPinning || o.progress == nil {
+		return pinstatus.Progress{}
+	}
+	stat := o.progress.ProgressStat()
+	return pinstatus.Progress{Nodes: stat.Nodes, Bytes: stat.Bytes}
+}
+
+// Survey selects pins: those of the given CIDs, or all if Cids is empty. The state must have
+// applied Index.
+type Survey struct {
+	Index uint64
+	Cids  []api.Cid
+}
+
+// Unsettled calls differs with every pin of the survey whose status differs from IdleStatus. It
+// also calls passed periodically, with the last CID that it checked. Pins come in the order of the
+// given CIDs, or in byte order if all are surveyed.
+func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
+	differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error {
+	if err := r.feed.WaitApplied(ctx, s.Index); err != nil {
+		return err
+	}
+	looked := 0
+	return r.eachOf(ctx, s.Cids, func(pin api.Pin) error {
+		if op, _ := r.stateOf(ctx, pin); op.shown() != IdleStatus(pin, r.id) {
+			if err := differs(r.pinStatus(ctx, pin), op.fetched()); err != nil {
+				return err
+			}
+		}
+		if looked++; looked%scanPage == 0 {
+			return passed(pin.Cid)
+		}
+		return nil
+	})
+}
+
+// eachOf calls f for the existing pins of the given CIDs, or for all pins if cids is empty.
+func (r *Reconciler) eachOf(ctx context.Context, cids []api.Cid, f func(api.Pin) error) error {
+	if len(cids) == 0 {
+		return r.eachPin(ctx, f)
+	}
+	for _, c := range cids {
+		pin, err := r.feed.Local().Get(ctx, c)
+		if errors.Is(err, state.ErrNotFound) {
+			continue
+		}
+		if err == nil {
+			err = f(pin)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package peer
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/pins/prefetch"
+)
+
+func (p *Peer) openPrefetcher(context.Context) error {
+	exchange, err := ipfs.Members(p.node)
+	if err != nil {
+		return err
+	}
+	p.prefetcher = prefetch.New(prefetch.Options{Offer: exchange.Offer,
+		Blocks: p.node.Blockstore, Members: p.members.Blocks(), Transport: p.Transport(),
+		Holders: func(ctx context.Context) ([]peer.ID, error) {
+			holders, err := p.pinset.Place(ctx, api.PinOptions{})
+			return p.earlyHolders(holders), err
+		},
+		NearlyFull: p.keeper.NearlyFull,
+	})
+	return nil
+}
+
+// earlyHolders selects the holders that fetch an upload while it runs. It takes only as many as an
+// acknowledgement needs, because more of them would slow it down.
+func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
+	needed := p.tuning.Load().AckReplicas - 1
+	others := slices.DeleteFunc(slices.Clone(holders),
+		func(id peer.ID) bool { return id == p.ID() || !p.members.Connected(id) })
+	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	return others[:max(0, min(needed, len(others)))]
+}

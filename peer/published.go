@@ -1,0 +1,42 @@
+package peer
+
+import (
+	"context"
+	"errors"
+
+	boxoipns "github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+)
+
+// PublishedNames are the names with labels and versions that a feature keeps on top of IPNS.
+type PublishedNames interface {
+	// Get returns the name with a label, a host name or a key.
+	Get(ctx context.Context, address string) (wire.Name, error)
+	// Follow commits the operations that store a new IPNS record, together with the version that the
+	// record adds to its name.
+	Follow(ctx context.Context, name boxoipns.Name, to path.Path, ops []pinset.Op) error
+}
+
+// UseNames connects the published names. It must be called before the peer gets requests.
+func (p *Peer) UseNames(names PublishedNames) { p.names = names }
+
+// followName commits a new IPNS record, see PublishedNames.
+func (p *Peer) followName(ctx context.Context, name boxoipns.Name, to path.Path,
+	ops []pinset.Op) error {
+	if p.names == nil {
+		return records.Commit(ctx, p.consensus, ops...)
+	}
+	return p.names.Follow(ctx, name, to, ops)
+}
+
+// lookUpName returns a published name, see PublishedNames.
+func (p *Peer) lookUpName(ctx context.Context, address string) (wire.Name, error) {
+	if p.names == nil {
+		return wire.Name{}, errors.New("this peer has no published names")
+	}
+	return p.names.Get(ctx, address)
+}

@@ -1,0 +1,198 @@
+package denylist
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/ipfs-shipyard/nopfs"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
+	"github.com/multiformats/go-multihash"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+const (
+	maxRuleBytes   = 4 << 10
+	maxReasonBytes = 1 << 10
+)
+
+// Errors returned when changing the list.
+var (
+	ErrInvalid  = httperr.With(http.StatusBadRequest, errors.New("invalid rule"))
+	ErrNotFound = httperr.With(http.StatusNotFound, errors.New("there is no such rule"))
+	ErrFull     = httperr.With(http.StatusInsufficientStorage,
+		errors.New("the cluster's denylist is full; a subscribed list may be longer"))
+)
+
+// check returns a new rule in canonical form. Errors match ErrInvalid.
+func check(r wire.DenyRule) (wire.DenyRule, error) {
+	var err error
+	if r.Rule, err = canonical(r.Rule); err != nil {
+		return r, err
+	}
+	if err := checkNames(r.Rule); err != nil {
+		return r, err
+	}
+	switch {
+	case r.Status != 0 && r.Status != http.StatusGone &&
+		r.Status != http.StatusUnavailableForLegalReasons:
+		return r, fmt.Errorf("%w: status: must be 410 or 451, is %d", ErrInvalid, r.Status)
+	case len(r.Reason) > maxReasonBytes || !utf8.ValidString(r.Reason):
+		return r, fmt.Errorf("%w: reason: must be text of %d bytes at most", ErrInvalid, maxReasonBytes)
+	}
+	return r, nil
+}
+
+// webAddress matches an escape, a query or a fragment. Few file names look like that.
+var webAddress = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\?[^/]*=|\.\w+#`)
+
+// checkNames refuses a path that was copied from a web address. Rules contain unescaped names, so
+// such a rule would deny nothing.
+func checkNames(rule string) error {
+	if strings.Contains(rule, " ") || !webAddress.MatchString(rule) {
+		return nil
+	}
+	names := rule
+	if end := strings.IndexAny(rule, "?#"); end >= 0 {
+		names = rule[:end]
+	}
+	if decoded, err := url.PathUnescape(names); err == nil {
+		names = decoded
+	}
+	return fmt.Errorf("%w: %q is written as in a web address; deny %q, or the file's CID if that is "+
+		"its real name", ErrInvalid, rule, names)
+}
+
+// idOf returns the same ID for all forms of a canonical rule.
+func idOf(rule string) string {
+	key := rule
+	if p, err := path.NewPath(rule); err == nil && p.Namespace() == path.IPFSNamespace {
+		segments := p.Segments()
+		if c, err := cid.Decode(segments[1]); err == nil {
+			key = "/ipfs/" + c.Hash().B58String() + "/" + strings.Join(segments[2:], "/")
+		}
+	}
+	sum := sha256.Sum256([]byte(key))
+	return hex.EncodeToString(sum[:16])
+}
+
+// pathsOf returns the content paths that a rule denies, in the forms in which clients request them.
+// A hashed rule has none.
+func pathsOf(rule string) []string {
+	p, err := path.NewPath(rule)
+	if err != nil || strings.HasPrefix(rule, "//") {
+		return nil
+	}
+	segments := p.Segments()
+	roots := []string{segments[1]}
+	add := func(text string) {
+		if text != segments[1] {
+			roots = append(roots, text)
+		}
+	}
+	if c, err := cid.Decode(segments[1]); p.Namespace() == path.IPFSNamespace && err == nil {
+		add(cid.NewCidV1(c.Type(), c.Hash()).String())
+		if decoded, err := multihash.Decode(c.Hash()); err == nil && c.Type() == cid.DagProtobuf &&
+			decoded.Code == multihash.SHA2_256 && decoded.Length == sha256.Size {
+			add(cid.NewCidV0(c.Hash()).String())
+		}
+	} else if name, err := ipns.NameFromString(segments[1]); err == nil {
+		add(name.Peer().String())
+	}
+	paths := make([]string, 0, len(roots))
+	for _, root := range roots {
+		paths = append(paths, "/"+strings.Join(append([]string{segments[0], root}, segments[2:]...), "/"))
+	}
+	return paths
+}
+
+// canonical returns the canonical form of a rule. Besides the forms of [wire.DenyRule] it accepts a
+// bare CID, ipfs:// and ipns://, and a final /*, which is redundant because a denied path includes
+// everything below it. Errors match ErrInvalid.
+func canonical(text string) (string, error) {
+	if len(text) > maxRuleBytes || !utf8.ValidString(text) ||
+		strings.ContainsFunc(text, func(c rune) bool { return c < ' ' || c == 0x7f }) {
+		return "", fmt.Errorf("%w: must be text of %d bytes at most, without control characters",
+			ErrInvalid, maxRuleBytes)
+	}
+	if hash, ok := strings.CutPrefix(text, "//"); ok {
+		return canonicalHash(hash)
+	}
+	if text = strings.TrimSpace(text); !strings.HasPrefix(text, "/") {
+		if p, err := parse.Path(text); err == nil {
+			text = p.String()
+		}
+	}
+	for _, namespace := range []string{path.IPFSNamespace, path.IPNSNamespace} {
+		if rest, ok := strings.CutPrefix(text, namespace+"://"); ok {
+			text = "/" + namespace + "/" + rest
+		}
+	}
+	if !strings.HasPrefix(text, "/") {
+		text = "/ipfs/" + text
+	}
+	p, err := path.NewPath(strings.TrimSuffix(text, "/*"))
+	if err != nil {
+		return "", fmt.Errorf("%w: %q: %w", ErrInvalid, text, err)
+	}
+	segments := p.Segments()
+	if segments[1], err = canonicalRoot(segments[0], segments[1]); err != nil {
+		return "", err
+	}
+	return "/" + strings.Join(segments, "/"), nil
+}
+
+func canonicalHash(text string) (string, error) {
+	if raw, err := hex.DecodeString(text); err == nil && len(raw) == sha256.Size {
+		return "//" + strings.ToLower(text), nil
+	}
+	sum, err := multihash.FromB58String(text)
+	if err == nil {
+		var decoded *multihash.DecodedMultihash
+		if decoded, err = multihash.Decode(sum); err == nil && decoded.Code == multihash.IDENTITY {
+			err = errors.New("an identity hash hides nothing")
+		}
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w: %q is neither a SHA-256 in 64 hexadecimal digits nor a multihash in "+
+			"base58: %w", ErrInvalid, text, err)
+	}
+	return "//" + text, nil
+}
+
+func canonicalRoot(namespace, root string) (string, error) {
+	switch namespace {
+	case path.IPFSNamespace:
+		c, err := cid.Decode(root)
+		if err != nil {
+			return "", fmt.Errorf("%w: %q is not a CID: %w", ErrInvalid, root, err)
+		}
+		if what, ok := nopfs.SafeCids[c]; ok {
+			return "", fmt.Errorf("%w: %s is the %s, which cannot be denied, because too much "+
+				"content contains it", ErrInvalid,
+				root, what)
+		}
+		return c.String(), nil
+	case path.IPNSNamespace:
+		if name, err := ipns.NameFromString(root); err == nil {
+			return name.String(), nil
+		}
+		domain := strings.ToLower(strings.TrimSuffix(root, "."))
+		if !strings.Contains(domain, ".") || strings.ContainsAny(domain, " *?") {
+			return "", fmt.Errorf("%w: %q is neither a key nor a domain", ErrInvalid, root)
+		}
+		return domain, nil
+	}
+	return "", fmt.Errorf("%w: begins with /%s/, not /ipfs/ or /ipns/", ErrInvalid, namespace)
+}

@@ -1,0 +1,160 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	"github.com/ipfs/go-datastore"
+	"github.com/ipfs/kubo/core"
+	"github.com/ipfs/kubo/core/node"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// Options configure the files of a peer.
+type Options struct {
+	ID        peer.ID // of this peer
+	Node      *core.IpfsNode
+	Consensus *consensus.Consensus
+	Sync      func(context.Context) error // syncs all stored blocks to the disk
+	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
+	// Files there, see ServeHTTP.
+	Transport http.RoundTripper
+	Connected func(peer.ID) bool // reports whether a member is connected
+	Logger    *slog.Logger
+
+	// Reached is called at each step of a change. An error aborts the change there, as a crash would.
+	// It is for tests, and nil elsewhere.
+	Reached func(context.Context, Step) error
+}
+
+// Step is a stage of a change between its command and its acknowledgement.
+type Step int
+
+// The steps of a change, in their order.
+const (
+	Changed   Step = iota // in memory, and as stored blocks
+	Synced                // the blocks are on this peer's disk
+	Held                  // the blocks are on the disks of a majority
+	Committed             // the new root is committed
+)
+
+// Files is one peer's part in the cluster's files. Its methods may be called from any goroutine.
+// Reads and changes use the tree of their context's owner.
+type Files struct {
+	opts   Options
+	blocks *store
+	trees  records.Table[treeRecord]
+	// kuboRoot is the root that an earlier release stored under kubo's own key. Kubo does not start
+	// without its block.
+	kuboRoot cid.Cid
+
+	ctx     context.Context // ends with Close
+	end     context.CancelFunc
+	running sync.WaitGroup // work that outlives its call
+
+	opening sync.Mutex
+	systems map[string]*system // by ID
+
+	wake chan struct{} // signalled when a caller waits for the follower
+	late chan struct{} // one token per replication that continues after a majority has the blocks
+}
+
+var (
+	// ErrClosed reports a call during Close.
+	ErrClosed = errors.New("the files are closing")
+	// errSlow aborts an operation that waits too long for missing blocks.
+	errSlow = httperr.With(http.StatusGatewayTimeout,
+		errors.New("no peer sends the blocks that the operation needs"))
+)
+
+// Open opens the files of a peer. Close must be called before the node closes.
+func Open(o Options) (*Files, error) {
+	members, err := ipfs.Members(o.Node)
+	if err != nil {
+		return nil, err
+	}
+	f := &Files{opts: o, systems: make(map[string]*system),
+		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
+			Codec: records.JSON[treeRecord](0)},
+		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
+		blocks: &store{o.Node.Blockstore, ipfs.LocalDAG(o.Node.Blockstore), members}}
+	if f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore()); err != nil {
+		return nil, fmt.Errorf("read the root of the node's own files: %w", err)
+	}
+	held, err := loadHeld(context.Background(), o.Node.Repo.Datastore())
+	if err != nil {
+		return nil, err
+	}
+	for id, tree := range held {
+		f.system(id).held.tree = tree
+	}
+	f.ctx, f.end = context.WithCancel(context.Background())
+	return f, nil
+}
+
+// readKuboRoot returns the root under kubo's own key, or cid.Undef if there is none or it is empty.
+func readKuboRoot(store datastore.Datastore) (cid.Cid, error) {
+	raw, err := store.Get(context.Background(), node.FilesRootDatastoreKey)
+	if errors.Is(err, datastore.ErrNotFound) {
+		return cid.Undef, nil
+	}
+	if err != nil {
+		return cid.Undef, err
+	}
+	root, err := cid.Cast(raw)
+	if err != nil || root == unixfs.EmptyDirNode().Cid() {
+		return cid.Undef, err
+	}
+	return root, nil
+}
+
+// Close cancels running work and waits for it. It may be called twice.
+func (f *Files) Close() error {
+	f.end()
+	for _, s := range f.opened() {
+		s.mu.Lock() // after this it starts no work
+		if w := s.writer; w != nil {
+			s.writer = nil
+			defer s.closeRoot(w)
+		}
+		s.mu.Unlock()
+	}
+	f.running.Wait()
+	return nil
+}
+
+const (
+	// placeLimit bounds the wait for a connected leader.
+	placeLimit = 10 * time.Second
+	placeRound = 10 * time.Millisecond
+)
+
+// Place returns the peer that makes changes, which is the leader. If no leader connects in time, or
+// outside a cluster, it returns this peer. That is safe, because only the commit decides whether a
+// change takes effect.
+func (f *Files) Place(ctx context.Context) peer.ID {
+	ctx, cancel := context.WithTimeout(ctx, placeLimit)
+	defer cancel()
+	for {
+		leader := f.opts.Consensus.Status().Leader
+		if leader == f.opts.ID || leader != "" && f.opts.Connected(leader) {
+			return leader
+		}
+		if len(f.opts.Consensus.Voters()) == 0 || !syncs.Sleep(ctx, placeRound) {
+			return f.opts.ID
+		}
+	}
+}

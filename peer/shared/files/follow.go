@@ -1,0 +1,186 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"syscall"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
+)
+
+const (
+	// followPause lets several changes accumulate before the next run.
+	followPause = 500 * time.Millisecond
+	// retryPause is the pause before another attempt to complete a tree.
+	retryPause = 2 * time.Second
+	// catchUpLimit bounds how long a collection waits for this peer to have the tree.
+	catchUpLimit = 20 * time.Second
+)
+
+// ErrBehind reports a peer that does not have the cluster's files yet.
+var ErrBehind = httperr.With(http.StatusServiceUnavailable,
+	errors.New("this peer has not caught up with the cluster's files; try again later"))
+
+// Serve fetches the trees from the other members after every change, until ctx ends.
+func (f *Files) Serve(ctx context.Context) error {
+	return records.Follow(ctx, f.opts.Consensus, space.Files, f.opts.Logger, f.fetchAll)
+}
+
+// fetchAll returns when this peer has the trees that it has applied.
+func (f *Files) fetchAll(ctx context.Context) error {
+	for {
+		err := f.each(func(s *system, now tree) error { return s.follow(ctx, now) })
+		if err == nil {
+			f.pause(ctx, followPause)
+			return nil
+		}
+		// A full peer already raises an alert.
+		if ctx.Err() == nil && !errors.Is(err, errUnsure) && !errors.Is(err, syscall.ENOSPC) {
+			f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
+		}
+		if !f.pause(ctx, retryPause) {
+			return nil
+		}
+	}
+}
+
+// pause waits for d, or less if a caller waits for this peer to catch up. It returns false when ctx
+// ends.
+func (f *Files) pause(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-f.wake:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// follow fetches the tree that this peer has applied.
+func (s *system) follow(ctx context.Context, now tree) error {
+	before := s.held.now()
+	if now.Revision == before.Revision {
+		return nil
+	}
+	// A collection waits for this call, so the call must not wait for a collection.
+	ctx = blocks.WithoutWaiting(exchange.Bulk(ctx))
+	added, unsure, err := s.newBlocks(ctx, before.Root, now.Root)
+	if errors.Is(err, syscall.ENOSPC) && s.awaited.Load() {
+		return cmp.Or(s.findPartial(ctx, before, now), err)
+	}
+	if err != nil {
+		return err
+	}
+	if unsure {
+		return errUnsure
+	}
+	return s.markComplete(ctx, now, added)
+}
+
+// findPartial protects the local blocks of a tree that does not fit, so that a collection can make
+// room. It reads the missing directories from the members, and stores nothing.
+func (s *system) findPartial(ctx context.Context, before, now tree) error {
+	ctx = blocks.ForVisitor(ctx)
+	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
+	d := &difference{old: s.blocks.links,
+		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+			links, err := s.blocks.links(ctx, c)
+			if !ipld.IsNotFound(err) || c.Type() == cid.Raw {
+				return links, err
+			}
+			block, err := fetch(ctx, source, quorum, c)
+			if err != nil {
+				return nil, err
+			}
+			return ipfs.DecodeLinks(block)
+		}}
+	found, err := d.find(ctx, before.Root, now.Root)
+	if err == nil {
+		s.awaited.Store(false)
+		s.held.setPartial(partial{now.Revision, found})
+	}
+	return err
+}
+
+// errCollected reports that a collection has removed blocks of a tree before it was complete.
+var errCollected = errors.New("a collection removed newly fetched blocks")
+
+// markComplete records that the tree is complete, if all its blocks are still here.
+func (s *system) markComplete(ctx context.Context, now tree, added []cid.Cid) error {
+	lock := s.blocks.PinLock(ctx)
+	defer lock.Unlock(ctx)
+	for _, c := range added {
+		has, err := s.blocks.Has(ctx, c)
+		if err != nil {
+			return fmt.Errorf("look for block %s: %w", c, err)
+		}
+		if !has {
+			return errCollected
+		}
+	}
+	if err := s.opts.Sync(ctx); err != nil {
+		return fmt.Errorf("sync the blocks of the files: %w", err)
+	}
+	return s.held.set(ctx, now)
+}
+
+// CatchUp returns when this peer has the trees that it has applied, or is full and knows which of
+// their blocks it has. Collecting before that could remove blocks that no other peer has, because a
+// directory above them is missing here.
+func (f *Files) CatchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, catchUpLimit, ErrBehind)
+	defer cancel()
+	return f.each(func(s *system, now tree) error { return s.catchUp(ctx, now) })
+}
+
+func (s *system) catchUp(ctx context.Context, now tree) error {
+	for {
+		grew := s.held.changed.Next()
+		if s.held.covers(now.Revision) {
+			return nil
+		}
+		s.awaited.Store(true)
+		syncs.Notify(s.wake)
+		select {
+		case <-grew:
+		case <-ctx.Done():
+			return fmt.Errorf("hold the files: %w", context.Cause(ctx))
+		}
+	}
+}
+
+// Whole reports whether this peer has every tree completely, as of the last acknowledged change. It
+// waits for a running fetch like CatchUp.
+func (f *Files) Whole(ctx context.Context) (bool, error) {
+	if err := f.opts.Consensus.Barrier(ctx); err != nil {
+		return false, err
+	}
+	if err := f.CatchUp(ctx); err != nil {
+		return false, err
+	}
+	whole := true
+	err := f.each(func(s *system, _ tree) error {
+		whole = whole && !s.held.isPartial()
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	return whole, nil
+}

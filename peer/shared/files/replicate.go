@@ -1,0 +1,157 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/link"
+)
+
+const (
+	// inlineLimit bounds the block content sent inline in a list. The receiver fetches the remaining
+	// blocks.
+	inlineLimit = 1 << 20
+	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
+	reachLimit = 15 * time.Second
+	reachRound = 100 * time.Millisecond
+	// replicateLimit bounds how long a peer may take to fetch the blocks.
+	replicateLimit = 10 * time.Minute
+	// lateLimit is how long the other peers may continue after a majority is done, and maxLate is how
+	// many changes may have late peers at a time. After that they fetch the blocks themselves.
+	lateLimit = 5 * time.Second
+	maxLate   = 16
+)
+
+// ErrTooFew reports a change whose blocks did not reach a majority. It is not committed.
+var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
+	errors.New("too few peers could store the blocks of the change"))
+
+// replicate returns when the new blocks of next, compared with base, are on the disks of a
+// majority. It leaves out blocks that no member has.
+func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
+	voters := s.opts.Consensus.Voters()
+	synced := make(chan error, 1)
+	s.running.Go(func() { synced <- s.opts.Sync(ctx) })
+	added, _, err := s.newBlocks(ctx, base.Root, next)
+	if err != nil {
+		return errors.Join(err, <-synced)
+	}
+	list, err := s.list(ctx, added)
+	if err != nil {
+		return errors.Join(err, <-synced)
+	}
+	s.held.expect(base.Revision, added) // on this peer too, even if the change fails
+	sending, cancel := context.WithCancel(ctx)
+	need := len(voters) / 2 // a majority, with this peer
+	others := slices.DeleteFunc(voters, func(id peer.ID) bool { return id == s.opts.ID })
+	outcomes := make(chan error, len(others))
+	for _, id := range others {
+		s.running.Go(func() { outcomes <- s.sendHold(sending, id, base.Revision, list) })
+	}
+	if err := <-synced; err != nil {
+		cancel()
+		return fmt.Errorf("sync the blocks of the change: %w", err)
+	}
+	if err := s.reached(ctx, Synced); err != nil {
+		cancel()
+		return err
+	}
+	return s.awaitHeld(cancel, outcomes, need)
+}
+
+// newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
+// members. unsure reports whether an unresponsive member may have more.
+func (s *system) newBlocks(ctx context.Context, base,
+	next cid.Cid) (found []cid.Cid, unsure bool, err error) {
+	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
+	d := &difference{old: s.blocks.links,
+		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+			return s.blocks.linksAnywhere(ctx, source, quorum, c)
+		}}
+	if found, err = d.find(ctx, base, next); err != nil && !errors.Is(err, errUnsure) {
+		return nil, false, fmt.Errorf("find the blocks of the change: %w", err)
+	}
+	return found, err != nil, nil
+}
+
+// awaitHeld waits for need successful outcomes. The other peers may continue for a while.
+func (s *system) awaitHeld(cancel context.CancelFunc, outcomes <-chan error, need int) error {
+	left := cap(outcomes)
+	var failures []error
+	for need > 0 && left >= need {
+		err := <-outcomes
+		left--
+		if err == nil {
+			need--
+		} else {
+			failures = append(failures, err)
+		}
+	}
+	if need > 0 || left == 0 {
+		cancel()
+	} else {
+		s.cancelLater(cancel)
+	}
+	if need > 0 {
+		return fmt.Errorf("%w: %w", ErrTooFew, errors.Join(failures...))
+	}
+	return nil
+}
+
+// cancelLater cancels after lateLimit, or immediately if too many changes have late peers.
+func (s *system) cancelLater(cancel context.CancelFunc) {
+	select {
+	case s.late <- struct{}{}:
+	default:
+		cancel()
+		return
+	}
+	s.running.Go(func() {
+		defer func() { <-s.late }()
+		defer cancel()
+		syncs.Sleep(s.ctx, lateLimit)
+	})
+}
+
+// list encodes the list of blocks, with the content of the first ones.
+func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
+	var out bytes.Buffer
+	for _, c := range cids {
+		item := holdItem{cid: c}
+		if out.Len() < inlineLimit {
+			block, err := s.blocks.Get(ctx, c)
+			if err != nil {
+				return nil, fmt.Errorf("read block %s of the change: %w", c, err)
+			}
+			item.inline, item.data = true, block.RawData()
+		}
+		item.appendTo(&out)
+	}
+	return out.Bytes(), nil
+}
+
+// sendHold sends a list to a peer, which stores and protects the blocks. It retries while the peer
+// may be restarting.
+func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
+	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
+	for giveUp := time.Now().Add(reachLimit); ; {
+		attempt, cancel := context.WithTimeout(ctx, replicateLimit)
+		_, err := link.Post(attempt, s.opts.Transport, id, target, list)
+		cancel()
+		if err == nil || time.Now().After(giveUp) || !syncs.Sleep(ctx, reachRound) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	stored "github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
+)
+
+// errUnsure reports a missing block that a peer may still have, because not all peers have
+// responded.
+var errUnsure = errors.New("not all peers could be asked for a block")
+
+// store reads the blocks of this peer, and then those of the members. It never asks other nodes.
+type store struct {
+	blockstore.GCBlockstore
+	here    ipld.DAGService
+	members *exchange.Exchange
+}
+
+// links returns the links of a local block. A block in an unknown codec has none.
+func (s *store) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+	if c.Type() == cid.Raw {
+		has, err := s.Has(ctx, c)
+		if err == nil && !has {
+			err = ipld.ErrNotFound{Cid: c}
+		}
+		return nil, err
+	}
+	node, err := s.here.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return ipfs.Links(node), nil
+}
+
+// linksAnywhere is links for a block that may have to be fetched from a member. Its errors are
+// those of fetch.
+func (s *store) linksAnywhere(ctx context.Context, source *exchange.Source, quorum int,
+	c cid.Cid) ([]cid.Cid, error) {
+	links, err := s.links(ctx, c)
+	if !ipld.IsNotFound(err) {
+		return links, err
+	}
+	block, err := fetch(ctx, source, quorum, c)
+	if err == nil {
+		err = s.Put(forStoring(ctx, block), block)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.links(ctx, c)
+}
+
+// forStoring returns the context for storing blocks. A full peer still accepts directories, because
+// removing a file changes them.
+func forStoring(ctx context.Context, all ...blocks.Block) context.Context {
+	if slices.ContainsFunc(all, func(b blocks.Block) bool { return !isDirectory(b) }) {
+		return ctx
+	}
+	return stored.WithOverdraft(ctx)
+}
+
+// isDirectory reports whether a block is a directory or a shard of one.
+func isDirectory(b blocks.Block) bool {
+	if b.Cid().Type() != cid.DagProtobuf {
+		return false
+	}
+	node, decoded := b.(*merkledag.ProtoNode)
+	if !decoded {
+		var err error
+		if node, err = merkledag.DecodeProtobuf(b.RawData()); err != nil {
+			return false
+		}
+	}
+	entry, err := unixfs.FSNodeFromBytes(node.Data())
+	return err == nil && entry.IsDir()
+}
+
+// fetch gets a block from the members. The error satisfies ipld.IsNotFound when quorum members,
+// this one included, lack the block. It is errUnsure when another peer may have it.
+func fetch(ctx context.Context, source *exchange.Source, quorum int,
+	c cid.Cid) (blocks.Block, error) {
+	block, absent, err := source.Get(ctx, c)
+	switch {
+	case err != nil || block != nil:
+		return block, err
+	case absent+1 < quorum:
+		return nil, errUnsure
+	}
+	return nil, ipld.ErrNotFound{Cid: c}
+}

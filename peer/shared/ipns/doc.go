@@ -1,0 +1,14 @@
+// Package ipns makes a cluster one publisher of IPNS names. The replicated state contains the
+// records that the cluster has published, and records that clients have stored through its API.
+//
+// Promise: a published record is on a majority of disks when the call returns. From then on every
+// peer resolves the name to it without the public network. Sequence numbers rise by one on
+// whichever peer the name is published. The leader republishes records before they expire.
+//
+// Not promised: names of other publishers get no such guarantees. Each peer resolves and caches
+// them as kubo does.
+//
+// Start reading at records.go (the stored values), then system.go (resolving), publish.go (kubo's
+// publisher), sign.go (the cluster's own records) and republish.go. All commands and the gateway
+// use [Service.Node].
+package ipns

@@ -1,0 +1,70 @@
+package ipns
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ipfs/boxo/ipns"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// On a plain kubo, the ID that `ipfs id` shows is the name of the key self. Here each node has an
+// ID of its own, so all of them are aliases of the cluster's self.
+
+// knownNodes is a key prefix, followed by a node's ID as an IPNS name. The value is empty.
+const knownNodes = space.Node + "/"
+
+// isNode reports whether a name is the ID of a current or former member's node.
+func (n *Service) isNode(ctx context.Context, name ipns.Name) bool {
+	known, _ := n.applied(ctx, knownNodes+name.String()) // after an error only current members count
+	return known.Revision != 0 || slices.Contains(n.o.Nodes(ctx), name.Peer())
+}
+
+// publishedSelf returns the name of the key self, if the cluster has published it.
+func (n *Service) publishedSelf(ctx context.Context) (ipns.Name, bool) {
+	self, err := n.o.Keys.ByName(ctx, "self")
+	if err != nil || self.Private == nil {
+		return ipns.Name{}, false
+	}
+	record, _ := n.applied(ctx, published+self.Name.String())
+	return self.Name, record.Data != nil
+}
+
+// MeansSelf reports whether a command's key option is an alias of the cluster's self. An imported
+// key with the same ID takes precedence, and a tenant's self has no aliases.
+func (n *Service) MeansSelf(ctx context.Context, key string) bool {
+	name, err := ipns.NameFromString(key)
+	if who := consensus.OwnerOf(ctx); err != nil || who.Apart && who.Name != "" ||
+		!n.isNode(ctx, name) {
+		return false
+	}
+	all, err := n.o.Keys.All(ctx)
+	return err == nil && all[name].Private == nil
+}
+
+// RecordingNodes returns the duty that stores the IDs of the members' nodes once self is published.
+// Links with these IDs then outlive their machines.
+func (n *Service) RecordingNodes() duty.Duty {
+	return duty.Duty{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}
+}
+
+func (n *Service) recordNodes(ctx context.Context) (more bool, err error) {
+	if _, ok := n.publishedSelf(ctx); !ok {
+		return false, nil
+	}
+	for _, id := range n.o.Nodes(ctx) {
+		known, err := n.applied(ctx, knownNodes+ipns.NameFromPeer(id).String())
+		if err == nil && known.Revision == 0 {
+			err = n.commit(ctx, pinset.SetValueOp(known.Key, nil))
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}

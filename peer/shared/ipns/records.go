@@ -1,0 +1,197 @@
+package ipns
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/path"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// Key prefixes of the records among the replicated values. Each is followed by the name in base 36.
+const (
+	published = space.IPNS + "/"   // published with a key of the cluster; always current
+	stored    = space.Record + "/" // stored by a client; the network may have a newer one
+)
+
+// unknownNameTimeout bounds the wait for the leader when this peer does not know a name. After that
+// the name counts as foreign.
+const unknownNameTimeout = 2 * time.Second
+
+// find returns the valid record of a name, or nil. ours reports whether the cluster has published
+// it. The result includes every change acknowledged before the call, unless ctx is stale.
+func (n *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
+	if err := n.catchUp(ctx, name); ctx.Err() != nil {
+		return nil, false, ctx.Err()
+	} else if err != nil {
+		return nil, false, n.o.Note(ctx, httperr.With(http.StatusServiceUnavailable,
+			fmt.Errorf("read record of a name: %w", err)))
+	}
+	for _, place := range []string{published, stored} {
+		value, err := n.applied(ctx, place+name.String())
+		if err != nil {
+			return nil, false, err
+		}
+		if value.Data != nil && n.validate(name, value.Data) == nil {
+			return value.Data, place == published, nil
+		}
+	}
+	return nil, false, nil
+}
+
+// validate checks a record. Expiry follows the cluster's clock, not this machine's.
+func (n *Service) validate(name ipns.Name, raw []byte) error {
+	err := n.node.RecordValidator.Validate(string(name.RoutingKey()), raw)
+	if err != nil && !errors.Is(err, ipns.ErrExpiredRecord) {
+		return err
+	}
+	rec, err := ipns.UnmarshalRecord(raw)
+	if err != nil {
+		return err
+	}
+	end, err := rec.Validity()
+	if err == nil && n.o.Now().After(end) {
+		err = ipns.ErrExpiredRecord
+	}
+	return err
+}
+
+// catchUp waits until this peer has applied everything that was acknowledged. For other publishers'
+// names the wait is best effort.
+func (n *Service) catchUp(ctx context.Context, name ipns.Name) error {
+	known, err := n.applied(ctx, published+name.String())
+	if err != nil {
+		return err
+	}
+	if known.Data != nil {
+		return n.o.Values.Barrier(ctx)
+	}
+	limited, cancel := context.WithTimeout(ctx, unknownNameTimeout)
+	defer cancel()
+	if n.o.Values.Barrier(limited) != nil {
+		return ctx.Err()
+	}
+	return nil
+}
+
+// applied returns a value from this peer's applied state. A missing value has no data.
+func (n *Service) applied(ctx context.Context, key string) (pinset.Value, error) {
+	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
+	if errors.Is(err, state.ErrNotFound) {
+		return pinset.Value{Key: key}, nil
+	}
+	if err != nil {
+		return value, fmt.Errorf("read record of a name: %w", err)
+	}
+	return value, nil
+}
+
+// set stores a record if the revision of the value matches. Otherwise the error is
+// consensus.ErrConflict.
+func (n *Service) set(ctx context.Context, key string, rec []byte, revision uint64) error {
+	return n.commit(ctx, pinset.SetValueOp(key, rec).IfRevision(revision))
+}
+
+// publish is like set, for a record that may change the target of one of the cluster's names. claim
+// records the owner of a new name.
+func (n *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
+	claim ...pinset.Op) error {
+	ops := append(claim, pinset.SetValueOp(published+name.String(), rec).IfRevision(revision))
+	to, err := valueOf(rec)
+	if err != nil || n.o.Follow == nil {
+		return n.commit(ctx, ops...)
+	}
+	if err = n.o.Follow(ctx, name, to, ops); err == nil || errors.Is(err, consensus.ErrConflict) {
+		return err
+	}
+	return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
+}
+
+// Target returns the target of the cluster's record for a name, from this peer's applied state. The
+// revision is 0 if there is no record.
+func (n *Service) Target(ctx context.Context,
+	name ipns.Name) (to path.Path, revision uint64, err error) {
+	value, err := n.applied(ctx, published+name.String())
+	if err != nil || value.Data == nil {
+		return nil, 0, err
+	}
+	if to, err = valueOf(value.Data); err != nil {
+		return nil, 0, nil // it leads nowhere
+	}
+	return to, value.Revision, nil
+}
+
+// valueOf returns the target of a record.
+func valueOf(raw []byte) (path.Path, error) {
+	rec, err := ipns.UnmarshalRecord(raw)
+	if err != nil {
+		return nil, err
+	}
+	return rec.Value()
+}
+
+// commit makes all changes or none.
+func (n *Service) commit(ctx context.Context, ops ...pinset.Op) error {
+	done, err := n.o.Values.CommitAtomic(ctx, ops...)
+	if err != nil {
+		return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
+	}
+	return done.Err()
+}
+
+// errOlder has the text of the DHT's error.
+var errOlder = errors.New("can't replace a newer value with an older value")
+
+// put stores a client's record. It replaces a record that the cluster has published, or is stored
+// in the space for clients.
+func (n *Service) put(ctx context.Context, name ipns.Name, rec []byte) error {
+	_, ours, err := n.find(ctx, name)
+	if err != nil {
+		return err
+	}
+	if ours {
+		return n.replace(ctx, published, name, rec)
+	}
+	return n.replace(ctx, stored, name, rec)
+}
+
+// replace stores a record under the prefix place. Like the DHT it refuses invalid records, and
+// records older than the stored one.
+func (n *Service) replace(ctx context.Context, place string, name ipns.Name, rec []byte) error {
+	if err := n.validate(name, rec); err != nil {
+		return err
+	}
+	for {
+		old, err := n.applied(ctx, place+name.String())
+		if err != nil || bytes.Equal(old.Data, rec) {
+			return err
+		}
+		if old.Data != nil && n.validate(name, old.Data) == nil {
+			best, err := n.node.RecordValidator.Select(string(name.RoutingKey()), [][]byte{rec, old.Data})
+			if err != nil {
+				return err
+			}
+			if best != 0 {
+				return errOlder
+			}
+		}
+		if place == published {
+			err = n.publish(ctx, name, rec, old.Revision)
+		} else {
+			err = n.set(ctx, old.Key, rec, old.Revision)
+		}
+		if !errors.Is(err, consensus.ErrConflict) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package ipns
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/namesys/republisher"
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// Republishing returns the duty that republishes the cluster's records once per period. Period and
+// lifetime are kubo's settings. Records expire without it.
+func (n *Service) Republishing() duty.Duty {
+	return duty.Duty{Name: "republish names", Every: n.period,
+		First: min(n.period, republisher.InitialRebroadcastDelay),
+		Do:    func(ctx context.Context) (bool, error) { return false, n.republish(ctx) }}
+}
+
+// republish republishes every record of the cluster.
+func (n *Service) republish(ctx context.Context) error {
+	if err := n.o.Values.Barrier(ctx); err != nil {
+		return err
+	}
+	keys, err := n.o.Keys.All(ctx)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, place := range []string{published, stored} {
+		values, err := n.o.Values.Values(ctx, place)
+		if err != nil {
+			return fmt.Errorf("list names: %w", err)
+		}
+		for _, value := range values {
+			if ctx.Err() != nil {
+				return errors.Join(errs...)
+			}
+			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, place))
+			if key := keys[name].Private; err == nil && key != nil && place == published {
+				err = n.renew(ctx, key, value)
+			} else {
+				err = n.release(ctx, value)
+			}
+			// On a conflict the record is newer, so nothing is left to do.
+			if err != nil && !errors.Is(err, consensus.ErrConflict) {
+				errs = append(errs, fmt.Errorf("republish %s: %w", value.Key, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// renew commits and publishes a record with the same value and sequence number and a later expiry.
+func (n *Service) renew(ctx context.Context, key crypto.PrivKey, value pinset.Value) error {
+	old, err := ipns.UnmarshalRecord(value.Data)
+	if err != nil {
+		return err
+	}
+	raw, err := n.extend(old, key)
+	if err != nil {
+		return err
+	}
+	if err := n.set(ctx, value.Key, raw, value.Revision); err != nil {
+		return err
+	}
+	return n.send(ctx, key, raw)
+}
+
+// release removes an expired record whose key the cluster does not have. Until it expires, the
+// record moves to the space for clients, because others may have a newer one.
+func (n *Service) release(ctx context.Context, value pinset.Value) error {
+	name, ours := strings.CutPrefix(value.Key, published)
+	gone := pinset.DelValueOp(value.Key).IfRevision(value.Revision)
+	rec, err := ipns.UnmarshalRecord(value.Data)
+	if err != nil {
+		return n.commit(ctx, gone)
+	}
+	end, err := rec.Validity()
+	switch {
+	case err != nil || n.o.Now().After(end):
+		return n.commit(ctx, gone)
+	case ours:
+		return n.commit(ctx, gone, pinset.SetValueOp(stored+name, value.Data))
+	}
+	return nil
+}

@@ -1,0 +1,150 @@
+package ipns
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/namesys"
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// office lets a test decide whether a peer leads.
+type office struct {
+	shared
+	leads func() bool
+}
+
+func (o office) Leads() bool { return o.leads() }
+
+func always() bool { return true }
+
+// serve runs the duty of a peer until the test ends.
+func serve(t testing.TB, s shared, n *Service, leads func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	logger := slog.New(slog.DiscardHandler)
+	go func() { done <- duty.Serve(ctx, office{s, leads}, logger, n.Republishing()) }()
+	t.Cleanup(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Errorf("serve names: %v", err)
+		}
+	})
+}
+
+// quick shortens the republish period below the limit of the settings.
+func (n *Service) quick(lifetime time.Duration) *Service {
+	n.period, n.lifetime = 20*time.Millisecond, lifetime
+	return n
+}
+
+// The leader gives records a later end and changes nothing else. Other peers do not republish. A
+// new leader continues.
+func TestLeaderPublishesAnew(t *testing.T) {
+	s := newState(t)
+	var leader atomic.Int32
+	leads := func(n int32) func() bool { return func() bool { return leader.Load() == n } }
+	peers := []*Service{newNames(t, s).quick(time.Hour),
+		newNames(t, s).quick(2 * time.Hour)}
+	ring, err := s.keys.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	named, name := newKey(t)
+	if err := ring.Put("name", named); err != nil {
+		t.Fatal(err)
+	}
+	value := newPath(t, "content")
+	for _, key := range []crypto.PrivKey{ring.Self, named} {
+		err := peers[0].Node().Namesys.Publish(t.Context(), key, value,
+			namesys.PublishWithEOL(time.Now().Add(time.Minute)),
+			namesys.PublishWithTTL(7*time.Second), namesys.PublishWithSequence(4))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i, p := range peers {
+		serve(t, s, p, leads(int32(i)+1))
+	}
+	endsAfter := func(d time.Duration) func() bool {
+		return func() bool { return validity(t, s.record(t, name)).After(time.Now().Add(d)) }
+	}
+	leader.Store(1)
+	testkit.Eventually(t, patience, "the first leader gives the record an hour",
+		endsAfter(59*time.Minute))
+	if end := validity(t, s.record(t, name)); end.After(time.Now().Add(time.Hour)) {
+		t.Errorf("the record ends at %s: somebody else has renewed it", end)
+	}
+	leader.Store(2)
+	testkit.Eventually(t, patience, "the next leader gives it two", endsAfter(119*time.Minute))
+	rec := s.record(t, name)
+	ttl, err := rec.TTL()
+	if err != nil || ttl != 7*time.Second || sequence(t, rec) != 4 {
+		t.Errorf("the renewed record has number %d and is for %s, %v", sequence(t, rec), ttl, err)
+	}
+	wantResolved(t, peers[0], name.AsPath(), value)
+}
+
+// A renewal does not overwrite a record that is published at the same time.
+func TestPublishBetweenRenewals(t *testing.T) {
+	s := newState(t)
+	n := newNames(t, s).quick(time.Hour)
+	ring, err := s.keys.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	key, name := newKey(t)
+	if err := ring.Put("name", key); err != nil {
+		t.Fatal(err)
+	}
+	serve(t, s, n, always)
+	for i := range 50 {
+		value := newPath(t, string(rune('a'+i)))
+		if err := n.Node().Namesys.Publish(t.Context(), key, value); err != nil {
+			t.Fatal(err)
+		}
+		wantResolved(t, n, name.AsPath(), value)
+		if got := sequence(t, s.record(t, name)); got != uint64(i) {
+			t.Fatalf("publication %d has the number %d", i, got)
+		}
+	}
+}
+
+// A record without a key is not renewed. It moves to the space for clients, and is removed after
+// its end.
+func TestRecordWithoutKeyEnds(t *testing.T) {
+	s := newState(t)
+	n := newNames(t, s).quick(time.Hour)
+	key, name := newKey(t)
+	if err := n.Node().Namesys.Publish(t.Context(), key, newPath(t, "content"),
+		namesys.PublishWithEOL(time.Now().Add(3*time.Second))); err != nil {
+		t.Fatal(err)
+	}
+	serve(t, s, n, always)
+	has := func(key string) bool {
+		_, err := s.Value(t.Context(), key)
+		if err != nil && !errors.Is(err, state.ErrNotFound) {
+			t.Fatal(err)
+		}
+		return err == nil
+	}
+	testkit.Eventually(t, patience, "the record is no longer published", func() bool {
+		return !has(published + name.String())
+	})
+	if !has(stored + name.String()) {
+		t.Error("the record is gone before its end")
+	}
+	testkit.Eventually(t, patience, "the record is gone", func() bool {
+		return !has(stored + name.String())
+	})
+}

@@ -1,0 +1,139 @@
+package ipns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/namesys/republisher"
+	"github.com/ipfs/boxo/path"
+	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/core"
+	kubonode "github.com/ipfs/kubo/core/node"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// Options configure Names. All are required.
+type Options struct {
+	Node   *core.IpfsNode   // of this peer; New does not change it
+	Values records.State    // contains the records
+	Keys   *keys.Keys       // the leader republishes with them
+	Now    func() time.Time // by the clocks of all members
+	Logger *slog.Logger
+	// Nodes lists the IDs of the members' nodes.
+	Nodes func(context.Context) []peer.ID
+
+	// Sites is the domain whose subdomains are labels of published names; empty: there is none.
+	Sites string
+	// Follow commits the operations that store a new record, together with the version that it adds to
+	// its name. If nil, they are committed alone.
+	Follow func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error
+	// Note receives every cluster error during a request, with the request's context, and returns it.
+	Note func(context.Context, error) error
+}
+
+// Service has the IPNS names of a cluster, on one peer.
+type Service struct {
+	o        Options
+	node     *core.IpfsNode // see Node
+	period   time.Duration  // pause between two publications of a record
+	lifetime time.Duration  // of a republished record
+	decoded  *lru.Cache[string, records.Record[wire.Name]]
+
+	ctx        context.Context // ends with Close
+	end        context.CancelFunc
+	announcing sync.WaitGroup
+}
+
+// New opens the names. Records expire unless the Republishing duty runs. The caller must call Close
+// before the node closes.
+func New(o Options) (*Service, error) {
+	conf, err := o.Node.Repo.Config()
+	if err != nil {
+		return nil, fmt.Errorf("read the settings of names: %w", err)
+	}
+	n := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
+		lifetime: republisher.DefaultRecordLifetime}
+	if n.decoded, err = lru.New[string, records.Record[wire.Name]](decodedNames); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(override(&n.period, "Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod),
+		override(&n.lifetime, "Ipns.RecordLifetime", conf.Ipns.RecordLifetime)); err != nil {
+		return nil, err
+	}
+	n.node.Routing = &router{ProvideManyRouter: o.Node.Routing, names: n}
+	n.node.Repo = namedRepo{o.Node.Repo, n}
+	wider, err := widerNames(conf, n.node)
+	if err != nil {
+		return nil, err
+	}
+	n.node.Namesys = n.Over(wider)
+	n.ctx, n.end = context.WithCancel(context.Background())
+	return n, nil
+}
+
+// override replaces a duration with one of kubo's settings, unless that is empty or not positive.
+func override(d *time.Duration, setting, text string) error {
+	set, err := time.ParseDuration(cmp.Or(text, "0"))
+	if err != nil {
+		return fmt.Errorf("read %s: %w", setting, err)
+	}
+	if set > 0 {
+		*d = set
+	}
+	return nil
+}
+
+// Close cancels the running announcements.
+func (n *Service) Close() error {
+	n.end()
+	n.announcing.Wait()
+	return nil
+}
+
+// Node returns a copy of the node for commands and the gateway, which resolves and publishes with
+// the cluster. It shares everything else with the node.
+func (n *Service) Node() *core.IpfsNode { return n.node }
+
+// PublicNode is Node for read-only clients. Records that they store with its routing go only to the
+// network.
+func (n *Service) PublicNode() *core.IpfsNode {
+	public := ipfs.CopyNode(n.node)
+	public.Routing = n.readingRouter()
+	return public
+}
+
+// Over returns a name system that resolves the cluster's names from its records, and other names
+// with wider.
+func (n *Service) Over(wider namesys.NameSystem) namesys.NameSystem {
+	return &system{n, wider}
+}
+
+// Uncached returns the node's name system without its cache of other publishers' names.
+func (n *Service) Uncached() (namesys.NameSystem, error) {
+	wider, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
+	return n.Over(wider), err
+}
+
+// widerNames is kubo's name system with its cache, for names of other publishers.
+func widerNames(conf *kuboconfig.Config, node *core.IpfsNode) (namesys.NameSystem, error) {
+	cached := kubonode.Namesys(cmp.Or(conf.Ipns.ResolveCacheSize, kubonode.DefaultIpnsCacheSize),
+		conf.Ipns.MaxCacheTTL.WithDefault(kuboconfig.DefaultIpnsMaxCacheTTL))
+	system, err := cached(node.Routing, node.DNSResolver, node.Repo)
+	if err != nil {
+		return nil, fmt.Errorf("make the name system: %w", err)
+	}
+	return system, nil
+}

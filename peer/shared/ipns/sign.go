@@ -1,0 +1,119 @@
+package ipns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
+	"github.com/libp2p/go-libp2p/core/crypto"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+const (
+	// siteTTL is how long others may cache a name that people publish. Peers of the cluster see a
+	// change immediately.
+	siteTTL = time.Minute
+	// announceLimit bounds the time to send a record to the network. The leader repeats it later.
+	announceLimit = time.Minute
+)
+
+// Next returns the operation that publishes a path under a key. After the commit, the caller passes
+// the operation's data to Announce.
+func (n *Service) Next(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
+	old, err := n.applied(ctx, published+key.Name.String())
+	if err != nil {
+		return pinset.Op{}, err
+	}
+	sequence := uint64(0)
+	if before, err := ipns.UnmarshalRecord(old.Data); err == nil {
+		if last, err := before.Sequence(); err == nil {
+			sequence = last + 1
+		}
+	}
+	raw, err := sign(key.Private, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
+	return pinset.SetValueOp(published+key.Name.String(), raw).IfRevision(old.Revision), err
+}
+
+// Adopt publishes and announces the record of another node, with its sequence number and a new
+// expiry. known reports that the cluster has this version or a later one. A dry run changes
+// nothing.
+func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey, old *ipns.Record,
+	dry bool) (known bool, err error) {
+	raw, err := n.extend(old, key)
+	if err != nil {
+		return false, err
+	}
+	here, err := n.applied(ctx, published+name.String())
+	if err != nil {
+		return false, err
+	}
+	if ours, err := ipns.UnmarshalRecord(here.Data); err == nil {
+		theirs, _ := old.Sequence() // extend has read it
+		if sequence, err := ours.Sequence(); err != nil || sequence >= theirs {
+			return true, err
+		}
+	}
+	if dry {
+		return false, nil
+	}
+	if err = n.replace(ctx, published, name, raw); err == nil {
+		n.Announce(key, raw)
+	}
+	return false, err
+}
+
+// extend signs a copy of a record, valid for at least one lifetime from now.
+func (n *Service) extend(old *ipns.Record, key crypto.PrivKey) ([]byte, error) {
+	target, badTarget := old.Value()
+	sequence, err := old.Sequence()
+	if err = cmp.Or(badTarget, err); err != nil {
+		return nil, err
+	}
+	end := n.o.Now().Add(n.lifetime)
+	if was, err := old.Validity(); err == nil && was.After(end) {
+		end = was
+	}
+	ttl, err := old.TTL()
+	if err != nil {
+		ttl = ipns.DefaultRecordTTL
+	}
+	return sign(key, target, sequence, end, ttl)
+}
+
+// sign returns a new record.
+func sign(key crypto.PrivKey, to path.Path, sequence uint64, end time.Time,
+	ttl time.Duration) (raw []byte, err error) {
+	rec, err := ipns.NewRecord(key, to, sequence, end, ttl)
+	if err == nil {
+		raw, err = ipns.MarshalRecord(rec)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("make the record of a name: %w", err)
+	}
+	return raw, nil
+}
+
+// Announce sends a committed record to the IPFS network in the background.
+func (n *Service) Announce(key crypto.PrivKey, raw []byte) {
+	n.announcing.Go(func() {
+		ctx, cancel := context.WithTimeout(n.ctx, announceLimit)
+		defer cancel()
+		if err := n.send(ctx, key, raw); err != nil && n.ctx.Err() == nil {
+			n.o.Logger.Debug("could not announce a name; the leader will repeat it", "error", err)
+		}
+	})
+}
+
+func (n *Service) send(ctx context.Context, key crypto.PrivKey, raw []byte) error {
+	rec, err := ipns.UnmarshalRecord(raw)
+	if err != nil {
+		return err
+	}
+	return namesys.PublishIPNSRecord(ctx, n.o.Node.Routing, key.GetPublic(), rec)
+}

@@ -1,0 +1,182 @@
+package ipns
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/ipfs/boxo/ipns"
+	"github.com/ipfs/boxo/namesys"
+	"github.com/ipfs/boxo/path"
+
+	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// system resolves the cluster's names from its records, and publishes them. It resolves other names
+// with wider, one step at a time, because they may lead to a name of the cluster.
+type system struct {
+	*Service
+	wider namesys.NameSystem
+}
+
+var _ namesys.NameSystem = (*system)(nil)
+
+// Resolve implements namesys.Resolver.
+func (s *system) Resolve(ctx context.Context, p path.Path,
+	options ...namesys.ResolveOption) (result namesys.Result, err error) {
+	if !p.Mutable() { // most paths
+		return namesys.Result{Path: p}, nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err = namesys.ErrResolveFailed
+	for found := range s.ResolveAsync(ctx, p, options...) {
+		result, err = namesys.Result{Path: found.Path, TTL: found.TTL, LastMod: found.LastMod}, found.Err
+		if err != nil {
+			break
+		}
+	}
+	return result, err
+}
+
+// ResolveAsync implements namesys.Resolver.
+func (s *system) ResolveAsync(ctx context.Context, p path.Path,
+	options ...namesys.ResolveOption) <-chan namesys.AsyncResult {
+	out := make(chan namesys.AsyncResult, 1)
+	go func() {
+		defer close(out)
+		if err := request.Run(ctx, func() error {
+			s.resolve(ctx, p, namesys.ProcessResolveOptions(options), 0, out)
+			return nil
+		}); err != nil {
+			_ = syncs.Send(ctx, out, namesys.AsyncResult{Err: err})
+		}
+	}()
+	return out
+}
+
+// resolve sends the results for p, each better than the one before. ttl is the shortest TTL of the
+// steps that led to p, and limits the TTL of the results.
+func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOptions,
+	ttl time.Duration, out chan<- namesys.AsyncResult) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // stops a step that is left early
+	for found := range s.step(ctx, p, o) {
+		found.TTL = shorterTTL(ttl, found.TTL)
+		switch {
+		case found.Err != nil && !errors.Is(found.Err, namesys.ErrResolveRecursion):
+			_ = syncs.Send(ctx, out, found)
+			return
+		case !found.Path.Mutable():
+			_ = syncs.Send(ctx, out, found)
+		case o.Depth == 1:
+			found.Err = namesys.ErrResolveRecursion
+			_ = syncs.Send(ctx, out, found)
+		default:
+			below := o
+			if below.Depth > 1 {
+				below.Depth--
+			}
+			s.resolve(ctx, found.Path, below, found.TTL, out)
+		}
+	}
+}
+
+// shorterTTL returns the shorter of two TTLs. Like boxo, it treats 0 as unknown and ignores it.
+func shorterTTL(a, b time.Duration) time.Duration {
+	if a <= 0 || b <= 0 {
+		return max(a, b, 0)
+	}
+	return min(a, b)
+}
+
+// step resolves one name. If the result is another name, the error may be
+// namesys.ErrResolveRecursion.
+func (s *system) step(ctx context.Context, p path.Path,
+	o namesys.ResolveOptions) <-chan namesys.AsyncResult {
+	found, ours := s.ours(ctx, p)
+	if !ours {
+		return s.wider.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
+			namesys.ResolveWithDhtRecordCount(o.DhtRecordCount),
+			namesys.ResolveWithDhtTimeout(o.DhtTimeout))
+	}
+	out := make(chan namesys.AsyncResult, 1)
+	out <- found
+	close(out)
+	return out
+}
+
+// ours resolves a name that the cluster has published.
+func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncResult, ours bool) {
+	if !p.Mutable() {
+		return result, false
+	}
+	name, known, err := s.lookUp(ctx, p.Segments()[1])
+	if err != nil || !known {
+		return namesys.AsyncResult{Err: err}, err != nil // a domain
+	}
+	raw, ours, err := s.find(ctx, name)
+	if err != nil {
+		return namesys.AsyncResult{Err: err}, true
+	}
+	if raw == nil && s.isNode(ctx, name) {
+		if self, ok := s.publishedSelf(ctx); ok {
+			result.Path, result.Err = join(self.AsPath(), p)
+			result.TTL = namesys.DefaultResolverCacheTTL
+			return result, true
+		}
+	}
+	shown, preview, err := s.shownAt(ctx, name, p.Segments()[1])
+	switch {
+	case err != nil:
+		result.Err = err
+	case shown.Gone != nil:
+		result.Err = errGone
+	case ours && !preview:
+		result.Path, result.TTL, result.Err = target(raw, p, s.o.Now())
+	case shown.Label == "" || shown.Plain:
+		return result, false
+	default: // a preview, or the record has expired while the cluster was off
+		base, err := path.NewPath(shown.Current().Target())
+		if result.Err, result.TTL = errUnpublished, siteTTL; err == nil {
+			result.Path, result.Err = join(base, p)
+		}
+	}
+	result.LastMod = time.Now() // as kubo does for a new record
+	return result, true
+}
+
+// target returns the path to which a record resolves p, and how long that may be cached.
+func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, error) {
+	rec, err := ipns.UnmarshalRecord(raw)
+	if err != nil {
+		return nil, 0, err
+	}
+	base, err := rec.Value()
+	if err != nil {
+		return nil, 0, err
+	}
+	ttl, err := rec.TTL()
+	if err != nil {
+		ttl = namesys.DefaultResolverCacheTTL
+	}
+	if end, err := rec.Validity(); err == nil {
+		ttl = min(ttl, end.Sub(now))
+	}
+	joined, err := join(base, p)
+	return joined, max(ttl, 0), err
+}
+
+// join replaces the name in p with base.
+func join(base, p path.Path) (path.Path, error) {
+	below := p.Segments()[2:]
+	if strings.HasSuffix(p.String(), "/") {
+		below = append(below, "")
+	}
+	if len(below) == 0 {
+		return base, nil
+	}
+	return path.Join(base, below...)
+}
