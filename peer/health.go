@@ -104,7 +104,7 @@ func resident() uint64 {
 // Caution returns a warning that names the new members still lacking a vote or their pins, or "".
 // No other disk may be replaced until it is empty. Caution asks no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
-	names, err := p.members.Names(ctx)
+	names, err := p.members.MemberNames(ctx)
 	if err != nil {
 		return "" // the peer is in no cluster, which Ready reports
 	}
@@ -145,7 +145,7 @@ func (p *Peer) isFetching(id peer.ID) bool {
 // Links lists the current connections of this peer and of its node. It calls no other peer.
 func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
 	found := wire.Links{Node: p.node.Identity.String(), Peers: []string{}, Swarm: []string{}}
-	names, err := p.Names(ctx)
+	names, err := p.MemberNames(ctx)
 	if err != nil {
 		return found, err
 	}

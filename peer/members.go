@@ -69,10 +69,10 @@ func (p *Peer) listenToMembers(context.Context) error {
 	return err
 }
 
-// Names returns the names of the members, this peer included. Outside a cluster a peer knows only
-// itself.
-func (p *Peer) Names(ctx context.Context) (map[peer.ID]string, error) {
-	return p.members.Names(ctx)
+// MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows
+// only itself.
+func (p *Peer) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
+	return p.members.MemberNames(ctx)
 }
 
 // Now returns the cluster's time, by which pins, credentials and names expire.

@@ -110,7 +110,7 @@ func (p *Peer) Prefetcher() *prefetch.Prefetcher { return p.prefetcher }
 // Events returns the events of the cluster. They belong to the peer.
 func (p *Peer) Events() *events.Feed {
 	return events.NewFeed(events.FeedOptions{
-		Log: p.consensus, Names: p.Names, Follow: p.holdings.Follow,
+		Log: p.consensus, MemberNames: p.MemberNames, Follow: p.holdings.Follow,
 	})
 }
 

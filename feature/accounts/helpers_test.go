@@ -111,7 +111,7 @@ func (r *rig) serve() {
 // ID implements Peers.
 func (r *rig) ID() peer.ID { return r.id }
 
-func (r *rig) Names(context.Context) (map[peer.ID]string, error) {
+func (r *rig) MemberNames(context.Context) (map[peer.ID]string, error) {
 	names := make(map[peer.ID]string)
 	for _, other := range *r.others {
 		names[other.id] = ""

@@ -82,7 +82,7 @@ func (r *Registry) shareTenants(ctx context.Context) error {
 // changeTenancy commits a change of the record, and forgets the peers that have left.
 func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) error) error {
 	return r.change(ctx, func(e *edit) error {
-		members, err := r.peers.Names(ctx)
+		members, err := r.peers.MemberNames(ctx)
 		if err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) erro
 
 // peerNames returns the names of peers, or their IDs.
 func (r *Registry) peerNames(ctx context.Context, ids []peer.ID) (names []string) {
-	members, _ := r.peers.Names(ctx)
+	members, _ := r.peers.MemberNames(ctx)
 	for _, id := range ids {
 		names = append(names, cmp.Or(members[id], id.String()))
 	}

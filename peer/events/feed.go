@@ -43,8 +43,8 @@ const (
 // FeedOptions configure a Feed. All are required.
 type FeedOptions struct {
 	Log *consensus.Consensus
-	// Names returns the names of the members.
-	Names func(context.Context) (map[peer.ID]string, error)
+	// MemberNames returns the names of the members.
+	MemberNames func(context.Context) (map[peer.ID]string, error)
 	// Follow calls f with the status changes of a member until an error occurs.
 	Follow func(ctx context.Context, member peer.ID, f func(reconcile.Change) error) error
 }
@@ -230,7 +230,7 @@ func (f *Feed) sendMember(ctx context.Context, isNew bool, id peer.ID, status st
 		return nil
 	}
 	e := wire.Event{Type: wire.EventMembership, Peer: id.String(), Status: status, At: time.Now()}
-	if names, err := f.o.Names(ctx); err == nil {
+	if names, err := f.o.MemberNames(ctx); err == nil {
 		e.Name = names[id]
 	}
 	return send(e)

@@ -39,8 +39,8 @@ const maxQuestion = 1 << 20
 type Members interface {
 	// ID returns this peer's ID.
 	ID() peer.ID
-	// Names returns the names of all members, this peer included.
-	Names(ctx context.Context) (map[peer.ID]string, error)
+	// MemberNames returns the names of all members, this peer included.
+	MemberNames(ctx context.Context) (map[peer.ID]string, error)
 	// Transport sends a request to the member whose ID is the host of the URL. It may be this peer.
 	Transport() http.RoundTripper
 	// Handle serves the members' requests that match a pattern of http.ServeMux.
@@ -128,7 +128,7 @@ func (q *Question[Q, A]) Others(ctx context.Context, in Q) ([]Answer[A], error) 
 }
 
 func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answer[A], error) {
-	names, err := q.members.Names(ctx)
+	names, err := q.members.MemberNames(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the members: %w", err)
 	}

@@ -35,7 +35,7 @@ func members(names ...string) (list []*member) {
 func (m *member) ID() peer.ID                  { return m.id }
 func (m *member) Transport() http.RoundTripper { return m }
 
-func (m *member) Names(context.Context) (map[peer.ID]string, error) {
+func (m *member) MemberNames(context.Context) (map[peer.ID]string, error) {
 	names := make(map[peer.ID]string)
 	for id := range m.all {
 		names[id] = string(id)

@@ -88,9 +88,9 @@ func (p *Membership) currentBook(ctx context.Context) (map[peer.ID]member, error
 	return p.addressBook(ctx)
 }
 
-// Names returns the names of the members, this peer included. Outside a cluster a peer knows only
-// itself.
-func (p *Membership) Names(ctx context.Context) (map[peer.ID]string, error) {
+// MemberNames returns the names of the members, this peer included. Outside a cluster a peer knows
+// only itself.
+func (p *Membership) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
 	names := map[peer.ID]string{p.o.Host.ID(): p.o.Name}
 	ids, err := p.o.Consensus.Peers(ctx)
 	if errors.Is(err, consensus.ErrNotMember) {

@@ -137,7 +137,7 @@ func (p *Membership) Room(ctx context.Context) map[peer.ID]int64 {
 func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
 	s, known := p.roster.latest(id)
 	if !known {
-		names, _ := p.Names(ctx) // on an error the ID remains
+		names, _ := p.MemberNames(ctx) // on an error the ID remains
 		s.Name = names[id]
 	}
 	return api.PinInfoShort{PeerName: s.Name, IPFS: s.Node, IPFSAddresses: s.NodeAddrs}

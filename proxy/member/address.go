@@ -92,7 +92,7 @@ func (a *Addressed) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
 
 // Find returns the member with the given ID or name.
 func Find(ctx context.Context, peers link.Members, name string) (peer.ID, error) {
-	names, err := peers.Names(ctx)
+	names, err := peers.MemberNames(ctx)
 	if err != nil {
 		return "", fmt.Errorf("look for peer %q: %w", name, err)
 	}

@@ -24,7 +24,7 @@ const (
 
 // Everyone lists the members: this peer first, then the others by ID.
 func Everyone(ctx context.Context, peers link.Members) ([]peer.ID, error) {
-	names, err := peers.Names(ctx)
+	names, err := peers.MemberNames(ctx)
 	if err != nil {
 		return nil, err
 	}

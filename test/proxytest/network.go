@@ -70,8 +70,8 @@ type Member struct {
 // ID implements link.Members.
 func (m Member) ID() peer.ID { return m.id }
 
-// Names implements link.Members.
-func (m Member) Names(context.Context) (map[peer.ID]string, error) {
+// MemberNames implements link.Members.
+func (m Member) MemberNames(context.Context) (map[peer.ID]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.names), nil
