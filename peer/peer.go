@@ -54,7 +54,7 @@ type Peer struct {
 	consensus     *consensus.Consensus
 	keys          *keys.Keys
 	ipns          *ipns.Service
-	names         PublishedNames // nil until UseNames
+	sites         Sites // nil until UseSites
 	localPins     *ipfs.LocalPins
 	keeper        *ipfs.Keeper
 	connector     *ipfs.Connector

@@ -108,7 +108,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 	// The private APIs are complete only after the last feature is open.
 	api := func(w http.ResponseWriter, r *http.Request) { d.private.ServeHTTP(w, r) }
 	return console.Options{
-		Overview: d.overview.Overview, Names: d.sites, Buckets: d.s3.Buckets(),
+		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(),
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Ask, Hours: hours.Ask,
 		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway),
 		Sessions: d.guard, AccountName: d.guard.AccountName,

@@ -34,7 +34,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 // required.
 type Options struct {
 	Overview func(context.Context) (wire.Overview, error)
-	Names    Names
+	Sites    Sites
 	Buckets  *buckets.Store
 	Commands http.Handler // the IPFS RPC API, under /api/v0/
 	API      http.Handler // the cluster's REST API, and the credentials under /access/
@@ -64,8 +64,8 @@ type Sources struct {
 	Audit   rest.Audit
 }
 
-// Names are the published names, see sites.Sites.
-type Names interface {
+// Sites are the published names, see sites.Sites.
+type Sites interface {
 	List(ctx context.Context) ([]wire.Name, error)
 	Get(ctx context.Context, address string) (wire.Name, error)
 	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)

@@ -82,7 +82,7 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 		Pins: f.pins, Contents: f.pins.Describe, Unfinished: f.pins.List, Add: f.adder.Add,
 		Audit: f, Events: f, Outages: answers(f.outages, f.err),
 		Options: console.Options{
-			Overview: f.Overview, Names: &f.names, Commands: &f.commands, API: f.api,
+			Overview: f.Overview, Sites: &f.names, Commands: &f.commands, API: f.api,
 			Links: answers(f.links, f.err), Hours: answers(f.hours, f.err),
 			Settings:    func() ([]console.Setting, error) { return f.settings, nil },
 			AccountName: func(id string) string { return strings.TrimPrefix(id, "user ") },

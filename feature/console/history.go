@@ -59,7 +59,7 @@ func historyPage(c *call) error {
 	if d.Live = s.until.IsZero(); d.Live {
 		s.until = now.Add(time.Minute) // the leader's clock may be ahead
 	}
-	changes, err := c.o.Names.History(c.ctx, "", historyChanges)
+	changes, err := c.o.Sites.History(c.ctx, "", historyChanges)
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func (c *call) mayManage(account string) bool {
 
 // describeName adds the versions and changes of a name to a page.
 func (c *call) describeName(d *itemData, n wire.Name) error {
-	changes, err := c.o.Names.History(c.ctx, n.IPNS, changesShown)
+	changes, err := c.o.Sites.History(c.ctx, n.IPNS, changesShown)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 
 // domainsPage shows the checks of a name's custom domains. The page of the name embeds it.
 func domainsPage(c *call, pl place) error {
-	checks, err := c.o.Names.Domains(c.ctx, pl.name.IPNS)
+	checks, err := c.o.Sites.Domains(c.ctx, pl.name.IPNS)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func changeName(c *call, pl place) error {
 	}
 	change := func(label string) error {
 		req.Label = label
-		_, err := c.o.Names.Change(c.ctx, pl.name.IPNS, req)
+		_, err := c.o.Sites.Change(c.ctx, pl.name.IPNS, req)
 		return err
 	}
 	switch {
@@ -92,7 +92,7 @@ func changeName(c *call, pl place) error {
 	case do == "return" && pl.name.Gone != nil:
 		err = takenDown()
 	case do == "delete":
-		if err = c.o.Names.Remove(c.ctx, pl.name.IPNS); err == nil {
+		if err = c.o.Sites.Remove(c.ctx, pl.name.IPNS); err == nil {
 			return c.done(pinsRoot, "deleted")
 		}
 	case do == "rename":
@@ -108,7 +108,7 @@ func changeName(c *call, pl place) error {
 
 // checkLatest returns an error unless undo reverts the latest change of a name.
 func (c *call) checkLatest(pl place, undo string) error {
-	changes, err := c.o.Names.History(c.ctx, pl.name.IPNS, 1)
+	changes, err := c.o.Sites.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || c.nameLines(changes, c.o.Pins.Now())[0].Undo != undo) &&
 		c.mayManage(pl.name.Account) { // otherwise the change fails with a clearer error
 		return outdated(pl.Title)

@@ -27,7 +27,7 @@ type nameRow struct {
 // addNames adds the matching names to the first page of the list, and the files that a search
 // finds. It hides pins that only hold versions.
 func (c *call) addNames(d *pinsData) error {
-	all, err := c.o.Names.List(c.ctx)
+	all, err := c.o.Sites.List(c.ctx)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 
 // names has fixed names and records changes. The browser tests use real ones.
 type names struct {
-	console.Names
+	console.Sites
 	all     []wire.Name
 	changes []wire.NameChange
 	taken   int      // how many changes fail because of their label

@@ -138,7 +138,7 @@ func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 
 // namesOf returns the names that have a CID as a version.
 func (c *call) namesOf(cid api.Cid) (found []place, err error) {
-	all, err := c.o.Names.List(c.ctx)
+	all, err := c.o.Sites.List(c.ctx)
 	for _, n := range all {
 		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == cid.String() }) {
 			found = append(found, c.namePlace(n))

@@ -118,7 +118,7 @@ func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
 		return nil, badRequest("select these pins one by one, because their state can change")
 	}
 	if s.State == "" { // as in the list
-		names, err := c.o.Names.List(c.ctx)
+		names, err := c.o.Sites.List(c.ctx)
 		if err != nil {
 			return nil, err
 		}

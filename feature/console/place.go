@@ -43,7 +43,7 @@ func withPlace(handle func(*call, place) error) handler {
 		if c.r.PathValue("name") == "" {
 			return handle(c, c.filesPlace())
 		}
-		n, err := c.o.Names.Get(c.ctx, c.r.PathValue("name"))
+		n, err := c.o.Sites.Get(c.ctx, c.r.PathValue("name"))
 		if err != nil {
 			return err
 		}

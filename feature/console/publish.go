@@ -91,7 +91,7 @@ func publishPin(c *call, pin pinned) error {
 func (c *call) createName(req wire.NameRequest) error {
 	req.Over = wire.OverNothing
 	return withFreeLabel(req.Title, func(label string) error {
-		n, err := c.o.Names.Change(c.ctx, label, req)
+		n, err := c.o.Sites.Change(c.ctx, label, req)
 		if err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ func (c *call) replaceName(n wire.Name) error {
 		return err
 	}
 	req.Title, req.Over, req.Preview = "", c.form.Get("over"), c.form.Has("preview")
-	after, err := c.o.Names.Change(c.ctx, n.IPNS, req)
+	after, err := c.o.Sites.Change(c.ctx, n.IPNS, req)
 	if err == nil && !req.Preview && after.Current() == n.Current() {
 		return sameContent()
 	}

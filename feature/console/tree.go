@@ -228,7 +228,7 @@ func (v version) publish(edits map[string]string) error {
 	if root.String() == v.at.Cid {
 		return sameContent()
 	}
-	_, err = v.c.o.Names.Change(v.c.ctx, v.name.IPNS,
+	_, err = v.c.o.Sites.Change(v.c.ctx, v.name.IPNS,
 		wire.NameRequest{Cid: root.String(), Over: v.at.Cid})
 	return err
 }

@@ -210,7 +210,7 @@ func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error
 			return nil, err
 		}
 	}
-	names, err := r.o.Published.List(ctx)
+	names, err := r.o.Sites.List(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -23,10 +23,10 @@ func Open(p *peer.Peer, o Options) (*Moves, error) {
 		ID: p.ID(), Name: conf.Name, Dir: filepath.Join(conf.Dir, "moves"), Public: conf.Public,
 		Dials: conf.Dials, Logger: conf.Logger,
 		State: p.Replicated(), Sealer: p.Secrets(), Node: p.Node(), Local: p.LocalPins(),
-		Pinset: p.Pinset(), Keys: p.SharedKeys(), Names: p.IPNS(), Files: p.Files(),
+		Pinset: p.Pinset(), Keys: p.SharedKeys(), IPNS: p.IPNS(), Files: p.Files(),
 		Settings: p.Settings(), Members: p, Now: p.Now,
 		Recover: p.API().Recover, Connected: p.API().Connected,
-		Account: accounts.OwnerNamed, Published: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
+		Account: accounts.OwnerNamed, Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
 	}), nil
 }
 

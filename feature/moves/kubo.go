@@ -152,7 +152,7 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 		return err
 	}
 	if err := r.retry(ctx, func() (err error) {
-		known, err = r.o.Names.Adopt(ctx, ipns.NameFromPeer(id), k.Key, record, r.dry)
+		known, err = r.o.IPNS.Adopt(ctx, ipns.NameFromPeer(id), k.Key, record, r.dry)
 		return err
 	}); err != nil {
 		return fmt.Errorf("publish its name: %w", err)

@@ -188,7 +188,7 @@ func (r *run) storeObject(ctx context.Context, c cid.Cid, as api.PinOptions) err
 
 // publish creates a name of an export, unless the cluster has it with that version.
 func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) error {
-	old, err := r.o.Published.Get(ctx, as.Label)
+	old, err := r.o.Sites.Get(ctx, as.Label)
 	known := slices.ContainsFunc(old.Versions, func(v wire.Version) bool {
 		return v.Cid == c.String()
 	})
@@ -196,7 +196,7 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 		return fmt.Errorf("the cluster has other content under this label; publish %s under another", c)
 	}
 	if !known && !r.dry {
-		if _, err := r.o.Published.Change(ctx, as.Label, wire.NameRequest{Cid: c.String(),
+		if _, err := r.o.Sites.Change(ctx, as.Label, wire.NameRequest{Cid: c.String(),
 			Title: as.Title, File: as.File, Over: wire.OverNothing}); err != nil {
 			return err
 		}

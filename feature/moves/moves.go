@@ -61,20 +61,20 @@ type parts struct {
 	Public bool   // the node is in the public network
 	Dials  reach.Rule
 
-	State     *consensus.Consensus
-	Sealer    records.Sealer
-	Node      *core.IpfsNode
-	Local     *ipfs.LocalPins
-	Pinset    *pins.Pinset
-	Keys      *keys.Keys
-	Names     *ipns.Service
-	Published *sites.Sites
-	Files     *files.Files
-	Settings  *settings.Settings
-	Buckets   s3.Exporter
-	Members   link.Members
-	Now       func() time.Time // by the clocks of all members
-	Logger    *slog.Logger
+	State    *consensus.Consensus
+	Sealer   records.Sealer
+	Node     *core.IpfsNode
+	Local    *ipfs.LocalPins
+	Pinset   *pins.Pinset
+	Keys     *keys.Keys
+	IPNS     *ipns.Service
+	Sites    *sites.Sites
+	Files    *files.Files
+	Settings *settings.Settings
+	Buckets  s3.Exporter
+	Members  link.Members
+	Now      func() time.Time // by the clocks of all members
+	Logger   *slog.Logger
 	// Account returns the account with a name or ID; may be nil.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
 	// Recover makes the holders of a pin retry immediately.

@@ -30,7 +30,7 @@ type Service struct {
 
 // Open returns the buckets of a peer's cluster, and their API.
 func Open(p *peer.Peer, o Options) (*Service, error) {
-	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Names: o.Sites,
+	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Sites: o.Sites,
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, ForReads: blocks.ForVisitor,
 		Documents: NewDocuments()})
 	if !o.Listens {

@@ -20,17 +20,17 @@ import (
 
 // Change makes all changes of a request in one step, and returns the name afterwards. If it adds
 // content, it returns when enough peers hold that content.
-func (p *Sites) Change(ctx context.Context, address string,
+func (s *Sites) Change(ctx context.Context, address string,
 	b wire.NameRequest) (wire.Name, error) {
 	r, err := parseRequest(b)
 	if err != nil {
 		return wire.Name{}, err
 	}
-	c, err := p.begin(ctx, address, r.Cid != "")
+	c, err := s.begin(ctx, address, r.Cid != "")
 	if err != nil {
 		return wire.Name{}, err
 	}
-	if err := p.admit(ctx, c.of, r); err != nil {
+	if err := s.admit(ctx, c.of, r); err != nil {
 		return wire.Name{}, err
 	}
 	v, err := r.version(c.of.Name) // refuses before content is fetched
@@ -44,7 +44,7 @@ func (p *Sites) Change(ctx context.Context, address string,
 	var warnings []wire.Warning
 	c.edit = func(ctx context.Context, n *wire.Name) (err error) {
 		if n.Plain && (r.Cid != "" || r.configures()) {
-			if err := p.adopt(ctx, n, r.Label); err != nil {
+			if err := s.adopt(ctx, n, r.Label); err != nil {
 				return err
 			}
 		}
@@ -52,28 +52,28 @@ func (p *Sites) Change(ctx context.Context, address string,
 			return err
 		}
 		if r.Return != "" && n.Plain {
-			if err := p.checkAvailable(ctx, v); err != nil {
+			if err := s.checkAvailable(ctx, v); err != nil {
 				return err
 			}
 		}
-		r.at, r.by = p.now(), consensus.OwnerOf(ctx).Name
+		r.at, r.by = s.now(), consensus.OwnerOf(ctx).Name
 		r.apply(n, v)
-		if warnings = p.inspect(ctx, v); v.Cid != "" && !v.Preview {
+		if warnings = s.inspect(ctx, v); v.Cid != "" && !v.Preview {
 			n.Warnings = warnings
 		}
 		return nil
 	}
-	after, err := p.commit(ctx, c)
+	after, err := s.commit(ctx, c)
 	if v.Preview {
 		after.Warnings = warnings
 	}
-	return p.withURLs(after), err
+	return s.withURLs(after), err
 }
 
 // Remove deletes a name with its versions and addresses. Its key stays, so that no other account
 // can publish behind links that were shared.
-func (p *Sites) Remove(ctx context.Context, address string) error {
-	c, err := p.begin(ctx, address, false)
+func (s *Sites) Remove(ctx context.Context, address string) error {
+	c, err := s.begin(ctx, address, false)
 	if err != nil {
 		return err
 	}
@@ -81,15 +81,15 @@ func (p *Sites) Remove(ctx context.Context, address string) error {
 		n.Versions = nil
 		return nil
 	}
-	_, err = p.commit(ctx, c)
+	_, err = s.commit(ctx, c)
 	return err
 }
 
 // Follow commits an IPNS record that one of kubo's commands has made, together with the version
 // that it adds. ops store the record. The error is consensus.ErrConflict if one is outdated.
-func (p *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
+func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	ops []pinset.Op) error {
-	n, err := p.byID(ctx, id)
+	n, err := s.byID(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -98,22 +98,22 @@ func (p *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 		c.account = consensus.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)
-	v.At, v.By = p.now(), consensus.OwnerOf(ctx).Name
+	v.At, v.By = s.now(), consensus.OwnerOf(ctx).Name
 	c.edit = func(ctx context.Context, n *wire.Name) error {
 		if to.String() != target(*n) {
 			if addVersion(n, v); !n.Plain {
-				n.Warnings = p.inspect(ctx, v)
+				n.Warnings = s.inspect(ctx, v)
 			}
 		}
 		return nil
 	}
-	_, err = p.commit(ctx, c)
+	_, err = s.commit(ctx, c)
 	return err
 }
 
 // begin finds the name for a change, and checks that the owner of ctx may change it.
-func (p *Sites) begin(ctx context.Context, address string, create bool) (c change, err error) {
-	if c.of, err = p.find(ctx, address); err != nil {
+func (s *Sites) begin(ctx context.Context, address string, create bool) (c change, err error) {
+	if c.of, err = s.find(ctx, address); err != nil {
 		return c, err
 	}
 	n := &c.of
@@ -139,7 +139,7 @@ func (p *Sites) begin(ctx context.Context, address string, create bool) (c chang
 }
 
 // admit refuses the parts of a request that need more than the right to change the name.
-func (p *Sites) admit(ctx context.Context, n name, r request) error {
+func (s *Sites) admit(ctx context.Context, n name, r request) error {
 	switch who := consensus.OwnerOf(ctx); {
 	case who.Publishes != "" && (r.configures() || r.Account != "" || r.Gone != nil):
 		return forbidden("this token may only publish versions of %s", who.Publishes)
@@ -152,7 +152,7 @@ func (p *Sites) admit(ctx context.Context, n name, r request) error {
 		if slices.Contains(n.Hosts, host) {
 			continue
 		}
-		err := p.o.Domains.Admit(ctx, host, n.IPNS)
+		err := s.o.Domains.Admit(ctx, host, n.IPNS)
 		if httperr.Status(err) != 0 {
 			return err
 		}
@@ -165,13 +165,13 @@ func (p *Sites) admit(ctx context.Context, n name, r request) error {
 
 // adopt gives a plain name a readable address, and lets it pin its versions. It forgets earlier
 // versions whose content is gone.
-func (p *Sites) adopt(ctx context.Context, n *wire.Name, wanted string) error {
+func (s *Sites) adopt(ctx context.Context, n *wire.Name, wanted string) error {
 	if n.Plain, n.Label = false, cmp.Or(wanted, n.Label); n.Label == n.IPNS {
 		n.Label = parse.Label(fmt.Sprintf("%.50s %s", parse.Label(n.Title), n.IPNS[len(n.IPNS)-6:]))
 	}
 	var kept []wire.Version
 	for _, v := range n.Versions {
-		pinned, err := p.pinned(ctx, v)
+		pinned, err := s.pinned(ctx, v)
 		if err != nil {
 			return fmt.Errorf("look up the pin of version %s: %w", v.Cid, err)
 		}

@@ -41,56 +41,56 @@ type step struct {
 	signed []byte // the IPNS record that the step has made
 }
 
-func (s *step) add(ops ...pinset.Op) { s.ops = append(s.ops, ops...) }
+func (st *step) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
 
 // commit makes a change in one log entry, and returns the name afterwards.
-func (p *Sites) commit(ctx context.Context, c change) (wire.Name, error) {
-	owner, err := p.ownerAfter(ctx, c)
+func (s *Sites) commit(ctx context.Context, c change) (wire.Name, error) {
+	owner, err := s.ownerAfter(ctx, c)
 	if err != nil {
 		return wire.Name{}, err
 	}
-	var s step
+	var st step
 	var tried bool
 	decide := func(ctx context.Context) (_ []records.Use, _ []pinset.Op, err error) {
 		if tried && c.record != nil { // only the caller can make a newer record
 			return nil, nil, consensus.ErrConflict
 		}
-		if s, err = p.attempt(ctx, c, owner.Name); err != nil {
+		if st, err = s.attempt(ctx, c, owner.Name); err != nil {
 			return nil, nil, err
 		}
 		for _, part := range []func(context.Context, *step) error{
-			p.moveAddresses, p.storeKey, p.store, p.updateRecord, p.deny, p.logChange,
+			s.moveAddresses, s.storeKey, s.store, s.updateRecord, s.deny, s.logChange,
 		} {
-			if err := part(ctx, &s); err != nil {
+			if err := part(ctx, &st); err != nil {
 				return nil, nil, err
 			}
 		}
 		tried = true
-		return s.uses(), s.ops, nil
+		return st.uses(), st.ops, nil
 	}
 	claimant := consensus.ForName + c.of.key.Name.String()
-	await, err := p.o.Pins.CommitUses(consensus.WithPayer(ctx, owner), claimant, c.gained, decide)
+	await, err := s.o.Pins.CommitUses(consensus.WithPayer(ctx, owner), claimant, c.gained, decide)
 	if err != nil {
 		return wire.Name{}, err
 	}
-	if s.signed != nil {
-		p.o.Names.Announce(c.of.key.Private, s.signed)
+	if st.signed != nil {
+		s.o.IPNS.Announce(c.of.key.Private, st.signed)
 	}
 	if c.gained == nil {
-		return s.after, nil
+		return st.after, nil
 	}
-	return s.after, await(ctx)
+	return st.after, await(ctx)
 }
 
 // ownerAfter returns the account that owns a name after a change, and pays for its versions.
-func (p *Sites) ownerAfter(ctx context.Context, c change) (consensus.Owner, error) {
+func (s *Sites) ownerAfter(ctx context.Context, c change) (consensus.Owner, error) {
 	switch who, named := consensus.OwnerOf(ctx), cmp.Or(c.request.Account, c.account); named {
 	case who.Name:
 		return who, nil
 	case "":
 		return consensus.Owner{}, nil
 	default:
-		owner, err := p.o.Account(consensus.WithStale(ctx), p.o.State, named)
+		owner, err := s.o.Account(consensus.WithStale(ctx), s.o.State, named)
 		removed := httperr.Status(err) == http.StatusBadRequest
 		if removed && c.request.Account == "" {
 			return consensus.Owner{Name: named}, nil
@@ -100,111 +100,111 @@ func (p *Sites) ownerAfter(ctx context.Context, c change) (consensus.Owner, erro
 }
 
 // attempt applies a change to the name as it is now.
-func (p *Sites) attempt(ctx context.Context, c change, owner string) (s step, err error) {
-	s.change = c
-	if s.before, err = p.load(ctx, c.of.key); err != nil {
-		return s, err
+func (s *Sites) attempt(ctx context.Context, c change, owner string) (st step, err error) {
+	st.change = c
+	if st.before, err = s.load(ctx, c.of.key); err != nil {
+		return st, err
 	}
 	switch {
 	case c.record != nil: // its own conditions decide
-	case c.of.exists() && !s.before.exists():
-		return s, notFound(c.of.Label)
-	case !c.newKey && s.before.Account != c.of.Account:
-		return s, conflict("%s has just been handed over; try again", c.of.Label)
-	case consensus.OwnerOf(ctx).Publishes != "" && s.before.Gone != nil:
-		return s, forbidden("%s was taken down; its owner can bring it back", c.of.Label)
+	case c.of.exists() && !st.before.exists():
+		return st, notFound(c.of.Label)
+	case !c.newKey && st.before.Account != c.of.Account:
+		return st, conflict("%s has just been handed over; try again", c.of.Label)
+	case consensus.OwnerOf(ctx).Publishes != "" && st.before.Gone != nil:
+		return st, forbidden("%s was taken down; its owner can bring it back", c.of.Label)
 	}
-	s.after = clone(s.before.Name)
-	s.after.Account = owner
-	if err := c.edit(ctx, &s.after); err != nil {
-		return s, err
+	st.after = clone(st.before.Name)
+	st.after.Account = owner
+	if err := c.edit(ctx, &st.after); err != nil {
+		return st, err
 	}
-	if len(s.after.Former) > maxFormer {
-		return s, conflict("%s has %d earlier labels, which is the limit; choose one of them",
+	if len(st.after.Former) > maxFormer {
+		return st, conflict("%s has %d earlier labels, which is the limit; choose one of them",
 			c.of.Label, maxFormer)
 	}
-	trim(&s.after, p.now())
-	return s, nil
+	trim(&st.after, s.now())
+	return st, nil
 }
 
 // storeKey stores a new key, and a new owner.
-func (p *Sites) storeKey(ctx context.Context, s *step) error {
-	key := s.of.key
-	if !s.newKey {
-		if s.request.Account == "" {
+func (s *Sites) storeKey(ctx context.Context, st *step) error {
+	key := st.of.key
+	if !st.newKey {
+		if st.request.Account == "" {
 			return nil
 		}
-		ops, err := p.o.Keys.HandOver(ctx, key, s.before.Account, s.after.Account)
+		ops, err := s.o.Keys.HandOver(ctx, key, st.before.Account, st.after.Account)
 		if err != nil {
 			return err
 		}
-		s.add(ops...)
+		st.add(ops...)
 		return nil
 	}
-	s.add(p.o.Keys.SetOwner(key.Name, s.after.Account))
-	if other, err := p.o.Keys.ByName(ctx, key.Called); err != nil || other.Private != nil {
+	st.add(s.o.Keys.SetOwner(key.Name, st.after.Account))
+	if other, err := s.o.Keys.ByName(ctx, key.Called); err != nil || other.Private != nil {
 		return cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
 			"publish again", key.Called))
 	}
-	s.add(p.o.Keys.Add(key))
+	st.add(s.o.Keys.Add(key))
 	return nil
 }
 
 // store stores or deletes the name itself. Its revision orders concurrent changes.
-func (p *Sites) store(_ context.Context, s *step) error {
-	next := s.before.stored
-	if len(s.after.Versions) == 0 {
+func (s *Sites) store(_ context.Context, st *step) error {
+	next := st.before.stored
+	if len(st.after.Versions) == 0 {
 		if next.Revision != 0 {
-			s.add(p.names.Delete(next))
+			st.add(s.published.Delete(next))
 		}
 		return nil
 	}
 	for {
-		next.Value = s.after
+		next.Value = st.after
 		next.Value.IPNS, next.Value.Account = "", "" // they are those of the key
-		op, last := p.names.Set(next), len(s.after.Versions)-1
+		op, last := s.published.Set(next), len(st.after.Versions)-1
 		if len(op.Value.Data) <= pinset.MaxValueBytes || last == 0 ||
-			s.after.Versions[last] == s.after.Current() {
-			s.add(op)
+			st.after.Versions[last] == st.after.Current() {
+			st.add(op)
 			return nil
 		}
-		s.after.Versions = s.after.Versions[:last] // very long paths or file names
+		st.after.Versions = st.after.Versions[:last] // very long paths or file names
 	}
 }
 
 // updateRecord makes the IPNS record follow the current version.
-func (p *Sites) updateRecord(ctx context.Context, s *step) error {
-	is := target(s.after)
+func (s *Sites) updateRecord(ctx context.Context, st *step) error {
+	is := target(st.after)
 	switch {
-	case s.record != nil, is == target(s.before.Name):
-		s.add(s.record...)
+	case st.record != nil, is == target(st.before.Name):
+		st.add(st.record...)
 		return nil
-	case s.of.key.Private == nil && is == emptyFolder:
+	case st.of.key.Private == nil && is == emptyFolder:
 		return nil
-	case s.of.key.Private == nil:
-		return conflict("the key of %s is missing; import it, or remove the name", s.of.Label)
+	case st.of.key.Private == nil:
+		return conflict("the key of %s is missing; import it, or remove the name", st.of.Label)
 	}
 	to, err := path.NewPath(is)
 	if err != nil {
-		return fmt.Errorf("read a version of %s: %w", s.of.Label, err)
+		return fmt.Errorf("read a version of %s: %w", st.of.Label, err)
 	}
-	op, err := p.o.Names.Next(ctx, s.of.key, to)
-	s.signed = op.Value.Data
-	s.add(op)
+	op, err := s.o.IPNS.Next(ctx, st.of.key, to)
+	st.signed = op.Value.Data
+	st.add(op)
 	return err
 }
 
 // unchanged reports whether the step leaves the name as it is.
-func (s *step) unchanged() bool { return reflect.DeepEqual(s.before.Name, s.after) }
+func (st *step) unchanged() bool { return reflect.DeepEqual(st.before.Name, st.after) }
 
 // uses returns the changes of the claims on the versions.
-func (s *step) uses() (uses []records.Use) {
-	had, has := contentOf(s.before.stored.Value), contentOf(s.after)
-	anew := s.before.Account != s.after.Account || s.before.Label != s.after.Label
+func (st *step) uses() (uses []records.Use) {
+	had, has := contentOf(st.before.stored.Value), contentOf(st.after)
+	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label
 	for c := range has {
-		uploaded := s.request.Uploaded && slices.Contains(s.gained, c)
+		uploaded := st.request.Uploaded && slices.Contains(st.gained, c)
 		if !had[c] || anew || uploaded {
-			uses = append(uses, records.Use{Cid: c, Name: s.after.Label, Relabel: had[c],
+			uses = append(uses, records.Use{Cid: c, Name: st.after.Label, Relabel: had[c],
 				Uploaded: uploaded})
 		}
 	}
@@ -228,25 +228,25 @@ func contentOf(n wire.Name) map[api.Cid]bool {
 }
 
 // moveAddresses updates the address table so that exactly the name's addresses point to it.
-func (p *Sites) moveAddresses(ctx context.Context, s *step) error {
-	had, has := addressesOf(s.before.stored.Value), addressesOf(s.after)
+func (s *Sites) moveAddresses(ctx context.Context, st *step) error {
+	had, has := addressesOf(st.before.stored.Value), addressesOf(st.after)
 	for _, address := range slices.Concat(had, has) {
-		at, err := p.addresses.Get(ctx, address)
+		at, err := s.addresses.Get(ctx, address)
 		if err != nil {
 			return err
 		}
 		switch {
-		case !slices.Contains(has, address) && at.Value.Name == s.after.IPNS:
-			s.add(p.addresses.Delete(at))
-		case slices.Contains(had, address), at.Value.Name == s.after.IPNS:
+		case !slices.Contains(has, address) && at.Value.Name == st.after.IPNS:
+			st.add(s.addresses.Delete(at))
+		case slices.Contains(had, address), at.Value.Name == st.after.IPNS:
 		case at.Revision != 0:
 			return taken(address)
 		default:
-			if err := p.checkFree(ctx, s, address); err != nil {
+			if err := s.checkFree(ctx, st, address); err != nil {
 				return err
 			}
-			at.Value = ipns.Address{Name: s.after.IPNS}
-			s.add(p.addresses.Set(at))
+			at.Value = ipns.Address{Name: st.after.IPNS}
+			st.add(s.addresses.Set(at))
 		}
 	}
 	return nil
@@ -254,13 +254,13 @@ func (p *Sites) moveAddresses(ctx context.Context, s *step) error {
 
 // checkFree refuses a new address that another account uses without a record: as the name of a key,
 // or as a domain's www counterpart.
-func (p *Sites) checkFree(ctx context.Context, s *step, address string) error {
+func (s *Sites) checkFree(ctx context.Context, st *step, address string) error {
 	used := address
-	if slices.Contains(s.after.Hosts, address) {
+	if slices.Contains(st.after.Hosts, address) {
 		used = domains.WWWCounterpart(address)
 	}
-	other, err := p.find(consensus.WithOwner(ctx, consensus.Owner{}), used)
-	if err == nil && other.IPNS != "" && other.IPNS != s.after.IPNS &&
+	other, err := s.find(consensus.WithOwner(ctx, consensus.Owner{}), used)
+	if err == nil && other.IPNS != "" && other.IPNS != st.after.IPNS &&
 		(!other.may(ctx, consensus.Change) || used == address && other.exists()) {
 		return taken(address)
 	}

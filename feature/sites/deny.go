@@ -16,35 +16,36 @@ import (
 // no longer kept stays.
 //
 // It needs an administrator, because any account can make any CID a version.
-func (p *Sites) deny(ctx context.Context, s *step) (err error) {
+func (s *Sites) deny(ctx context.Context, st *step) (err error) {
 	who := consensus.OwnerOf(ctx)
-	for i, v := range s.after.Versions {
-		denied := denies(s.after, v)
-		if denied == denies(s.before.Name, v) || slices.IndexFunc(s.after.Versions, sameContent(v)) < i {
+	for i, v := range st.after.Versions {
+		denied := denies(st.after, v)
+		repeated := slices.IndexFunc(st.after.Versions, sameContent(v)) < i
+		if repeated || denied == denies(st.before.Name, v) {
 			continue
 		}
 		var more []pinset.Op
 		switch {
 		case who.Confined:
 			return forbidden("only an administrator can deny the content of %s under its CID, or "+
-				"allow it again", s.of.Label)
+				"allow it again", st.of.Label)
 		case denied:
-			more, err = denylist.TakeDown(ctx, p.o.State, wire.DenyRule{Rule: v.Target(), At: p.now(),
+			more, err = denylist.TakeDown(ctx, s.o.State, wire.DenyRule{Rule: v.Target(), At: s.now(),
 				By: cmp.Or(who.Name, consensus.ByCluster)})
 		default:
-			more, err = p.allow(ctx, s.after.IPNS, v)
+			more, err = s.allow(ctx, st.after.IPNS, v)
 		}
 		if err != nil {
 			return err
 		}
-		s.add(more...)
+		st.add(more...)
 	}
 	return nil
 }
 
 // allow removes the rule for a version of a name, unless another name denies the same content.
-func (p *Sites) allow(ctx context.Context, id string, v wire.Version) ([]pinset.Op, error) {
-	all, err := p.names.All(ctx)
+func (s *Sites) allow(ctx context.Context, id string, v wire.Version) ([]pinset.Op, error) {
+	all, err := s.published.All(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("check whether another name denies %s: %w", v.Target(), err)
 	}
@@ -53,7 +54,7 @@ func (p *Sites) allow(ctx context.Context, id string, v wire.Version) ([]pinset.
 			return nil, nil
 		}
 	}
-	return denylist.Reinstate(ctx, p.o.State, v.Target())
+	return denylist.Reinstate(ctx, s.o.State, v.Target())
 }
 
 // sameContent selects the versions with the content of v.

@@ -21,18 +21,18 @@ import (
 const batch = 500
 
 // Duties returns the leader's work for names.
-func (p *Sites) Duties() []duty.Duty {
-	duties := []duty.Duty{{Name: "end old versions of names", Every: time.Minute, Do: p.tidy}}
-	if p.o.Purge != nil {
+func (s *Sites) Duties() []duty.Duty {
+	duties := []duty.Duty{{Name: "end old versions of names", Every: time.Minute, Do: s.tidy}}
+	if s.o.Purge != nil {
 		duties = append(duties, duty.Duty{Name: "purge the CDN of changed names",
-			Every: 100 * time.Millisecond, Space: space.Purge, Do: p.purge})
+			Every: 100 * time.Millisecond, Space: space.Purge, Do: s.purge})
 	}
 	return duties
 }
 
 // tidy removes old versions, old history, and plain names without a key.
-func (p *Sites) tidy(ctx context.Context) (more bool, err error) {
-	all, err := p.all(ctx)
+func (s *Sites) tidy(ctx context.Context) (more bool, err error) {
+	all, err := s.all(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -40,22 +40,22 @@ func (p *Sites) tidy(ctx context.Context) (more bool, err error) {
 	var failed error
 	for _, n := range all {
 		left := n.Name
-		switch trim(&left, p.now()); {
+		switch trim(&left, s.now()); {
 		case !n.exists() && n.stored.Revision != 0:
-			ops = append(ops, p.names.Delete(n.stored))
+			ops = append(ops, s.published.Delete(n.stored))
 		case len(left.Versions) < len(n.Versions),
 			n.stored.Revision != 0 && n.Current() != n.stored.Value.Current():
-			_, err := p.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account,
+			_, err := s.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account,
 				edit: func(context.Context, *wire.Name) error { return nil }})
 			failed = errors.Join(failed, err)
 		}
 	}
-	history, err := p.o.State.Values(consensus.WithStale(ctx), p.history.Prefix)
+	history, err := s.o.State.Values(consensus.WithStale(ctx), s.history.Prefix)
 	for _, v := range history[min(len(history), keptChanges):] {
 		ops = append(ops, pinset.DelValueOp(v.Key))
 	}
 	for some := range slices.Chunk(ops, batch) {
-		_, err := p.o.State.Commit(ctx, some...)
+		_, err := s.o.State.Commit(ctx, some...)
 		failed = errors.Join(failed, err)
 	}
 	return false, errors.Join(failed, err)
@@ -67,13 +67,13 @@ type purge struct {
 	Hosts []string `json:"hosts"`
 }
 
-func (p *Sites) purgeOf(s *step) purge {
-	out := purge{Paths: []string{"/ipns/" + s.after.IPNS, "/ipns/" + s.of.key.Name.Peer().String()}}
-	for _, address := range unique(append(addressesOf(s.before.Name), addressesOf(s.after)...)) {
+func (s *Sites) purgeOf(st *step) purge {
+	out := purge{Paths: []string{"/ipns/" + st.after.IPNS, "/ipns/" + st.of.key.Name.Peer().String()}}
+	for _, address := range unique(append(addressesOf(st.before.Name), addressesOf(st.after)...)) {
 		out.Paths = append(out.Paths, "/ipns/"+address)
 		if strings.Contains(address, ".") {
 			out.Hosts = append(out.Hosts, address, domains.WWWCounterpart(address))
-		} else if host := p.o.Domains.HostOf(address); host != "" {
+		} else if host := s.o.Domains.HostOf(address); host != "" {
 			out.Paths, out.Hosts = append(out.Paths, "/ipns/"+host), append(out.Hosts, host)
 		}
 	}
@@ -82,9 +82,9 @@ func (p *Sites) purgeOf(s *step) purge {
 
 // purge sends the pending purges to the CDN. It need not wait for the other peers, because each
 // asks the leader before it resolves a name.
-func (p *Sites) purge(ctx context.Context) (more bool, err error) {
-	open, err := p.purges.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
-		p.o.Logger.Error("a purge is unreadable; the CDN may still serve an earlier version",
+func (s *Sites) purge(ctx context.Context) (more bool, err error) {
+	open, err := s.purges.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		s.o.Logger.Error("a purge is unreadable; the CDN may still serve an earlier version",
 			"error", u.Err)
 	})
 	if err != nil || len(open) == 0 {
@@ -94,12 +94,12 @@ func (p *Sites) purge(ctx context.Context) (more bool, err error) {
 	var done []pinset.Op
 	for _, r := range open[:min(len(open), batch)] {
 		paths, hosts = append(paths, r.Value.Paths...), append(hosts, r.Value.Hosts...)
-		done = append(done, p.purges.Delete(r))
+		done = append(done, s.purges.Delete(r))
 	}
-	if err := p.o.Purge(ctx, unique(paths), unique(hosts)); err != nil {
+	if err := s.o.Purge(ctx, unique(paths), unique(hosts)); err != nil {
 		return true, fmt.Errorf("the CDN may still serve earlier versions: %w", err)
 	}
-	_, err = p.o.State.Commit(ctx, done...)
+	_, err = s.o.State.Commit(ctx, done...)
 	return len(open) > batch, err
 }
 

@@ -36,29 +36,29 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 			Sealer: p.Secrets(), Serves: domains.New(hosts).Serves, Now: p.Now, Logger: o.Logger})
 		hosts.Certs = issued
 	}
-	s := newSites(parts{Options: o, State: p.Replicated(), Names: p.IPNS(), Keys: p.SharedKeys(),
+	s := newSites(parts{Options: o, State: p.Replicated(), IPNS: p.IPNS(), Keys: p.SharedKeys(),
 		Domains: domains.New(hosts), Certs: issued, Pins: p.Pinset(), DAG: p.Node().DAG, Now: p.Now})
-	p.UseNames(s)
+	p.UseSites(s)
 	return s, nil
 }
 
 // Feature describes the published names to the daemon.
-func (p *Sites) Feature() feature.Feature {
-	f := feature.Feature{Routes: p.routes(), Duties: p.Duties()}
-	if p.o.Certs != nil {
-		f.Duties = append(f.Duties, p.o.Certs.Duties()...)
-		f.Close = p.o.Certs.Close
+func (s *Sites) Feature() feature.Feature {
+	f := feature.Feature{Routes: s.routes(), Duties: s.Duties()}
+	if s.o.Certs != nil {
+		f.Duties = append(f.Duties, s.o.Certs.Duties()...)
+		f.Close = s.o.Certs.Close
 	}
 	return f
 }
 
 // TLS returns the configuration of the gateway's HTTPS listener. It needs Options.HTTPS.
-func (p *Sites) TLS() *tls.Config { return p.o.Certs.TLS() }
+func (s *Sites) TLS() *tls.Config { return s.o.Certs.TLS() }
 
 // FailedRenewals returns the gateway's certificates whose renewal has failed or is overdue.
-func (p *Sites) FailedRenewals(ctx context.Context) ([]wire.Certificate, error) {
-	if p.o.Certs == nil {
+func (s *Sites) FailedRenewals(ctx context.Context) ([]wire.Certificate, error) {
+	if s.o.Certs == nil {
 		return nil, nil
 	}
-	return p.o.Certs.FailedRenewals(ctx)
+	return s.o.Certs.FailedRenewals(ctx)
 }

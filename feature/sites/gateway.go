@@ -11,8 +11,8 @@ import (
 )
 
 // At implements gateway.Sites.
-func (p *Sites) At(ctx context.Context, address string) (gateway.Name, bool, error) {
-	n, ok, err := p.o.Names.At(ctx, address)
+func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, error) {
+	n, ok, err := s.o.IPNS.At(ctx, address)
 	if err != nil || !ok {
 		return gateway.Name{}, false, err
 	}
@@ -26,20 +26,20 @@ func (p *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 
 // Reserves implements gateway.Sites. The subdomains of the sites' domain are reserved, except the
 // gateway's own host.
-func (p *Sites) Reserves(host string) bool {
+func (s *Sites) Reserves(host string) bool {
 	_, domain, _ := strings.Cut(host, ".")
-	if domain == "" || domain != p.o.Hosts.Sites {
+	if domain == "" || domain != s.o.Hosts.Sites {
 		return false
 	}
-	own, err := url.Parse(p.o.Hosts.Gateway)
+	own, err := url.Parse(s.o.Hosts.Gateway)
 	return err == nil && host != own.Hostname()
 }
 
 // Wrap implements gateway.Sites.
-func (p *Sites) Wrap(next http.Handler) http.Handler {
-	next = p.o.Domains.Wrap(next)
-	if p.o.Certs == nil {
+func (s *Sites) Wrap(next http.Handler) http.Handler {
+	next = s.o.Domains.Wrap(next)
+	if s.o.Certs == nil {
 		return next
 	}
-	return p.o.Certs.Wrap(next)
+	return s.o.Certs.Wrap(next)
 }

@@ -17,16 +17,16 @@ const keptChanges = 10_000
 
 // History returns the last changes of the name at an address, latest first. Without an address it
 // covers all names that the owner of ctx may see.
-func (p *Sites) History(ctx context.Context, address string,
+func (s *Sites) History(ctx context.Context, address string,
 	limit int) ([]wire.NameChange, error) {
 	var only wire.Name
 	var err error
 	if address != "" {
-		if only, err = p.Get(ctx, address); err != nil {
+		if only, err = s.Get(ctx, address); err != nil {
 			return nil, err
 		}
 	}
-	values, err := p.o.State.Values(ctx, p.history.Prefix)
+	values, err := s.o.State.Values(ctx, s.history.Prefix)
 	if err != nil {
 		return nil, fmt.Errorf("read the history of names: %w", err)
 	}
@@ -35,7 +35,7 @@ func (p *Sites) History(ctx context.Context, address string,
 		if len(changes) >= limit || !strings.HasSuffix(v.Key, only.IPNS) {
 			continue
 		}
-		c, err := p.history.Codec.Decode(v.Data)
+		c, err := s.history.Codec.Decode(v.Data)
 		if err == nil && (address != "" || who.May(consensus.See, consensus.AKey, c.Account)) {
 			changes = append(changes, c)
 		}
@@ -44,39 +44,39 @@ func (p *Sites) History(ctx context.Context, address string,
 }
 
 // logChange stores the history entry and the pending CDN purge.
-func (p *Sites) logChange(ctx context.Context, s *step) error {
-	if s.unchanged() {
+func (s *Sites) logChange(ctx context.Context, st *step) error {
+	if st.unchanged() {
 		return nil
 	}
 	// IDs sort latest first, and end with the name.
-	id := fmt.Sprintf("%016x-%s", math.MaxInt64-p.o.Now().UnixNano(), s.after.IPNS)
-	if c := s.describe(); c.Did != "" {
-		c.At, c.By = p.now(), consensus.OwnerOf(ctx).Name
+	id := fmt.Sprintf("%016x-%s", math.MaxInt64-s.o.Now().UnixNano(), st.after.IPNS)
+	if c := st.describe(); c.Did != "" {
+		c.At, c.By = s.now(), consensus.OwnerOf(ctx).Name
 		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
-		s.add(p.history.Put(id, c))
+		st.add(s.history.Put(id, c))
 	}
-	if p.o.Purge != nil {
-		s.add(p.purges.Put(id, p.purgeOf(s)))
+	if s.o.Purge != nil {
+		st.add(s.purges.Put(id, s.purgeOf(st)))
 	}
 	return nil
 }
 
 // describe names the main effect of a step. The expiry of old versions does not count.
-func (s *step) describe() wire.NameChange {
-	was, is := s.before.Name, s.after
+func (st *step) describe() wire.NameChange {
+	was, is := st.before.Name, st.after
 	c := wire.NameChange{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
 	from, to := was.Current(), is.Current()
 	switch {
 	case len(is.Versions) == 0:
 		c.Did = wire.DidRemove
-	case is.Gone != nil && (was.Gone == nil || s.request.Content):
+	case is.Gone != nil && (was.Gone == nil || st.request.Content):
 		c.Did, c.Undo = wire.DidTakeDown, &wire.NameRequest{Gone: new(false)}
-	case s.request.Preview:
-		c.Did, c.Cid = wire.DidPreview, s.request.Cid
+	case st.request.Preview:
+		c.Did, c.Cid = wire.DidPreview, st.request.Cid
 	case from.Target() != to.Target() && (from.Target() == "" || was.Gone != nil):
 		c.Did, c.Cid, c.Undo = wire.DidPublish, to.Cid, &wire.NameRequest{Gone: new(true), Over: to.Cid}
 	case from.Target() != to.Target():
-		if c.Did, c.Cid = wire.DidReplace, to.Cid; s.request.Return != "" &&
+		if c.Did, c.Cid = wire.DidReplace, to.Cid; st.request.Return != "" &&
 			!slices.ContainsFunc(was.Versions, func(v wire.Version) bool {
 				return v.Preview && v.Cid == to.Cid
 			}) {
@@ -88,7 +88,7 @@ func (s *step) describe() wire.NameChange {
 	case was.Account != is.Account:
 		c.Did = wire.DidHandOver
 		c.Undo = &wire.NameRequest{Account: cmp.Or(was.Account, consensus.ByCluster)}
-	case s.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
+	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
 		c.Did, c.Was, c.Undo = wire.DidRename, was.Called(), &wire.NameRequest{Title: was.Called()}
 		if !was.Plain {
 			c.Undo.Label = was.Label

@@ -23,29 +23,29 @@ const (
 )
 
 // pinned reports whether some account has pinned a version, or it points to another name.
-func (p *Sites) pinned(ctx context.Context, v wire.Version) (bool, error) {
+func (s *Sites) pinned(ctx context.Context, v wire.Version) (bool, error) {
 	c, err := api.DecodeCid(v.Cid)
 	if err != nil {
 		return true, nil
 	}
-	return p.o.State.Local().Has(ctx, c)
+	return s.o.State.Local().Has(ctx, c)
 }
 
 // checkAvailable refuses a version that is neither pinned nor still stored.
-func (p *Sites) checkAvailable(ctx context.Context, v wire.Version) error {
+func (s *Sites) checkAvailable(ctx context.Context, v wire.Version) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
-	pinned, err := p.pinned(ctx, v)
-	if err != nil || pinned || p.root(ctx, v) != nil {
+	pinned, err := s.pinned(ctx, v)
+	if err != nil || pinned || s.root(ctx, v) != nil {
 		return err
 	}
 	return conflict("the cluster no longer has %s; add that version again", v.Cid)
 }
 
 // root returns the first block of a version, or nil.
-func (p *Sites) root(ctx context.Context, v wire.Version) ipld.Node {
+func (s *Sites) root(ctx context.Context, v wire.Version) ipld.Node {
 	if c, err := cid.Decode(v.Cid); err == nil {
-		if node, err := p.o.DAG.Get(ctx, c); err == nil {
+		if node, err := s.o.DAG.Get(ctx, c); err == nil {
 			return node
 		}
 	}
@@ -53,10 +53,10 @@ func (p *Sites) root(ctx context.Context, v wire.Version) ipld.Node {
 }
 
 // inspect returns the mistakes in the rule files of a website. Other content has none.
-func (p *Sites) inspect(ctx context.Context, v wire.Version) (warnings []wire.Warning) {
+func (s *Sites) inspect(ctx context.Context, v wire.Version) (warnings []wire.Warning) {
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
-	folder, err := unixfs.NewDirectoryFromNode(p.o.DAG, p.root(ctx, v))
+	folder, err := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, v))
 	if err != nil || v.Path != "" {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (p *Sites) inspect(ctx context.Context, v wire.Version) (warnings []wire.Wa
 			continue
 		}
 		var text []byte
-		reader, err := unixfs.NewDagReader(ctx, node, p.o.DAG)
+		reader, err := unixfs.NewDagReader(ctx, node, s.o.DAG)
 		if err == nil {
 			text, err = io.ReadAll(io.LimitReader(reader, website.MaxSize+1))
 		}

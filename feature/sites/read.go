@@ -42,14 +42,14 @@ func (n name) may(ctx context.Context, do consensus.Act) bool {
 }
 
 // List returns the names that the owner of ctx may see, by label.
-func (p *Sites) List(ctx context.Context) (list []wire.Name, err error) {
-	if err := p.o.State.Barrier(ctx); err != nil {
+func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
+	if err := s.o.State.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
-	all, err := p.all(ctx)
+	all, err := s.all(ctx)
 	for _, n := range all {
 		if n.exists() && n.may(ctx, consensus.See) {
-			list = append(list, p.withURLs(n.Name))
+			list = append(list, s.withURLs(n.Name))
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Name) int { return strings.Compare(a.Label, b.Label) })
@@ -57,50 +57,50 @@ func (p *Sites) List(ctx context.Context) (list []wire.Name, err error) {
 }
 
 // all loads the names of all keys, and the names that have lost their key.
-func (p *Sites) all(ctx context.Context) (all []name, err error) {
-	known, err := p.o.Keys.All(ctx)
+func (s *Sites) all(ctx context.Context) (all []name, err error) {
+	known, err := s.o.Keys.All(ctx)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := p.o.State.Values(consensus.WithStale(ctx), p.names.Prefix)
+	stored, err := s.o.State.Values(consensus.WithStale(ctx), s.published.Prefix)
 	if err != nil {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
 	for _, v := range stored {
-		id, err := ipns.NameFromString(strings.TrimPrefix(v.Key, p.names.Prefix))
+		id, err := ipns.NameFromString(strings.TrimPrefix(v.Key, s.published.Prefix))
 		if err == nil && known[id].Private == nil {
 			known[id] = keys.Key{Name: id}
 		}
 	}
 	for _, key := range known {
-		if n, err := p.load(ctx, key); err == nil {
+		if n, err := s.load(ctx, key); err == nil {
 			all = append(all, n)
 		} else if ctx.Err() == nil {
-			p.o.Logger.Error("a published name is unreadable", "name", key.Name, "error", err)
+			s.o.Logger.Error("a published name is unreadable", "name", key.Name, "error", err)
 		}
 	}
 	return all, ctx.Err()
 }
 
 // Get returns the name at an address.
-func (p *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
-	n, err := p.find(ctx, address)
+func (s *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
+	n, err := s.find(ctx, address)
 	if err == nil && !(n.exists() && n.may(ctx, consensus.See)) {
 		err = notFound(address)
 	}
 	if err != nil {
 		return wire.Name{}, err
 	}
-	return p.withURLs(n.Name), nil
+	return s.withURLs(n.Name), nil
 }
 
 // Domains checks the custom domains of a name, which takes a few seconds at most.
-func (p *Sites) Domains(ctx context.Context, address string) ([]wire.Domain, error) {
-	n, err := p.Get(ctx, address)
+func (s *Sites) Domains(ctx context.Context, address string) ([]wire.Domain, error) {
+	n, err := s.Get(ctx, address)
 	checked := make([]wire.Domain, len(n.Hosts))
 	var checks sync.WaitGroup
 	for i, host := range n.Hosts {
-		checks.Go(func() { checked[i] = p.o.Domains.Check(ctx, host, n.IPNS) })
+		checks.Go(func() { checked[i] = s.o.Domains.Check(ctx, host, n.IPNS) })
 	}
 	checks.Wait()
 	return checked, err
@@ -108,55 +108,55 @@ func (p *Sites) Domains(ctx context.Context, address string) ([]wire.Domain, err
 
 // find returns the name at an address, or the one published with the key called address, including
 // all acknowledged changes. If neither exists it returns the zero name.
-func (p *Sites) find(ctx context.Context, address string) (name, error) {
-	at, err := p.addresses.Get(ctx, address)
+func (s *Sites) find(ctx context.Context, address string) (name, error) {
+	at, err := s.addresses.Get(ctx, address)
 	if err != nil {
 		return name{}, fmt.Errorf("look up %s: %w", address, err)
 	}
 	if id, err := ipns.NameFromString(cmp.Or(at.Value.Name, address)); err == nil {
-		return p.byID(ctx, id)
+		return s.byID(ctx, id)
 	}
-	key, err := p.o.Keys.Find(ctx, address)
+	key, err := s.o.Keys.Find(ctx, address)
 	if err != nil || key.Private == nil {
 		return name{}, err
 	}
-	return p.load(ctx, key)
+	return s.load(ctx, key)
 }
 
 // byID loads a name by its IPNS name. Most keys are named after a label, which saves the search.
-func (p *Sites) byID(ctx context.Context, id ipns.Name) (name, error) {
-	stored, err := p.names.Get(consensus.WithStale(ctx), id.String())
+func (s *Sites) byID(ctx context.Context, id ipns.Name) (name, error) {
+	stored, err := s.published.Get(consensus.WithStale(ctx), id.String())
 	if err != nil {
 		return name{}, err
 	}
 	for _, label := range append(stored.Value.Former, stored.Value.Label) {
-		if key, err := p.o.Keys.Find(ctx, label); err == nil && key.Name == id {
-			return p.load(ctx, key)
+		if key, err := s.o.Keys.Find(ctx, label); err == nil && key.Name == id {
+			return s.load(ctx, key)
 		}
 	}
-	all, err := p.o.Keys.All(ctx)
+	all, err := s.o.Keys.All(ctx)
 	if err != nil {
 		return name{}, err
 	}
 	key := all[id]
 	key.Name = id
-	return p.load(ctx, key)
+	return s.load(ctx, key)
 }
 
 // load returns the name of a key, from this peer's applied state.
-func (p *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
+func (s *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
 	ctx, n.key = consensus.WithStale(ctx), key
 	// Read the record first, so that it is newer than the name only if it was written on its own.
-	leads, revision, err := p.o.Names.Target(ctx, key.Name)
+	leads, revision, err := s.o.IPNS.Target(ctx, key.Name)
 	if err != nil {
 		return n, err
 	}
-	if n.stored, err = p.names.Get(ctx, key.Name.String()); err != nil {
+	if n.stored, err = s.published.Get(ctx, key.Name.String()); err != nil {
 		return n, err
 	}
 	n.Name = clone(n.stored.Value)
 	n.IPNS, n.Plain = n.stored.ID, n.Plain || n.stored.Revision == 0
-	owner, err := p.o.Keys.Owner(ctx, key.Name)
+	owner, err := s.o.Keys.Owner(ctx, key.Name)
 	if err != nil {
 		return n, err
 	}
@@ -171,7 +171,7 @@ func (p *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
 		n.Versions = nil // as in kubo, the name ends with its key
 	}
 	called := key.LocalName(ctx)
-	other, err := p.addresses.Get(ctx, called)
+	other, err := s.addresses.Get(ctx, called)
 	if n.Label, n.Title = called, ""; other.Revision != 0 || checkLabel(called) != nil {
 		n.Label, n.Title = n.IPNS, called
 	}
@@ -203,12 +203,12 @@ func clone(n wire.Name) wire.Name {
 }
 
 // withURLs adds the URLs, which depend on this peer's settings.
-func (p *Sites) withURLs(n wire.Name) wire.Name {
-	if n.Gateway = p.o.Domains.Gateway(); !n.Plain {
-		n.URL = p.o.Domains.URL(p.o.Domains.HostOf(n.Label))
+func (s *Sites) withURLs(n wire.Name) wire.Name {
+	if n.Gateway = s.o.Domains.Gateway(); !n.Plain {
+		n.URL = s.o.Domains.URL(s.o.Domains.HostOf(n.Label))
 	}
 	for i, v := range n.Versions {
-		n.Versions[i].URL = p.o.Domains.URL(p.o.Domains.HostOf(v.Label))
+		n.Versions[i].URL = s.o.Domains.URL(s.o.Domains.HostOf(v.Label))
 	}
 	return n
 }

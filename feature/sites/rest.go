@@ -13,53 +13,53 @@ import (
 const maxRequestBytes = 64 << 10
 
 // routes returns the routes in the REST API.
-func (p *Sites) routes() []access.Route {
+func (s *Sites) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "names"}
 	check := access.Row{Needs: access.Read, On: "names", Does: access.Calls}
 	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks, Audited: true}
 	return []access.Route{
-		{Pattern: "GET /names", Row: read, Handle: rest.Returns(p.serveList)},
-		{Pattern: "GET /names/{name}", Row: read, Handle: rest.Returns(p.serveName)},
-		{Pattern: "GET /names/{name}/history", Row: read, Handle: rest.Returns(p.serveHistory)},
-		{Pattern: "GET /names/{name}/domains", Row: check, Handle: rest.Returns(p.serveDomains)},
-		{Pattern: "GET /history/names", Row: read, Handle: rest.Returns(p.serveHistory)},
-		{Pattern: "POST /names/{name}", Row: write, Handle: rest.Returns(p.serveChange)},
-		{Pattern: "DELETE /names/{name}", Row: write, Handle: rest.NoContent(p.serveRemove)},
+		{Pattern: "GET /names", Row: read, Handle: rest.Returns(s.serveList)},
+		{Pattern: "GET /names/{name}", Row: read, Handle: rest.Returns(s.serveName)},
+		{Pattern: "GET /names/{name}/history", Row: read, Handle: rest.Returns(s.serveHistory)},
+		{Pattern: "GET /names/{name}/domains", Row: check, Handle: rest.Returns(s.serveDomains)},
+		{Pattern: "GET /history/names", Row: read, Handle: rest.Returns(s.serveHistory)},
+		{Pattern: "POST /names/{name}", Row: write, Handle: rest.Returns(s.serveChange)},
+		{Pattern: "DELETE /names/{name}", Row: write, Handle: rest.NoContent(s.serveRemove)},
 	}
 }
 
-func (p *Sites) serveList(r *http.Request) (any, error) {
-	all, err := p.List(r.Context())
+func (s *Sites) serveList(r *http.Request) (any, error) {
+	all, err := s.List(r.Context())
 	if err != nil {
 		return nil, err
 	}
 	return append([]wire.Name{}, all...), nil // an empty list is not null
 }
 
-func (p *Sites) serveName(r *http.Request) (any, error) {
-	return p.Get(r.Context(), r.PathValue("name"))
+func (s *Sites) serveName(r *http.Request) (any, error) {
+	return s.Get(r.Context(), r.PathValue("name"))
 }
 
-func (p *Sites) serveChange(r *http.Request) (any, error) {
+func (s *Sites) serveChange(r *http.Request) (any, error) {
 	var body wire.NameRequest
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
-	return p.Change(r.Context(), r.PathValue("name"), body)
+	return s.Change(r.Context(), r.PathValue("name"), body)
 }
 
-func (p *Sites) serveRemove(r *http.Request) error {
-	return p.Remove(r.Context(), r.PathValue("name"))
+func (s *Sites) serveRemove(r *http.Request) error {
+	return s.Remove(r.Context(), r.PathValue("name"))
 }
 
-func (p *Sites) serveHistory(r *http.Request) (any, error) {
+func (s *Sites) serveHistory(r *http.Request) (any, error) {
 	limit, err := rest.LimitParam(r, 100, rest.MaxLimit)
 	if err != nil {
 		return nil, err
 	}
-	return p.History(r.Context(), r.PathValue("name"), limit)
+	return s.History(r.Context(), r.PathValue("name"), limit)
 }
 
-func (p *Sites) serveDomains(r *http.Request) (any, error) {
-	return p.Domains(r.Context(), r.PathValue("name"))
+func (s *Sites) serveDomains(r *http.Request) (any, error) {
+	return s.Domains(r.Context(), r.PathValue("name"))
 }

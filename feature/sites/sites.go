@@ -20,7 +20,7 @@ import (
 type parts struct {
 	Options
 	State   *consensus.Consensus
-	Names   *ipns.Service
+	IPNS    *ipns.Service
 	Keys    *keys.Keys
 	Domains *domains.Domains
 	Certs   *certs.Certs // nil without HTTPS
@@ -34,16 +34,16 @@ type parts struct {
 // IPNS name.
 type Sites struct {
 	o         parts
-	names     records.Table[wire.Name]
+	published records.Table[wire.Name]
 	addresses records.Table[ipns.Address]
 	history   records.Table[wire.NameChange]
 	purges    records.Table[purge]
 }
 
 func newSites(o parts) *Sites {
-	return &Sites{o: o, names: keys.Published(o.State), addresses: ipns.Addresses(o.State),
+	return &Sites{o: o, published: keys.Published(o.State), addresses: ipns.Addresses(o.State),
 		history: records.NewTable[wire.NameChange](o.State, space.NameLog+"/"),
 		purges:  records.NewTable[purge](o.State, space.Purge+"/")}
 }
 
-func (p *Sites) now() time.Time { return p.o.Now().UTC().Truncate(time.Millisecond) }
+func (s *Sites) now() time.Time { return s.o.Now().UTC().Truncate(time.Millisecond) }

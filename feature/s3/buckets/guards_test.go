@@ -20,7 +20,7 @@ func (allFaulty) Check(string, string) error { return errors.New("it is faulty")
 
 // failingNames refuses every change.
 type failingNames struct {
-	Names
+	Sites
 	err error
 }
 
@@ -40,16 +40,16 @@ func TestGuards(t *testing.T) {
 		check(t, err)
 	})
 	t.Run("a failed takedown is reported", func(t *testing.T) {
-		b, names := s.Make(t, "website", Settings{}), s.o.Names
-		defer func() { s.o.Names = names }()
+		b, names := s.Make(t, "website", Settings{}), s.o.Sites
+		defer func() { s.o.Sites = names }()
 		check(t, b.setSite(t.Context(), func(s *Site) { *s = Site{On: true, IPNS: "website"} }))
 		for _, cause := range []error{consensus.ErrDiskFull, consensus.ErrConflict} {
-			s.o.Names = failingNames{names, cause}
+			s.o.Sites = failingNames{names, cause}
 			if err := b.Unpublish(t.Context()); !errors.Is(err, cause) || !b.Site.On {
 				t.Errorf("got %v with the website on: %t, want %v", err, b.Site.On, cause)
 			}
 		}
-		s.o.Names = names
+		s.o.Sites = names
 		check(t, b.Unpublish(t.Context())) // the name does not exist
 	})
 	t.Run("an unreadable bucket is not absent", func(t *testing.T) {

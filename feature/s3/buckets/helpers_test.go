@@ -28,7 +28,7 @@ func OpenStore(t testing.TB) *Store {
 	p := peertest.Start(t, nil)
 	names, err := sites.Open(p, sites.Options{Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
-	return New(Options{State: p.Replicated(), Pins: &clocked{API: p.API()}, Names: names,
+	return New(Options{State: p.Replicated(), Pins: &clocked{API: p.API()}, Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
 		ForReads: blocks.ForVisitor})
 }

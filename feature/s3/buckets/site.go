@@ -25,14 +25,14 @@ type Site struct {
 
 // Website returns the name that the bucket was published under.
 func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
-	return b.s.o.Names.Get(b.asOwner(ctx), cmp.Or(b.Site.IPNS, parse.Label(b.Name)))
+	return b.s.o.Sites.Get(b.asOwner(ctx), cmp.Or(b.Site.IPNS, parse.Label(b.Name)))
 }
 
 // Publish publishes the bucket as a name of its account. The leader publishes later changes.
 func (b *Bucket) Publish(ctx context.Context) error {
 	name, err := b.Website(ctx)
 	if err != nil && fault.Status(err) == http.StatusNotFound {
-		name, err = b.s.o.Names.Get(b.asOwner(ctx), parse.Label(b.Name))
+		name, err = b.s.o.Sites.Get(b.asOwner(ctx), parse.Label(b.Name))
 	}
 	if err != nil && fault.Status(err) != http.StatusNotFound {
 		return err
@@ -89,7 +89,7 @@ func (b *Bucket) publish(ctx context.Context, as wire.Name) (wire.Name, error) {
 	if address == "" {
 		address, change.Over = parse.Label(b.Name), wire.OverNothing
 	}
-	name, err := b.s.o.Names.Change(b.asOwner(ctx), address, change)
+	name, err := b.s.o.Sites.Change(b.asOwner(ctx), address, change)
 	if err != nil && as.IPNS == "" && fault.Status(err) == http.StatusConflict {
 		return name, fault.Errorf(http.StatusConflict, "the name %s belongs to another account; an "+
 			"administrator can hand it over with \"underlay names give\"", address)
@@ -112,7 +112,7 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
-	_, err := b.s.o.Names.Change(b.asOwner(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
+	_, err := b.s.o.Sites.Change(b.asOwner(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
 	if isLost(err) {
 		return nil
 	}

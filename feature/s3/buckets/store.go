@@ -34,8 +34,8 @@ type Pins interface {
 	Now() time.Time
 }
 
-// Names publishes websites, see sites.Sites.
-type Names interface {
+// Sites publishes websites, see sites.Sites.
+type Sites interface {
 	Get(ctx context.Context, address string) (wire.Name, error)
 	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
 }
@@ -44,7 +44,7 @@ type Names interface {
 type Options struct {
 	State *consensus.Consensus
 	Pins  Pins
-	Names Names
+	Sites Sites
 	DAG   ipld.NodeGetter                      // reads from all members
 	Owner func(account string) consensus.Owner // returns an account with its quota
 	// ForReads marks reads whose fetched blocks are only cached, so that a full peer can serve them.
@@ -237,7 +237,7 @@ func (b *Bucket) Remove(ctx context.Context) error {
 func (b *Bucket) Give(ctx context.Context, account string) error {
 	to, err := accounts.OwnerNamed(ctx, b.s.o.State, account)
 	if err == nil && b.Site.On {
-		_, err = b.s.o.Names.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
+		_, err = b.s.o.Sites.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
 	}
 	if err == nil {
 		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// PublishedNames are the names with labels and versions that a feature keeps on top of IPNS.
-type PublishedNames interface {
+// Sites are the names with labels and versions that a feature keeps on top of IPNS.
+type Sites interface {
 	// Get returns the name with a label, a host name or a key.
 	Get(ctx context.Context, address string) (wire.Name, error)
 	// Follow commits the operations that store a new IPNS record, together with the version that the
@@ -21,22 +21,22 @@ type PublishedNames interface {
 	Follow(ctx context.Context, name boxoipns.Name, to path.Path, ops []pinset.Op) error
 }
 
-// UseNames connects the published names. It must be called before the peer gets requests.
-func (p *Peer) UseNames(names PublishedNames) { p.names = names }
+// UseSites connects the published names. It must be called before the peer gets requests.
+func (p *Peer) UseSites(sites Sites) { p.sites = sites }
 
-// followName commits a new IPNS record, see PublishedNames.
+// followName commits a new IPNS record, see Sites.
 func (p *Peer) followName(ctx context.Context, name boxoipns.Name, to path.Path,
 	ops []pinset.Op) error {
-	if p.names == nil {
+	if p.sites == nil {
 		return records.Commit(ctx, p.consensus, ops...)
 	}
-	return p.names.Follow(ctx, name, to, ops)
+	return p.sites.Follow(ctx, name, to, ops)
 }
 
-// lookUpName returns a published name, see PublishedNames.
+// lookUpName returns a published name, see Sites.
 func (p *Peer) lookUpName(ctx context.Context, address string) (wire.Name, error) {
-	if p.names == nil {
+	if p.sites == nil {
 		return wire.Name{}, errors.New("this peer has no published names")
 	}
-	return p.names.Get(ctx, address)
+	return p.sites.Get(ctx, address)
 }
