@@ -11,10 +11,10 @@ import (
 	"github.com/ipfs/boxo/verifcid"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	"github.com/ipld/go-car/v2"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
@@ -86,32 +86,23 @@ func (r *run) store(ctx context.Context, b blocks.Block) error {
 	return nil
 }
 
-// openCAR reads the header of a CAR file. The reader checks the hash of every block.
-func openCAR(file io.Reader) (*car.BlockReader, error) {
-	in, err := car.NewBlockReader(file)
+// openCAR reads the header of a CAR file.
+func openCAR(file io.Reader) (*carfile.File, error) {
+	in, err := carfile.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("it is not a CAR file: %w", err)
 	}
 	return in, nil
 }
 
-func eachBlock(ctx context.Context, in *car.BlockReader, f func(blocks.Block) error) error {
-	for n := 1; ctx.Err() == nil; n++ {
-		b, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if errors.Is(err, io.ErrUnexpectedEOF) {
-			return fmt.Errorf("it is truncated in block %d; copy or download it again", n)
-		}
-		if err != nil {
-			return fmt.Errorf("read block %d: %w", n, err)
-		}
-		if err := f(b); err != nil {
-			return err
-		}
+// importCAR imports the blocks of a file, and names the remedy if it is truncated.
+func importCAR(ctx context.Context, in *carfile.File, store func(blocks.Block) error) error {
+	_, err := in.Import(ctx, store)
+	bad, ok := errors.AsType[*carfile.BlockError](err)
+	if ok && errors.Is(bad, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("it is truncated in block %d; copy or download it again", bad.Number)
 	}
-	return ctx.Err()
+	return err
 }
 
 // download fetches a pin from the gateways, unless a member holds it. It reports whether this peer
@@ -161,7 +152,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) err
 		}
 	}
 	expect(pin.Cid.Cid)
-	if err := eachBlock(ctx, in, func(b blocks.Block) error {
+	if err := importCAR(ctx, in, func(b blocks.Block) error {
 		if !linked[string(b.Cid().Hash())] {
 			return fmt.Errorf("block %s is not a part of it", b.Cid())
 		}

@@ -138,7 +138,7 @@ func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) erro
 	}
 	partial := func(c cid.Cid) bool { return r.checkComplete(ctx, pinOf(c, e)) != nil }
 	if len(roots) == 0 || slices.ContainsFunc(roots, partial) {
-		err = eachBlock(ctx, in, func(b blocks.Block) error { return r.store(ctx, b) })
+		err = importCAR(ctx, in, func(b blocks.Block) error { return r.store(ctx, b) })
 	}
 	if err != nil || e.Published != nil {
 		return err

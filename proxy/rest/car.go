@@ -12,9 +12,9 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	"github.com/ipld/go-car/v2"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
 
 // storeCARs stores the blocks of CAR files, pins their roots, and then emits the roots.
@@ -58,42 +58,38 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 // storeCAR stores the blocks of one CAR file, of version 1 or 2, and returns its roots.
 func (u *uploaded) storeCAR(ctx context.Context, name string,
 	file io.Reader) (roots []wire.Added, err error) {
-	// The Seek method of an uploaded file always fails. Without it the reader skips the header of
-	// version 2 by reading.
-	in, err := car.NewBlockReader(struct{ io.Reader }{file})
+	in, err := carfile.Open(file)
 	if err != nil {
 		return nil, badRequest("%s is not a CAR file: %w", name, err)
 	}
 	if len(in.Roots) == 0 {
 		return nil, badRequest("the CAR file %s has no root", name)
 	}
-	var bytes uint64
 	sizes := make(map[cid.Cid]uint64)
 	for _, root := range in.Roots {
 		sizes[root] = 0
 	}
-	for n := 1; ; n++ {
-		block, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			if n == 1 {
-				return nil, badRequest("the CAR file %s has no blocks", name)
-			}
-			break
-		}
-		if err != nil {
-			return nil, badRequest("block %d of %s: %w", n, name, err)
-		}
-		bytes += uint64(len(block.RawData()))
+	totals, err := in.Import(ctx, func(block blocks.Block) error {
 		if _, root := sizes[block.Cid()]; root {
 			sizes[block.Cid()] = fileSize(block)
 		}
 		if err := u.Add(ctx, &merkledag.RawNode{Block: block}); err != nil {
-			return nil, fmt.Errorf("store block %s: %w", block.Cid(), err)
+			return fmt.Errorf("store block %s: %w", block.Cid(), err)
 		}
+		return nil
+	})
+	if bad, ok := errors.AsType[*carfile.BlockError](err); ok {
+		return nil, badRequest("block %d of %s: %w", bad.Number, name, bad.Err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if totals.Blocks == 0 {
+		return nil, badRequest("the CAR file %s has no blocks", name)
 	}
 	for _, root := range in.Roots {
 		roots = append(roots, wire.Added{AddedOutput: api.AddedOutput{
-			Name: name, Cid: api.NewCid(root), Bytes: bytes, Size: sizes[root],
+			Name: name, Cid: api.NewCid(root), Bytes: totals.Bytes, Size: sizes[root],
 			Allocations: u.holders,
 		}})
 	}

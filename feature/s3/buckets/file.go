@@ -13,12 +13,13 @@ import (
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
+	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
-	"github.com/ipld/go-car/v2"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
 
 // The layout of `ipfs add --cid-version=1`.
@@ -157,20 +158,21 @@ func (b *Bucket) importCAR(ctx context.Context, to ipld.DAGService, c Content) (
 		return api.CidUndef, err
 	}
 	defer file.Close()
-	in, err := car.NewBlockReader(file)
+	in, err := carfile.Open(file)
 	if err != nil || len(in.Roots) != 1 {
 		return api.CidUndef, errors.Join(ErrBadCAR, err)
 	}
-	root, blocks := api.NewCid(in.Roots[0]), ipld.NewBatch(ctx, to)
-	for block, err := in.Next(); err != io.EOF; block, err = in.Next() {
-		if err != nil {
-			return root, fmt.Errorf("%w: %w", ErrBadCAR, err)
-		}
-		if err := blocks.Add(ctx, &merkledag.RawNode{Block: block}); err != nil {
-			return root, err
-		}
+	root, batch := api.NewCid(in.Roots[0]), ipld.NewBatch(ctx, to)
+	_, err = in.Import(ctx, func(block blocks.Block) error {
+		return batch.Add(ctx, &merkledag.RawNode{Block: block})
+	})
+	if bad, ok := errors.AsType[*carfile.BlockError](err); ok {
+		return root, fmt.Errorf("%w: %w", ErrBadCAR, bad.Err)
 	}
-	if err := blocks.Commit(); err != nil {
+	if err != nil {
+		return root, err
+	}
+	if err := batch.Commit(); err != nil {
 		return root, err
 	}
 	if whole, err := b.s.o.Pins.Whole(ctx, root); !whole {

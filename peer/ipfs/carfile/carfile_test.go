@@ -1,0 +1,166 @@
+package carfile
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/ipld/go-car/v2"
+	"github.com/ipld/go-car/v2/storage"
+)
+
+// carOf returns a CAR file of version 1 with a block for each text. Its root is the block "one".
+func carOf(t testing.TB, texts ...string) []byte {
+	t.Helper()
+	var file bytes.Buffer
+	root := blocks.NewBlock([]byte("one")).Cid()
+	writer, err := storage.NewWritable(&file, []cid.Cid{root}, car.WriteAsCarV1(true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range texts {
+		block := blocks.NewBlock([]byte(text))
+		if err := writer.Put(t.Context(), block.Cid().KeyString(), block.RawData()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return file.Bytes()
+}
+
+func version2(t testing.TB, version1 []byte) []byte {
+	t.Helper()
+	var file bytes.Buffer
+	if err := car.WrapV1(bytes.NewReader(version1), &file); err != nil {
+		t.Fatal(err)
+	}
+	return file.Bytes()
+}
+
+// failingSeeker is a reader like an uploaded file.
+type failingSeeker struct{ io.Reader }
+
+func (failingSeeker) Seek(int64, int) (int64, error) { return 0, errors.New("cannot seek") }
+
+func TestImport(t *testing.T) {
+	first, both := carOf(t, "one"), carOf(t, "one", "two")
+	errNetwork := errors.New("connection lost")
+	for _, c := range []struct {
+		name     string
+		file     io.Reader
+		stored   []string
+		badBlock int   // 0: none
+		cause    error // nil: any
+	}{
+		{name: "version 1", file: bytes.NewReader(both), stored: []string{"one", "two"}},
+		{name: "version 2 with an index", file: bytes.NewReader(version2(t, both)),
+			stored: []string{"one", "two"}},
+		{name: "version 2 as an upload", file: failingSeeker{bytes.NewReader(version2(t, both))},
+			stored: []string{"one", "two"}},
+		{name: "no blocks", file: bytes.NewReader(carOf(t))},
+		{name: "ends inside a block", file: bytes.NewReader(both[:len(both)-1]),
+			stored: []string{"one"}, badBlock: 2, cause: io.ErrUnexpectedEOF},
+		{name: "ends after the length of a block", file: bytes.NewReader(both[:len(first)+1]),
+			stored: []string{"one"}, badBlock: 2, cause: io.ErrUnexpectedEOF},
+		{name: "wrong hash", file: bytes.NewReader(bytes.Replace(both, []byte("two"), []byte("owt"), 1)),
+			stored: []string{"one"}, badBlock: 2},
+		{name: "block without a CID", file: bytes.NewReader(slices.Concat(first, []byte{0})),
+			stored: []string{"one"}, badBlock: 2},
+		{name: "block of 1 GiB", file: bytes.NewReader(slices.Concat(first,
+			[]byte("\x80\x80\x80\x80\x04"))),
+			stored: []string{"one"}, badBlock: 2},
+		{name: "reading fails", file: io.MultiReader(bytes.NewReader(first),
+			iotest.ErrReader(errNetwork)),
+			stored: []string{"one"}, badBlock: 2, cause: errNetwork},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			file, err := Open(c.file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if want := blocks.NewBlock([]byte("one")).Cid(); !slices.Equal(file.Roots, []cid.Cid{want}) {
+				t.Errorf("the roots are %v, want %s", file.Roots, want)
+			}
+			var stored []string
+			totals, err := file.Import(t.Context(), func(b blocks.Block) error {
+				stored = append(stored, string(b.RawData()))
+				return nil
+			})
+			want := Totals{Blocks: len(c.stored), Bytes: uint64(len(strings.Join(c.stored, "")))}
+			if !slices.Equal(stored, c.stored) || totals != want {
+				t.Errorf("stored %q with totals %v, want %q with %v", stored, totals, c.stored, want)
+			}
+			if c.badBlock == 0 && err == nil {
+				return
+			}
+			bad, ok := errors.AsType[*BlockError](err)
+			if !ok || bad.Number != c.badBlock || c.cause != nil && !errors.Is(err, c.cause) {
+				t.Errorf("got %v, want block %d to fail with %v", err, c.badBlock, c.cause)
+			}
+		})
+	}
+}
+
+func TestOpenRefusesOtherFiles(t *testing.T) {
+	header := carOf(t)
+	for _, file := range []string{"", "a list of CIDs\n", string(header[:len(header)-1])} {
+		if _, err := Open(strings.NewReader(file)); err == nil {
+			t.Errorf("%q was taken for a CAR file", file)
+		}
+	}
+}
+
+// Callers blame the file for a BlockError, so their own errors must stay as they are.
+func TestImportStopsForItsCaller(t *testing.T) {
+	for _, want := range []error{io.ErrShortWrite, context.Canceled} {
+		file, err := Open(bytes.NewReader(carOf(t, "one", "two")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		calls := 0
+		_, err = file.Import(ctx, func(blocks.Block) error {
+			calls++
+			if want != context.Canceled {
+				return want
+			}
+			cancel()
+			return nil
+		})
+		cancel()
+		if err != want || calls != 1 {
+			t.Errorf("got %v after %d blocks, want %v after one", err, calls, want)
+		}
+	}
+}
+
+func FuzzImport(f *testing.F) {
+	both := carOf(f, "one", "two")
+	f.Add(both)
+	f.Add(version2(f, both))
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		file, err := Open(bytes.NewReader(raw))
+		if err != nil {
+			return
+		}
+		totals, err := file.Import(t.Context(), func(b blocks.Block) error {
+			sum, err := b.Cid().Prefix().Sum(b.RawData())
+			if err != nil || !sum.Equals(b.Cid()) {
+				t.Errorf("block %s does not match its CID: %v", b.Cid(), err)
+			}
+			return nil
+		})
+		if _, ok := errors.AsType[*BlockError](err); err != nil && !ok {
+			t.Errorf("%v is not a BlockError", err)
+		}
+		if totals.Bytes > uint64(len(raw)) {
+			t.Errorf("imported %d bytes from a file of %d", totals.Bytes, len(raw))
+		}
+	})
+}
