@@ -66,8 +66,8 @@ type runner struct {
 	state  State
 	logger *slog.Logger
 
-	seen  uint64        // the last change to Space that was fully processed
-	retry time.Duration // the pause after the last failure; 0: it succeeded
+	seen     uint64 // the last change to Space that was fully processed
+	failures int    // failed runs in a row
 }
 
 func (r *runner) serve(ctx context.Context) error {
@@ -78,7 +78,9 @@ func (r *runner) serve(ctx context.Context) error {
 			due = time.Time{}
 			continue
 		case due.IsZero():
-			due, r.seen, r.retry = time.Now().Add(r.First), 0, 0
+			due = time.Now().Add(r.First)
+			r.seen = 0
+			r.failures = 0
 			if r.Begin != nil {
 				r.Begin()
 			}
@@ -113,16 +115,18 @@ func (r *runner) run(ctx context.Context) (time.Duration, error) {
 	}
 	more, err := r.Do(ctx)
 	if err != nil {
-		r.retry = min(max(2*r.retry, firstRetry), lastRetry)
+		retry := syncs.Backoff(firstRetry, lastRetry, r.failures)
+		r.failures++
 		level := slog.LevelDebug
-		if r.retry > warnAfter {
+		if retry > warnAfter {
 			level = slog.LevelWarn
 		}
-		r.logger.Log(ctx, level, "a duty of the leader failed; retrying", "duty", r.Name, "in", r.retry,
+		r.logger.Log(ctx, level, "a duty of the leader failed; retrying", "duty", r.Name, "in", retry,
 			"error", err)
-		return r.retry, err
+		return retry, err
 	}
-	if r.retry = 0; !more {
+	r.failures = 0
+	if !more {
 		r.seen = changed
 	}
 	return max(r.Every, share*time.Since(began)), nil

@@ -115,11 +115,12 @@ func (m *Moves) connect(ctx context.Context) error {
 // retry repeats f while the cluster or a server is unavailable, for at most r.patience.
 func (r *run) retry(ctx context.Context, f func() error) error {
 	var first time.Time
-	for wait := 250 * time.Millisecond; ; wait = min(2*wait, 30*time.Second) {
+	for failures := 0; ; failures++ {
 		err := f()
 		if first.IsZero() {
 			first = time.Now()
 		}
+		wait := syncs.Backoff(250*time.Millisecond, 30*time.Second, failures)
 		if !transient(err) || time.Since(first) > r.patience || !syncs.Sleep(ctx, wait) {
 			return err
 		}

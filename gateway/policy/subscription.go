@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -30,9 +31,9 @@ type subscription struct {
 	client   *http.Client
 	log      *slog.Logger
 
-	list  atomic.Pointer[list] // nil: never fetched
-	known tag                  // version of list
-	retry time.Duration        // 0: the last attempt succeeded
+	list     atomic.Pointer[list] // nil: never fetched
+	known    tag                  // version of list
+	failures int                  // failed fetches in a row
 }
 
 func newSubscription(url weburl.URL, o Options) *subscription {
@@ -69,15 +70,16 @@ func (s *subscription) load() {
 func (s *subscription) refresh(ctx context.Context) (changed bool, next time.Duration) {
 	changed, err := s.fetch(ctx)
 	if err == nil {
-		s.retry = 0
+		s.failures = 0
 		return changed, s.interval
 	}
-	s.retry = min(max(2*s.retry, firstRetry), s.interval)
+	next = syncs.Backoff(firstRetry, s.interval, s.failures)
+	s.failures++
 	if ctx.Err() == nil {
 		s.log.Error("could not fetch a denylist; the previous version stays in force",
-			"error", err, "rules", cmp.Or(s.list.Load(), &list{}).size, "next attempt in", s.retry)
+			"error", err, "rules", cmp.Or(s.list.Load(), &list{}).size, "next attempt in", next)
 	}
-	return false, s.retry
+	return false, next
 }
 
 func (s *subscription) fetch(ctx context.Context) (changed bool, err error) {

@@ -16,12 +16,3 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
-
-// Backoff returns the backoff delay after a number of failures: least, doubled for each failure and
-// never longer than most.
-func Backoff(least, most time.Duration, failures int) time.Duration {
-	for ; failures > 0 && least < most; failures-- {
-		least *= 2
-	}
-	return min(least, most)
-}

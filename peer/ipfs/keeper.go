@@ -26,7 +26,7 @@ type Keeper struct {
 	ages        ages
 	repairs     repairs
 	urgent      atomic.Bool // makes the next repair skip its backoff
-	checking    backoff
+	checking    retrySchedule
 	growth      growth
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -22,22 +24,22 @@ const (
 // repairBatch bounds the number of blocks repaired in one run.
 const repairBatch = 4096
 
-// backoff doubles the pause after each failure, up to an hour.
-type backoff struct {
-	pause time.Duration
-	again time.Time
+// retrySchedule delays a task of the keeper after each failure, by up to an hour.
+type retrySchedule struct {
+	failures int // in a row
+	next     time.Time
 }
 
-func (p *backoff) due() bool { return !time.Now().Before(p.again) }
+func (s *retrySchedule) due() bool { return !time.Now().Before(s.next) }
 
-func (p *backoff) failed() {
-	p.pause = min(max(2*p.pause, checkEvery), time.Hour)
-	p.again = time.Now().Add(p.pause)
+func (s *retrySchedule) failed() {
+	s.next = time.Now().Add(syncs.Backoff(checkEvery, time.Hour, s.failures))
+	s.failures++
 }
 
 // repairs is the result of the last attempt.
 type repairs struct {
-	backoff
+	retrySchedule
 	left int64 // blocks that no peer could supply
 }
 
@@ -54,10 +56,10 @@ func (k *Keeper) repair(ctx context.Context) error {
 	last.left = k.store.Stats().Missing
 	if repaired := missing - last.left; repaired > 0 {
 		k.log.Info("fetched damaged blocks again", "blocks", repaired, "left", last.left)
-		last.backoff = backoff{}
+		last.retrySchedule = retrySchedule{}
 		return err
 	}
-	first := last.pause == 0
+	first := last.failures == 0
 	last.failed()
 	if err != nil {
 		return err

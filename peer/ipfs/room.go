@@ -14,6 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -21,11 +22,11 @@ import (
 // when the store or the pins have changed, and otherwise at growing intervals, because it reads
 // every pinned directory. Blocks of unfinished uploads or pins are found only by a later search.
 type emptySearch struct {
-	at   time.Time
-	kept int64
-	pins uint64        // the number of removed pins at the search
-	all  bool          // recent blocks were eligible too
-	wait time.Duration // pause until the next search
+	at      time.Time
+	kept    int64
+	pins    uint64 // the number of removed pins at the search
+	all     bool   // recent blocks were eligible too
+	repeats int    // the number of empty searches in a row before this one
 }
 
 const (
@@ -62,13 +63,14 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	}
 	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
 		pins: k.pins.pinner.table.removed.Load(),
-		all:  lack.Full || k.store.Relief.Wanted(), wait: minSearchPause}
-	if f := k.emptySearch; f.wait > 0 && now.pins == f.pins && now.kept < f.kept+short/2 &&
-		(f.all || !now.all) {
-		if now.at.Sub(f.at) < f.wait {
+		all:  lack.Full || k.store.Relief.Wanted()}
+	last := k.emptySearch
+	unchanged := now.pins == last.pins && now.kept < last.kept+short/2 && (last.all || !now.all)
+	if !last.at.IsZero() && unchanged {
+		if now.at.Sub(last.at) < syncs.Backoff(minSearchPause, maxSearchPause, last.repeats) {
 			return nil
 		}
-		now.wait = min(2*f.wait, maxSearchPause)
+		now.repeats = last.repeats + 1
 	}
 	if err := dropUnwanted(ctx); err != nil {
 		return fmt.Errorf("compare the pins: %w", err)

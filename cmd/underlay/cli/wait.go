@@ -146,14 +146,17 @@ func (r *round) add(info client.PinStatus) {
 // poll calls ask with growing pauses, until it finds no unfinished pin.
 func poll(ctx context.Context, ask func(*round) error) error {
 	var known round // the last complete one
-	for wait := firstPause; ; wait = min(2*wait, maxPause) {
+	for polls := 0; ; polls++ {
 		var r round
-		if err := ask(&r); ctx.Err() == nil {
-			if known = r; err != nil || len(r.unfinished) == 0 {
-				return err
-			}
+		err := ask(&r)
+		if ctx.Err() != nil {
+			return gaveUp(context.Cause(ctx), known.String())
 		}
-		if ctx.Err() != nil || !syncs.Sleep(ctx, wait) {
+		if err != nil || len(r.unfinished) == 0 {
+			return err
+		}
+		known = r
+		if !syncs.Sleep(ctx, syncs.Backoff(firstPause, maxPause, polls)) {
 			return gaveUp(context.Cause(ctx), known.String())
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -29,6 +30,7 @@ const (
 	// firstRetry is the pause after a failed order. It quadruples with each failure, up to about an
 	// hour, because authorities rate-limit failed orders.
 	firstRetry = 15 * time.Second
+	lastRetry  = 64 * time.Minute
 	// maxFailures stops ordering for a host without a valid certificate, until its next visitor.
 	maxFailures = 5
 )
@@ -108,7 +110,7 @@ func (c *Certs) order(ctx context.Context, host string) error {
 	}
 	issued, err := c.issue(ctx, host)
 	if err != nil {
-		r.Value.Due = c.o.Now().Add(firstRetry << (2 * min(r.Value.Failures, maxFailures-1)))
+		r.Value.Due = c.o.Now().Add(syncs.Backoff(firstRetry, lastRetry, 2*r.Value.Failures))
 		r.Value.Failures, r.Value.Error = r.Value.Failures+1, fmt.Sprintf("%.1000s", err)
 		return errors.Join(err, records.Commit(ctx, c.o.State, c.hosts.Set(r)))
 	}
