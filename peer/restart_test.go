@@ -22,10 +22,10 @@ type road struct {
 	l  net.Listener
 	to string
 
-	mu    sync.Mutex
-	cut   chan struct{} // closed: what is on the road stays there
-	conns []net.Conn
-	moves sync.WaitGroup
+	mu      sync.Mutex
+	cut     chan struct{} // closed: what is on the road stays there
+	conns   []net.Conn
+	copying sync.WaitGroup
 }
 
 // buildRoad opens a road to an address until the test ends.
@@ -36,7 +36,7 @@ func buildRoad(t testing.TB, to string) *road {
 		t.Fatal(err)
 	}
 	r := &road{t: t, l: l, to: to, cut: make(chan struct{})}
-	r.moves.Go(r.serve)
+	r.copying.Go(r.serve)
 	t.Cleanup(r.close)
 	return r
 }
@@ -56,14 +56,14 @@ func (r *road) serve() {
 		r.conns = append(r.conns, in, out)
 		cut := r.cut
 		r.mu.Unlock()
-		r.moves.Go(func() { move(out, in, cut) })
-		r.moves.Go(func() { move(in, out, cut) })
+		r.copying.Go(func() { forward(out, in, cut) })
+		r.copying.Go(func() { forward(in, out, cut) })
 	}
 }
 
-// move copies from one connection to the other, and closes it at the end. After a cut it only
+// forward copies from one connection to the other, and closes it at the end. After a cut it only
 // reads.
-func move(to, from net.Conn, cut <-chan struct{}) {
+func forward(to, from net.Conn, cut <-chan struct{}) {
 	buf := make([]byte, 16<<10)
 	for {
 		n, err := from.Read(buf)
@@ -94,7 +94,7 @@ func (r *road) close() {
 		c.Close()
 	}
 	r.mu.Unlock()
-	r.moves.Wait()
+	r.copying.Wait()
 }
 
 // onRoad makes a road the only way to the peer's node.

@@ -258,7 +258,7 @@ func (s *ownersSim) expire() {
 	}
 }
 
-// leave moves the pins of one member to another.
+// leave transfers the pins of one member to another.
 func (s *ownersSim) leave() {
 	gone, other := testPeer(s.random.IntN(3)), testPeer(s.random.IntN(3))
 	for n := range ownedCids {
@@ -271,7 +271,7 @@ func (s *ownersSim) leave() {
 			if err := s.commit(e.Op()); err != nil {
 				s.Fatal(err)
 			}
-			s.did["moves"]++
+			s.did["transfers"]++
 		}
 	}
 }
@@ -358,7 +358,7 @@ func TestOwners(t *testing.T) {
 			s.agree()
 		})
 	}
-	for _, what := range []string{"conflicts", "refusals", "ends", "moves"} {
+	for _, what := range []string{"conflicts", "refusals", "ends", "transfers"} {
 		if did[what] == 0 && !t.Failed() {
 			t.Errorf("no %s: the simulation is too tame", what)
 		}

@@ -89,7 +89,8 @@ func (p *Membership) contents(ctx context.Context) (pins uint64, vacant bool) {
 	return pins, p.o.Consensus.CaughtUp() && p.o.Consensus.Vacant(ctx) == nil
 }
 
-// checkApart updates p.apart. The error is ErrMoves when this peer should join another cluster.
+// checkApart updates p.apart. The error is ErrJoinsOther when this peer should join another
+// cluster.
 func (p *Membership) checkApart(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !p.o.Consensus.CaughtUp() {
 		p.apart.Store(&apart{})

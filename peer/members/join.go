@@ -28,8 +28,8 @@ func removed(id peer.ID, refusal string) error {
 }
 
 // stayMember joins the cluster whenever this peer is not a member, because it is new or was away
-// for too long. It returns ErrRemoved if an operator has removed this peer, and ErrMoves if this
-// peer is alone in an empty cluster and meets another one.
+// for too long. It returns ErrRemoved if an operator has removed this peer, and ErrJoinsOther if
+// this peer is alone in an empty cluster and meets another one.
 func (p *Membership) stayMember(ctx context.Context) error {
 	for {
 		known, _ := p.o.Consensus.Peers(ctx) // with no known members, any cluster will do

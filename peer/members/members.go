@@ -30,7 +30,7 @@ type Options struct {
 	Machines      Machines  // may be nil
 	Discovery     Discovery // nil: this peer is a cluster of one
 	Expect        int       // how many first members a new cluster has; 0: one at each address
-	Stays         bool      // this peer never leaves an empty cluster, see ErrMoves
+	Stays         bool      // this peer never leaves an empty cluster, see ErrJoinsOther
 
 	Host      host.Host // of the private network
 	Key       crypto.PrivKey

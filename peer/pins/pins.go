@@ -5,7 +5,7 @@
 // stay on this peer until its outcome is known.
 //
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
-// placement moves pins to other holders.
+// placement transfers pins to other holders.
 //
 // Start reading at commitClaim in commit.go; claim.go has the rules. nodepinset.go serves
 // kubo's commands, and keep.go the features.

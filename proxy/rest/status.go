@@ -129,7 +129,7 @@ func (a *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
 	return writeStream(a, w, r, a.Cluster.RecoverAll)
 }
 
-// rebalance moves pins until all peers hold about the same number, and streams the moves. With
+// rebalance transfers pins until all peers hold about the same number, and streams each one. With
 // dry-run it only plans them.
 func (a *handlers) rebalance(w http.ResponseWriter, r *http.Request) error {
 	dry, err := boolParam(r, "dry-run")

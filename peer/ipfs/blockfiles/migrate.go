@@ -18,24 +18,25 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// movePace bounds the bytes per second that move into packs.
-const movePace = 64 << 20
+// bytesPerSecond bounds the pace of the migration.
+const bytesPerSecond = 64 << 20
 
-// Migration holds blocks in pre-pack formats until all have been migrated. A nil *Mover has none.
+// Migration holds blocks in pre-pack formats until all have been migrated. A nil *Migration has
+// none.
 type Migration struct {
-	from  *store
-	to    *packs.Store
-	log   *slog.Logger
-	stop  context.CancelFunc
-	moved sync.WaitGroup
+	from    *store
+	to      *packs.Store
+	log     *slog.Logger
+	stop    context.CancelFunc
+	running sync.WaitGroup
 
-	// moving is held while one block moves or is deleted, so that no deleted block is resurrected.
-	moving sync.Mutex
+	// oneBlock is held while a block is migrated or deleted, so that no deleted block returns.
+	oneBlock sync.Mutex
 
-	empty atomic.Bool // all blocks have moved
+	empty atomic.Bool // all blocks are migrated
 }
 
-// Migrate opens the blocks of earlier formats in a repository, and starts to move them.
+// Migrate opens the blocks of earlier formats in a repository, and starts to migrate them.
 func Migrate(repo string, to *packs.Store, logger *slog.Logger) (*Migration, error) {
 	if exists, err := Exists(repo); !exists || err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func Migrate(repo string, to *packs.Store, logger *slog.Logger) (*Migration, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Migration{from: from, to: to, log: logger, stop: stop}
-	s.moved.Go(func() {
+	s.running.Go(func() {
 		if err := s.migrate(ctx); err != nil && ctx.Err() == nil {
 			s.log.Error("blocks of an earlier format stay where they are until the next start", "error", err)
 		}
@@ -54,13 +55,13 @@ func Migrate(repo string, to *packs.Store, logger *slog.Logger) (*Migration, err
 	return s, nil
 }
 
-// Close stops the move. It resumes at the next start.
+// Close stops the migration. It resumes at the next start.
 func (s *Migration) Close() error {
 	if s == nil {
 		return nil
 	}
 	s.stop()
-	s.moved.Wait()
+	s.running.Wait()
 	return s.from.Close()
 }
 
@@ -86,13 +87,13 @@ func (s *Migration) Remove(hash multihash.Multihash, packed func(multihash.Multi
 	if !s.Any() {
 		return packed(hash)
 	}
-	s.moving.Lock()
-	defer s.moving.Unlock()
+	s.oneBlock.Lock()
+	defer s.oneBlock.Unlock()
 	return errors.Join(s.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash)),
 		packed(hash))
 }
 
-// Each calls f for the blocks that have not moved yet, with their sizes.
+// Each calls f for the blocks that are not migrated yet, with their sizes.
 func (s *Migration) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
 	return s.from.Each(ctx, f)
 }
@@ -109,28 +110,28 @@ func (s *Migration) Usage(ctx context.Context) (uint64, error) {
 // files.
 func (s *Migration) migrate(ctx context.Context) error {
 	s.log.Info("moving blocks of an earlier format into packs")
-	pace := rate.NewLimiter(movePace, movePace)
+	pace := rate.NewLimiter(bytesPerSecond, bytesPerSecond)
 	total := 0
 	for {
-		moved, err := s.pass(ctx, pace)
+		migrated, err := s.pass(ctx, pace)
 		if err != nil {
 			return err
 		}
-		if moved == 0 {
+		if migrated == 0 {
 			break
 		}
-		total += moved
+		total += migrated
 	}
 	s.empty.Store(true)
 	s.log.Info("all blocks are in packs", "moved", total)
 	return s.from.Remove()
 }
 
-// pass moves the blocks of one listing and returns their number.
-func (s *Migration) pass(ctx context.Context, pace *rate.Limiter) (moved int, err error) {
+// pass migrates the blocks of one listing and returns their number.
+func (s *Migration) pass(ctx context.Context, pace *rate.Limiter) (migrated int, err error) {
 	var some []datastore.Key
 	err = s.from.Each(ctx, func(key datastore.Key, _ int) error {
-		moved++
+		migrated++
 		if some = append(some, key); len(some) < 256 {
 			return nil
 		}
@@ -138,7 +139,7 @@ func (s *Migration) pass(ctx context.Context, pace *rate.Limiter) (moved int, er
 		some = nil
 		return err
 	})
-	return moved, errors.Join(err, s.migrateSome(ctx, pace, some))
+	return migrated, errors.Join(err, s.migrateSome(ctx, pace, some))
 }
 
 // migrateSome removes blocks only after they are synced to a pack.
@@ -146,7 +147,7 @@ func (s *Migration) migrateSome(ctx context.Context, pace *rate.Limiter,
 	some []datastore.Key) error {
 	for _, key := range some {
 		if err := s.migrateOne(ctx, pace, key); err != nil {
-			return fmt.Errorf("move block %s: %w", key, err)
+			return fmt.Errorf("migrate block %s: %w", key, err)
 		}
 	}
 	if err := s.to.Sync(); err != nil {
@@ -171,13 +172,13 @@ func (s *Migration) migrateOne(ctx context.Context, pace *rate.Limiter, key data
 	if err != nil {
 		return err
 	}
-	return pace.WaitN(ctx, min(size, movePace))
+	return pace.WaitN(ctx, min(size, bytesPerSecond))
 }
 
 // copyOne copies a block into a pack and returns its size.
 func (s *Migration) copyOne(hash multihash.Multihash) (size int, err error) {
-	s.moving.Lock()
-	defer s.moving.Unlock()
+	s.oneBlock.Lock()
+	defer s.oneBlock.Unlock()
 	if _, err := s.Size(hash); errors.Is(err, datastore.ErrNotFound) {
 		return 0, nil
 	}

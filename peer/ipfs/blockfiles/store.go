@@ -1,4 +1,4 @@
-// Package blockfiles reads blocks stored in format 1, and moves them into packs in the background.
+// Package blockfiles reads blocks stored in format 1, and migrates them into packs.
 //
 // Large blocks are in a few long files, small ones in Pebble, which also knows where the large ones
 // are. Even earlier builds stored blocks in flatfs.

@@ -1,5 +1,5 @@
 // Package blocks is the datastore of a node's blocks. It puts package packs behind kubo's interface
-// and limits its space. Blocks of earlier formats stay readable, and move into packs in the
+// and limits its space. Blocks of earlier formats stay readable, and migrate into packs in the
 // background.
 //
 // Promise: the store keeps the promises of package packs, and never exceeds its limits. When space

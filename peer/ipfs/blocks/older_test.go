@@ -76,7 +76,7 @@ func damage(t testing.TB, dir string, data []byte) {
 	}
 }
 
-func awaitMove(t testing.TB, repo string) {
+func awaitMigration(t testing.TB, repo string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 		left, err := blockfiles.Exists(repo)
@@ -89,9 +89,9 @@ func awaitMove(t testing.TB, repo string) {
 	}
 }
 
-// Blocks of an earlier build are readable at once, and move. Damaged and lost ones count as missing
-// and are not served.
-func TestBlocksOfEarlierFormatsMove(t *testing.T) {
+// Blocks of an earlier build are readable at once, and migrate. Damaged and lost ones count as
+// missing and are not served.
+func TestBlocksOfEarlierFormatsMigrate(t *testing.T) {
 	sizes := []int{1000, 0, 1, 2000, 100_000, 1 << 20, 50_000}
 	for name, c := range map[string]struct {
 		harm func(repo string) error
@@ -129,7 +129,7 @@ func TestBlocksOfEarlierFormatsMove(t *testing.T) {
 				}
 			}
 			check()
-			awaitMove(t, repo)
+			awaitMigration(t, repo)
 			check()
 			if missing := s.Stats().Missing; missing != int64(len(c.lost)) {
 				t.Errorf("%d blocks are missing instead of %d", missing, len(c.lost))
@@ -158,8 +158,8 @@ func TestEarlierFormatWithoutIndex(t *testing.T) {
 	}
 }
 
-// Blocks that are deleted while they move stay deleted, and do not count as lost.
-func TestDeletedBlocksDoNotMove(t *testing.T) {
+// Blocks that are deleted while they migrate stay deleted, and do not count as lost.
+func TestDeletedBlocksDoNotMigrate(t *testing.T) {
 	sizes := slices.Repeat([]int{3000}, 250)
 	for range 5 {
 		repo := t.TempDir()
@@ -171,7 +171,7 @@ func TestDeletedBlocksDoNotMove(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		awaitMove(t, repo)
+		awaitMigration(t, repo)
 		for i, size := range sizes {
 			key, _ := content(t, byte(i), size)
 			if has, err := s.Has(t.Context(), key); has || err != nil {

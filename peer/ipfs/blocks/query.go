@@ -24,8 +24,8 @@ func (s *Store) Query(ctx context.Context, q query.Query) (query.Results, error)
 	return query.NaiveQueryApply(q, all), nil
 }
 
-// list sends the blocks of earlier formats first. A block that moves meanwhile is then found in the
-// packs.
+// list sends the blocks of earlier formats first. A block that migrates meanwhile is then found in
+// the packs.
 func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result) error) error {
 	sendOne := func(key datastore.Key, size int) error {
 		r := query.Result{Entry: query.Entry{Key: key.String(), Size: size}}
@@ -44,11 +44,11 @@ func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result)
 				return err
 			}
 			if _, err := s.Size(packs.Cached, hash); err == nil {
-				return nil // the block is moving
+				return nil // the block is migrating
 			}
 			return sendOne(key, size)
 		})
-		if err != nil && s.older.Any() { // otherwise all have moved
+		if err != nil && s.older.Any() { // otherwise all have migrated
 			return err
 		}
 	}

@@ -112,7 +112,7 @@ func inClass[T any](ctx context.Context, hash multihash.Multihash,
 }
 
 // look asks the packs, then the earlier formats and adopted repositories. After each it asks the
-// packs again, because the block may move meanwhile.
+// packs again, because the block may migrate meanwhile.
 func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	older, adopted func(multihash.Multihash) (T, error)) (T, error) {
 	v, err := packed()

@@ -101,15 +101,15 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 		return err
 	}
 	for _, f := range blocks {
-		if err := errors.Join(ctx.Err(), s.move(f)); err != nil {
+		if err := errors.Join(ctx.Err(), s.rewrite(f)); err != nil {
 			return fmt.Errorf("free space of pack %d: %w", p.number, err)
 		}
 	}
 	return s.removePack(p)
 }
 
-// move stores a block again if f is its current copy.
-func (s *Store) move(f found) error {
+// rewrite stores a block again if f is its current copy.
+func (s *Store) rewrite(f found) error {
 	at, err := s.find(f.hash)
 	if errors.Is(err, ErrNotFound) || err == nil && !at.sameCopy(f.at) {
 		return nil

@@ -64,7 +64,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 		{name: "the pin has not changed", says: gone},
 		{name: "the pin was removed", says: gone, acked: true,
 			then: func(pin api.Pin, _ peer.ID) pinset.Op { return pinset.UnpinOp(pin.Cid) }},
-		{name: "the pin has moved to a peer without a copy", says: gone,
+		{name: "the pin was transferred to a peer without a copy", says: gone,
 			then: func(pin api.Pin, absent peer.ID) pinset.Op {
 				pin.Allocations = []peer.ID{pin.Allocations[0], absent}
 				return pinset.PinOp(pin)

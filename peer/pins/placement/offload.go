@@ -14,79 +14,80 @@ import (
 )
 
 const (
-	// offloadInterval is how often to check. It leaves time to measure the space after a move.
+	// offloadInterval is how often to check. It leaves time to measure the space after a round.
 	offloadInterval = time.Minute
-	// offloadBatch is the number of pins per move.
+	// offloadBatch is the number of pins per round.
 	offloadBatch = 128
-	// roomFactor is how many times more room another member must have, so that pins do not move back.
+	// roomFactor is how many times more room another member must have, so that pins do not return.
 	roomFactor = 4
 )
 
-// Serve moves pins to members with much more room while this peer is nearly full. It returns nil
-// when ctx ends.
+// Serve transfers pins to members with much more room while this peer is nearly full. It returns
+// nil when ctx ends.
 func (p *Placement) Serve(ctx context.Context) error {
 	for syncs.Sleep(ctx, offloadInterval) {
 		if crowded, err := p.o.NearlyFull(); err != nil || !crowded {
 			continue // the node logs the error
 		}
-		moved, err := p.offload(ctx)
-		if moved > 0 || err != nil {
-			p.o.Logger.Info("the disk is nearly full; moved pins to members with more room", "pins", moved,
+		transferred, err := p.offload(ctx)
+		if transferred > 0 || err != nil {
+			p.o.Logger.Info("the disk is nearly full; moved pins to members with more room", "pins",
+				transferred,
 				"error", err)
 		}
 	}
 	return nil
 }
 
-// offload moves some pins and returns their number.
-func (p *Placement) offload(ctx context.Context) (moved int, err error) {
+// offload transfers some pins and returns their number.
+func (p *Placement) offload(ctx context.Context) (transferred int, err error) {
 	others := p.withMoreRoom(ctx)
 	if len(others) == 0 {
 		return 0, nil
 	}
 	pins, err := p.o.Pinset.Pins(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("find pins to move: %w", err)
+		return 0, fmt.Errorf("find pins to transfer: %w", err)
 	}
-	var moves []relocation
+	var transfers []transfer
 	enough := errors.New("enough pins")
-	err = eachMovable(ctx, pins, func(page []api.Pin) error {
-		moves = append(moves, handOver(page, p.o.ID, others)...)
-		if len(moves) >= offloadBatch {
+	err = eachTransferable(ctx, pins, func(page []api.Pin) error {
+		transfers = append(transfers, handOver(page, p.o.ID, others)...)
+		if len(transfers) >= offloadBatch {
 			return enough
 		}
 		return nil
 	})
 	if err != nil && !errors.Is(err, enough) {
-		return 0, fmt.Errorf("find pins to move: %w", err)
+		return 0, fmt.Errorf("find pins to transfer: %w", err)
 	}
-	p.runMoves(ctx, moves)
+	p.runTransfers(ctx, transfers)
 	err = nil
-	for _, m := range moves {
-		if m.err == nil {
-			moved++
+	for _, t := range transfers {
+		if t.err == nil {
+			transferred++
 		} else if err == nil {
-			err = fmt.Errorf("move the pin of %s: %w", m.pin.Cid, m.err)
+			err = fmt.Errorf("transfer the pin of %s: %w", t.pin.Cid, t.err)
 		}
 	}
-	return moved, err
+	return transferred, err
 }
 
 // handOver assigns each pin of a member to one of the others that does not hold it.
-func handOver(pins []api.Pin, from peer.ID, others []peer.ID) (moves []relocation) {
+func handOver(pins []api.Pin, from peer.ID, others []peer.ID) (transfers []transfer) {
 	for _, pin := range pins {
 		if !slices.Contains(pin.Allocations, from) {
 			continue
 		}
 		for i := range others {
-			to := others[(i+len(moves))%len(others)] // in turn
+			to := others[(i+len(transfers))%len(others)] // in turn
 			if !slices.Contains(pin.Allocations, to) {
-				moves = append(moves, relocation{pin: pin, from: from, to: to})
+				transfers = append(transfers, transfer{pin: pin, from: from, to: to})
 				break
 			}
 		}
 	}
-	return moves
+	return transfers
 }
 
 // withMoreRoom lists the connected members with much more room than this peer.

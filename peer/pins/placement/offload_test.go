@@ -11,14 +11,14 @@ func TestPinsAreHandedOnInTurn(t *testing.T) {
 	held := func(by ...peer.ID) api.Pin { return api.Pin{Allocations: by} }
 	pins := []api.Pin{held("full"), held("full", "a"), held("a", "b"), held("full", "a", "b"),
 		held("full")}
-	moves := handOver(pins, "full", []peer.ID{"a", "b"})
+	transfers := handOver(pins, "full", []peer.ID{"a", "b"})
 	want := []peer.ID{"a", "b", "a"}
-	if len(moves) != len(want) {
-		t.Fatalf("%d moves: %v", len(moves), moves)
+	if len(transfers) != len(want) {
+		t.Fatalf("%d transfers: %v", len(transfers), transfers)
 	}
-	for i, m := range moves {
+	for i, m := range transfers {
 		if m.to != want[i] || m.from != "full" {
-			t.Errorf("move %d is from %s to %s", i, m.from, m.to)
+			t.Errorf("transfer %d is from %s to %s", i, m.from, m.to)
 		}
 	}
 }

@@ -1,9 +1,9 @@
-// Package placement decides which members hold a pin, and moves pins to other members when holders
-// are lost, nearly full or hold more pins than others.
+// Package placement decides which members hold a pin, and transfers pins to other members when
+// holders are lost, nearly full or hold more pins than others.
 //
-// Promise: only the holders of a pin change, in one compare-and-swap on its revision. A pin moves
-// only after the new holder has its blocks. Pins that every member holds, or whose holders the user
-// has chosen, do not move while their holders are present.
+// Promise: only the holders of a pin change, in one compare-and-swap on its revision. A pin is
+// transferred only after the new holder has its blocks. Pins that every member holds, or whose
+// holders the user has chosen, stay while their holders are present.
 //
 // Not promised: the first commit of a pin, which package pins makes with the holders of [Choose].
 //
@@ -47,7 +47,7 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Placement moves pins between the members. Its methods may be called from any goroutine.
+// Placement transfers pins between the members. Its methods may be called from any goroutine.
 type Placement struct{ o Options }
 
 // New returns a Placement. It holds no resources.

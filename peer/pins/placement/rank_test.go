@@ -157,7 +157,7 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// A member that comes or goes moves no pin between the others.
+// A member that comes or goes reassigns no pin between the others.
 func TestRankIsStable(t *testing.T) {
 	all := []Candidate{{"a", "", gib}, {"b", "", gib}, {"c", "", gib}}
 	for i := range 100 {

@@ -48,20 +48,20 @@ func TestRebalanceEvensOut(t *testing.T) {
 		l := load{a: 0, b: 0, c: 0}
 		l.count(pins)
 		sum := l[a] + l[b] + l[c]
-		moves := l.improve(pins)
-		if what == "all have the same" && len(moves) > 0 {
-			t.Errorf("%s: %d moves", what, len(moves))
+		transfers := l.improve(pins)
+		if what == "all have the same" && len(transfers) > 0 {
+			t.Errorf("%s: %d transfers", what, len(transfers))
 		}
-		for _, m := range moves {
+		for _, m := range transfers {
 			i := slices.IndexFunc(pins, func(p api.Pin) bool { return p.Cid == m.pin.Cid })
 			if holders := pins[i].Allocations; !slices.Contains(holders, m.from) ||
 				slices.Contains(holders, m.to) {
-				t.Errorf("%s: %v is moved from %s to %s", what, holders, m.from, m.to)
+				t.Errorf("%s: %v is transferred from %s to %s", what, holders, m.from, m.to)
 			}
 		}
 		counts := []int{l[a], l[b], l[c]}
 		if slices.Max(counts)-slices.Min(counts) > 1 || counts[0]+counts[1]+counts[2] != sum {
-			t.Errorf("%s: %v after %d moves", what, counts, len(moves))
+			t.Errorf("%s: %v after %d transfers", what, counts, len(transfers))
 		}
 	}
 }

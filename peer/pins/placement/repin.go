@@ -42,9 +42,9 @@ func (p *Placement) repin(ctx context.Context, roll *absences) error {
 		return nil
 	}
 	withRoom := p.withRoom(ctx)
-	moved, unplaced, err := p.repinLost(ctx, roll.present)
-	if moved > 0 {
-		p.o.Logger.Info("replaced lost holders of pins", "pins", moved)
+	reassigned, unplaced, err := p.repinLost(ctx, roll.present)
+	if reassigned > 0 {
+		p.o.Logger.Info("replaced lost holders of pins", "pins", reassigned)
 	}
 	if err != nil {
 		return err
@@ -101,9 +101,9 @@ func (r *absences) update(now time.Time, members []peer.ID, connected func(peer.
 }
 
 // repinLost gives new holders to every pin that has too few among the present members. It counts
-// the moved pins, and the unplaced ones that still have too few.
+// the reassigned pins, and the unplaced ones that still have too few.
 func (p *Placement) repinLost(ctx context.Context,
-	present []peer.ID) (moved, unplaced int, err error) {
+	present []peer.ID) (reassigned, unplaced int, err error) {
 	pins, err := p.o.Pinset.Pins(ctx)
 	if err != nil {
 		return 0, 0, fmt.Errorf("find pins with lost holders: %w", err)
@@ -115,15 +115,15 @@ func (p *Placement) repinLost(ctx context.Context,
 			if lost(pin) {
 				unplaced++
 			} else {
-				moved++
+				reassigned++
 			}
 		}
 		return err
 	})
 	if err != nil {
-		return moved, unplaced, fmt.Errorf("find pins with lost holders: %w", err)
+		return reassigned, unplaced, fmt.Errorf("find pins with lost holders: %w", err)
 	}
-	return moved, unplaced, nil
+	return reassigned, unplaced, nil
 }
 
 // underReplicated reports whether a pin has too few holders among the present members, and could

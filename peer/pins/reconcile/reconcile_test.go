@@ -150,16 +150,17 @@ func TestTouchesNothingBeforeItHasCaughtUp(t *testing.T) {
 
 func TestLeavesRemotePinsAlone(t *testing.T) {
 	source, g := newRig(t), startRig(t)
-	elsewhere, moved, wanted := source.addTree("elsewhere"), g.addTree("moved"), g.addTree("wanted")
+	elsewhere, reassigned, wanted := source.addTree("elsewhere"), g.addTree("reassigned"),
+		g.addTree("wanted")
 	info := peer.AddrInfo{ID: source.node.Identity, Addrs: source.node.PeerHost.Addrs()}
 	if err := g.node.PeerHost.Connect(t.Context(), info); err != nil {
 		t.Fatal(err)
 	}
-	g.feed.set(moved.pinOn(self))
-	g.awaitLocal(moved.pin(0), api.IPFSPinStatusRecursive)
+	g.feed.set(reassigned.pinOn(self))
+	g.awaitLocal(reassigned.pin(0), api.IPFSPinStatusRecursive)
 
-	g.feed.set(elsewhere.pinOn(other), moved.pinOn(other), wanted.pinOn(self))
-	g.awaitLocal(moved.pin(0), api.IPFSPinStatusUnpinned)
+	g.feed.set(elsewhere.pinOn(other), reassigned.pinOn(other), wanted.pinOn(self))
+	g.awaitLocal(reassigned.pin(0), api.IPFSPinStatusUnpinned)
 	g.awaitLocal(wanted.pin(0), api.IPFSPinStatusRecursive)
 	g.eventually("nothing is under way", func() bool { return g.unsettledCount() == 0 })
 	for name, n := range map[string]tree{"root": elsewhere} {

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
-// A failed move takes its target off the pin again. It would count as a holder without a copy.
-func TestFailedMoveIsUndone(t *testing.T) {
+// A failed transfer takes its target off the pin again. It would count as a holder without a copy.
+func TestFailedTransferIsUndone(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	<-state.Ready(t.Context())
 	pin, holders := somePins(t, 1)[0], []peer.ID{testID(t), testID(t)}
@@ -27,7 +27,7 @@ func TestFailedMoveIsUndone(t *testing.T) {
 	noRoom := errors.New("no room")
 	p := New(Options{Pinset: state,
 		Await: func(context.Context, peer.ID, api.Pin, uint64) (bool, error) { return false, noRoom }})
-	err := p.relocate(t.Context(), relocation{pin: pin, from: holders[0], to: testID(t)})
+	err := p.runTransfer(t.Context(), transfer{pin: pin, from: holders[0], to: testID(t)})
 	if !errors.Is(err, noRoom) {
 		t.Errorf("got %v, want the target's error", err)
 	}
@@ -49,14 +49,15 @@ func currentHolders(t *testing.T, state *consensus.Consensus, pin api.Pin) []pee
 	return now.Allocations
 }
 
-// A move never leaves a pin with fewer holders, whatever happens while its new holder fetches it.
-func TestMoveCountsAgain(t *testing.T) {
+// A transfer never leaves a pin with fewer holders, whatever happens while its new holder fetches
+// it.
+func TestTransferCountsAgain(t *testing.T) {
 	a, b, c, d := testID(t), testID(t), testID(t), testID(t)
 	state := lone.Open(t, t.TempDir())
 	<-state.Ready(t.Context())
-	moveB := func(to peer.ID) func(*Placement, api.Pin) error {
+	transferB := func(to peer.ID) func(*Placement, api.Pin) error {
 		return func(p *Placement, pin api.Pin) error {
-			return p.relocate(t.Context(), relocation{pin: pin, from: b, to: to})
+			return p.runTransfer(t.Context(), transfer{pin: pin, from: b, to: to})
 		}
 	}
 	assign := func(holders ...peer.ID) func(*Placement, api.Pin) error {
@@ -71,8 +72,8 @@ func TestMoveCountsAgain(t *testing.T) {
 		meanwhile func(*Placement, api.Pin) error
 		want      []peer.ID
 	}{
-		{"the other holder moves to the same peer", moveB(c), []peer.ID{b, c}},
-		{"the other holder moves to another peer", moveB(d), []peer.ID{c, d}},
+		{"the other holder transfers to the same peer", transferB(c), []peer.ID{b, c}},
+		{"the other holder transfers to another peer", transferB(d), []peer.ID{c, d}},
 		{"the new holder is taken off", assign(a, b), []peer.ID{a, b}},
 		{"the other holder is taken off", assign(a, c), []peer.ID{a, c}},
 	} {
@@ -91,7 +92,7 @@ func TestMoveCountsAgain(t *testing.T) {
 				}
 				return false, nil
 			}
-			err := first.relocate(t.Context(), relocation{pin: pin, from: a, to: c})
+			err := first.runTransfer(t.Context(), transfer{pin: pin, from: a, to: c})
 			if err != nil && !errors.Is(err, errOvertaken) {
 				t.Fatal(err)
 			}
