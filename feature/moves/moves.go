@@ -94,19 +94,6 @@ type Moves struct {
 	unreadable logging.Throttle
 }
 
-// move is the replicated record of a move.
-type move struct {
-	wire.MoveStatus
-	Request  wire.MoveRequest `json:"request"` // without the list; cleared when done
-	Owner    consensus.Owner  `json:"owner"`
-	Anywhere bool             `json:"anywhere,omitempty"` // it may connect to any address
-	Nodes    []string         `json:"nodes,omitempty"`    // all members connect to them
-	Identity string           `json:"identity,omitempty"` // ID of the node whose repository it adopts
-}
-
-// end sets a final state, and drops the credentials.
-func (m *move) end(state string) { m.State, m.Request, m.Nodes = state, wire.MoveRequest{}, nil }
-
 // kept is the number of moves to keep. Older finished ones are deleted.
 const kept = 50
 
@@ -129,11 +116,11 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 		return wire.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
 	}
 	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
-	next := move{Request: r, Owner: who, Anywhere: anywhere, MoveStatus: wire.MoveStatus{
+	next := move{
 		ID: digest(r, who.Name, m.o.ID), Kind: r.Kind, Place: placeOf(r), Peer: m.o.ID.String(),
 		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: wire.MoveWaiting,
-		Started: now, Updated: now}}
-	next.Request.List = ""
+		Started: now, Updated: now, Request: requestOf(r), Owner: who, Anywhere: anywhere,
+	}
 	m.tidying.Lock()
 	defer m.tidying.Unlock()
 	err := os.MkdirAll(m.o.Dir, 0o700)
@@ -144,7 +131,7 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 		return wire.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
 	}
 	return m.change(ctx, next.ID, func(old *move) error {
-		if old.ID == "" || old.Ended() {
+		if old.ID == "" || old.ended() {
 			*old = next
 		}
 		return nil
@@ -173,7 +160,7 @@ func (m *Moves) change(ctx context.Context, id string,
 		}
 		return []pinset.Op{m.table.Set(r)}, nil
 	})
-	return r.Value.MoveStatus, err
+	return r.Value.status(), err
 }
 
 // all returns the moves that this program can read, latest first, and logs the others.
@@ -207,7 +194,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	all, err := m.all(ctx)
 	list := make([]wire.MoveStatus, len(all))
 	for i, r := range all {
-		list[i] = m.shown(r.Value.MoveStatus)
+		list[i] = m.shown(r.Value.status())
 	}
 	return list, err
 }
@@ -229,7 +216,7 @@ func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
 	if err == nil && r.Revision == 0 {
 		err = noMove(id)
 	}
-	return m.shown(r.Value.MoveStatus), err
+	return m.shown(r.Value.status()), err
 }
 
 // Stop cancels a move of any member within seconds. Adopted items stay.
@@ -238,7 +225,7 @@ func (m *Moves) Stop(ctx context.Context, id string) (wire.MoveStatus, error) {
 		if old.ID == "" {
 			return noMove(id)
 		}
-		if !old.Ended() {
+		if !old.ended() {
 			old.end(wire.MoveStopped)
 		}
 		return nil
@@ -264,7 +251,7 @@ func (m *Moves) tidy(ctx context.Context) error {
 	}
 	entries, err := os.ReadDir(m.o.Dir)
 	for _, r := range all[min(kept, len(all)):] {
-		if r.Value.Ended() {
+		if r.Value.ended() {
 			err = errors.Join(err, records.Commit(ctx, m.o.State, m.table.Delete(r)))
 		}
 	}
@@ -274,7 +261,7 @@ func (m *Moves) tidy(ctx context.Context) error {
 			continue
 		}
 		i := slices.IndexFunc(all, func(r records.Record[move]) bool { return r.ID == id })
-		if i < 0 || kind == "list" && all[i].Value.Ended() {
+		if i < 0 || kind == "list" && all[i].Value.ended() {
 			err = errors.Join(err, os.Remove(m.file(id, kind)))
 		}
 	}

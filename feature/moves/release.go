@@ -37,7 +37,7 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 		return nil
 	}
 	r.update(func(m *move) { m.State = wire.MoveReleasing })
-	var absent []wire.MoveProblem
+	var absent []problem
 	var err error
 	if present {
 		if absent, err = r.compare(ctx); err != nil {
@@ -80,10 +80,10 @@ func (r *run) copyBlocks(ctx context.Context) error {
 
 // compare returns the pins, keys and files of the repository that the cluster lacks. It adds the
 // other pins to r.seen.
-func (r *run) compare(ctx context.Context) (absent []wire.MoveProblem, err error) {
+func (r *run) compare(ctx context.Context) (absent []problem, err error) {
 	lacks := func(what, name string, err error) {
 		err = cmp.Or(err, errors.New("it is not in the cluster; adopt the repository again to get it"))
-		absent = append(absent, wire.MoveProblem{What: what, Name: name, Reason: err.Error()})
+		absent = append(absent, problem{What: what, Name: name, Reason: err.Error()})
 	}
 	state, err := r.repo.State()
 	if err != nil {
@@ -148,7 +148,7 @@ func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Ke
 
 // reportAbsent lists the result of compare as problems. After a complete adoption they are only a
 // note, because the user has changed them since.
-func (r *run) reportAbsent(ctx context.Context, absent []wire.MoveProblem) error {
+func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
 	earlier, err := r.all(ctx)
 	if len(absent) > 0 && slices.ContainsFunc(earlier, func(old records.Record[move]) bool {
 		m := old.Value // every full adoption counts the key self

@@ -59,8 +59,8 @@ func redacted(place string) string {
 
 func placeOf(r wire.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }
 
-func patienceOf(r wire.MoveRequest) (time.Duration, error) {
-	return human.ParseDuration(cmp.Or(r.Patience, "2m"))
+func parsePatience(text string) (time.Duration, error) {
+	return human.ParseDuration(cmp.Or(text, "2m"))
 }
 
 // complete checks a request and sets its kind.
@@ -96,7 +96,7 @@ func check(r wire.MoveRequest) error {
 	if raw, _ := json.Marshal(r); len(raw) > requestBytes { // plain data never fails
 		return fmt.Errorf("the request has more than %d bytes besides its list", requestBytes)
 	}
-	if patience, err := patienceOf(r); err != nil || patience < time.Second {
+	if patience, err := parsePatience(r.Patience); err != nil || patience < time.Second {
 		return fmt.Errorf("patience: %q is not a time of at least 1s", r.Patience)
 	}
 	for _, gateway := range r.Gateways {

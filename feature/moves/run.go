@@ -33,7 +33,7 @@ const (
 type run struct {
 	*Moves
 	id       string
-	request  wire.MoveRequest
+	request  request
 	dry      bool
 	resumed  bool // an earlier attempt had begun
 	anywhere bool
@@ -60,12 +60,11 @@ type run struct {
 
 func newRun(m *Moves, of move) *run {
 	resumed := of.State != wire.MoveWaiting
-	of.MoveStatus = wire.MoveStatus{ID: of.ID, Kind: of.Kind, Place: of.Place, Peer: of.Peer,
-		PeerName: of.PeerName, DryRun: of.DryRun, Release: of.Release, State: wire.MoveReading,
-		Started: of.Started}
+	of.State = wire.MoveReading
+	of.progress = progress{}
 	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, anywhere: of.Anywhere,
 		now: of, resumed: resumed, flushed: time.Now(), seen: make(map[api.Cid]bool)}
-	r.patience, _ = patienceOf(of.Request) // Start has checked it
+	r.patience, _ = parsePatience(of.Request.Patience) // Start has checked it
 	r.web = r.newClient()
 	return r
 }
@@ -187,7 +186,7 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 	if err == nil || ctx.Err() != nil || errors.As(err, new(fatal)) {
 		return cmp.Or(ctx.Err(), err)
 	}
-	p := wire.MoveProblem{What: what, Name: name, Reason: err.Error(),
+	p := problem{What: what, Name: name, Reason: err.Error(),
 		Incomplete: errors.As(err, new(missing))}
 	r.update(func(m *move) {
 		r.unlisted = cmp.Or(r.unlisted, r.problems.Encode(p))

@@ -44,7 +44,7 @@ func (m *Moves) Serve(ctx context.Context) error {
 func (m *Moves) runNext(ctx context.Context) error {
 	all, err := m.all(consensus.WithStale(ctx))
 	for _, r := range slices.Backward(all) {
-		if r.Value.Peer == m.o.ID.String() && !r.Value.Ended() {
+		if r.Value.Peer == m.o.ID.String() && !r.Value.ended() {
 			if err := m.supervise(ctx, newRun(m, r.Value)); err != nil && !errors.Is(err, errStopped) {
 				return err
 			}
@@ -85,7 +85,7 @@ func (r *run) save(ctx context.Context) error {
 	_, err := r.change(ctx, r.id, func(saved *move) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if saved.Ended() || !saved.Started.Equal(r.now.Started) {
+		if saved.ended() || !saved.Started.Equal(r.now.Started) {
 			return errStopped
 		}
 		*saved = r.now

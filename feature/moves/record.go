@@ -1,0 +1,118 @@
+package moves
+
+import (
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+)
+
+// move is the replicated record of a move. Peers of other releases read it too, so its JSON must
+// not follow changes to the API.
+type move struct {
+	ID       string    `json:"id"`
+	Kind     string    `json:"kind"`
+	Place    string    `json:"place"`
+	Peer     string    `json:"peer"`
+	PeerName string    `json:"peer_name"`
+	DryRun   bool      `json:"dry_run,omitempty"`
+	Release  bool      `json:"release,omitempty"`
+	State    string    `json:"state"`
+	Error    string    `json:"error,omitempty"`
+	Started  time.Time `json:"started"`
+	Updated  time.Time `json:"updated"`
+
+	progress
+
+	Request  request         `json:"request"` // cleared at the end
+	Owner    consensus.Owner `json:"owner"`
+	Anywhere bool            `json:"anywhere,omitempty"` // it may connect to any address
+	Nodes    []string        `json:"nodes,omitempty"`    // all members connect to them
+	Identity string          `json:"identity,omitempty"` // ID of the node whose repository it adopts
+}
+
+// progress is the result of one attempt at a move. The next attempt counts from zero.
+type progress struct {
+	Pins       int       `json:"pins"`
+	Files      int       `json:"files"`
+	Keys       int       `json:"keys"`
+	Names      int       `json:"names"`
+	Settings   int       `json:"settings"`
+	Known      int       `json:"known"`
+	Pending    int       `json:"pending"`
+	Bytes      uint64    `json:"bytes"`
+	Incomplete int       `json:"incomplete"`
+	Refused    int       `json:"refused"`
+	Problems   []problem `json:"problems,omitempty"`
+	Notes      []string  `json:"notes,omitempty"`
+}
+
+// problem is the stored form of wire.MoveProblem, in a record and in the file of problems.
+type problem struct {
+	What       string `json:"what"`
+	Name       string `json:"name,omitempty"`
+	Incomplete bool   `json:"incomplete,omitempty"`
+	Reason     string `json:"reason"`
+}
+
+// request is the stored form of wire.MoveRequest. The list is in a file on the move's peer.
+type request struct {
+	From       string   `json:"from,omitempty"`
+	To         string   `json:"to,omitempty"`
+	Kind       string   `json:"kind,omitempty"`
+	DryRun     bool     `json:"dry_run,omitempty"`
+	Patience   string   `json:"patience,omitempty"`
+	Gateways   []string `json:"gateways,omitempty"`
+	Nodes      []string `json:"nodes,omitempty"`
+	Token      string   `json:"token,omitempty"`
+	S3         s3Access `json:"s3,omitzero"`
+	BlocksOnly bool     `json:"blocks_only,omitempty"`
+	Release    bool     `json:"release,omitempty"`
+	Lost       bool     `json:"lost,omitempty"`
+	Name       string   `json:"name,omitempty"`
+	Label      string   `json:"label,omitempty"`
+	Account    string   `json:"account,omitempty"`
+}
+
+// s3Access is the stored form of wire.S3Access.
+type s3Access struct {
+	Endpoint string `json:"endpoint,omitempty"`
+	Region   string `json:"region,omitempty"`
+	Key      string `json:"key,omitempty"`
+	Secret   string `json:"secret,omitempty"`
+	Session  string `json:"session,omitempty"`
+}
+
+func requestOf(r wire.MoveRequest) request {
+	return request{
+		From: r.From, To: r.To, Kind: r.Kind, DryRun: r.DryRun, Patience: r.Patience,
+		Gateways: r.Gateways, Nodes: r.Nodes, Token: r.Token, S3: s3Access(r.S3),
+		BlocksOnly: r.BlocksOnly, Release: r.Release, Lost: r.Lost,
+		Name: r.Name, Label: r.Label, Account: r.Account,
+	}
+}
+
+// status returns the public part of the record.
+func (m move) status() wire.MoveStatus {
+	s := wire.MoveStatus{
+		ID: m.ID, Kind: m.Kind, Place: m.Place, Peer: m.Peer, PeerName: m.PeerName,
+		DryRun: m.DryRun, Release: m.Release, State: m.State, Error: m.Error,
+		Started: m.Started, Updated: m.Updated,
+		Pins: m.Pins, Files: m.Files, Keys: m.Keys, Names: m.Names, Settings: m.Settings,
+		Known: m.Known, Pending: m.Pending, Bytes: m.Bytes,
+		Incomplete: m.Incomplete, Refused: m.Refused, Notes: m.Notes,
+	}
+	for _, p := range m.Problems {
+		s.Problems = append(s.Problems, wire.MoveProblem(p))
+	}
+	return s
+}
+
+func (m move) ended() bool { return wire.MoveStatus{State: m.State}.Ended() }
+
+// end sets a final state, and drops the credentials.
+func (m *move) end(state string) {
+	m.State = state
+	m.Request = request{}
+	m.Nodes = nil
+}
