@@ -63,7 +63,7 @@ func (o Owner) Sees(e pinset.Entry) bool {
 // pin's only claim, if it belongs directly to an account and the owner may change it.
 func (o Owner) Edits(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
 	for _, c := range claims {
-		sole := len(claims) == 1 && !belongsToThing(c)
+		sole := len(claims) == 1 && !IsResource(c.Owner)
 		if c.Owner == o.Name || sole && o.May(Change, AClaim, c.Owner) {
 			return c, true
 		}
@@ -116,17 +116,23 @@ const (
 	ForRequest = "request " // of the pinning service
 	ForName    = "name "    // of a published name
 	ForBucket  = "bucket "  // of the S3 API
+
+	forOther = "of " // followed by the kind, see ClaimPrefix
 )
 
-func belongsToThing(c pinset.Claim) bool {
-	return strings.HasPrefix(c.Owner, ForRequest) || strings.HasPrefix(c.Owner, ForName) ||
-		strings.HasPrefix(c.Owner, ForBucket)
+// ClaimPrefix returns the prefix for the claims of any other kind of resource, such as "albums".
+func ClaimPrefix(kind string) string { return forOther + kind + " " }
+
+// IsResource reports whether the owner of a claim is a resource, and not an account.
+func IsResource(owner string) bool {
+	return strings.HasPrefix(owner, ForRequest) || strings.HasPrefix(owner, ForName) ||
+		strings.HasPrefix(owner, ForBucket) || strings.HasPrefix(owner, forOther)
 }
 
 // AccountOf returns the account that a claim belongs to, for May.
 func AccountOf(c pinset.Claim) string {
 	switch {
-	case !belongsToThing(c):
+	case !IsResource(c.Owner):
 		return c.Owner
 	case c.Account == "" && strings.HasPrefix(c.Owner, ForRequest):
 		return Anybody
@@ -144,7 +150,7 @@ func (o Owner) ClaimOf(by string) pinset.Claim {
 	switch {
 	case o.Limited():
 		c.Account = o.Name
-	case belongsToThing(c):
+	case IsResource(c.Owner):
 		if c.Account = o.Name; c.Account == "" {
 			c.Account = ByCluster
 		}

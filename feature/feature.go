@@ -11,6 +11,7 @@ import (
 	"net/http"
 
 	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -25,6 +26,8 @@ type Feature struct {
 	Serve func(context.Context) error
 	// Duties run on the leader.
 	Duties []duty.Duty
+	// Resource is the kind of thing that accounts own through the feature.
+	Resource pins.Resource
 	// Close is called after Serve has returned, and before the peer closes.
 	Close func() error
 }

@@ -77,7 +77,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
 		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
 		p.openPlacement, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
-		p.openRemovals, p.openLeaving, p.openOutages,
+		p.openRemovals, p.registerResources, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err

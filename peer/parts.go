@@ -89,11 +89,6 @@ func (p *Peer) MeansSelf(ctx context.Context, key string) bool {
 // UncachedNames returns a name system without a cache, see [ipns.Service.Uncached].
 func (p *Peer) UncachedNames() (namesys.NameSystem, error) { return p.ipns.Uncached() }
 
-// HandOverKeys gives the keys and names of an account to another one, and counts them.
-func (p *Peer) HandOverKeys(ctx context.Context, from string, to consensus.Owner) (int, error) {
-	return p.keys.HandOverAll(ctx, from, to)
-}
-
 // Settings returns the shared settings of all peers' nodes.
 func (p *Peer) Settings() *settings.Settings { return p.settings }
 

@@ -36,20 +36,8 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 		Terms: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
 		S3: accounts.S3{Region: conf.S3.Region,
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
-		Resources: d.resources, State: d.state, Logger: d.log(logging.Access),
+		State: d.state, Logger: d.log(logging.Access),
 	}, nil
-}
-
-// resources lists the kinds of things that accounts own. A published name belongs to the owner of
-// its key, and its versions are pins.
-func (d *daemon) resources() []accounts.Resource {
-	return []accounts.Resource{
-		{Name: "keys", HandOver: d.peer.HandOverKeys},
-		{Name: "requests", HandOver: d.pinning.HandOver},
-		{Name: "files", HandOver: d.peer.Files().HandOver},
-		{Name: "buckets", HandOver: d.s3.Buckets().HandOver},
-		{Name: "pins", HandOver: d.peer.API().HandOver}, // last, because it has the claims of all others
-	}
 }
 
 func (d *daemon) pinningOptions() (pinservice.Options, error) {

@@ -73,6 +73,12 @@ func (d *daemon) openFeatures() error {
 			return err
 		}
 		d.features.all = append(d.features.all, f)
+		if f.Resource == nil {
+			continue
+		}
+		if err := d.peer.Pinset().Register(f.Resource); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -14,14 +14,6 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// Resource is a kind of resource that accounts own.
-type Resource struct {
-	Name string // in the plural
-	// HandOver transfers an account's resources of this kind to another account and counts them. The
-	// operator's account is "". After an error, a second call moves the rest.
-	HandOver func(ctx context.Context, from string, to consensus.Owner) (moved int, err error)
-}
-
 // existing returns the account with a name or ID, or a refusal.
 func (b *snapshot) existing(name string) (*account, error) {
 	a, err := b.knownAccount(name)
@@ -130,18 +122,15 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 		return nil, err
 	}
 	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
-		To: cmp.Or(to.Name, consensus.ByCluster), Moved: make(map[string]int)}
+		To: cmp.Or(to.Name, consensus.ByCluster)}
 	consensus.Describe(r.Context(), "give all things of %s to %s", given.From, given.To)
 	// Nothing counts toward the caller's own quota.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	for _, kind := range g.resources() {
-		if given.Moved[kind.Name], err = kind.HandOver(ctx, from, to); err != nil {
-			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
-				kind.Name, given.From, err)
-		}
+	if given.Moved, err = g.handOver(ctx, from, to); err != nil {
+		return nil, err
 	}
 	return given, nil
 }

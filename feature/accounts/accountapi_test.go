@@ -14,14 +14,12 @@ import (
 // Bad requests about accounts change nothing.
 func TestAccountsAPI(t *testing.T) {
 	var given []string
-	r := newRigs(t, 1, func(o *Options) {
-		resources := []Resource{{"pins",
-			func(_ context.Context, from string, to consensus.Owner) (int, error) {
-				given = append(given, fmt.Sprintf("%q with %d", from, to.MaxPins))
-				return 1, nil
-			}}}
-		o.Resources = func() []Resource { return resources }
-	})[0]
+	r := newRigs(t, 1, nil)[0]
+	r.guard.handOver = func(_ context.Context, from string, to consensus.Owner) (map[string]int,
+		error) {
+		given = append(given, fmt.Sprintf("%q with %d", from, to.MaxPins))
+		return map[string]int{"pins": 1}, nil
+	}
 	_, admin := r.token("", `"admin"`)
 	_, ann := r.token(admin, `"pin"`, `"for": "ann"`)
 	for _, c := range []struct {

@@ -16,6 +16,7 @@ func Open(p *peer.Peer, o Options) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+	g.handOver = p.HandOver
 	p.Replicated().NameAccounts(g.AccountName)
 	return g, nil
 }

@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"context"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -22,12 +23,11 @@ const peerHeader = "X-Underlay-Peer"
 // Options configure the accounts.
 type Options struct {
 	Terms
-	State     *peerstate.Tracker // nil: the peer is always ready
-	S3        S3
-	Kubo      map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
-	OIDC      OIDC
-	Resources func() []Resource // returns every kind of resource that accounts own
-	Logger    *slog.Logger
+	State  *peerstate.Tracker // nil: the peer is always ready
+	S3     S3
+	Kubo   map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
+	OIDC   OIDC
+	Logger *slog.Logger
 }
 
 // Terms are this peer's access settings.
@@ -66,7 +66,8 @@ type Guard struct {
 	provider  *provider // nil: none
 	api       http.Handler
 
-	resources func() []Resource
+	// handOver is peer.Peer.HandOver.
+	handOver func(ctx context.Context, from string, to consensus.Owner) (map[string]int, error)
 }
 
 // New returns a guard for the credentials in a registry. It knows the routes of the core and its
@@ -75,7 +76,7 @@ func New(registry *Registry, o Options) (*Guard, error) {
 	g := &Guard{
 		registry: registry, logger: o.Logger, s3: o.S3,
 		passwords: newPasswords(), attempts: newAttempts(time.Now),
-		provider: newProvider(o.OIDC), resources: o.Resources, state: peerstate.OrReady(o.State),
+		provider: newProvider(o.OIDC), state: peerstate.OrReady(o.State),
 	}
 	g.registry.issuer.Store(&o.OIDC.Issuer)
 	g.Use(o.Terms)

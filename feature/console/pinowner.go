@@ -9,7 +9,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -33,31 +32,15 @@ func (c *call) checkEditable(cid api.Cid) error {
 	}
 	var owners []string
 	for _, claim := range claims {
-		owner := c.Who(claim.Owner)
-		switch {
-		case strings.HasPrefix(claim.Owner, consensus.ForName):
-			owner = "a published name"
-		case strings.HasPrefix(claim.Owner, consensus.ForBucket):
-			owner = "a bucket"
-		case strings.HasPrefix(claim.Owner, consensus.ForRequest):
-			owner = "a request of the pinning service"
-		}
-		owners = append(owners, owner)
+		owners = append(owners, cmp.Or(c.o.Pins.KindOf(claim).One, c.Who(claim.Owner)))
 	}
 	slices.Sort(owners)
 	return fault.Errorf(http.StatusForbidden, "the pin %s belongs to %s", short(cid.String()),
 		strings.Join(slices.Compact(owners), " and "))
 }
 
-// mayRemove reports whether the user can remove a claim on a pin. Claims held by names and buckets
-// are removed only with their versions and objects.
-func (c *call) mayRemove(cid api.Cid) bool {
-	claims, _ := c.o.Pins.Owners(c.ctx, cid) // none if it has just been removed
-	return slices.ContainsFunc(claims, func(claim pinset.Claim) bool {
-		return isOwnClaim(claim) && !strings.HasPrefix(claim.Owner, consensus.ForBucket) &&
-			consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim))
-	})
-}
+// mayRemove reports whether the user can remove a claim on a pin.
+func (c *call) mayRemove(cid api.Cid) bool { return c.o.Pins.MayUnpin(c.ctx, cid) == nil }
 
 // explainRefusal improves the error of a change to a pin. It names the owners if they are the
 // reason.

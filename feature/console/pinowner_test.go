@@ -35,7 +35,10 @@ func TestPinsOfOthers(t *testing.T) {
 		{admin, "request 1", "a request of the pinning service", true},
 	} {
 		f := &fake{pins: somePins(1)}
-		f.pins.owner = test.owner
+		f.pins.owner, f.pins.stays = test.owner, !test.removes
+		if consensus.IsResource(test.owner) {
+			f.pins.resource = test.belongs
+		}
 		c, path := as(test.who, newConsole(t, f)), "/ui/pins/"+f.pins.all[0].Cid.String()
 		page, edits := get(c, path).Body.String(), test.belongs == ""
 		for part, want := range map[string]bool{`id="change"`: edits, `id="replace"`: edits,

@@ -30,6 +30,8 @@ type pinAPI interface {
 	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
 		[]*pinstatus.Status, error)
 	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
+	KindOf(c pinset.Claim) pins.Kind
+	MayUnpin(ctx context.Context, c api.Cid) error
 
 	PinPath(ctx context.Context, path string, o api.PinOptions) (api.Pin, error)
 	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)

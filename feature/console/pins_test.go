@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -38,6 +39,8 @@ type fakePins struct {
 	asked     []string
 	scanned   int
 	owner     string // of all pins
+	resource  string // that owner's kind, if it is no account
+	stays     bool   // an unpin would be refused
 }
 
 // scanKey returns the position of a pin in the order of a query.
@@ -138,6 +141,17 @@ func (f *fakePins) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error
 		return nil, err
 	}
 	return []pinset.Claim{{Owner: f.owner}}, nil
+}
+
+// KindOf implements pinAPI.
+func (f *fakePins) KindOf(pinset.Claim) pins.Kind { return pins.Kind{One: f.resource} }
+
+// MayUnpin implements pinAPI.
+func (f *fakePins) MayUnpin(context.Context, api.Cid) error {
+	if f.stays {
+		return errors.New("the pin must stay")
+	}
+	return nil
 }
 
 // Now implements pinAPI.

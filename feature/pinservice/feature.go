@@ -26,6 +26,6 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 func (s *Service) Feature() feature.Feature {
 	return feature.Feature{
 		Routes: s.routes(), Path: Path + "/", Handler: http.StripPrefix(Path, s.Handler()),
-		Duties: []duty.Duty{s.Settling()},
+		Duties: []duty.Duty{s.Settling()}, Resource: s,
 	}
 }

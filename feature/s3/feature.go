@@ -46,7 +46,7 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 
 // Feature describes S3 to the daemon.
 func (s *Service) Feature() feature.Feature {
-	return feature.Feature{Routes: s.routes(), Duties: s.buckets.Duties()}
+	return feature.Feature{Routes: s.routes(), Duties: s.buckets.Duties(), Resource: s.buckets}
 }
 
 // Buckets returns the store of buckets and objects.

@@ -44,7 +44,7 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 
 // Feature describes the published names to the daemon.
 func (s *Sites) Feature() feature.Feature {
-	f := feature.Feature{Routes: s.routes(), Duties: s.Duties()}
+	f := feature.Feature{Routes: s.routes(), Duties: s.Duties(), Resource: s}
 	if s.o.Certs != nil {
 		f.Duties = append(f.Duties, s.o.Certs.Duties()...)
 		f.Close = s.o.Certs.Close

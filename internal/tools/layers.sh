@@ -66,6 +66,11 @@ if grep -E '^proxy[^ ]* consensus/(records|duty)$' <<<"$imports" >&2; then
 	broken 3 "proxy stores nothing and runs no duty; move that to peer or to a feature"
 fi
 
+features_only='\b(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move|PSA|Cert))\b'
+if git grep --untracked -nE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2; then
+	broken 4 "the core knows no feature's claims or values; ask pins.Resource"
+fi
+
 while read -r pkg; do
 	users=$(awk -v p="$pkg" '$2 == p {sub("/.*", "", $1); print $1}' <<<"$imports" |
 		{ grep -vxE 'test|bench' || true; } | sort -u)

@@ -3,30 +3,18 @@ package pins
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/prefetch"
 )
-
-// notYours refuses to unpin or edit content that only other owners have pinned.
-func notYours(c api.Cid) error {
-	return httperr.With(http.StatusForbidden, fmt.Errorf(
-		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))
-}
 
 // Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
 // values that the request omits, and refuses impossible ones.
@@ -111,57 +99,6 @@ func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 		candidates)
 }
 
-// isVersion reports whether a claim belongs to a published name. It lasts as long as the version.
-func isVersion(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForName) }
-
-// isObject reports whether a claim belongs to a bucket with objects. It is removed only with them.
-// A restore may leave claims of buckets that have none.
-func (p *Pinset) isObject(ctx context.Context, c pinset.Claim) bool {
-	id, ok := strings.CutPrefix(c.Owner, consensus.ForBucket)
-	if !ok {
-		return false
-	}
-	below := space.Object + "/" + id + "/"
-	some, err := p.o.Consensus.ValuesBetween(consensus.WithStale(ctx), below, below+endOfKeys, 1)
-	return len(some) > 0 || err != nil
-}
-
-// release removes the claim of the owner of ctx from an entry. An owner without one removes all
-// claims that it may change, except the claims of names and buckets. The error is state.ErrNotFound
-// when there is no pin.
-func (p *Pinset) release(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
-	who := consensus.OwnerOf(ctx)
-	if !e.Pin.Defined() || !who.Sees(e) {
-		return e, state.ErrNotFound
-	}
-	isObject := func(c pinset.Claim) bool { return p.isObject(ctx, c) }
-	own := e.Of(who.Name).Defined()
-	rest := e.Without(func(c pinset.Claim) bool {
-		if own {
-			return c.Owner == who.Name
-		}
-		return !isVersion(c) && !isObject(c) &&
-			who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(c))
-	})
-	if len(rest.Claims) == len(e.Claims) {
-		e = e.Without(func(c pinset.Claim) bool { // the error must not name them
-			return !who.May(consensus.See, consensus.APin, consensus.AccountOf(c))
-		})
-		if i := slices.IndexFunc(e.Claims, isVersion); i >= 0 {
-			return e, httperr.With(http.StatusConflict, fmt.Errorf(
-				"%s is a version of the published name %s; \"underlay names rm\" "+
-					"removes that", e.Cid, e.Claims[i].Pin.Name))
-		}
-		if i := slices.IndexFunc(e.Claims, isObject); i >= 0 {
-			return e, httperr.With(http.StatusConflict, fmt.Errorf(
-				"%s was stored as %s; delete the objects of that bucket with this "+
-					"content, and their versions", e.Cid, e.Claims[i].Pin.Name))
-		}
-		return e, notYours(e.Cid)
-	}
-	return p.TrimHolders(ctx, rest), nil
-}
-
 // TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
 // cannot choose.
 func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
@@ -171,16 +108,4 @@ func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
 		}
 	}
 	return e
-}
-
-// endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
-func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
-	done, err := p.update(ctx, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		pin = p.shown(ctx, e)
-		return p.releaseUnsharded(ctx, e)
-	})
-	if errors.Is(err, errSharded) {
-		err = p.unpinSharded(ctx, pin)
-	}
-	return pin, done.index, err
 }

@@ -15,7 +15,7 @@ const handOverPage = 64
 
 // HandOver gives all claims of an account to another one, and returns the number of their pins.
 // They count toward the receiver's quota, even beyond its limit. The owner of ctx must have no
-// quota. from may also name a bucket, as consensus.ForBucket and its ID.
+// quota. from may also be one resource, as the owner of its claims.
 func (p *Pinset) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
 	pins, err := p.o.Consensus.Pins(ctx)

@@ -61,8 +61,9 @@ type Options struct {
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its
 // methods may be called from any goroutine.
 type Pinset struct {
-	o       Options
-	inDoubt inDoubtPins
+	o         Options
+	inDoubt   inDoubtPins
+	resources []Resource // in the order of registration
 }
 
 // New returns the pinset. Serve must run while it is used.

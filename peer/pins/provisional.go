@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -57,14 +56,14 @@ func (p *Pinset) correct(ctx context.Context, open consensus.Provisional, fetchi
 		return err
 	}
 	tooLarge := bytes > max(paid, roomOf(usage))
-	switch unpaid := unpaidClaims(open.Account, paid); {
+	switch unpaid := p.unpaidClaims(open.Account, paid); {
 	case tooLarge && slices.ContainsFunc(entry.Claims, unpaid):
 		return p.refuseClaims(ctx, entry, unpaid, bytes)
 	case !whole:
 		return nil
 	case bytes <= paid:
 		return records.Commit(ctx, p.o.Consensus, open.Done())
-	case tooLarge: // the claims of names and buckets stay, and count beyond the limit
+	case tooLarge: // counted claims stay, and count beyond the limit
 		usage.MaxBytes = usage.Bytes + bytes
 	}
 	drop, add := entry.Op().Recharging(open.Account)
@@ -100,10 +99,9 @@ func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
 }
 
 // unpaidClaims selects the claims that an account loses if it has no room for a pin.
-func unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
+func (p *Pinset) unpaidClaims(account string, paid uint64) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool {
-		return exceedsPaid(c, account, paid) && !isVersion(c) &&
-			!strings.HasPrefix(c.Owner, consensus.ForBucket)
+		return exceedsPaid(c, account, paid) && !p.KindOf(c).Counted
 	}
 }
 
@@ -119,11 +117,10 @@ func (p *Pinset) refuseClaims(ctx context.Context, entry pinset.Entry,
 	return nil
 }
 
-// refusals returns the operations that tell the pinning service which of its requests a quota has
-// refused.
+// refusals returns the operations that tell resources which of their claims a quota has refused.
 func refusals(claims []pinset.Claim, refused func(pinset.Claim) bool) (ops []pinset.Op) {
 	for _, c := range claims {
-		if refused(c) && strings.HasPrefix(c.Owner, consensus.ForRequest) {
+		if refused(c) && consensus.IsResource(c.Owner) {
 			ops = append(ops, pinset.SetValueOp(consensus.RefusedKeys+c.Owner, nil))
 		}
 	}

@@ -1,6 +1,7 @@
 package pins
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,6 +20,17 @@ const savedPage = 512
 // EachSaved calls f with all pins and their owners, ordered by the bytes of their CIDs. It includes
 // every change acknowledged before the call.
 func (p *Pinset) EachSaved(ctx context.Context, f func(backup.Pin) error) error {
+	return p.eachEntry(ctx, func(entry pinset.Entry) error {
+		counted, err := p.o.Consensus.Counted(entry.Cid)
+		if err != nil {
+			return err
+		}
+		return f(saved(entry, counted))
+	})
+}
+
+// eachEntry calls f with all pins and their claims, in the order of EachSaved.
+func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) error {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {
 		return err
@@ -29,14 +41,10 @@ func (p *Pinset) EachSaved(ctx context.Context, f func(backup.Pin) error) error 
 			if err != nil {
 				return err
 			}
-			counted, err := p.o.Consensus.Counted(pin.Cid)
-			if err != nil {
-				return err
-			}
 			if !entry.Pin.Defined() { // unpinned meanwhile
 				continue
 			}
-			if err := f(saved(entry, counted)); err != nil {
+			if err := f(entry); err != nil {
 				return err
 			}
 		}
@@ -63,9 +71,20 @@ func saved(e pinset.Entry, counted []pinset.Counted) backup.Pin {
 // owners belong to the cluster, alongside the claims of others. Removing a missing pin is not an
 // error. Pins that no member holds get new holders. CommitPins does not wait for blocks.
 func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
-	who := consensus.OwnerOf(ctx)
-	who.MaxPins, who.MaxBytes = 0, 0 // they do not count against the caller's quota
-	ctx = consensus.WithOwner(ctx, who)
+	return p.commitSaved(ctx, pins, remove, func(pinset.Claim) bool { return false })
+}
+
+// MergePins is CommitPins for a restore that leaves the records of resources as they are. Their
+// claims therefore stay too.
+func (p *Pinset) MergePins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
+	return p.commitSaved(ctx, pins, remove,
+		func(c pinset.Claim) bool { return consensus.IsResource(c.Owner) })
+}
+
+// commitSaved is CommitPins, but keeps the current claims that stay selects.
+func (p *Pinset) commitSaved(ctx context.Context, pins []backup.Pin, remove []api.Cid,
+	stay func(pinset.Claim) bool) error {
+	ctx = withoutQuota(ctx)
 	members, err := p.o.Consensus.Peers(ctx)
 	if err != nil {
 		return err
@@ -73,17 +92,20 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 	_, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		ops := make([]pinset.Op, 0, len(pins)+len(remove))
 		for _, pin := range pins {
-			more, err := p.restoreOps(ctx, pin, members)
+			more, err := p.restoreOps(ctx, pin, members, stay)
 			if err != nil {
 				return nil, err
 			}
 			ops = append(ops, more...)
 		}
 		for _, c := range remove {
-			if entry, err := p.o.Consensus.Local().Entry(ctx, c); err != nil {
+			entry, err := p.o.Consensus.Local().Entry(ctx, c)
+			if err != nil {
 				return nil, err
-			} else if entry.Pin.Defined() {
-				ops = append(ops, pinset.UnpinOp(c).IfRevision(entry.Revision))
+			}
+			rest := entry.Without(func(c pinset.Claim) bool { return !stay(c) })
+			if entry.Pin.Defined() && (len(rest.Claims) < len(entry.Claims) || !rest.Pin.Defined()) {
+				ops = append(ops, p.TrimHolders(ctx, rest).Op())
 			}
 		}
 		return ops, nil
@@ -94,36 +116,71 @@ func (p *Pinset) CommitPins(ctx context.Context, pins []backup.Pin, remove []api
 	return nil
 }
 
+// withoutQuota returns a context for changes that do not count against the caller's quota.
+func withoutQuota(ctx context.Context) context.Context {
+	who := consensus.OwnerOf(ctx)
+	who.MaxPins, who.MaxBytes = 0, 0
+	return consensus.WithOwner(ctx, who)
+}
+
 // restoreOps returns the operations that commit a pin of a backup.
-func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin,
-	members []peer.ID) ([]pinset.Op, error) {
+func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, members []peer.ID,
+	stay func(pinset.Claim) bool) ([]pinset.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
 	if err != nil {
 		return nil, err
 	}
+	kept := entry.Without(func(c pinset.Claim) bool { return !stay(c) })
 	if pin.Claims == nil {
 		entry = entry.With(pinset.Claim{Pin: pin.Pin})
 	} else {
-		entry = entry.Without(func(pinset.Claim) bool { return true })
+		entry = kept
 	}
 	for _, c := range pin.Claims {
-		claim := pinset.Claim{Owner: c.Owner, Account: c.Account, Pin: pin.Pin}
-		if c.Pin != nil {
-			claim.Pin = *c.Pin
+		if !kept.Of(c.Owner).Defined() {
+			claim := pinset.Claim{Owner: c.Owner, Account: c.Account, Pin: *cmp.Or(c.Pin, &pin.Pin)}
+			entry = entry.With(claim)
 		}
-		entry = entry.With(claim)
 	}
-	if entry.Pin.Allocations, err = p.holdersOf(ctx, pin, entry, members); err != nil {
+	if kept.Pin.Defined() { // the current holders have the content
+		entry = p.TrimHolders(ctx, entry)
+	} else if entry.Pin.Allocations, err = p.holdersOf(ctx, pin, entry, members); err != nil {
 		return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
 	}
 	if pin.Claims == nil {
 		return []pinset.Op{entry.Op()}, nil
 	}
-	counted := make([]pinset.Counted, len(pin.Counted))
-	for i, c := range pin.Counted {
-		counted[i] = pinset.Counted{Account: c.Account, Bytes: c.Bytes}
+	counted, err := p.chargesAfterRestore(pin, kept)
+	if err != nil {
+		return nil, err
 	}
 	return entry.Counting(counted), nil
+}
+
+// chargesAfterRestore returns the current charges of the accounts whose claims are kept, and those
+// of the backup for all others.
+func (p *Pinset) chargesAfterRestore(pin backup.Pin, kept pinset.Entry) ([]pinset.Counted, error) {
+	var charges []pinset.Counted
+	if kept.Pin.Defined() {
+		current, err := p.o.Consensus.Counted(pin.Cid)
+		if err != nil {
+			return nil, err
+		}
+		charges = slices.DeleteFunc(current, func(charge pinset.Counted) bool {
+			return !slices.ContainsFunc(kept.Claims,
+				func(c pinset.Claim) bool { return c.Account == charge.Account })
+		})
+	}
+	for _, c := range pin.Counted {
+		if !isCharged(charges, c.Account) {
+			charges = append(charges, pinset.Counted{Account: c.Account, Bytes: c.Bytes})
+		}
+	}
+	return charges, nil
+}
+
+func isCharged(charges []pinset.Counted, account string) bool {
+	return slices.ContainsFunc(charges, func(c pinset.Counted) bool { return c.Account == account })
 }
 
 // holdersOf returns the holders of a restored pin: the backup's, or new ones if some of them are

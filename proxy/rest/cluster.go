@@ -11,13 +11,12 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // Cluster is the cluster peer, with the types of IPFS Cluster. peer.API implements it, mostly by
-// embedding the parts that own and document the methods; this package cannot import them. Methods
-// that take a function call it for each item, and stop when it fails.
+// embedding the parts that own and document the methods; tests use a fake. Methods that take a
+// function call it for each item, and stop when it fails.
 type Cluster interface {
 	ID(ctx context.Context) api.ID
 	Version() string
@@ -63,11 +62,4 @@ type Cluster interface {
 	Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error
 	RepoGC(ctx context.Context) (api.GlobalRepoGC, error)
 	RepoGCLocal(ctx context.Context) (api.RepoGC, error)
-
-	EachSaved(ctx context.Context, f func(backup.Pin) error) error
-	EachValue(ctx context.Context, f func(key string, data []byte) error) error
-	CommitPins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error
-	CommitValues(ctx context.Context, set map[string][]byte, remove []string) error
-	Proof() ([]byte, error)
-	Accept(ctx context.Context, proof []byte) (bool, error)
 }

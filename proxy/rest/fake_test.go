@@ -23,7 +23,6 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -292,8 +291,7 @@ func (*fakeCluster) Members(context.Context) ([]peer.ID, error) { return nil, ni
 func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	t.Helper()
 	o := Options{Cluster: f, Ending: t.Context(), Logger: slog.New(slog.DiscardHandler),
-		RestoreFilter: accounts.RestoreFilter,
-		Ready:         func() error { return nil }, Caution: func(context.Context) string { return "" }}
+		Ready: func() error { return nil }, Caution: func(context.Context) string { return "" }}
 	if edit != nil {
 		edit(&o)
 	}

@@ -22,6 +22,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy"
@@ -43,10 +44,10 @@ type Options struct {
 	Audit         Audit
 	Peers         link.Members
 	// Routes are those of the features, with path parameters as in http.ServeMux.
-	Routes []access.Route
-	// RestoreFilter and Restored are for restores; Restored may be nil.
-	RestoreFilter func(existing []string, force bool) func(key string) bool
-	Restored      func(context.Context) error
+	Routes  []access.Route
+	Backups Backups
+	// RestoreFilter protects the accounts and credentials during a restore.
+	RestoreFilter peer.RestoreFilter
 	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until

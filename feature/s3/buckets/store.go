@@ -253,18 +253,6 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	return nil
 }
 
-// HandOver gives the buckets of an account to another. Their claims move along with the account's
-// other claims.
-func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
-	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
-	for i, b := range all {
-		if err := b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil }); err != nil {
-			return i, err
-		}
-	}
-	return len(all), err
-}
-
 // asOwner returns a context for work on behalf of the bucket's account, charged to its quota.
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))

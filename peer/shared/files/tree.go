@@ -2,7 +2,9 @@ package files
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
@@ -41,4 +43,27 @@ func (s *system) tree(ctx context.Context) (tree, error) {
 // applied returns the tree from this peer's applied state.
 func (s *system) applied() (tree, error) {
 	return s.tree(consensus.WithStale(s.ctx))
+}
+
+// EachTree calls visit with the root of each tree that is not empty, including all acknowledged
+// changes. The account of the shared tree is "".
+func (f *Files) EachTree(ctx context.Context,
+	visit func(account string, root cid.Cid) error) error {
+	trees, err := f.trees.All(ctx)
+	if err != nil {
+		return fmt.Errorf("read the roots of the files: %w", err)
+	}
+	for _, r := range trees {
+		account, err := hex.DecodeString(strings.TrimPrefix(r.ID, "/")) // see idOf
+		if err != nil {
+			return fmt.Errorf("read the account of the files %s: %w", r.ID, err)
+		}
+		if r.Value.Root == unixfs.EmptyDirNode().Cid() {
+			continue
+		}
+		if err := visit(string(account), r.Value.Root); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,0 +1,86 @@
+package buckets
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// This file implements pins.Resource.
+
+// Kind implements pins.Resource.
+func (*Store) Kind() pins.Kind {
+	return pins.Kind{Name: "buckets", One: "a bucket", ClaimPrefix: consensus.ForBucket, Counted: true}
+}
+
+// Roots implements pins.Resource. It includes earlier versions and the parts of uploads.
+func (s *Store) Roots(ctx context.Context, f func(pins.Root) error) error {
+	all, err := s.List(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range all {
+		if err := b.roots(ctx, f); err != nil {
+			return fmt.Errorf("bucket %s: %w", b.Name, err)
+		}
+	}
+	return nil
+}
+
+func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
+	root := pins.Root{Account: b.Account, Owner: consensus.ForBucket + b.ID,
+		Name: "s3://" + b.Name + "/"}
+	for o, err := range b.between(ctx, b.keyPrefix(""), b.keyPrefix(last)) {
+		if err != nil {
+			return err
+		}
+		for _, text := range []string{o.Cid, o.Imported} {
+			if text == "" {
+				continue
+			}
+			if root.Cid, err = api.DecodeCid(text); err != nil {
+				return err
+			}
+			if err := f(root); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Needs implements pins.Resource. There is no index from content to objects, so a bucket needs all
+// its claims until it is empty.
+func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
+	b := Bucket{Settings: Settings{ID: strings.TrimPrefix(c.Owner, consensus.ForBucket)}}
+	some, err := s.o.State.ValuesBetween(ctx, b.keyPrefix(""), b.keyPrefix(last), 1)
+	if err != nil {
+		return fmt.Errorf("look for the objects with %s: %w", c.Pin.Cid, err)
+	}
+	if len(some) == 0 {
+		return nil
+	}
+	return httperr.With(http.StatusConflict, fmt.Errorf(
+		"%s was stored as %s; delete the objects of that bucket with this content, and their versions",
+		c.Pin.Cid, c.Pin.Name))
+}
+
+// HandOver gives the buckets of an account to another. Their claims move along with the account's
+// other claims.
+func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
+	for i, b := range all {
+		if err := b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil }); err != nil {
+			return i, err
+		}
+	}
+	return len(all), err
+}

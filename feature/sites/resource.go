@@ -1,0 +1,85 @@
+package sites
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	boxoipns "github.com/ipfs/boxo/ipns"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// This file implements pins.Resource.
+
+// Kind implements pins.Resource.
+func (*Sites) Kind() pins.Kind {
+	return pins.Kind{Name: "names", One: "a published name", ClaimPrefix: consensus.ForName,
+		Counted: true}
+}
+
+// Roots implements pins.Resource. A name has one root for each CID among its versions.
+func (s *Sites) Roots(ctx context.Context, f func(pins.Root) error) error {
+	all, err := s.published.All(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range all {
+		account, err := s.accountOf(ctx, r.ID)
+		if err != nil {
+			return err
+		}
+		for c := range contentOf(r.Value) {
+			root := pins.Root{Cid: c, Account: account, Owner: consensus.ForName + r.ID,
+				Name: r.Value.Label}
+			if err := f(root); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// accountOf returns the account of the name with an IPNS name, from this peer's applied state.
+func (s *Sites) accountOf(ctx context.Context, id string) (string, error) {
+	name, err := boxoipns.NameFromString(id)
+	if err != nil {
+		return "", fmt.Errorf("read the published name %s: %w", id, err)
+	}
+	owner, err := s.o.Keys.Owner(consensus.WithStale(ctx), name)
+	return owner.Value, err
+}
+
+// Needs implements pins.Resource.
+func (s *Sites) Needs(ctx context.Context, c pinset.Claim) error {
+	r, err := s.published.Get(ctx, strings.TrimPrefix(c.Owner, consensus.ForName))
+	if err != nil {
+		return fmt.Errorf("look up the published name %s: %w", c.Pin.Name, err)
+	}
+	if !contentOf(r.Value)[c.Pin.Cid] {
+		return nil
+	}
+	return conflict("%s is a version of the published name %s; \"underlay names rm\" removes that",
+		c.Pin.Cid, c.Pin.Name)
+}
+
+// HandOver implements pins.Resource. It only counts the names, because each belongs to the owner of
+// its key, and the keys are handed over next.
+func (s *Sites) HandOver(ctx context.Context, from string, _ consensus.Owner) (n int, err error) {
+	all, err := s.published.All(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for _, r := range all {
+		account, err := s.accountOf(ctx, r.ID)
+		if err != nil {
+			return 0, err
+		}
+		if account == from && !r.Value.Plain {
+			n++
+		}
+	}
+	return n, nil
+}

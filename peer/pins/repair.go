@@ -1,0 +1,190 @@
+package pins
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+const (
+	// repairBatch is the number of claims that one log entry repairs.
+	repairBatch = 64
+	// repairRounds bounds the attempts at claims that change during a repair.
+	repairRounds = 5
+)
+
+// claimID identifies a claim.
+type claimID struct {
+	owner string
+	cid   api.Cid
+}
+
+// tally compares a counted claim with the records of its resource.
+type tally struct {
+	uses    int       // of the claim; 0: there is none
+	changed time.Time // the claim's last change
+	roots   int       // in the records
+	root    Root      // one of them
+}
+
+// Repair makes the counted claims match the records of their resources, as a restore needs. Content
+// of a record gets its claim back. A claim without a record becomes an ordinary pin of its account,
+// so that its content is neither lost nor stuck.
+//
+// Writes may continue. They change a record and its claim together, so a difference is real if the
+// claim is the same before and after the records were read.
+func (p *Pinset) Repair(ctx context.Context) error {
+	ctx = withoutQuota(ctx)
+	var suspects map[claimID]bool // nil: all
+	for range repairRounds {
+		tallies, err := p.compareClaims(ctx)
+		if err != nil {
+			return err
+		}
+		maps.DeleteFunc(tallies, func(id claimID, t tally) bool {
+			return t.uses == t.roots || suspects != nil && !suspects[id]
+		})
+		if suspects, err = p.repairAll(ctx, tallies); err != nil || len(suspects) == 0 {
+			return err
+		}
+	}
+	return httperr.With(http.StatusConflict, fmt.Errorf(
+		"cannot check %d pins, because their resources keep changing; pause the writes", len(suspects)))
+}
+
+// compareClaims reads all counted claims, and then the roots of their resources.
+func (p *Pinset) compareClaims(ctx context.Context) (map[claimID]tally, error) {
+	tallies := make(map[claimID]tally)
+	err := p.eachEntry(ctx, func(e pinset.Entry) error {
+		for _, c := range e.Claims {
+			if kind := p.KindOf(c); kind.Counted && kind.ClaimPrefix != "" {
+				tallies[claimID{c.Owner, e.Cid}] = tally{uses: records.Uses(c.Pin), changed: c.Pin.Timestamp}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range p.resources {
+		if !r.Kind().Counted {
+			continue
+		}
+		err := r.Roots(consensus.AsOperator(ctx), func(root Root) error {
+			id := claimID{root.Owner, root.Cid}
+			t := tallies[id]
+			t.roots++
+			t.root = root
+			tallies[id] = t
+			return nil
+		})
+		if err != nil {
+			return nil, fmt.Errorf("list the content of the %s: %w", r.Kind().Name, err)
+		}
+	}
+	return tallies, nil
+}
+
+// repairAll repairs claims, and returns those that have changed since their tally.
+func (p *Pinset) repairAll(ctx context.Context,
+	tallies map[claimID]tally) (changed map[claimID]bool, err error) {
+	byCid := make(map[api.Cid]map[string]tally)
+	for id, t := range tallies {
+		if byCid[id.cid] == nil {
+			byCid[id.cid] = make(map[string]tally)
+		}
+		byCid[id.cid][id.owner] = t
+	}
+	changed = make(map[claimID]bool)
+	for batch := range slices.Chunk(slices.Collect(maps.Keys(byCid)), repairBatch) {
+		_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+			for _, c := range batch {
+				more, err := p.repairOps(ctx, c, byCid[c], changed)
+				if err != nil {
+					return nil, fmt.Errorf("repair the pin of %s: %w", c, err)
+				}
+				ops = append(ops, more...)
+			}
+			return ops, nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return changed, nil
+}
+
+// repairOps returns the operations that repair the claims of some owners on a CID. It skips those
+// that have changed since their tally, and adds them to changed.
+func (p *Pinset) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tally,
+	changed map[claimID]bool) ([]pinset.Op, error) {
+	entry, err := p.o.Consensus.Local().Entry(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	charges, err := p.o.Consensus.Counted(c)
+	if err != nil {
+		return nil, err
+	}
+	repaired := false
+	for owner, t := range byOwner {
+		now := entry.Of(owner)
+		if records.Uses(now) != t.uses || !now.Timestamp.Equal(t.changed) {
+			changed[claimID{owner, c}] = true
+			continue
+		}
+		repaired = true
+		if t.roots == 0 {
+			entry = asAccountPin(entry, owner, charges)
+			continue
+		}
+		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
+		if entry, err = p.addUses(payer, entry, owner, t.root.Name, t.roots-t.uses); err != nil {
+			return nil, err
+		}
+		if charges, err = p.chargeRepaired(ctx, entry.Pin, t.root.Account, charges); err != nil {
+			return nil, err
+		}
+	}
+	if !repaired {
+		return nil, nil
+	}
+	return entry.Counting(charges), nil
+}
+
+// asAccountPin replaces the claim of a resource with one of the resource's account.
+func asAccountPin(e pinset.Entry, owner string, charges []pinset.Counted) pinset.Entry {
+	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
+	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
+	old.Pin.Metadata = nil // the count of uses
+	claim := pinset.Claim{Owner: consensus.AccountOf(old)}
+	claim.Pin = pinset.Strictest(e.Of(claim.Owner), old.Pin)
+	if isCharged(charges, claim.Owner) {
+		claim.Account = claim.Owner
+	}
+	return e.With(claim).Without(ofResource)
+}
+
+// chargeRepaired adds an account to the charges of a pin, if it has a quota. It may exceed that.
+func (p *Pinset) chargeRepaired(ctx context.Context, pin api.Pin, account string,
+	charges []pinset.Counted) ([]pinset.Counted, error) {
+	if account == "" || isCharged(charges, account) {
+		return charges, nil
+	}
+	usage, err := p.o.Consensus.Usage(ctx, account)
+	if err != nil || usage == (pinset.Account{}) { // only accounts with a quota have a usage
+		return charges, err
+	}
+	bytes, _, _ := p.o.Node.Size(ctx, pin, 0) // 0 unless this peer has all blocks
+	return append(charges, pinset.Counted{Account: account, Bytes: bytes}), nil
+}

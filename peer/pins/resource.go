@@ -1,0 +1,143 @@
+package pins
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// Resource is a kind of thing that accounts own, such as buckets. It is the contract between a
+// feature and the core, which builds unpinning, hand-over, restore and export on it. The suite in
+// test/contract checks each one.
+//
+// Its records are replicated values, which backups include. Its methods act for the operator.
+type Resource interface {
+	Kind() Kind
+	// Roots calls f for each reference from a record to content, in all accounts. It includes every
+	// change that was acknowledged before the call, and fails if a record is unreadable.
+	Roots(ctx context.Context, f func(Root) error) error
+	// Needs returns why an unpin must keep one of the resource's claims, with the status 409 and the
+	// way to remove it. It returns nil if the claim may go, and any other error if it cannot tell.
+	Needs(ctx context.Context, c pinset.Claim) error
+	// HandOver gives the records of an account to another one, and counts them. The operator's account
+	// is "". The core moves their claims afterwards. After an error, a second call moves the rest.
+	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
+}
+
+// Kind describes a Resource.
+type Kind struct {
+	Name string // in the plural, such as "buckets"
+	One  string // for messages, such as "a bucket"
+	// ClaimPrefix begins the owners of its claims, see consensus.ClaimPrefix. It is empty if the
+	// resource makes no claims.
+	ClaimPrefix string
+	// Counted claims are made with CommitUses or Keep, and have one use for each of their roots. No
+	// quota removes them later, and a restore repairs them.
+	Counted bool
+}
+
+// Root is a reference from a record to content, which garbage collection must keep.
+type Root struct {
+	Cid     api.Cid
+	Account string // empty: the operator's
+	Owner   string // of the claim; empty if the content is kept without one
+	Name    string // for people, like the name of a pin
+}
+
+// Register adds a kind of resource. It must be called before Serve, and before any request.
+func (p *Pinset) Register(r Resource) error {
+	kind := r.Kind()
+	switch {
+	case kind.Name == "" || kind.One == "":
+		return fmt.Errorf("the kind of the resource %T needs both Name and One", r)
+	case kind.ClaimPrefix != "" && !consensus.IsResource(kind.ClaimPrefix):
+		return fmt.Errorf("the claims of %s would count as those of accounts; use "+
+			"consensus.ClaimPrefix(%q)", kind.Name, kind.Name)
+	case kind.Counted && kind.ClaimPrefix == "":
+		return fmt.Errorf("%s have counted claims, but no ClaimPrefix", kind.Name)
+	}
+	for _, other := range p.Resources() {
+		taken := other.Kind()
+		if taken.Name == kind.Name || kind.ClaimPrefix != "" && taken.ClaimPrefix == kind.ClaimPrefix {
+			return fmt.Errorf("%s have the name or the claims of %s", kind.Name, taken.Name)
+		}
+	}
+	p.resources = append(p.resources, r)
+	return nil
+}
+
+// Resources returns all kinds of resources in the order of a hand-over. A later registration may
+// build on an earlier one, and comes first. The pins come last, because they have the claims of all
+// others.
+func (p *Pinset) Resources() []Resource {
+	all := slices.Clone(p.resources)
+	slices.Reverse(all)
+	return append(all, accountPins{p})
+}
+
+// KindOf returns the kind of the resource that owns a claim. It is zero for the claim of an
+// account.
+func (p *Pinset) KindOf(c pinset.Claim) Kind {
+	if r := p.resourceOf(c); r != nil {
+		return r.Kind()
+	}
+	return Kind{}
+}
+
+// resourceOf returns the resource that owns a claim, or nil for the claim of an account.
+func (p *Pinset) resourceOf(c pinset.Claim) Resource {
+	if !consensus.IsResource(c.Owner) {
+		return nil
+	}
+	for _, r := range p.resources {
+		if prefix := r.Kind().ClaimPrefix; prefix != "" && strings.HasPrefix(c.Owner, prefix) {
+			return r
+		}
+	}
+	return unknownResource{}
+}
+
+// unknownResource owns the claims of a feature that only a later release has. They stay.
+type unknownResource struct{ Resource }
+
+func (unknownResource) Kind() Kind {
+	return Kind{One: "a feature of a later release", Counted: true}
+}
+
+func (unknownResource) Needs(_ context.Context, c pinset.Claim) error {
+	return httperr.With(http.StatusConflict, fmt.Errorf(
+		"%s is pinned for %q, which only a later release knows; upgrade this peer", c.Pin.Cid, c.Owner))
+}
+
+// accountPins are the pins that accounts have made directly.
+type accountPins struct{ *Pinset }
+
+func (accountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
+
+func (accountPins) Needs(context.Context, pinset.Claim) error { return nil }
+
+// Roots names the operator as consensus.ByCluster in Owner, because its claims have an empty one.
+func (p accountPins) Roots(ctx context.Context, f func(Root) error) error {
+	return p.eachEntry(ctx, func(e pinset.Entry) error {
+		for _, c := range e.Claims {
+			if consensus.IsResource(c.Owner) {
+				continue
+			}
+			root := Root{Cid: e.Cid, Account: c.Owner, Owner: cmp.Or(c.Owner, consensus.ByCluster),
+				Name: c.Pin.Name}
+			if err := f(root); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,92 @@
+package pins
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// notYours refuses to unpin or edit content that only other owners have pinned.
+func notYours(c api.Cid) error {
+	return httperr.With(http.StatusForbidden, fmt.Errorf(
+		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))
+}
+
+// MayUnpin returns the error that an unpin by the owner of ctx would get now, or nil.
+func (p *Pinset) MayUnpin(ctx context.Context, c api.Cid) error {
+	entry, err := p.currentEntry(ctx, c)
+	if err != nil {
+		return err
+	}
+	_, err = p.unpinned(ctx, entry)
+	return err
+}
+
+// release returns an entry after an unpin by the owner of ctx, without surplus holders.
+func (p *Pinset) release(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
+	rest, err := p.unpinned(ctx, e)
+	if err != nil {
+		return e, err
+	}
+	return p.TrimHolders(ctx, rest), nil
+}
+
+// unpinned is the rule for every unpin. It removes the claim of the owner of ctx from an entry. An
+// owner without one removes all claims that it may change, unless their resources need them. The
+// error is state.ErrNotFound when there is no pin.
+func (p *Pinset) unpinned(ctx context.Context, e pinset.Entry) (pinset.Entry, error) {
+	who := consensus.OwnerOf(ctx)
+	if !e.Pin.Defined() || !who.Sees(e) {
+		return e, state.ErrNotFound
+	}
+	if e.Of(who.Name).Defined() {
+		return e.Without(func(c pinset.Claim) bool { return c.Owner == who.Name }), nil
+	}
+	var reason error // of the first needed claim that the owner may see
+	rest := e.Without(func(c pinset.Claim) bool {
+		account := consensus.AccountOf(c)
+		if !who.May(consensus.See, consensus.APin, account) {
+			return false
+		}
+		if err := p.needed(ctx, e.Cid, c); err != nil {
+			reason = cmp.Or(reason, err)
+			return false
+		}
+		return who.May(consensus.Change, consensus.AClaim, account)
+	})
+	if len(rest.Claims) == len(e.Claims) {
+		return e, cmp.Or(reason, notYours(e.Cid))
+	}
+	return rest, nil
+}
+
+// needed returns why a resource needs its claim on a CID, or nil.
+func (p *Pinset) needed(ctx context.Context, on api.Cid, c pinset.Claim) error {
+	r := p.resourceOf(c)
+	if r == nil {
+		return nil
+	}
+	c.Pin.Cid = on
+	return r.Needs(consensus.WithStale(consensus.AsOperator(ctx)), c)
+}
+
+// endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
+func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
+	done, err := p.update(ctx, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
+		pin = p.shown(ctx, e)
+		return p.releaseUnsharded(ctx, e)
+	})
+	if errors.Is(err, errSharded) {
+		err = p.unpinSharded(ctx, pin)
+	}
+	return pin, done.index, err
+}

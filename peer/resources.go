@@ -1,0 +1,66 @@
+package peer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/shared/files"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// registerResources registers the kinds of resources that the core has, besides the pins.
+func (p *Peer) registerResources(context.Context) error {
+	if err := p.pinset.Register(fileTrees{p.files}); err != nil {
+		return err
+	}
+	return p.pinset.Register(privateKeys{p.keys})
+}
+
+// HandOver gives all resources of an account to another one, and counts them by kind. The
+// operator's account is "". The owner of ctx must have no quota.
+func (p *Peer) HandOver(ctx context.Context, from string,
+	to consensus.Owner) (map[string]int, error) {
+	counts := make(map[string]int)
+	for _, r := range p.pinset.Resources() {
+		n, err := r.HandOver(ctx, from, to)
+		if err != nil {
+			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
+				r.Kind().Name, cmp.Or(from, consensus.ByCluster), err)
+		}
+		counts[r.Kind().Name] = n
+	}
+	return counts, nil
+}
+
+// fileTrees are the trees of `ipfs files`. Every peer keeps them, without claims.
+type fileTrees struct{ *files.Files }
+
+func (fileTrees) Kind() pins.Kind { return pins.Kind{Name: "files", One: "a file tree"} }
+
+func (fileTrees) Needs(context.Context, pinset.Claim) error { return nil }
+
+func (t fileTrees) Roots(ctx context.Context, f func(pins.Root) error) error {
+	return t.EachTree(ctx, func(account string, root cid.Cid) error {
+		return f(pins.Root{Cid: api.NewCid(root), Account: account, Name: "files"})
+	})
+}
+
+// privateKeys are the keys of IPNS names. They keep no content.
+type privateKeys struct{ *keys.Keys }
+
+func (privateKeys) Kind() pins.Kind { return pins.Kind{Name: "keys", One: "a key"} }
+
+func (privateKeys) Needs(context.Context, pinset.Claim) error { return nil }
+
+func (privateKeys) Roots(context.Context, func(pins.Root) error) error { return nil }
+
+func (k privateKeys) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	return k.HandOverAll(ctx, from, to)
+}

@@ -1,0 +1,284 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins/backup"
+)
+
+// The limits of one commit of a restore.
+const (
+	restoreBatch = 512 // pins or values
+	restoreBytes = 1 << 20
+)
+
+var (
+	errNotEmpty    = errors.New("the cluster already has pins; use force=true to replace them all")
+	errValuesExist = errors.New("the cluster already has keys, settings, files, requests or a " +
+		"denylist; use force=true to replace them all, or pins-only=true to keep them")
+	errOtherSecret = errors.New("the backup was made with another cluster secret, so its keys and " +
+		"settings cannot be read; start the cluster with that secret, or use pins-only=true")
+)
+
+// RestoreRequest describes a restore.
+type RestoreRequest struct {
+	// Open returns the file from its start. A restore reads it several times.
+	Open    func() io.Reader
+	Summary backup.Summary // from backup.Read, which has checked the whole file
+
+	Force    bool // replaces what the cluster has
+	PinsOnly bool // leaves the shared values as they are, and with them all resources
+	Filter   RestoreFilter
+}
+
+// RestoreFilter returns a function that reports whether a restore writes a key. existing lists the
+// keys of the cluster's accounts and credentials, none of which a restore removes.
+type RestoreFilter func(existing []string, force bool) func(key string) bool
+
+// Restore replaces the pinset and the shared values with a backup, or adds the pins of an export
+// from IPFS Cluster. After an error it may be repeated.
+func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (wire.Restored, error) {
+	job := &restoreJob{RestoreRequest: r, peer: p}
+	err := job.run(ctx)
+	if err != nil && job.done != (wire.Restored{}) {
+		err = fmt.Errorf("restored %d of %d pins; repeating is safe: %w", job.done.Pins,
+			r.Summary.Pins, err)
+	}
+	return job.done, err
+}
+
+// restoreJob is a running restore.
+type restoreJob struct {
+	RestoreRequest
+	peer *Peer
+	done wire.Restored
+
+	// The next commit of pins:
+	batch   []backup.Pin
+	remove  []api.Cid
+	removed int // those of remove that no resource keeps
+}
+
+func (j *restoreJob) run(ctx context.Context) error {
+	if j.Summary.Stock {
+		return j.addPins(ctx)
+	}
+	if err := j.check(ctx); err != nil {
+		return err
+	}
+	if !j.keepsResources() {
+		if err := j.restoreValues(ctx); err != nil {
+			return err
+		}
+	}
+	restorePins := j.addPins
+	if j.Force {
+		restorePins = j.replacePins
+	}
+	if err := restorePins(ctx); err != nil {
+		return err
+	}
+	// Even after a full restore, because a backup reads its values and its pins at different times.
+	return j.peer.pinset.Repair(ctx)
+}
+
+// check refuses a restore that would replace pins without force, or that cannot replace them.
+func (j *restoreJob) check(ctx context.Context) error {
+	if j.Force && !j.Summary.Sorted {
+		return httperr.With(http.StatusBadRequest,
+			fmt.Errorf("%w: its pins are not in order", backup.ErrDamaged))
+	}
+	if j.Force {
+		return nil
+	}
+	hasPins, err := j.peer.hasPins(ctx)
+	if err == nil && hasPins {
+		return httperr.With(http.StatusConflict, errNotEmpty)
+	}
+	return err
+}
+
+// keepsResources reports whether the restore leaves the records of all resources as they are.
+func (j *restoreJob) keepsResources() bool { return j.PinsOnly || j.Summary.Values == 0 }
+
+// read reads the file from its start.
+func (j *restoreJob) read(v backup.Visitor) error {
+	_, err := backup.Read(j.Open(), v)
+	return err
+}
+
+// addPins commits the pins of the file.
+func (j *restoreJob) addPins(ctx context.Context) error {
+	add := func(p backup.Pin) error { return j.add(ctx, p) }
+	if err := j.read(backup.Visitor{Pin: add}); err != nil {
+		return err
+	}
+	return j.flush(ctx)
+}
+
+// replacePins commits the pins of the file and removes all others. It merges the two sorted lists,
+// so neither has to fit into memory.
+func (j *restoreJob) replacePins(ctx context.Context) error {
+	var listErr error
+	next, stop := iter.Pull(func(yield func(backup.Pin) bool) {
+		listErr = j.peer.pinset.EachSaved(ctx, func(p backup.Pin) error {
+			if !yield(p) {
+				return errStopped
+			}
+			return nil
+		})
+	})
+	defer stop()
+	current, more := next()
+	dropWhile := func(selected func(backup.Pin) bool) error {
+		for ; more && selected(current); current, more = next() {
+			if err := j.drop(ctx, current); err != nil {
+				return err
+			}
+		}
+		return listErr
+	}
+	err := j.read(backup.Visitor{Pin: func(saved backup.Pin) error {
+		before := func(p backup.Pin) bool { return p.Cid.KeyString() < saved.Cid.KeyString() }
+		if err := dropWhile(before); err != nil {
+			return err
+		}
+		if more && current.Cid.Equals(saved.Cid) {
+			current, more = next()
+		}
+		return j.add(ctx, saved)
+	}})
+	if err != nil {
+		return err
+	}
+	if err := dropWhile(func(backup.Pin) bool { return true }); err != nil {
+		return err
+	}
+	return j.flush(ctx)
+}
+
+// add commits a pin with the next batch.
+func (j *restoreJob) add(ctx context.Context, p backup.Pin) error {
+	j.batch = append(j.batch, p)
+	if len(j.batch) < restoreBatch {
+		return nil
+	}
+	return j.flush(ctx)
+}
+
+// drop removes a pin with the next batch.
+func (j *restoreJob) drop(ctx context.Context, p backup.Pin) error {
+	j.remove = append(j.remove, p.Cid)
+	ofResource := func(c backup.Claim) bool { return consensus.IsResource(c.Owner) }
+	if !j.keepsResources() || !slices.ContainsFunc(p.Claims, ofResource) {
+		j.removed++
+	}
+	if len(j.remove) < restoreBatch {
+		return nil
+	}
+	return j.flush(ctx)
+}
+
+func (j *restoreJob) flush(ctx context.Context) error {
+	commit := j.peer.pinset.CommitPins
+	if j.keepsResources() {
+		commit = j.peer.pinset.MergePins
+	}
+	if err := commit(ctx, j.batch, j.remove); err != nil {
+		return err
+	}
+	j.done.Pins += len(j.batch)
+	j.done.Removed += j.removed
+	j.batch = j.batch[:0]
+	j.remove = j.remove[:0]
+	j.removed = 0
+	return nil
+}
+
+// restoreValues replaces the shared values with those in the file.
+func (j *restoreJob) restoreValues(ctx context.Context) error {
+	ours, err := j.peer.secrets.Accept(ctx, j.Summary.Seal)
+	if err != nil {
+		return err
+	}
+	if !ours {
+		return httperr.With(http.StatusConflict, errOtherSecret)
+	}
+	gone, credentials, err := j.currentValues(ctx)
+	if err != nil {
+		return err
+	}
+	if err := j.writeValues(ctx, j.Filter(credentials, j.Force), gone); err != nil {
+		return fmt.Errorf("restore the shared values: %w", err)
+	}
+	return nil
+}
+
+// currentValues returns the keys that the restore deletes, and those of accounts and credentials.
+func (j *restoreJob) currentValues(ctx context.Context) (gone, credentials []string, err error) {
+	saved := make(map[string]bool)
+	err = j.read(backup.Visitor{Value: func(v backup.Value) error {
+		saved[v.Key] = true
+		return nil
+	}})
+	if err != nil {
+		return nil, nil, err
+	}
+	err = j.peer.pinset.EachValue(ctx, func(key string, _ []byte) error {
+		switch of := space.Of(key); {
+		case !j.Force && !of.Overwritten:
+			return httperr.With(http.StatusConflict, errValuesExist)
+		case of.Name == space.Access:
+			credentials = append(credentials, key)
+		case !saved[key] && of.Name != space.Audit: // a restore must not erase its own history
+			gone = append(gone, key)
+		}
+		return nil
+	})
+	return gone, credentials, err
+}
+
+// writeValues commits the values of the file that are selected, and deletes those that are gone.
+func (j *restoreJob) writeValues(ctx context.Context, selected func(key string) bool,
+	gone []string) error {
+	batch := make(map[string][]byte)
+	size := 0
+	commit := func() error {
+		n := min(len(gone), restoreBatch)
+		if err := j.peer.pinset.CommitValues(ctx, batch, gone[:n]); err != nil {
+			return err
+		}
+		j.done.Values += len(batch)
+		gone = gone[n:]
+		clear(batch)
+		size = 0
+		return nil
+	}
+	err := j.read(backup.Visitor{Value: func(v backup.Value) error {
+		if !selected(v.Key) {
+			return nil
+		}
+		batch[v.Key] = v.Data
+		size += len(v.Data)
+		if len(batch) < restoreBatch && size < restoreBytes {
+			return nil
+		}
+		return commit()
+	}})
+	for err == nil && len(batch)+len(gone) > 0 {
+		err = commit()
+	}
+	return err
+}
