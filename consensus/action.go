@@ -1,20 +1,12 @@
 package consensus
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
-
-	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/space"
 )
 
 // Action describes a request for the audit log. Pin events record its Source. If it has a What or a
@@ -22,16 +14,19 @@ import (
 type Action struct {
 	Source
 	What string // the command or route
+	// Frequent actions store an entry only if their first commit changes no pin. Their entries are
+	// kept apart, so that they displace no others.
+	Frequent bool
 
 	detail atomic.Pointer[string]
-	stored atomic.Bool
+	logged atomic.Bool
 }
 
 // Source is the origin of a request.
 type Source struct {
 	Credential string  // the request's own
 	From       string  // address of the client
-	Via        peer.ID // the peer that received the request
+	Via        peer.ID // the peer that received the request; empty: the one that commits
 }
 
 // Encode serializes the source for log entries and for calls between members.
@@ -42,21 +37,6 @@ func DecodeSource(text string) Source {
 	credential, rest, _ := strings.Cut(text, "\x00")
 	from, via, _ := strings.Cut(rest, "\x00")
 	return Source{credential, from, peer.ID(via)}
-}
-
-// AuditPrefix is the key prefix of audit log entries. The entry's time follows it.
-const AuditPrefix = space.Audit + "/"
-
-// auditEntry is the stored form of an action; see api.AuditEntry.
-type auditEntry struct {
-	Version    int       `json:"version"`
-	At         time.Time `json:"at"`
-	Account    string    `json:"account,omitempty"`
-	Credential string    `json:"credential,omitempty"`
-	From       string    `json:"from,omitempty"`
-	Via        peer.ID   `json:"via"`
-	What       string    `json:"what"`
-	Detail     string    `json:"detail,omitempty"`
 }
 
 type actionKey struct{}
@@ -72,23 +52,27 @@ func ActionOf(ctx context.Context) *Action {
 	return a
 }
 
-// NoOp returns an operation with no effect. Committing it logs the context's action.
-func NoOp() pinset.Op { return pinset.SetValueOp(pinset.ByKey, nil) }
-
-// attribution returns the operations that name the author of a call's pin changes, if there are
-// any.
-func attribution(ctx context.Context, ops []pinset.Op) []pinset.Op {
-	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
-	switch account, a := OwnerOf(ctx).Name, ActionOf(ctx); {
-	case !slices.ContainsFunc(ops, pinset.Op.ChangesPin):
-	case ctx.Value(maintenanceKey{}) != nil:
-		return []pinset.Op{by(ByCluster)}
-	case a != nil:
-		return []pinset.Op{by(account), by(a.Encode())}
-	case account != "":
-		return []pinset.Op{by(account)}
+// AsSideEffect returns a context for a step that prepares or accompanies a request's change. Its
+// commits leave the request's audit entry to that change. The step gets an entry of its own only if
+// it is described.
+func AsSideEffect(ctx context.Context) context.Context {
+	a := ActionOf(ctx)
+	if a == nil {
+		return ctx
 	}
-	return nil
+	return WithAction(ctx, &Action{Source: a.Source})
+}
+
+// AsFrequent returns a context for one of the frequent changes of a request, such as the write of
+// an object. Each such change is logged, see [Action.Frequent].
+func AsFrequent(ctx context.Context) context.Context {
+	a := ActionOf(ctx)
+	if a == nil {
+		return ctx
+	}
+	own := &Action{Source: a.Source, What: a.What, Frequent: true}
+	own.detail.Store(a.detail.Load())
+	return WithAction(ctx, own)
 }
 
 // Describe adds the details of a change to the request's audit entry. Never include secrets.
@@ -99,24 +83,30 @@ func Describe(ctx context.Context, format string, args ...any) {
 	}
 }
 
-// auditKey returns a unique key that sorts by time.
-func auditKey(at time.Time) string {
-	return fmt.Sprintf("%s%016x-%s", AuditPrefix, at.UnixMicro(), rand.Text()[:6])
+// Detail returns the text of the latest call of Describe.
+func (a *Action) Detail() string {
+	if text := a.detail.Load(); text != nil {
+		return *text
+	}
+	return ""
 }
 
-// audit returns the operation that stores the action of ctx. ok is false if there is none, or if an
-// earlier commit has stored it.
-func (c *Consensus) audit(ctx context.Context) (op pinset.Op, a *Action, ok bool) {
-	a = ActionOf(ctx)
-	if a == nil || a.stored.Load() || a.What == "" && a.detail.Load() == nil {
-		return op, nil, false
+type actorKey struct{}
+
+// WithActor returns a context whose changes are the deeds of an account. That stays so when the
+// work goes on with the rights or the quota of another one, such as the owner of a bucket.
+func WithActor(ctx context.Context, account string) context.Context {
+	return context.WithValue(ctx, actorKey{}, account)
+}
+
+// ActorOf returns the account that logs and histories name for the changes of ctx. It is ByCluster
+// for maintenance, and empty for the operator. Without WithActor it is the owner.
+func ActorOf(ctx context.Context) string {
+	if ctx.Value(maintenanceKey{}) != nil {
+		return ByCluster
 	}
-	now := time.Now().UTC()
-	entry := auditEntry{Version: 1, At: now.Truncate(time.Millisecond), Account: OwnerOf(ctx).Name,
-		Credential: a.Credential, From: a.From, Via: cmp.Or(a.Via, c.id), What: a.What}
-	if detail := a.detail.Load(); detail != nil {
-		entry.Detail = *detail
+	if account, ok := ctx.Value(actorKey{}).(string); ok {
+		return account
 	}
-	data, err := json.Marshal(entry)
-	return pinset.SetValueOp(auditKey(now), data), a, err == nil
+	return OwnerOf(ctx).Name
 }

@@ -1,9 +1,11 @@
 package consensus
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -41,12 +43,81 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 	if len(all) != 1 {
 		t.Fatalf("%d entries, want 1", len(all))
 	}
-	var e auditEntry
+	var e AuditRecord
 	if err := json.Unmarshal(all[0].Data, &e); err != nil {
 		t.Fatal(err)
 	}
 	if e.Account != "user ann" || e.Credential != "token 1" || e.From != "10.0.0.7" ||
-		e.What != "POST /deny" || e.Detail != "deny x" || e.Via != c.id || e.At.IsZero() {
+		e.What != "POST /deny" || e.Detail != "deny x" || e.Via != c.id.String() || e.At.IsZero() {
 		t.Errorf("the entry is %+v", e)
 	}
+}
+
+// Each row commits twice for Bob, with the rights of Ann.
+func TestWhereActionsAreLogged(t *testing.T) {
+	c := startCluster(t, 1, nil).peers[0].Consensus
+	value := pinset.SetValueOp("deny/x", nil)
+	same := func(ctx context.Context) context.Context { return ctx }
+	for i, test := range []struct {
+		name    string
+		as      func(context.Context) context.Context
+		pins    bool
+		entries int
+	}{
+		{"a value", same, false, 1},
+		{"a pin", same, true, 1},
+		{"a frequent value", AsFrequent, false, 1},
+		{"a frequent pin", AsFrequent, true, 0},
+		{"a side effect", AsSideEffect, true, 0},
+	} {
+		source := Source{Credential: test.name, From: "10.0.0.7", Via: c.id}
+		ctx := WithAction(WithActor(t.Context(), "user bob"), &Action{Source: source, What: "PUT"})
+		Describe(ctx, "put x")
+		ctx = test.as(WithOwner(ctx, Owner{Name: "user ann"}))
+		first := value
+		if test.pins {
+			first = pinset.PinOp(plainPin(i))
+		}
+		for _, op := range []pinset.Op{first, value} {
+			if done, err := c.CommitAtomic(ctx, op); err != nil || len(done.Errs) != 1 {
+				t.Fatalf("%s: %v, %v", test.name, done.Errs, err)
+			}
+		}
+		if got := entriesOf(t, c, "user bob", source); got != test.entries {
+			t.Errorf("%s: %d entries name Bob, want %d", test.name, got, test.entries)
+		}
+		if !test.pins {
+			continue
+		}
+		err := c.EventsBefore(ctx, time.Time{}, func(e pinset.Event) bool {
+			described := e.Detail == "put x"
+			if e.By != "user bob" || DecodeSource(e.Source) != source || len(e.Shares) > 0 ||
+				described != ActionOf(ctx).Frequent {
+				t.Errorf("%s: the event is %+v", test.name, e)
+			}
+			return false
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// entriesOf counts the stored entries of an account and its credential.
+func entriesOf(t *testing.T, c *Consensus, account string, source Source) (n int) {
+	t.Helper()
+	all, err := c.Values(t.Context(), AuditPrefix)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range all {
+		var r AuditRecord
+		if err := json.Unmarshal(v.Data, &r); err != nil {
+			t.Fatal(err)
+		}
+		if r.Account == account && r.Credential == source.Credential {
+			n++
+		}
+	}
+	return n
 }

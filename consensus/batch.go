@@ -241,12 +241,8 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 	if err != nil {
 		return Commit{}, fmt.Errorf("read the charges of the pins: %w", err)
 	}
-	signed := attribution(ctx, ops)
-	ops = slices.Concat(signed, charged.extra, charged.ops)
-	entry, action, audited := c.audit(ctx)
-	if audited {
-		ops = append(ops, entry)
-	}
+	trail := c.trailOf(ctx, ops)
+	ops = slices.Concat(trail.before, charged.extra, charged.ops, trail.after)
 	body, err := pinset.EncodeCall(atomic, ops...)
 	if err != nil {
 		return Commit{}, err
@@ -262,12 +258,8 @@ func (c *Consensus) enqueue(ctx context.Context, atomic bool, ops []pinset.Op) (
 		return Commit{}, err
 	}
 	done, err := c.await(ctx, outer, call)
-	if last := len(done.Errs) - 1; audited && last >= 0 {
-		action.stored.Store(done.Errs[last] == nil)
-		done.Errs = done.Errs[:last]
-	}
 	if len(done.Errs) > 0 {
-		done.Errs = charged.results(done.Errs[len(signed):])
+		done.Errs = charged.results(trail.settle(done.Errs))
 	}
 	if account := PayerOf(ctx); account.Limited() && err == nil {
 		c.explainQuotaErrors(ctx, account, charged.ops, done)

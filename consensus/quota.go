@@ -125,7 +125,7 @@ func (c *Consensus) protect(ctx context.Context, cids ...api.Cid) error {
 		return nil
 	}
 	// A failed operation found its pin gone, or already settled.
-	if _, err := c.Commit(ctx, ops...); err != nil {
+	if _, err := c.Commit(AsSideEffect(ctx), ops...); err != nil {
 		return fmt.Errorf("protect pins from the quotas of other accounts: %w", err)
 	}
 	return nil

@@ -74,6 +74,7 @@ type application struct {
 	time   time.Time // of the current entry
 	by     string    // account behind the current call
 	source string    // and its request
+	detail string    // and its purpose
 }
 
 func (a *application) apply(l *raft.Log) (Reply, error) {
@@ -108,7 +109,7 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 func (a *application) applyCall(call entryCall) ([]byte, error) {
 	a.undo = a.undo[:0]
 	before := len(a.events)
-	a.by, a.source = call.by(0), call.by(1)
+	a.by, a.source, a.detail = call.by(0), call.by(1), call.by(2)
 	codes := make([]byte, len(call.ops))
 	failed := false
 	for i := range call.ops {
@@ -191,7 +192,7 @@ func (a *application) addEvent(op *Op, stored []byte) error {
 	shares, err := sharesOf(stored, op, a.by)
 	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // a length
 	a.events = append(a.events, Event{At: at, Kind: op.Kind, Cid: op.Pin.Cid, Name: op.Pin.Name,
-		Time: a.time, By: a.by, Source: a.source, Shares: shares})
+		Time: a.time, By: a.by, Source: a.source, Detail: a.detail, Shares: shares})
 	return err
 }
 

@@ -29,8 +29,13 @@ const (
 )
 
 // ByKey is the key of a value that names the account behind a call. It is the call's first
-// operation and has no effect afterwards. A second one with the same key is the source of the call.
+// operation and has no effect afterwards. A second one with the same key is the source of the call,
+// and a third one is its detail.
 const ByKey = "by"
+
+// detailMark ends the detail of a stored event. The detail has the form of a share, so that earlier
+// releases still decode the event; no account is called ByKey.
+const detailMark = 2
 
 func eventKey(p Position) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte{keyEvent}, p.Index),
@@ -50,6 +55,9 @@ func (e Event) encode() []byte {
 			b[len(b)-1] = 1
 		}
 	}
+	if e.Detail != "" {
+		b = append(appendBytes(appendBytes(b, []byte(ByKey)), []byte(e.Detail)), detailMark)
+	}
 	return b
 }
 
@@ -63,7 +71,12 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 		e.Source = string(r.bytes())
 	}
 	for r.err == nil && len(r.buf) > 0 {
-		e.Shares = append(e.Shares, Share{string(r.bytes()), string(r.bytes()), r.uvarint() == 1})
+		account, text, mark := string(r.bytes()), string(r.bytes()), r.uvarint()
+		if mark == detailMark {
+			e.Detail = text
+		} else {
+			e.Shares = append(e.Shares, Share{Account: account, Name: text, Gone: mark == 1})
+		}
 	}
 	if err = r.end(); err == nil && len(key) != 17 {
 		err = fmt.Errorf("%w: key of %d bytes", ErrCorrupt, len(key))

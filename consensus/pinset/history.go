@@ -34,6 +34,8 @@ type Event struct {
 	By   string    // account behind the change; empty: the cluster, or unknown
 	// Source describes the request behind the change, see ByKey; empty: unknown.
 	Source string
+	// Detail describes the change that the pin change is part of, see ByKey; it may be empty.
+	Detail string
 	// Shares lists the accounts whose claims changed. It is empty if only the cluster has a claim.
 	Shares []Share
 }

@@ -13,39 +13,55 @@ import (
 )
 
 // callerContext returns the context in which a request acts for its caller.
-func (g *Guard) callerContext(r *http.Request, who Identity, audited bool) context.Context {
+func (g *Guard) callerContext(r *http.Request, who Identity, row access.Row) context.Context {
 	owner := who.Owner()
 	owner.Apart = owner.Confined && g.registry.tenants()
 	request.SetAccount(r.Context(), cmp.Or(owner.Name, consensus.ByCluster))
-	action := &consensus.Action{Source: consensus.Source{Credential: who.String(),
-		From: r.RemoteAddr, Via: g.registry.peers.ID()}}
-	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
-		action.From = host
-	}
-	if audited {
+	action := &consensus.Action{Source: SourceOf(r, who.String()), Frequent: row.Frequent}
+	action.Via = g.registry.peers.ID()
+	if row.Audited {
 		action.What = describe(r)
 	}
-	ctx := access.WithCaller(r.Context(), who)
-	return consensus.WithAction(consensus.WithOwner(ctx, owner), action)
+	ctx := consensus.WithOwner(access.WithCaller(r.Context(), who), owner)
+	return consensus.WithAction(consensus.WithActor(ctx, owner.Name), action)
+}
+
+// SourceOf returns the origin of a request that this peer has received, for the audit log.
+func SourceOf(r *http.Request, credential string) consensus.Source {
+	host, _, err := net.SplitHostPort(r.RemoteAddr)
+	if err != nil {
+		host = r.RemoteAddr
+	}
+	return consensus.Source{Credential: credential, From: host}
 }
 
 // signingIn returns a request whose next commit is audited as a sign-in.
 func (g *Guard) signingIn(r *http.Request, who Identity) *http.Request {
-	ctx := g.callerContext(r, who, true)
+	ctx := g.callerContext(r, who, access.Row{Audited: true})
 	consensus.Describe(ctx, "sign in")
 	return r.WithContext(ctx)
 }
 
-// describe returns the route or command of a request. It includes only a command's first argument,
-// because the others may be secret.
+// describe returns the route or command of a request.
 func describe(r *http.Request) string {
 	const longest = 500
 	what := r.Method + " " + r.URL.Path
 	if command, ok := strings.CutPrefix(r.URL.Path, access.CommandPath); ok {
-		what = command
-		if !strings.HasPrefix(command, "config/") { // there, arg is the value of the key in the path
-			what = strings.TrimSpace(command + " " + r.URL.Query().Get("arg"))
-		}
+		what = strings.TrimSpace(command + " " + strings.Join(shownArguments(command, r), " "))
 	}
 	return what[:min(len(what), longest)]
+}
+
+// shownArguments returns the arguments of a command that cannot be secret.
+func shownArguments(command string, r *http.Request) []string {
+	query := r.URL.Query()
+	switch {
+	case strings.HasPrefix(command, "config/"): // there, arg is the value of the key in the path
+		return nil
+	case command == "files/cp", command == "files/mv", command == "key/rename":
+		return query["arg"]
+	case command == "add":
+		return query["to-files"]
+	}
+	return []string{query.Get("arg")}
 }

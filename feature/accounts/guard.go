@@ -178,7 +178,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 			g.refuse(dialect, w, r, fault)
 			return
 		}
-		r = withoutCredential(r.WithContext(g.callerContext(r, who, row.Audited)))
+		r = withoutCredential(r.WithContext(g.callerContext(r, who, row)))
 		if row.Adds {
 			r = r.WithContext(consensus.WithAdd(r.Context()))
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
@@ -23,7 +24,8 @@ import (
 // are replicated values. Both kinds are ordered by log position, independent of clocks.
 
 const (
-	// kept is the number of entries to retain. The oldest are deleted once the excess passes slack.
+	// kept is the number of stored entries to retain of frequent actions, and again of all others.
+	// The oldest are deleted once the excess passes slack.
 	kept  = 10_000
 	slack = 500
 )
@@ -31,12 +33,12 @@ const (
 // AuditLog is the audit log. Any goroutine may use it.
 type AuditLog struct {
 	state *consensus.Consensus
-	table records.Table[wire.AuditEntry]
+	table records.Table[consensus.AuditRecord]
 }
 
 // NewAuditLog returns the audit log stored in s.
 func NewAuditLog(s *consensus.Consensus) *AuditLog {
-	return &AuditLog{s, records.NewTable[wire.AuditEntry](s, consensus.AuditPrefix)}
+	return &AuditLog{s, records.NewTable[consensus.AuditRecord](s, consensus.AuditPrefix)}
 }
 
 // idForm is the format of an ID's prefix: a log position.
@@ -55,17 +57,16 @@ func (l *AuditLog) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.Audit
 	}
 	// Cut both sources off at the same log index, or a paging client could miss entries.
 	end := fmt.Sprintf(idForm, l.state.Applied()+1, 0)
-	stored, err := l.stored(ctx)
-	var all []wire.AuditEntry
-	if err == nil && !q.NoPins {
-		all, err = l.pins(ctx, q, after)
-	}
+	all, err := l.stored(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
-	for _, r := range stored {
-		r.Value.ID = fmt.Sprintf(idForm+"-%s", r.Revision, 0, r.ID)
-		all = append(all, r.Value)
+	if !q.NoPins {
+		ofPins, err := l.pins(ctx, q, after)
+		if err != nil {
+			return nil, fmt.Errorf("read the pin changes for the audit log: %w", err)
+		}
+		all = append(all, ofPins...)
 	}
 	all = slices.DeleteFunc(all, func(e wire.AuditEntry) bool {
 		return e.ID <= q.Since || e.ID >= end
@@ -79,14 +80,29 @@ func (l *AuditLog) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.Audit
 
 // stored returns the entries that are replicated values. An unreadable one keeps its place in the
 // log, so that readers see the gap.
-func (l *AuditLog) stored(ctx context.Context) ([]records.Record[wire.AuditEntry], error) {
-	var gaps []records.Record[wire.AuditEntry]
-	all, err := l.table.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
-		gaps = append(gaps, records.Record[wire.AuditEntry]{ID: u.ID, Revision: u.Revision,
-			Value: wire.AuditEntry{What: "unreadable entry: " + u.Err.Error()}})
+func (l *AuditLog) stored(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+	var entries []wire.AuditEntry
+	add := func(id string, revision uint64, r consensus.AuditRecord) {
+		if q.NoPins && isFrequent(id) {
+			return
+		}
+		entries = append(entries, wire.AuditEntry{ID: fmt.Sprintf(idForm+"-%s", revision, 0, id),
+			At: r.At, Account: r.Account, Credential: r.Credential, From: r.From, Via: r.Via,
+			What: r.What, Detail: r.Detail})
+	}
+	readable, err := l.table.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+		add(u.ID, u.Revision, consensus.AuditRecord{What: "unreadable entry: " + u.Err.Error()})
 	})
-	return append(all, gaps...), err
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range readable {
+		add(r.ID, r.Revision, r.Value)
+	}
+	return entries, nil
 }
+
+func isFrequent(key string) bool { return strings.HasSuffix(key, consensus.FrequentSuffix) }
 
 // pins returns enough pin changes to satisfy a query. It omits the cluster's own changes.
 func (l *AuditLog) pins(ctx context.Context, q wire.AuditQuery,
@@ -116,13 +132,24 @@ func (l *AuditLog) pins(ctx context.Context, q wire.AuditQuery,
 
 func entryOf(e pinset.Event) wire.AuditEntry {
 	what := "pin "
-	own, _ := consensus.Owner{Name: e.By, Confined: true, Apart: true}.Event(e)
-	if own.Kind == pinset.OpUnpin { // even if others keep the pin
+	if unpins(e) {
 		what = "unpin "
 	}
 	s := consensus.DecodeSource(e.Source)
 	return wire.AuditEntry{ID: fmt.Sprintf(idForm, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
-		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String()}
+		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String(),
+		Detail: e.Detail}
+}
+
+// unpins reports whether an event ends the claims of an account, even if others keep the pin. It
+// does not count a hand-over to a third account.
+func unpins(e pinset.Event) bool {
+	var gone, received bool
+	for _, s := range e.Shares {
+		gone = gone || s.Gone
+		received = received || !s.Gone && s.Account != e.By // the actor always has its share
+	}
+	return e.Kind == pinset.OpUnpin || gone && !received
 }
 
 // Trimming returns the duty that deletes old entries.
@@ -133,13 +160,35 @@ func (l *AuditLog) Trimming() duty.Duty {
 // trim decodes no entry, so unreadable ones age out like the others.
 func (l *AuditLog) trim(ctx context.Context) (more bool, err error) {
 	all, err := l.state.Values(consensus.WithStale(ctx), l.table.Prefix)
-	if err != nil || len(all) <= kept+slack {
+	if err != nil {
 		return false, err
 	}
-	var ops []pinset.Op
-	for _, v := range all[:len(all)-kept] {
-		ops = append(ops, pinset.DelValueOp(v.Key).IfRevision(v.Revision))
+	for ops := range slices.Chunk(expired(all), slack) {
+		if _, err := l.state.Commit(ctx, ops...); err != nil {
+			return false, err
+		}
 	}
-	_, err = l.table.State.Commit(ctx, ops...)
-	return false, err
+	return false, nil
+}
+
+// expired returns the operations that delete the oldest of the stored entries, which are in the
+// order of their keys.
+func expired(all []pinset.Value) (ops []pinset.Op) {
+	var frequent, others []pinset.Value
+	for _, v := range all {
+		if isFrequent(v.Key) {
+			frequent = append(frequent, v)
+		} else {
+			others = append(others, v)
+		}
+	}
+	for _, entries := range [][]pinset.Value{frequent, others} {
+		if len(entries) <= kept+slack {
+			continue
+		}
+		for _, v := range entries[:len(entries)-kept] {
+			ops = append(ops, pinset.DelValueOp(v.Key).IfRevision(v.Revision))
+		}
+	}
+	return ops
 }

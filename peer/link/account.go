@@ -36,8 +36,7 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		req.Header.Del(actionHeader)
 	}
 	if action != nil {
-		req.Header.Set(actionHeader,
-			url.Values{"source": {action.Encode()}, "what": {action.What}}.Encode())
+		req.Header.Set(actionHeader, encodeAction(req.Context(), action))
 	}
 	if adds {
 		req.Header.Set(addingHeader, "yes")
@@ -68,8 +67,7 @@ func FromMembers(next http.Handler) http.Handler {
 			request.SetAccount(r.Context(), o.Name)
 		}
 		if sent, err := url.ParseQuery(r.Header.Get(actionHeader)); err == nil && len(sent) > 0 {
-			r = r.WithContext(consensus.WithAction(r.Context(), &consensus.Action{
-				Source: consensus.DecodeSource(sent.Get("source")), What: sent.Get("what")}))
+			r = r.WithContext(withAction(r.Context(), sent))
 		}
 		if r.Header.Get(addingHeader) != "" {
 			r = r.WithContext(consensus.WithAdd(r.Context()))

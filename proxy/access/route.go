@@ -25,6 +25,8 @@ type Row struct {
 	// Audited requests get an entry of their own in the audit log when they commit. Changes of pins
 	// are logged in any case.
 	Audited bool
+	// Frequent marks audited requests that come in large numbers, see consensus.Action.
+	Frequent bool
 	// Local requests need none of the cluster's state, so a peer answers them before it has joined.
 	Local bool
 

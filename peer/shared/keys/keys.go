@@ -77,8 +77,8 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 		if place != selfPlace { // the cluster's self belongs to its first publisher
 			ops = append(ops, k.own(ctx, r.Value.Name))
 		}
-		err = k.commit(consensus.WithAction(ctx, nil), ops...) // not part of the audited action
-		if !errors.Is(err, consensus.ErrConflict) {            // on a conflict another peer created it
+		err = k.commit(consensus.AsSideEffect(ctx), ops...)
+		if !errors.Is(err, consensus.ErrConflict) { // on a conflict another peer created it
 			return r.Value.Private, err
 		}
 	}

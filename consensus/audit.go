@@ -1,0 +1,122 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// This file turns actions into the operations that log them.
+
+const (
+	// AuditPrefix is the key prefix of audit log entries. The entry's time follows it.
+	AuditPrefix = space.Audit + "/"
+	// FrequentSuffix ends the keys of the entries of frequent actions.
+	FrequentSuffix = "-frequent"
+
+	// maxAuditText bounds the bytes of each text that a client chooses.
+	maxAuditText = 1200
+)
+
+// AuditRecord is the stored form of an action. Earlier releases read and write it too.
+type AuditRecord struct {
+	Version    int       `json:"version"`
+	At         time.Time `json:"at"`
+	Account    string    `json:"account,omitempty"`
+	Credential string    `json:"credential,omitempty"`
+	From       string    `json:"from,omitempty"`
+	Via        string    `json:"via"`
+	What       string    `json:"what"`
+	Detail     string    `json:"detail,omitempty"`
+}
+
+// NoOp returns an operation with no effect. Committing it logs the context's action.
+func NoOp() pinset.Op { return pinset.SetValueOp(pinset.ByKey, nil) }
+
+// AuditOps returns the operation that stores the audit entry of ctx, or none if no entry is due.
+// Commits add it themselves; it is for callers that commit the changes of several requests at once.
+func (c *Consensus) AuditOps(ctx context.Context) []pinset.Op {
+	a := ActionOf(ctx)
+	if a == nil || a.logged.Load() || a.What == "" && a.Detail() == "" {
+		return nil
+	}
+	now, source := time.Now().UTC(), c.sourceOf(a)
+	data, err := json.Marshal(AuditRecord{Version: 1, At: now.Truncate(time.Millisecond),
+		Account: ActorOf(ctx), Credential: source.Credential, From: source.From,
+		Via: source.Via.String(), What: shorten(a.What), Detail: shorten(a.Detail())})
+	if err != nil {
+		return []pinset.Op{pinset.FailedOp(fmt.Errorf("encode the audit entry: %w", err))}
+	}
+	key := fmt.Sprintf("%s%016x-%s", AuditPrefix, now.UnixMicro(), rand.Text()[:6])
+	if a.Frequent {
+		key += FrequentSuffix
+	}
+	return []pinset.Op{pinset.SetValueOp(key, data)}
+}
+
+func (c *Consensus) sourceOf(a *Action) Source {
+	source := a.Source
+	source.Via = cmp.Or(source.Via, c.id)
+	return source
+}
+
+func shorten(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxAuditText)], "")
+}
+
+// auditTrail has the operations that surround those of a call, to log it.
+type auditTrail struct {
+	before []pinset.Op // name the author of the call's pin events
+	after  []pinset.Op // store the audit entry
+	logs   *Action     // is logged if the call succeeds; may be nil
+}
+
+// trailOf returns the operations that log a call.
+func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
+	var t auditTrail
+	a := ActionOf(ctx)
+	if slices.ContainsFunc(ops, pinset.Op.ChangesPin) {
+		t.before = c.attribution(ctx)
+		if a != nil && a.Frequent {
+			t.logs = a
+			return t
+		}
+	}
+	t.after = c.AuditOps(ctx)
+	if len(t.after) > 0 {
+		t.logs = a
+	}
+	return t
+}
+
+// attribution returns the operations that name the author of pin events, see pinset.ByKey.
+func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
+	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
+	account, a := ActorOf(ctx), ActionOf(ctx)
+	switch {
+	case a == nil && account == "":
+		return nil
+	case a == nil, account == ByCluster:
+		return []pinset.Op{by(account)}
+	case a.Frequent && a.Detail() != "":
+		return []pinset.Op{by(account), by(c.sourceOf(a).Encode()), by(shorten(a.Detail()))}
+	}
+	return []pinset.Op{by(account), by(c.sourceOf(a).Encode())}
+}
+
+// settle notes whether the call has logged its action, and returns the results of the call's own
+// operations.
+func (t auditTrail) settle(results []error) []error {
+	if t.logs != nil && results[len(results)-1] == nil {
+		t.logs.logged.Store(true)
+	}
+	return results[len(t.before) : len(results)-len(t.after)]
+}

@@ -1,0 +1,49 @@
+package events_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/peertest"
+)
+
+// The bytes are those that earlier releases read and write.
+func TestStoredAuditEntry(t *testing.T) {
+	const form = `{"version":1,"at":"%s","account":"user ann","credential":"token 5f0c",` +
+		`"from":"10.0.0.7","via":"%s","what":"POST /deny","detail":"deny x"}`
+	p := peertest.Start(t, nil)
+	state, ctx := p.Replicated(), consensus.AsOperator(t.Context())
+	want := wire.AuditEntry{At: time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC), Account: "user ann",
+		Credential: "token 5f0c", From: "10.0.0.7", Via: p.ID().String(), What: "POST /deny",
+		Detail: "deny x"}
+
+	old := fmt.Appendf(nil, form, "2026-01-02T03:04:05.006Z", want.Via)
+	request := consensus.WithAction(consensus.WithActor(ctx, want.Account), &consensus.Action{
+		Source: consensus.Source{Credential: want.Credential, From: want.From}, What: want.What})
+	consensus.Describe(request, "deny x")
+	if _, err := state.Commit(request,
+		pinset.SetValueOp("audit/0000000000000001-A", old)); err != nil {
+		t.Fatal(err)
+	}
+
+	entries, err := p.Audit().Entries(ctx, wire.AuditQuery{Limit: 10})
+	if err != nil || len(entries) != 2 {
+		t.Fatalf("the log has %+v, %v; want the old entry and a new one", entries, err)
+	}
+	want.ID = entries[0].ID
+	if entries[0] != want {
+		t.Errorf("the old entry is read as %+v, want %+v", entries[0], want)
+	}
+	values, err := state.Values(ctx, consensus.AuditPrefix)
+	if err != nil {
+		t.Fatal(err)
+	}
+	written := fmt.Sprintf(form, entries[1].At.Format(time.RFC3339Nano), want.Via)
+	if got := string(values[1].Data); got != written {
+		t.Errorf("the new entry is stored as\n%s, want\n%s", got, written)
+	}
+}
