@@ -28,12 +28,19 @@ const (
 	touchEvery = 10 * time.Second
 )
 
+// outage is an entry in the log's file.
+type outage struct {
+	Peer string    `json:"peer"` // empty: the cluster had no leader
+	From time.Time `json:"from"`
+	To   time.Time `json:"to,omitzero"` // zero: ongoing
+}
+
 // OutageLog is a log of outages. Its methods may be called from any goroutine.
 type OutageLog struct {
 	path string
 
 	mu      sync.Mutex
-	all     []wire.Outage        // oldest first
+	all     []outage             // oldest first
 	since   map[string]time.Time // start of each absence that is not an outage yet
 	touched time.Time
 	stale   bool // there are unsaved changes
@@ -65,7 +72,7 @@ func OpenOutageLog(path, self string, now time.Time) (*OutageLog, error) {
 		}
 	}
 	if now.Sub(last) >= OutageGrace {
-		l.add(wire.Outage{Peer: self, From: last, To: now})
+		l.add(outage{Peer: self, From: last, To: now})
 	}
 	l.stale = true
 	return l, nil
@@ -96,7 +103,7 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 			l.since[who] = now
 		} else if now.Sub(since) >= OutageGrace {
 			delete(l.since, who)
-			l.add(wire.Outage{Peer: who, From: since})
+			l.add(outage{Peer: who, From: since})
 			changed = true
 		}
 	}
@@ -113,12 +120,12 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 
 // lasts reports whether who has an ongoing outage.
 func (l *OutageLog) lasts(who string) bool {
-	return slices.ContainsFunc(l.all, func(o wire.Outage) bool {
+	return slices.ContainsFunc(l.all, func(o outage) bool {
 		return o.Peer == who && o.To.IsZero()
 	})
 }
 
-func (l *OutageLog) add(o wire.Outage) {
+func (l *OutageLog) add(o outage) {
 	l.all = append(l.all, o)
 	l.all = l.all[max(0, len(l.all)-maxOutages):]
 }
@@ -137,5 +144,9 @@ func (l *OutageLog) save() error {
 func (l *OutageLog) All() []wire.Outage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.Clone(l.all)
+	var all []wire.Outage
+	for _, o := range l.all {
+		all = append(all, wire.Outage{Peer: o.Peer, From: o.From, To: o.To})
+	}
+	return all
 }

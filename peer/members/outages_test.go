@@ -87,3 +87,26 @@ func TestUnwritable(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The file has the form that earlier releases wrote.
+func TestStoredOutages(t *testing.T) {
+	const ended = `{"peer":"b","from":"2026-03-01T10:00:00Z","to":"2026-03-01T10:01:00Z"}`
+	path := filepath.Join(t.TempDir(), "outages.json")
+	if err := os.WriteFile(path, []byte("["+ended+"]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start := time.Date(2026, 3, 1, 11, 0, 0, 0, time.UTC)
+	if err := os.Chtimes(path, start, start); err != nil {
+		t.Fatal(err)
+	}
+	l := open(t, path, start)
+	for _, now := range []time.Time{start, start.Add(OutageGrace)} {
+		if err := l.Note(now, []string{""}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := "[" + ended + `,{"peer":"","from":"2026-03-01T11:00:00Z"}]`
+	if got, err := os.ReadFile(path); err != nil || string(got) != want {
+		t.Errorf("the file has %s, %v, want %s", got, err, want)
+	}
+}
