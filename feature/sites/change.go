@@ -33,7 +33,7 @@ func (s *Sites) Change(ctx context.Context, address string,
 	if err := s.admit(ctx, c.of, r); err != nil {
 		return wire.Name{}, err
 	}
-	v, err := r.version(c.of.Name) // refuses before content is fetched
+	v, err := r.version(c.of.Site) // refuses before content is fetched
 	if err != nil {
 		return wire.Name{}, err
 	}
@@ -41,8 +41,8 @@ func (s *Sites) Change(ctx context.Context, address string,
 		c.gained = []api.Cid{content}
 	}
 	c.request = r.NameRequest
-	var warnings []wire.Warning
-	c.edit = func(ctx context.Context, n *wire.Name) (err error) {
+	var warnings []keys.SiteWarning
+	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
 		if n.Plain && (r.Cid != "" || r.configures()) {
 			if err := s.adopt(ctx, n, r.Label); err != nil {
 				return err
@@ -67,7 +67,7 @@ func (s *Sites) Change(ctx context.Context, address string,
 	if v.Preview {
 		after.Warnings = warnings
 	}
-	return s.withURLs(after), err
+	return s.publicName(after), err
 }
 
 // Remove deletes a name with its versions and addresses. Its key stays, so that no other account
@@ -77,7 +77,7 @@ func (s *Sites) Remove(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	c.edit = func(_ context.Context, n *wire.Name) error {
+	c.edit = func(_ context.Context, n *keys.Site) error {
 		n.Versions = nil
 		return nil
 	}
@@ -99,7 +99,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	}
 	v := versionAt(to)
 	v.At, v.By = s.now(), consensus.OwnerOf(ctx).Name
-	c.edit = func(ctx context.Context, n *wire.Name) error {
+	c.edit = func(ctx context.Context, n *keys.Site) error {
 		if to.String() != target(*n) {
 			if addVersion(n, v); !n.Plain {
 				n.Warnings = s.inspect(ctx, v)
@@ -165,11 +165,11 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 
 // adopt gives a plain name a readable address, and lets it pin its versions. It forgets earlier
 // versions whose content is gone.
-func (s *Sites) adopt(ctx context.Context, n *wire.Name, wanted string) error {
+func (s *Sites) adopt(ctx context.Context, n *keys.Site, wanted string) error {
 	if n.Plain, n.Label = false, cmp.Or(wanted, n.Label); n.Label == n.IPNS {
 		n.Label = parse.Label(fmt.Sprintf("%.50s %s", parse.Label(n.Title), n.IPNS[len(n.IPNS)-6:]))
 	}
-	var kept []wire.Version
+	var kept []keys.SiteVersion
 	for _, v := range n.Versions {
 		pinned, err := s.pinned(ctx, v)
 		if err != nil {

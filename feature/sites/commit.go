@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/ipns"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // change is one change of a name.
@@ -29,14 +30,14 @@ type change struct {
 	gained  []api.Cid   // content to fetch first
 	record  []pinset.Op // operations that store the caller's own IPNS record
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
-	edit func(context.Context, *wire.Name) error
+	edit func(context.Context, *keys.Site) error
 }
 
 // step is one attempt to commit a change.
 type step struct {
 	change
 	before name
-	after  wire.Name
+	after  keys.Site
 	ops    []pinset.Op
 	signed []byte // the IPNS record that the step has made
 }
@@ -44,10 +45,10 @@ type step struct {
 func (st *step) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
 
 // commit makes a change in one log entry, and returns the name afterwards.
-func (s *Sites) commit(ctx context.Context, c change) (wire.Name, error) {
+func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 	owner, err := s.ownerAfter(ctx, c)
 	if err != nil {
-		return wire.Name{}, err
+		return keys.Site{}, err
 	}
 	var st step
 	var tried bool
@@ -71,7 +72,7 @@ func (s *Sites) commit(ctx context.Context, c change) (wire.Name, error) {
 	claimant := consensus.ForName + c.of.key.Name.String()
 	await, err := s.o.Pins.CommitUses(consensus.WithPayer(ctx, owner), claimant, c.gained, decide)
 	if err != nil {
-		return wire.Name{}, err
+		return keys.Site{}, err
 	}
 	if st.signed != nil {
 		s.o.IPNS.Announce(c.of.key.Private, st.signed)
@@ -114,7 +115,7 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (st step, e
 	case consensus.OwnerOf(ctx).Publishes != "" && st.before.Gone != nil:
 		return st, forbidden("%s was taken down; its owner can bring it back", c.of.Label)
 	}
-	st.after = clone(st.before.Name)
+	st.after = clone(st.before.Site)
 	st.after.Account = owner
 	if err := c.edit(ctx, &st.after); err != nil {
 		return st, err
@@ -161,7 +162,6 @@ func (s *Sites) store(_ context.Context, st *step) error {
 	}
 	for {
 		next.Value = st.after
-		next.Value.IPNS, next.Value.Account = "", "" // they are those of the key
 		op, last := s.published.Set(next), len(st.after.Versions)-1
 		if len(op.Value.Data) <= pinset.MaxValueBytes || last == 0 ||
 			st.after.Versions[last] == st.after.Current() {
@@ -176,7 +176,7 @@ func (s *Sites) store(_ context.Context, st *step) error {
 func (s *Sites) updateRecord(ctx context.Context, st *step) error {
 	is := target(st.after)
 	switch {
-	case st.record != nil, is == target(st.before.Name):
+	case st.record != nil, is == target(st.before.Site):
 		st.add(st.record...)
 		return nil
 	case st.of.key.Private == nil && is == emptyFolder:
@@ -195,7 +195,7 @@ func (s *Sites) updateRecord(ctx context.Context, st *step) error {
 }
 
 // unchanged reports whether the step leaves the name as it is.
-func (st *step) unchanged() bool { return reflect.DeepEqual(st.before.Name, st.after) }
+func (st *step) unchanged() bool { return reflect.DeepEqual(st.before.Site, st.after) }
 
 // uses returns the changes of the claims on the versions.
 func (st *step) uses() (uses []records.Use) {
@@ -217,7 +217,7 @@ func (st *step) uses() (uses []records.Use) {
 }
 
 // contentOf returns the content that a name pins.
-func contentOf(n wire.Name) map[api.Cid]bool {
+func contentOf(n keys.Site) map[api.Cid]bool {
 	all := make(map[api.Cid]bool)
 	for _, v := range n.Versions {
 		if c, err := api.DecodeCid(v.Cid); err == nil && !n.Plain {
@@ -268,7 +268,7 @@ func (s *Sites) checkFree(ctx context.Context, st *step, address string) error {
 }
 
 // addressesOf returns the labels and host names that lead to a name.
-func addressesOf(n wire.Name) []string {
+func addressesOf(n keys.Site) []string {
 	if n.Plain || len(n.Versions) == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/shared/denylist"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // deny keeps the cluster's denylist in sync with the denied versions. The rule of a version that is
@@ -21,7 +22,7 @@ func (s *Sites) deny(ctx context.Context, st *step) (err error) {
 	for i, v := range st.after.Versions {
 		denied := denies(st.after, v)
 		repeated := slices.IndexFunc(st.after.Versions, sameContent(v)) < i
-		if repeated || denied == denies(st.before.Name, v) {
+		if repeated || denied == denies(st.before.Site, v) {
 			continue
 		}
 		var more []pinset.Op
@@ -44,7 +45,7 @@ func (s *Sites) deny(ctx context.Context, st *step) (err error) {
 }
 
 // allow removes the rule for a version of a name, unless another name denies the same content.
-func (s *Sites) allow(ctx context.Context, id string, v wire.Version) ([]pinset.Op, error) {
+func (s *Sites) allow(ctx context.Context, id string, v keys.SiteVersion) ([]pinset.Op, error) {
 	all, err := s.published.All(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("check whether another name denies %s: %w", v.Target(), err)
@@ -58,13 +59,13 @@ func (s *Sites) allow(ctx context.Context, id string, v wire.Version) ([]pinset.
 }
 
 // sameContent selects the versions with the content of v.
-func sameContent(v wire.Version) func(wire.Version) bool {
+func sameContent(v keys.SiteVersion) func(keys.SiteVersion) bool {
 	key := denylist.Key(v.Target())
-	return func(other wire.Version) bool { return denylist.Key(other.Target()) == key }
+	return func(other keys.SiteVersion) bool { return denylist.Key(other.Target()) == key }
 }
 
 // denies reports whether a name has taken down the content of v.
-func denies(n wire.Name, v wire.Version) bool {
+func denies(n keys.Site, v keys.SiteVersion) bool {
 	return slices.ContainsFunc(n.Versions,
-		func(o wire.Version) bool { return o.Denied && sameContent(v)(o) })
+		func(o keys.SiteVersion) bool { return o.Denied && sameContent(v)(o) })
 }

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // batch bounds the values that one run of a duty deletes.
@@ -39,14 +39,14 @@ func (s *Sites) tidy(ctx context.Context) (more bool, err error) {
 	var ops []pinset.Op
 	var failed error
 	for _, n := range all {
-		left := n.Name
+		left := n.Site
 		switch trim(&left, s.now()); {
 		case !n.exists() && n.stored.Revision != 0:
 			ops = append(ops, s.published.Delete(n.stored))
 		case len(left.Versions) < len(n.Versions),
 			n.stored.Revision != 0 && n.Current() != n.stored.Value.Current():
 			_, err := s.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account,
-				edit: func(context.Context, *wire.Name) error { return nil }})
+				edit: func(context.Context, *keys.Site) error { return nil }})
 			failed = errors.Join(failed, err)
 		}
 	}
@@ -69,7 +69,7 @@ type purge struct {
 
 func (s *Sites) purgeOf(st *step) purge {
 	out := purge{Paths: []string{"/ipns/" + st.after.IPNS, "/ipns/" + st.of.key.Name.Peer().String()}}
-	for _, address := range unique(append(addressesOf(st.before.Name), addressesOf(st.after)...)) {
+	for _, address := range unique(append(addressesOf(st.before.Site), addressesOf(st.after)...)) {
 		out.Paths = append(out.Paths, "/ipns/"+address)
 		if strings.Contains(address, ".") {
 			out.Hosts = append(out.Hosts, address, domains.WWWCounterpart(address))

@@ -8,6 +8,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 func notFound(address string) error {
@@ -32,7 +33,7 @@ func taken(address string) error { return conflict("%s is taken; choose another 
 const operator = "the cluster's operator"
 
 // changed returns the error for a publisher that lost to a concurrent change.
-func changed(n wire.Name) error {
+func changed(n keys.Site) error {
 	now := n.Current()
 	if now.At.IsZero() {
 		return conflict("%s now leads to %s; look at it, then try again", n.Label,

@@ -11,8 +11,8 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/gateway/website"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 )
 
 // pinned reports whether some account has pinned a version, or it points to another name.
-func (s *Sites) pinned(ctx context.Context, v wire.Version) (bool, error) {
+func (s *Sites) pinned(ctx context.Context, v keys.SiteVersion) (bool, error) {
 	c, err := api.DecodeCid(v.Cid)
 	if err != nil {
 		return true, nil
@@ -32,7 +32,7 @@ func (s *Sites) pinned(ctx context.Context, v wire.Version) (bool, error) {
 }
 
 // checkAvailable refuses a version that is neither pinned nor still stored.
-func (s *Sites) checkAvailable(ctx context.Context, v wire.Version) error {
+func (s *Sites) checkAvailable(ctx context.Context, v keys.SiteVersion) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
 	pinned, err := s.pinned(ctx, v)
@@ -43,7 +43,7 @@ func (s *Sites) checkAvailable(ctx context.Context, v wire.Version) error {
 }
 
 // root returns the first block of a version, or nil.
-func (s *Sites) root(ctx context.Context, v wire.Version) ipld.Node {
+func (s *Sites) root(ctx context.Context, v keys.SiteVersion) ipld.Node {
 	if c, err := cid.Decode(v.Cid); err == nil {
 		if node, err := s.o.DAG.Get(ctx, c); err == nil {
 			return node
@@ -53,7 +53,7 @@ func (s *Sites) root(ctx context.Context, v wire.Version) ipld.Node {
 }
 
 // inspect returns the mistakes in the rule files of a website. Other content has none.
-func (s *Sites) inspect(ctx context.Context, v wire.Version) (warnings []wire.Warning) {
+func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) (warnings []keys.SiteWarning) {
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
 	folder, err := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, v))
@@ -75,7 +75,7 @@ func (s *Sites) inspect(ctx context.Context, v wire.Version) (warnings []wire.Wa
 			mistakes = []website.Mistake{{Reason: "cannot be read: " + err.Error()}}
 		}
 		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
-			warnings = append(warnings, wire.Warning{File: file, Line: m.Line,
+			warnings = append(warnings, keys.SiteWarning{File: file, Line: m.Line,
 				Text: fmt.Sprintf("%.200s", m.Reason)})
 		}
 	}

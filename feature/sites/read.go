@@ -22,12 +22,12 @@ const emptyFolder = "/ipfs/bafyaabakaieac"
 
 // name is a name as this peer has applied it.
 type name struct {
-	// Name has no versions if nothing is published with the key.
-	wire.Name
+	// Site has no versions if nothing is published with the key.
+	keys.Site
 	// key.Private is nil if the key was removed.
 	key keys.Key
 	// stored lacks versions published by members of an earlier release, which write only IPNS records.
-	stored records.Record[wire.Name]
+	stored records.Record[keys.Site]
 }
 
 func (n name) exists() bool { return len(n.Versions) > 0 }
@@ -49,7 +49,7 @@ func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
 	all, err := s.all(ctx)
 	for _, n := range all {
 		if n.exists() && n.may(ctx, consensus.See) {
-			list = append(list, s.withURLs(n.Name))
+			list = append(list, s.publicName(n.Site))
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Name) int { return strings.Compare(a.Label, b.Label) })
@@ -91,7 +91,7 @@ func (s *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
 	if err != nil {
 		return wire.Name{}, err
 	}
-	return s.withURLs(n.Name), nil
+	return s.publicName(n.Site), nil
 }
 
 // Domains checks the custom domains of a name, which takes a few seconds at most.
@@ -154,15 +154,15 @@ func (s *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
 	if n.stored, err = s.published.Get(ctx, key.Name.String()); err != nil {
 		return n, err
 	}
-	n.Name = clone(n.stored.Value)
+	n.Site = clone(n.stored.Value)
 	n.IPNS, n.Plain = n.stored.ID, n.Plain || n.stored.Revision == 0
 	owner, err := s.o.Keys.Owner(ctx, key.Name)
 	if err != nil {
 		return n, err
 	}
 	n.Account = owner.Value
-	if revision > n.stored.Revision && n.Gone == nil && leads.String() != target(n.Name) {
-		addVersion(&n.Name, versionAt(leads))
+	if revision > n.stored.Revision && n.Gone == nil && leads.String() != target(n.Site) {
+		addVersion(&n.Site, versionAt(leads))
 	}
 	if !n.Plain {
 		return n, nil
@@ -179,7 +179,7 @@ func (s *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
 }
 
 // versionAt returns the version for the target of an IPNS record.
-func versionAt(to path.Path) (v wire.Version) {
+func versionAt(to path.Path) (v keys.SiteVersion) {
 	if !to.Mutable() {
 		v.Cid = to.Segments()[1]
 	}
@@ -190,25 +190,14 @@ func versionAt(to path.Path) (v wire.Version) {
 }
 
 // target returns the required target of a name's IPNS record.
-func target(n wire.Name) string {
+func target(n keys.Site) string {
 	if n.Gone != nil {
 		return emptyFolder
 	}
 	return cmp.Or(n.Current().Target(), emptyFolder)
 }
 
-func clone(n wire.Name) wire.Name {
+func clone(n keys.Site) keys.Site {
 	n.Versions, n.Former = slices.Clone(n.Versions), slices.Clone(n.Former)
-	return n
-}
-
-// withURLs adds the URLs, which depend on this peer's settings.
-func (s *Sites) withURLs(n wire.Name) wire.Name {
-	if n.Gateway = s.o.Domains.Gateway(); !n.Plain {
-		n.URL = s.o.Domains.URL(s.o.Domains.HostOf(n.Label))
-	}
-	for i, v := range n.Versions {
-		n.Versions[i].URL = s.o.Domains.URL(s.o.Domains.HostOf(v.Label))
-	}
 	return n
 }

@@ -15,6 +15,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // These limits keep a name within one replicated value.
@@ -81,8 +82,8 @@ func (r request) configures() bool {
 }
 
 // version returns the version that the request adds to a name, or the zero Version.
-func (r request) version(n wire.Name) (wire.Version, error) {
-	v, now := wire.Version{Cid: r.Cid, File: r.File, Preview: r.Preview}, n.Current()
+func (r request) version(n keys.Site) (keys.SiteVersion, error) {
+	v, now := keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview}, n.Current()
 	if r.Over != "" && !sameCID(r.Over, cmp.Or(now.Cid, now.Path, wire.OverNothing)) {
 		return v, changed(n)
 	}
@@ -92,7 +93,7 @@ func (r request) version(n wire.Name) (wire.Version, error) {
 	for _, old := range n.Versions {
 		if sameCID(r.Return, old.Cid) || r.Return == old.Path ||
 			r.Return == wire.ReturnPrevious && !old.Preview && !old.Undone && old != now {
-			return wire.Version{Cid: old.Cid, Path: old.Path, File: old.File}, nil
+			return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File}, nil
 		}
 	}
 	if r.Return == wire.ReturnPrevious {
@@ -112,7 +113,7 @@ func contentKey(text string) string {
 func sameCID(a, b string) bool { return contentKey(a) == contentKey(b) }
 
 // apply applies the request's changes to a name. v is the result of version.
-func (r request) apply(n *wire.Name, v wire.Version) {
+func (r request) apply(n *keys.Site, v keys.SiteVersion) {
 	if i := slices.Index(n.Versions, n.Current()); i >= 0 && r.Return == wire.ReturnPrevious {
 		n.Versions[i].Undone = true
 	}
@@ -140,7 +141,7 @@ func (r request) apply(n *wire.Name, v wire.Version) {
 	if r.Gone == nil {
 		return
 	}
-	if n.Gone = cmp.Or(n.Gone, &wire.Takedown{At: r.at, By: r.by}); !*r.Gone {
+	if n.Gone = cmp.Or(n.Gone, &keys.SiteTakedown{At: r.at, By: r.by}); !*r.Gone {
 		n.Gone = nil
 	}
 	for i, v := range n.Versions {
@@ -149,7 +150,7 @@ func (r request) apply(n *wire.Name, v wire.Version) {
 }
 
 // addVersion puts a version first. It replaces a kept one with the same content.
-func addVersion(n *wire.Name, v wire.Version) {
+func addVersion(n *keys.Site, v keys.SiteVersion) {
 	now := n.Current()
 	if !v.Preview {
 		n.Gone = nil
@@ -158,7 +159,7 @@ func addVersion(n *wire.Name, v wire.Version) {
 		}
 		n.Warnings = nil
 	}
-	n.Versions = slices.DeleteFunc(n.Versions, func(old wire.Version) bool {
+	n.Versions = slices.DeleteFunc(n.Versions, func(old keys.SiteVersion) bool {
 		same := old.Target() == v.Target() && (old.Preview || !v.Preview)
 		if same && v.Preview {
 			v.Label = old.Label
@@ -173,12 +174,12 @@ func addVersion(n *wire.Name, v wire.Version) {
 
 // trim removes the versions that a name no longer keeps. A version ages from the time when it was
 // replaced. The current one always stays, and previews displace only each other.
-func trim(n *wire.Name, now time.Time) {
+func trim(n *keys.Site, now time.Time) {
 	versions, previews, replaced := cmp.Or(n.Keep, keepDefault), maxPreviews, now
 	old := func(since time.Time) bool {
 		return n.KeepFor > 0 && !since.IsZero() && now.Sub(since) > n.KeepFor
 	}
-	var kept []wire.Version
+	var kept []keys.SiteVersion
 	for _, v := range n.Versions {
 		switch {
 		case v.Preview && previews > 0 && !old(v.At):

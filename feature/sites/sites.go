@@ -5,7 +5,6 @@ import (
 
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -34,15 +33,15 @@ type parts struct {
 // IPNS name.
 type Sites struct {
 	o         parts
-	published records.Table[wire.Name]
+	published records.Table[keys.Site]
 	addresses records.Table[ipns.Address]
-	history   records.Table[wire.NameChange]
+	history   records.Table[historyEntry]
 	purges    records.Table[purge]
 }
 
 func newSites(o parts) *Sites {
-	return &Sites{o: o, published: keys.Published(o.State), addresses: ipns.Addresses(o.State),
-		history: records.NewTable[wire.NameChange](o.State, space.NameLog+"/"),
+	return &Sites{o: o, published: keys.Sites(o.State), addresses: ipns.Addresses(o.State),
+		history: records.NewTable[historyEntry](o.State, space.NameLog+"/"),
 		purges:  records.NewTable[purge](o.State, space.Purge+"/")}
 }
 

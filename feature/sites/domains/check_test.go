@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/shared/keys"
 	"github.com/underlay/underlay/test/dnstest"
 )
 
@@ -28,11 +29,11 @@ func (authority) Has(context.Context, string) bool          { return true }
 func (authority) Order(context.Context, string) error       { return nil }
 func (authority) Issuers(context.Context) ([]string, error) { return []string{"ca.test"}, nil }
 
-func shop(_ context.Context, host string) (wire.Name, bool, error) {
+func shop(_ context.Context, host string) (keys.Site, bool, error) {
 	if within(host, "unreadable.test") {
-		return wire.Name{}, false, errors.New("the record is damaged")
+		return keys.Site{}, false, errors.New("the record is damaged")
 	}
-	return wire.Name{IPNS: "k51shop"}, within(host, "shop.test"), nil
+	return keys.Site{IPNS: "k51shop"}, within(host, "shop.test"), nil
 }
 
 // web is a gateway at 127.0.0.1, and other servers on the same port.

@@ -19,11 +19,11 @@ import (
 
 	"github.com/miekg/dns"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // Settings describe how visitors reach the gateway.
@@ -47,7 +47,7 @@ type Certificates interface {
 // Options configure Domains.
 type Options struct {
 	Settings
-	NameAt func(ctx context.Context, host string) (wire.Name, bool, error)
+	NameAt func(ctx context.Context, host string) (keys.Site, bool, error)
 	Certs  Certificates // nil: a balancer terminates TLS, or there is none
 	Dials  reach.Rule
 }

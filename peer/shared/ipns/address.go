@@ -10,7 +10,6 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -34,17 +33,17 @@ func Addresses(s records.State) records.Table[Address] {
 // At returns the published name at a label, a host name or an IPNS name, from this peer's applied
 // state. At a preview's label, the preview is the current version. It does not find plain names,
 // which visitors see as in kubo. The caller must not change the slices of the result.
-func (n *Service) At(ctx context.Context, address string) (_ wire.Name, found bool, err error) {
+func (n *Service) At(ctx context.Context, address string) (_ keys.Site, found bool, err error) {
 	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
 	if err != nil {
-		return wire.Name{}, false, fmt.Errorf("look up the address %s: %w", address, err)
+		return keys.Site{}, false, fmt.Errorf("look up the address %s: %w", address, err)
 	}
 	if !known {
-		return wire.Name{}, false, nil
+		return keys.Site{}, false, nil
 	}
 	shown, _, err := n.shownAt(ctx, name, address)
 	if err != nil {
-		return wire.Name{}, false, fmt.Errorf("read the name at %s: %w", address, err)
+		return keys.Site{}, false, fmt.Errorf("read the name at %s: %w", address, err)
 	}
 	return shown, shown.Label != "" && !shown.Plain, nil
 }
@@ -91,8 +90,8 @@ func (n *Service) lookUp(ctx context.Context,
 // shownAt returns a published name as visitors of one of its addresses see it, from this peer's
 // applied state. preview reports whether the address belongs to a preview.
 func (n *Service) shownAt(ctx context.Context, name ipns.Name,
-	address string) (shown wire.Name, preview bool, err error) {
-	all, id := keys.Published(n.o.Values), name.String()
+	address string) (shown keys.Site, preview bool, err error) {
+	all, id := keys.Sites(n.o.Values), name.String()
 	value, err := n.applied(ctx, all.Prefix+id)
 	if err != nil || value.Data == nil {
 		return shown, false, err
@@ -106,9 +105,9 @@ func (n *Service) shownAt(ctx context.Context, name ipns.Name,
 		n.decoded.Add(id, known)
 	}
 	shown, label := known.Value, n.label(address)
-	i := slices.IndexFunc(shown.Versions, func(v wire.Version) bool { return v.Label == label })
+	i := slices.IndexFunc(shown.Versions, func(v keys.SiteVersion) bool { return v.Label == label })
 	if i >= 0 {
-		shown.Label, shown.Hosts, shown.Versions = label, nil, []wire.Version{shown.Versions[i]}
+		shown.Label, shown.Hosts, shown.Versions = label, nil, []keys.SiteVersion{shown.Versions[i]}
 		shown.Versions[0].Preview = false
 	}
 	return shown, i >= 0, nil

@@ -18,7 +18,6 @@ import (
 	kubonode "github.com/ipfs/kubo/core/node"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -50,7 +49,7 @@ type Service struct {
 	node     *core.IpfsNode // see Node
 	period   time.Duration  // pause between two publications of a record
 	lifetime time.Duration  // of a republished record
-	decoded  *lru.Cache[string, records.Record[wire.Name]]
+	decoded  *lru.Cache[string, records.Record[keys.Site]]
 
 	ctx        context.Context // ends with Close
 	end        context.CancelFunc
@@ -66,7 +65,7 @@ func New(o Options) (*Service, error) {
 	}
 	n := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
 		lifetime: republisher.DefaultRecordLifetime}
-	if n.decoded, err = lru.New[string, records.Record[wire.Name]](decodedNames); err != nil {
+	if n.decoded, err = lru.New[string, records.Record[keys.Site]](decodedNames); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(override(&n.period, "Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod),

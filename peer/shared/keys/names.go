@@ -4,19 +4,14 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/ipfs/boxo/ipns"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/httperr"
 )
 
 // This file serves published names. It reads this peer's applied state, and checks no permissions.
@@ -96,18 +91,3 @@ func (k *Keys) All(ctx context.Context) (map[ipns.Name]Key, error) {
 
 // Add returns the operation that stores a new key.
 func (k *Keys) Add(key Key) pinset.Op { return k.create(placeOf(key.Called), key) }
-
-// Published returns the table of the names that people have published, by IPNS name.
-func Published(s records.State) records.Table[wire.Name] {
-	return records.NewTable[wire.Name](s, space.Name+"/")
-}
-
-// checkUnused returns an error if a name with pinned versions needs a key.
-func (k *Keys) checkUnused(ctx context.Context, key Key) error {
-	name, err := Published(k.values).Get(consensus.WithStale(ctx), key.Name.String())
-	if err != nil || name.Revision == 0 || name.Value.Plain {
-		return err
-	}
-	return httperr.With(http.StatusConflict, fmt.Errorf("the published name %s needs this key; "+
-		"remove the name first with \"underlay names rm\"", name.Value.Label))
-}

@@ -1,0 +1,48 @@
+package sites
+
+import (
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// This file converts stored records to the types of the API.
+
+// publicName returns a name with its URLs, which depend on this peer's settings.
+func (s *Sites) publicName(n keys.Site) wire.Name {
+	public := wire.Name{
+		Label: n.Label, Title: n.Title, IPNS: n.IPNS, Account: n.Account, Plain: n.Plain,
+		Gateway: s.o.Domains.Gateway(), Hosts: n.Hosts, Former: n.Former,
+		Keep: n.Keep, KeepFor: n.KeepFor,
+	}
+	if !n.Plain {
+		public.URL = s.urlOf(n.Label)
+	}
+	for _, v := range n.Versions {
+		public.Versions = append(public.Versions, wire.Version{
+			Cid: v.Cid, Path: v.Path, At: v.At, By: v.By, File: v.File,
+			Preview: v.Preview, Label: v.Label, URL: s.urlOf(v.Label),
+			Undone: v.Undone, Denied: v.Denied,
+		})
+	}
+	if n.Gone != nil {
+		public.Gone = &wire.Takedown{At: n.Gone.At, By: n.Gone.By}
+	}
+	for _, w := range n.Warnings {
+		public.Warnings = append(public.Warnings, wire.Warning{File: w.File, Line: w.Line, Text: w.Text})
+	}
+	return public
+}
+
+// urlOf returns the URL of a label's own host, or "" if labels have none.
+func (s *Sites) urlOf(label string) string { return s.o.Domains.URL(s.o.Domains.HostOf(label)) }
+
+// publicChange returns an entry of the history.
+func publicChange(e historyEntry) wire.NameChange {
+	public := wire.NameChange{At: e.At, By: e.By, Did: e.Did, Title: e.Title, IPNS: e.IPNS,
+		Account: e.Account, Cid: e.Cid, Was: e.Was}
+	if u := e.Undo; u != nil {
+		public.Undo = &wire.NameRequest{Over: u.Over, Return: u.Return, Label: u.Label, Title: u.Title,
+			Account: u.Account, Hosts: u.Hosts, Gone: u.Gone, Content: u.Content}
+	}
+	return public
+}
