@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // Settling returns the duty that removes the notes of held CIDs, so that lists need not query their
@@ -35,7 +36,7 @@ func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
 // settleSome returns the number of removed notes.
 func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	notes []pinset.Value) (settled int, err error) {
-	found, err := s.cluster.Summaries(ctx, cids)
+	found, err := s.summaries(ctx, cids)
 	if err != nil {
 		return 0, err
 	}
@@ -59,6 +60,23 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 	}
 	_, err = s.state.Commit(ctx, ops...) // a note that has changed is kept
 	return settled + len(ops), err
+}
+
+// summaries returns the status of each CID's pin, judged by the copies that its requests ask for.
+func (s *Service) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+	found, err := s.cluster.Summaries(ctx, cids)
+	if err != nil {
+		return nil, err
+	}
+	for i := range found {
+		entry, err := s.state.Local().Entry(ctx, cids[i])
+		if err != nil {
+			return nil, err
+		}
+		requested := entry.Without(func(c pinset.Claim) bool { return !isRequest(c) })
+		found[i].Enough = requested.Pin.ReplicationFactorMax
+	}
+	return found, nil
 }
 
 // releaseReplaced removes the claims of replaced requests once the successor is held or gone.

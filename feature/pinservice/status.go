@@ -159,7 +159,7 @@ func (t *tracker) ask(ctx context.Context, requests []record) error {
 			cids = append(cids, r.pin.Cid)
 		}
 	}
-	found, err := t.cluster.Summaries(ctx, cids)
+	found, err := t.summaries(ctx, cids)
 	for i, pin := range found {
 		t.unheld[cids[i]] = outcomeOf(pin)
 	}

@@ -17,7 +17,8 @@ import (
 )
 
 // Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
-// values that the request omits, and refuses impossible ones.
+// values that the request omits, and refuses impossible ones. The claim needs only as many
+// connected peers as it asks for itself, and none if it asks for fewer than before.
 func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
 	wanted api.Pin) (pinset.Entry, error) {
 	return p.claim(ctx, e, consensus.PayerOf(ctx).ClaimOf(owner), wanted)
@@ -47,7 +48,10 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	made.Pin = wanted
 	next := e.With(made)
 	preferred = slices.Concat(preferred, prefetch.Holders(ctx))
-	next.Pin.Allocations, err = p.allocate(ctx, next.Pin, preferred)
+	next.Pin.Allocations, err = p.holdersFor(ctx, next.Pin, low, preferred)
+	if err != nil && lowers(wanted, e.WithoutExpired(p.o.Now()).Of(made.Owner)) {
+		next.Pin.Allocations, err = p.holdersFor(ctx, next.Pin, 0, preferred)
+	}
 	if err != nil {
 		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", wanted.Cid, err)}
 	}
@@ -55,6 +59,16 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 		prefetch.Offer(ctx, e.Cid.Cid, next.Pin.Allocations)
 	}
 	return next, nil
+}
+
+// lowers reports whether a claim asks for fewer copies than the one that it replaces.
+func lowers(claim, old api.Pin) bool {
+	if !old.Defined() || claim.IsPinEverywhere() {
+		return false
+	}
+	return old.IsPinEverywhere() || claim.ReplicationFactorMin < old.ReplicationFactorMin ||
+		claim.ReplicationFactorMin == old.ReplicationFactorMin &&
+			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
 // mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
@@ -84,26 +98,43 @@ func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pi
 	return pin
 }
 
+// holdersFor returns the holders of a pin after a change that needs so many connected ones. If a
+// claim asks for more, the change neither fails for that claim nor replaces its absent holders.
+func (p *Pinset) holdersFor(ctx context.Context, pin api.Pin, need int,
+	preferred []peer.ID) ([]peer.ID, error) {
+	if pin.IsPinEverywhere() || need >= pin.ReplicationFactorMin {
+		return p.allocate(ctx, pin, preferred)
+	}
+	members, err := p.o.Consensus.Peers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return placement.Extend(pin, need, preferred, p.candidatesFor(ctx, pin), members)
+}
+
+// candidatesFor returns the connected members, without the full holders that a pin did not fit on.
+func (p *Pinset) candidatesFor(ctx context.Context, pin api.Pin) []placement.Candidate {
+	return slices.DeleteFunc(p.o.Candidates(ctx), func(c placement.Candidate) bool {
+		return c.Share == 0 && slices.Contains(pin.Allocations, c.ID) &&
+			p.o.Holdings.Lacks(ctx, c.ID, pin.Cid)
+	})
+}
+
 // allocate returns the holders of a pin. The current ones stay while there are enough of them.
 func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
 	preferred []peer.ID) ([]peer.ID, error) {
 	if pin.ReplicationFactorMin < 0 {
 		return []peer.ID{}, nil // everywhere; clients need a list
 	}
-	// A full holder is replaced only if the pin did not fit on it.
-	candidates := slices.DeleteFunc(p.o.Candidates(ctx), func(c placement.Candidate) bool {
-		return c.Share == 0 && slices.Contains(pin.Allocations, c.ID) &&
-			p.o.Holdings.Lacks(ctx, c.ID, pin.Cid)
-	})
 	return placement.Choose(pin.Cid.KeyString(), pin.PinOptions, pin.Allocations, preferred,
-		candidates)
+		p.candidatesFor(ctx, pin))
 }
 
 // TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
 // cannot choose.
 func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
 	if e.Pin.Defined() {
-		if holders, err := p.allocate(ctx, e.Pin, nil); err == nil {
+		if holders, err := p.holdersFor(ctx, e.Pin, 0, nil); err == nil {
 			e.Pin.Allocations = holders
 		}
 	}

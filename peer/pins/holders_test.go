@@ -39,7 +39,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 			t.Errorf("the leaf is here: %t, %v; want %t", has, err, want)
 		}
 	}
-	if err := r.awaitHolders(pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) {
+	if err := r.awaitHolders(pin, pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) {
 		t.Errorf("await: %v", err)
 	}
 	stays(true)
@@ -57,7 +57,7 @@ func TestAwaitHolders(t *testing.T) {
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger)
 
-	err := r.awaitHolders(pin, 0)(t.Context())
+	err := r.awaitHolders(pin, pin, 0)(t.Context())
 	if !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), stranger.String()) ||
 		!strings.Contains(err.Error(), "0 of 1") {
@@ -65,12 +65,12 @@ func TestAwaitHolders(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := r.awaitHolders(pin, 0)(ended); !errors.Is(err, holdings.ErrTooFewHolders) ||
+	if err := r.awaitHolders(pin, pin, 0)(ended); !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled wait: %v", err)
 	}
 	pin.Allocations = append(pin.Allocations, r.o.ID)
-	if err := r.awaitHolders(pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) ||
+	if err := r.awaitHolders(pin, pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), "1 of 2") {
 		t.Errorf("a pin that only this peer holds: %v", err)
 	}

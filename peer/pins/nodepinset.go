@@ -90,7 +90,7 @@ func (p *Pinset) pinHere(ctx context.Context, wanted api.Pin,
 		p.rollBack(wanted, err)
 		return nil, err
 	}
-	return p.awaitHolders(done.Pin, done.index), nil
+	return p.awaitHolders(done.Pin, done.Of(consensus.OwnerOf(ctx).Name), done.index), nil
 }
 
 // maxLockedWait is how long a fetch may wait for a block under the pin lock. A waiting collection
@@ -184,6 +184,9 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		entry.Pin.Allocations = pin.Allocations
 	} else {
 		entry = p.TrimHolders(ctx, entry)
+		if holders, err := p.holdersFor(ctx, entry.Pin, pin.ReplicationFactorMin, nil); err == nil {
+			entry.Pin.Allocations = holders // otherwise the wait reports the missing ones
+		}
 	}
 	if err := p.fetchMissing(ctx, entry.Pin, pause); err != nil {
 		return nil, err
@@ -198,7 +201,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)
 	}
 	p.o.Reconciler.Hint(to) // other peers may be the holders
-	return p.awaitHolders(entry.Pin, done.Index), nil
+	return p.awaitHolders(entry.Pin, pin, done.Index), nil
 }
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an

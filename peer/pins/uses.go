@@ -83,12 +83,12 @@ func (p *Pinset) commitUses(ctx context.Context, owner string, gained []api.Cid,
 	if err := p.awaitApplied(ctx, done.Index); err != nil {
 		return nil, err
 	}
-	return p.awaitAll(ctx, gained, done.Index), nil
+	return p.awaitAll(ctx, owner, gained, done.Index), nil
 }
 
 // awaitAll returns the function that waits for the holders of content that is here. That includes
 // content with an unchanged claim, because the request may retry one whose wait has failed.
-func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
+func (p *Pinset) awaitAll(ctx context.Context, owner string, gained []api.Cid,
 	index uint64) func(context.Context) error {
 	var waits []func(context.Context) error
 	var errs []error
@@ -97,7 +97,7 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 		if err != nil {
 			errs = append(errs, err)
 		} else if entry.Pin.Defined() {
-			waits = append(waits, p.awaitHolders(entry.Pin, index))
+			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index))
 		}
 		if !entry.Pin.Defined() || entry.Pin.IsRemotePin(p.o.ID) {
 			p.o.Reconciler.Hint(c.Cid) // it removes the local pin
@@ -111,45 +111,58 @@ func (p *Pinset) awaitAll(ctx context.Context, gained []api.Cid,
 	}
 }
 
-// claimUses returns the operations on the pins whose use count changes for an owner.
-func (p *Pinset) claimUses(ctx context.Context, owner string,
-	uses []records.Use) (ops []pinset.Op, err error) {
-	more, names := make(map[api.Cid]int), make(map[api.Cid]string)
-	uploaded, relabeled := make(map[api.Cid]bool), make(map[api.Cid]bool)
-	var order []api.Cid
+// useChange is the sum of a commit's uses of one CID.
+type useChange struct {
+	cid                 api.Cid
+	more                int // the change of the use count
+	name                string
+	relabeled, uploaded bool
+}
+
+// sumUses returns one change for each CID. Decrements come first, to free their bytes.
+func sumUses(uses []records.Use) []*useChange {
+	var changes []*useChange
+	byCid := make(map[api.Cid]*useChange)
 	for _, u := range uses {
-		if _, seen := more[u.Cid]; !seen {
-			order = append(order, u.Cid)
-			more[u.Cid] = 0
+		change := byCid[u.Cid]
+		if change == nil {
+			change = &useChange{cid: u.Cid}
+			byCid[u.Cid] = change
+			changes = append(changes, change)
 		}
 		if u.Release {
-			more[u.Cid]--
+			change.more--
 			continue
 		}
 		if u.Relabel {
-			relabeled[u.Cid] = true
+			change.relabeled = true
 		} else {
-			more[u.Cid]++
+			change.more++
 		}
-		names[u.Cid], uploaded[u.Cid] = u.Name, u.Uploaded
+		change.name, change.uploaded = u.Name, u.Uploaded
 	}
-	slices.SortStableFunc(order, func(a, b api.Cid) int { // decrements first, to free their bytes
-		return cmp.Compare(more[a], more[b])
-	})
-	for _, c := range order {
-		if more[c] == 0 && !relabeled[c] {
+	slices.SortStableFunc(changes, func(a, b *useChange) int { return cmp.Compare(a.more, b.more) })
+	return changes
+}
+
+// claimUses returns the operations on the pins whose use count changes for an owner.
+func (p *Pinset) claimUses(ctx context.Context, owner string,
+	uses []records.Use) (ops []pinset.Op, err error) {
+	for _, change := range sumUses(uses) {
+		if change.more == 0 && !change.relabeled {
 			continue
 		}
-		entry, err := p.o.Consensus.Local().Entry(ctx, c)
+		entry, err := p.o.Consensus.Local().Entry(ctx, change.cid)
 		if err != nil {
 			return nil, err
 		}
-		next, err := p.addUses(ctx, entry, owner, names[c], more[c])
+		next, err := p.addUses(ctx, entry, owner, change.name, change.more)
 		if err != nil {
 			return nil, err
 		}
-		if uploaded[c] { // afterwards, so that the holders of the upload stay
-			next = p.TrimHolders(ctx, next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now())))
+		if change.uploaded { // afterwards, so that the holders of the upload stay
+			rest := next.Without(temporary(consensus.OwnerOf(ctx).Name, p.o.Now()))
+			next = p.TrimHolders(ctx, rest)
 		}
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue
@@ -166,14 +179,15 @@ func temporary(owner string, now time.Time) func(pinset.Claim) bool {
 	}
 }
 
-// addUses returns an entry with its owner's use count raised by the given number.
+// addUses returns an entry with its owner's use count changed by the given number. Only a
+// new use needs holders.
 func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name string,
 	more int) (pinset.Entry, error) {
 	pin := entry.Of(owner)
 	count := records.Uses(pin) + more
 	if count <= 0 {
-		return p.TrimHolders(ctx, entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })),
-			nil
+		rest := entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })
+		return p.TrimHolders(ctx, rest), nil
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
@@ -189,5 +203,10 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name st
 		}
 		pin.Metadata[records.UsesKey] = strconv.Itoa(count)
 	}
-	return p.Claim(ctx, entry, owner, pin)
+	if more > 0 {
+		return p.Claim(ctx, entry, owner, pin)
+	}
+	claim := consensus.PayerOf(ctx).ClaimOf(owner)
+	claim.Pin = pin
+	return entry.With(claim), nil
 }

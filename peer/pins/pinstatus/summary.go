@@ -39,6 +39,7 @@ type Summary struct {
 	Minimum int      // least number of copies; below 1 if every member holds it
 	New     bool     // its holders have had little time to fetch it
 	Need    int      // copies that an acknowledgement requires; only for Safe
+	Enough  int      // if above 0, the most copies that the asking claims want; only for Safe
 }
 
 // Summarize sums up the statuses of all members, and overwrites that slice. assigned has the IDs of
@@ -114,8 +115,13 @@ func (s Summary) BelowMinimum() bool {
 }
 
 // Safe reports whether the pin is stored, with enough copies for an acknowledgement. An unreachable
-// holder fetches it when it returns.
-func (s Summary) Safe() bool { return s.State() == Stored && s.Held() >= min(s.Need, s.Wanted()) }
+// holder fetches it when it returns. Holders beyond Enough are for other claims, and do not count.
+func (s Summary) Safe() bool {
+	if s.Enough > 0 && s.Held() >= s.Enough {
+		return true
+	}
+	return s.State() == Stored && s.Held() >= min(s.Need, s.Wanted())
+}
 
 // Any reports whether the status of a reachable holder matches the filter.
 func (s Summary) Any(filter api.TrackerStatus) bool { return s.count(filter) > 0 }

@@ -76,9 +76,7 @@ func Rank(key string, all []Candidate) []peer.ID {
 func Choose(key string, o api.PinOptions, holders, preferred []peer.ID,
 	all []Candidate) ([]peer.ID, error) {
 	low, high := o.ReplicationFactorMin, o.ReplicationFactorMax
-	kept := slices.DeleteFunc(slices.Clone(holders), func(id peer.ID) bool {
-		return !slices.ContainsFunc(all, func(c Candidate) bool { return c.ID == id })
-	})
+	kept := connectedOf(holders, all)
 	switch {
 	case len(kept) > high:
 		return kept[:high], nil
@@ -92,8 +90,20 @@ func Choose(key string, o api.PinOptions, holders, preferred []peer.ID,
 		}
 	}
 	if len(kept) < low {
-		return nil, fmt.Errorf("%d peers must hold it, but only %d are connected and have room", low,
-			len(kept))
+		return nil, errTooFew(low, len(kept))
 	}
 	return kept, nil
+}
+
+func isCandidate(id peer.ID, all []Candidate) bool {
+	return slices.ContainsFunc(all, func(c Candidate) bool { return c.ID == id })
+}
+
+func connectedOf(holders []peer.ID, all []Candidate) []peer.ID {
+	absent := func(id peer.ID) bool { return !isCandidate(id, all) }
+	return slices.DeleteFunc(slices.Clone(holders), absent)
+}
+
+func errTooFew(need, have int) error {
+	return fmt.Errorf("%d peers must hold it, but only %d are connected and have room", need, have)
 }
