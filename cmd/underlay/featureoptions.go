@@ -21,7 +21,6 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
-	"github.com/underlay/underlay/peer/shared/denylist"
 )
 
 // This file converts the settings into the options of the features, which do not import config.
@@ -47,10 +46,7 @@ func (d *daemon) pinningOptions() (pinservice.Options, error) {
 func (d *daemon) sitesOptions() (sites.Options, error) {
 	g := d.conf.Gateway
 	o := sites.Options{Account: accounts.OwnerNamed, Hosts: d.domainSettings(),
-		Logger: d.log(logging.Peer)}
-	if g.PurgeURL != "" {
-		o.Purge = denylist.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile}.PurgeNames
-	}
+		HasCDN: g.PurgeURL != "", Logger: d.log(logging.Peer)}
 	if g.TLSListen == "" {
 		return o, nil
 	}

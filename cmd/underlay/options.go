@@ -112,9 +112,6 @@ func tuning(c config.Config) peer.Tuning {
 func (d *daemon) openGateway() (err error) {
 	d.policy = policy.Open(d.policyOptions(d.conf))
 	o := denylist.Options{State: d.peer.Replicated(), Apply: d.deny, Logger: d.log(logging.Gateway)}
-	if g := d.conf.Gateway; g.PurgeURL != "" {
-		o.Purge = denylist.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile}.Purge
-	}
 	if d.denylist, err = denylist.Open(o); err != nil {
 		return err
 	}

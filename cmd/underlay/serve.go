@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/internal/tlsfiles"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/shared/cdn"
 	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/proxy"
 )
@@ -135,7 +136,9 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 // duties lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
 func (d *daemon) duties() []duty.Duty {
-	own := []duty.Duty{d.denylist.Purging(), d.copies.Counting()}
+	hook := cdn.Hook{URL: d.conf.Gateway.PurgeURL, TokenFile: d.conf.Gateway.PurgeTokenFile}
+	purging := cdn.Purging(d.peer.Replicated(), hook, d.log(logging.Gateway))
+	own := []duty.Duty{purging, d.copies.Counting()}
 	return slices.Concat(d.peer.Duties(), own, d.features.duties())
 }
 

@@ -19,8 +19,8 @@ type Options struct {
 	// Account returns the account with a name or ID, with its quota.
 	// The error has status 400 if there is none.
 	Account func(ctx context.Context, s records.State, name string) (consensus.Owner, error)
-	// Purge removes content paths and whole hosts from a CDN; nil: there is none.
-	Purge  func(ctx context.Context, paths, hosts []string) error
+	// HasCDN makes each change queue a purge of the name's addresses, see package cdn.
+	HasCDN bool
 	Hosts  domains.Settings
 	HTTPS  *certs.Settings // nil: the gateway serves no HTTPS
 	Logger *slog.Logger

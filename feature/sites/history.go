@@ -82,8 +82,8 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
 		st.add(s.history.Put(id, c))
 	}
-	if s.o.Purge != nil {
-		st.add(s.purges.Put(id, s.purgeOf(st)))
+	if s.o.HasCDN {
+		st.add(s.queuePurge(id, st))
 	}
 	return nil
 }

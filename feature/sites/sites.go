@@ -36,13 +36,11 @@ type Sites struct {
 	published records.Table[keys.Site]
 	addresses records.Table[ipns.Address]
 	history   records.Table[historyEntry]
-	purges    records.Table[purge]
 }
 
 func newSites(o parts) *Sites {
 	return &Sites{o: o, published: keys.Sites(o.State), addresses: ipns.Addresses(o.State),
-		history: records.NewTable[historyEntry](o.State, space.NameLog+"/"),
-		purges:  records.NewTable[purge](o.State, space.Purge+"/")}
+		history: records.NewTable[historyEntry](o.State, space.NameLog+"/")}
 }
 
 func (s *Sites) now() time.Time { return s.o.Now().UTC().Truncate(time.Millisecond) }

@@ -15,12 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
-)
-
-// Key prefixes of the rules among the replicated values. The rule's ID follows.
-const (
-	rulePrefix  = space.Deny + "/rule/"
-	purgePrefix = space.Deny + "/purge/" // marks a rule whose purge is pending
+	"github.com/underlay/underlay/peer/shared/cdn"
 )
 
 // maxRules bounds the list, because it is read as a whole.
@@ -30,31 +25,20 @@ const maxRules = 10_000
 type Options struct {
 	State records.State
 	// Apply replaces the rules that are in force.
-	Apply func([]wire.DenyRule) error
-	// Purge removes the denied content from a CDN. It is nil if there is no CDN.
-	Purge  func(context.Context, []wire.DenyRule) error
+	Apply  func([]wire.DenyRule) error
 	Logger *slog.Logger
 }
 
 // Denylist is the cluster's list. Any goroutine may use it.
 type Denylist struct {
-	o             Options
-	rules         records.Table[wire.DenyRule]
-	pendingPurges records.Table[wire.DenyRule] // rules whose purge is pending
-	mu            sync.Mutex                   // held while rules are read and applied
-}
-
-func ruleTable(s records.State) records.Table[wire.DenyRule] {
-	return records.NewTable[wire.DenyRule](s, rulePrefix)
-}
-
-func purgeTable(s records.State) records.Table[wire.DenyRule] {
-	return records.NewTable[wire.DenyRule](s, purgePrefix)
+	o     Options
+	rules records.Table[record]
+	mu    sync.Mutex // held while rules are read and applied
 }
 
 // Open loads and enforces the rules that this peer knows.
 func Open(o Options) (*Denylist, error) {
-	d := &Denylist{o: o, rules: ruleTable(o.State), pendingPurges: purgeTable(o.State)}
+	d := &Denylist{o: o, rules: ruleTable(o.State)}
 	if err := d.Enforce(context.Background()); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}
@@ -94,7 +78,7 @@ func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
 	}
 	rules := make([]wire.DenyRule, len(found))
 	for i, r := range found {
-		rules[i] = r.Value
+		rules[i] = r.Value.public()
 	}
 	slices.SortStableFunc(rules, func(a, b wire.DenyRule) int { return a.At.Compare(b.At) })
 	return rules, nil
@@ -118,28 +102,32 @@ func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, err
 	return r, d.applied(ctx)
 }
 
-// adding returns the operations that store a validated rule and its pending purge.
-func adding(ctx context.Context, s records.State, r wire.DenyRule) (ops []pinset.Op, err error) {
-	all, err := s.Values(ctx, rulePrefix)
-	if err != nil {
-		return nil, err
-	}
-	tables := []records.Table[wire.DenyRule]{ruleTable(s)}
-	if len(pathsOf(r.Rule)) > 0 {
-		tables = append(tables, purgeTable(s))
-	}
-	for _, table := range tables {
-		old, err := table.Get(ctx, idOf(r.Rule))
-		if err != nil && old.Revision == 0 {
+// adding returns the operations that store a validated rule, and queue its purge.
+func adding(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.Op, error) {
+	rules, id := ruleTable(s), idOf(r.Rule)
+	stored, err := rules.Get(ctx, id)
+	if stored.Revision == 0 { // otherwise the old rule is replaced, even if it is unreadable
+		if err != nil {
 			return nil, err
 		}
-		if old.Revision == 0 && len(all) >= maxRules {
-			return nil, ErrFull
+		if err := checkRoom(ctx, s); err != nil {
+			return nil, err
 		}
-		old.Value = r
-		ops = append(ops, table.Set(old))
 	}
-	return ops, nil
+	stored.Value = recordOf(r)
+	return append([]pinset.Op{rules.Set(stored)}, cdn.QueueRule(id, r)...), nil
+}
+
+// checkRoom returns ErrFull if the list cannot take another rule.
+func checkRoom(ctx context.Context, s records.State) error {
+	all, err := s.Values(ctx, rulePrefix)
+	if err != nil {
+		return err
+	}
+	if len(all) >= maxRules {
+		return ErrFull
+	}
+	return nil
 }
 
 // applied enforces a change made through this peer, which may not have applied its log entry yet.
@@ -160,13 +148,13 @@ func (d *Denylist) Remove(ctx context.Context, rule string) error {
 	consensus.Describe(ctx, "no longer deny %s", rule)
 	_, err = d.o.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		old, err := d.rules.Get(ctx, idOf(rule))
-		if old.Revision == 0 && err == nil {
-			err = ErrNotFound
-		}
-		if old.Revision == 0 {
+		switch {
+		case old.Revision != 0: // even if it is unreadable
+			return []pinset.Op{d.rules.Delete(old)}, nil
+		case err != nil:
 			return nil, err
 		}
-		return []pinset.Op{d.rules.Delete(old)}, nil
+		return nil, ErrNotFound
 	})
 	if errors.Is(err, state.ErrNotFound) {
 		err = ErrNotFound

@@ -1,27 +1,18 @@
 package denylist
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
@@ -55,36 +46,22 @@ func (g *gate) has(rules ...string) bool {
 	return slices.Equal(have, rules)
 }
 
-// office lets a test decide whether a peer leads.
-type office struct {
-	records.State
-	leads func() bool
-}
-
-func (o office) Leads() bool { return o.leads() }
-
-// member opens the list of one peer and serves it until the test ends or stop is called.
-func member(t *testing.T, state records.State, leads func() bool,
-	purge func(context.Context, []wire.DenyRule) error) (d *Denylist, g *gate, stop func()) {
+// member opens the list of one peer, and serves it until the test ends.
+func member(t *testing.T, state records.State) (*Denylist, *gate) {
 	t.Helper()
-	g = &gate{}
-	logger := slog.New(slog.DiscardHandler)
-	d, err := Open(Options{State: state, Apply: g.apply, Purge: purge, Logger: logger})
+	g := &gate{}
+	d, err := Open(Options{State: state, Apply: g.apply, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var serving errgroup.Group
-	ctx, end := context.WithCancel(context.Background())
-	serving.Go(func() error { return d.Serve(ctx) })
-	serving.Go(func() error { return duty.Serve(ctx, office{state, leads}, logger, d.Purging()) })
-	stop = sync.OnceFunc(func() {
-		end()
-		if err := serving.Wait(); err != nil {
+	served := make(chan error, 1)
+	go func() { served <- d.Serve(t.Context()) }()
+	t.Cleanup(func() {
+		if err := <-served; err != nil {
 			t.Errorf("serve: %v", err)
 		}
 	})
-	t.Cleanup(stop)
-	return d, g, stop
+	return d, g
 }
 
 func eventually(t *testing.T, what string, ok func() bool) {
@@ -92,14 +69,11 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	testkit.Eventually(t, 20*time.Second, what, ok)
 }
 
-func always() bool { return true }
-func never() bool  { return false }
-
 // New and removed rules take effect at once on their own peer, and soon on all others.
 func TestRulesReachAllPeers(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
-	a, atA, _ := member(t, state, always, nil)
-	b, atB, _ := member(t, state, never, nil)
+	a, atA := member(t, state)
+	b, atB := member(t, state)
 	ctx := t.Context()
 	made := wire.DenyRule{Rule: v0, Reason: "spam", By: "token 1", At: time.Now().UTC()}
 	if got, err := a.Add(ctx, made); err != nil || got.Rule != "/ipfs/"+v0 {
@@ -120,7 +94,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	if err != nil || len(list) != 2 || list[0].Status != 451 || list[1].Rule != hash {
 		t.Errorf("list: %+v, %v", list, err)
 	}
-	if _, late, _ := member(t, state, never, nil); !late.has("/ipfs/"+v1, hash) {
+	if _, late := member(t, state); !late.has("/ipfs/"+v1, hash) {
 		t.Error("a peer that starts has not all from the beginning")
 	}
 	if err := a.Remove(ctx, "ipfs://"+v0); err != nil {
@@ -138,122 +112,51 @@ func TestRulesReachAllPeers(t *testing.T) {
 	}
 }
 
-// cdn receives purges over HTTP.
-type cdn struct {
-	*httptest.Server
-	fails atomic.Int32 // the number of calls that it answers with an error
-	mu    sync.Mutex
-	calls []purge
-	auth  []string
-}
-
-func newCDN(t *testing.T) *cdn {
-	t.Helper()
-	c := &cdn{}
-	c.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var p purge
-		body, _ := io.ReadAll(r.Body)
-		if err := json.Unmarshal(body, &p); err != nil || r.Method != http.MethodPost ||
-			r.Header.Get("Content-Type") != "application/json" {
-			t.Errorf("%s %s: %v", r.Method, body, err)
-		}
-		if c.fails.Add(-1) >= 0 {
-			http.Error(w, "not now", http.StatusBadGateway)
-			return
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.calls = append(c.calls, p)
-		c.auth = append(c.auth, r.Header.Get("Authorization"))
-	}))
-	t.Cleanup(c.Close)
-	return c
-}
-
-func (c *cdn) purged() (paths []string, calls int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, p := range c.calls {
-		paths = append(paths, p.Paths...)
-	}
-	return paths, len(c.calls)
-}
-
-// The leader purges each rule until the CDN confirms it, and then never again. A new leader
-// continues the work of the last one. A rule with a hash purges nothing.
-func TestPurge(t *testing.T) {
-	c := newCDN(t)
-	token := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(token, []byte("secret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	hook := Hook{URL: weburl.URL(c.URL), TokenFile: token}
+// A rule and its purge are stored as earlier releases store them. A hashed rule has no purge.
+func TestStoredRule(t *testing.T) {
+	const stored = `{"version":1,"rule":"/ipfs/` + v0 + `","status":451,"reason":"court order",` +
+		`"by":"token 1","at":"2026-03-01T10:00:00Z"}`
 	state := lone.Open(t, t.TempDir())
-	var first atomic.Bool
-	first.Store(true)
-	a, _, stop := member(t, state, first.Load, hook.Purge)
-	member(t, state, func() bool { return !first.Load() }, hook.Purge)
-	ctx := t.Context()
-
-	c.fails.Store(1)
-	if _, err := a.Add(ctx, wire.DenyRule{Rule: hash}); err != nil {
+	d, _ := member(t, state)
+	ctx := consensus.AsOperator(t.Context())
+	old, err := d.rules.Codec.Decode([]byte(stored))
+	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.Add(ctx, wire.DenyRule{Rule: v0}); err != nil {
-		t.Fatal(err)
+	for _, r := range []wire.DenyRule{old.public(), {Rule: hash}} {
+		if _, err := d.Add(ctx, r); err != nil {
+			t.Fatal(err)
+		}
 	}
-	want := []string{"/ipfs/" + v0, "/ipfs/" + v1}
-	eventually(t, "the CDN was told", func() bool {
-		paths, _ := c.purged()
-		return slices.Equal(paths, want)
-	})
-	eventually(t, "that is noted", func() bool {
-		values, err := state.Values(ctx, purgePrefix)
-		return err == nil && len(values) == 0
-	})
-	if c.fails.Load() >= 0 || c.auth[0] != "Bearer secret" {
-		t.Errorf("first call was not refused, or the token is %q", c.auth[0])
+	for _, prefix := range []string{"deny/rule/", "deny/purge/"} {
+		got, err := state.Value(ctx, prefix+idOf(old.Rule))
+		if err != nil || string(got.Data) != stored {
+			t.Errorf("%s has %s, %v, want %s", prefix, got.Data, err, stored)
+		}
 	}
-
-	c.fails.Store(1 << 30)
-	if _, err := a.Add(ctx, wire.DenyRule{Rule: "/ipns/example.org"}); err != nil {
-		t.Fatal(err)
-	}
-	before := c.fails.Load()
-	eventually(t, "the first leader has tried", func() bool { return c.fails.Load() < before })
-	stop()
-	first.Store(false)
-	c.fails.Store(0)
-	eventually(t, "the next leader has told it", func() bool {
-		paths, _ := c.purged()
-		return slices.Equal(paths, append(want, "/ipns/example.org"))
-	})
-	if _, calls := c.purged(); calls != 2 {
-		t.Errorf("told %d times of two changes", calls)
+	if purges, err := state.Values(ctx, "deny/purge/"); err != nil || len(purges) != 1 {
+		t.Errorf("%d purges, %v, want one", len(purges), err)
 	}
 }
 
-// Without a CDN no purge stays open.
-func TestNoCDN(t *testing.T) {
+// A full list refuses a new rule, but a rule can still be replaced.
+func TestFullList(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
-	a, _, _ := member(t, state, always, nil)
-	if _, err := a.Add(t.Context(), wire.DenyRule{Rule: v0}); err != nil {
-		t.Fatal(err)
+	ctx := consensus.AsOperator(t.Context())
+	var ops []pinset.Op
+	for i := range maxRules {
+		rule := fmt.Sprintf("/ipfs/%s/%d", v1, i)
+		ops = append(ops, ruleTable(state).Put(idOf(rule), record{Rule: rule}))
 	}
-	eventually(t, "the note is gone", func() bool {
-		values, err := state.Values(t.Context(), purgePrefix)
-		return err == nil && len(values) == 0
-	})
-}
-
-// A redirect and an unreadable token are failures.
-func TestHookFails(t *testing.T) {
-	s := httptest.NewServer(http.RedirectHandler("/elsewhere", http.StatusFound))
-	t.Cleanup(s.Close)
-	if err := (Hook{URL: weburl.URL(s.URL)}).Purge(t.Context(), nil); err == nil {
-		t.Error("a redirect is a success")
+	for some := range slices.Chunk(ops, 1000) {
+		if _, err := state.Commit(ctx, some...); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if err := (Hook{URL: weburl.URL(newCDN(t).URL), TokenFile: "/nowhere"}).Purge(t.Context(), nil); err == nil {
-		t.Error("called without its token")
+	if _, err := adding(ctx, state, wire.DenyRule{Rule: v1rule}); !errors.Is(err, ErrFull) {
+		t.Errorf("a new rule: %v, want %v", err, ErrFull)
+	}
+	if _, err := adding(ctx, state, wire.DenyRule{Rule: v1rule + "/0", Status: 451}); err != nil {
+		t.Errorf("replace a rule: %v", err)
 	}
 }

@@ -87,36 +87,6 @@ func idOf(rule string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// pathsOf returns the content paths that a rule denies, in the forms in which clients request them.
-// A hashed rule has none.
-func pathsOf(rule string) []string {
-	p, err := path.NewPath(rule)
-	if err != nil || strings.HasPrefix(rule, "//") {
-		return nil
-	}
-	segments := p.Segments()
-	roots := []string{segments[1]}
-	add := func(text string) {
-		if text != segments[1] {
-			roots = append(roots, text)
-		}
-	}
-	if c, err := cid.Decode(segments[1]); p.Namespace() == path.IPFSNamespace && err == nil {
-		add(cid.NewCidV1(c.Type(), c.Hash()).String())
-		if decoded, err := multihash.Decode(c.Hash()); err == nil && c.Type() == cid.DagProtobuf &&
-			decoded.Code == multihash.SHA2_256 && decoded.Length == sha256.Size {
-			add(cid.NewCidV0(c.Hash()).String())
-		}
-	} else if name, err := ipns.NameFromString(segments[1]); err == nil {
-		add(name.Peer().String())
-	}
-	paths := make([]string, 0, len(roots))
-	for _, root := range roots {
-		paths = append(paths, "/"+strings.Join(append([]string{segments[0], root}, segments[2:]...), "/"))
-	}
-	return paths
-}
-
 // canonical returns the canonical form of a rule. Besides the forms of [wire.DenyRule] it accepts a
 // bare CID, ipfs:// and ipns://, and a final /*, which is redundant because a denied path includes
 // everything below it. Errors match ErrInvalid.

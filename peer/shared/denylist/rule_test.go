@@ -2,7 +2,6 @@ package denylist
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -82,23 +81,6 @@ func TestID(t *testing.T) {
 }
 
 const v1rule = "/ipfs/" + v1
-
-func TestPaths(t *testing.T) {
-	for rule, want := range map[string][]string{
-		"/ipfs/" + v0:          {"/ipfs/" + v0, "/ipfs/" + v1},
-		"/ipfs/" + v1 + "/a b": {"/ipfs/" + v1 + "/a b", "/ipfs/" + v0 + "/a b"},
-		"/ipfs/" + raw:         {"/ipfs/" + raw},
-		"/ipns/example.org/a":  {"/ipns/example.org/a"},
-		"//" + sum:             nil,
-	} {
-		if got := pathsOf(rule); !slices.Equal(got, want) {
-			t.Errorf("%s: %v, want %v", rule, got, want)
-		}
-	}
-	if got := pathsOf("/ipns/" + key); len(got) != 2 || got[0] != "/ipns/"+key {
-		t.Errorf("key: %v", got)
-	}
-}
 
 func TestCheck(t *testing.T) {
 	for name, r := range map[string]wire.DenyRule{

@@ -19,8 +19,12 @@ func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.O
 	if err != nil {
 		return nil, nil
 	}
-	if old, err := ruleTable(s).Get(ctx, idOf(r.Rule)); err != nil || old.Revision != 0 {
+	old, err := ruleTable(s).Get(ctx, idOf(r.Rule))
+	if err != nil {
 		return nil, err
+	}
+	if old.Revision != 0 {
+		return nil, nil
 	}
 	return adding(ctx, s, r)
 }

@@ -1,4 +1,4 @@
-package denylist
+package cdn
 
 import (
 	"bytes"
@@ -24,33 +24,23 @@ const (
 
 // Hook is a URL that purges content from a CDN.
 type Hook struct {
-	URL       weburl.URL
-	TokenFile string // file with the bearer token; empty: no token
+	URL       weburl.URL // empty: there is no CDN
+	TokenFile string     // file with the bearer token; empty: no token
 }
 
-// purge is the body of a call.
-type purge struct {
+// message is the body of a call.
+type message struct {
 	Paths []string        `json:"paths"`           // content paths, with everything below them
 	Hosts []string        `json:"hosts,omitempty"` // websites, including all their paths
 	Rules []wire.DenyRule `json:"rules"`
 }
 
-// Purge sends the paths of the rules to the hook. A status below 300 confirms the purge.
-func (h Hook) Purge(ctx context.Context, rules []wire.DenyRule) error {
-	message := purge{Paths: []string{}, Rules: rules}
-	for _, r := range rules {
-		message.Paths = append(message.Paths, pathsOf(r.Rule)...)
-	}
-	return h.call(ctx, message)
-}
+// newMessage returns a message whose lists are empty, and not null.
+func newMessage() *message { return &message{Paths: []string{}, Rules: []wire.DenyRule{}} }
 
-// PurgeNames is Purge for the addresses of names that have changed.
-func (h Hook) PurgeNames(ctx context.Context, paths, hosts []string) error {
-	return h.call(ctx, purge{Paths: paths, Hosts: hosts, Rules: []wire.DenyRule{}})
-}
-
-func (h Hook) call(ctx context.Context, message purge) error {
-	body, err := json.Marshal(message)
+// call sends a message to the hook. A status below 300 confirms the purge.
+func (h Hook) call(ctx context.Context, m *message) error {
+	body, err := json.Marshal(m)
 	if err != nil {
 		return fmt.Errorf("encode a purge: %w", err)
 	}
