@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,12 +17,9 @@ import (
 	"github.com/ipld/go-car/v2"
 	"github.com/ipld/go-car/v2/storage"
 
-	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 // listPattern matches export lists. Each selection has its own list, so exports can share a folder.
@@ -39,8 +35,20 @@ func isList(name string) bool {
 
 // isExported reports whether a file has a name that an export could have given it.
 func isExported(name string) bool {
-	_, err := cid.Decode(strings.TrimSuffix(strings.TrimSuffix(path.Base(name), directSuffix), ".car"))
-	return isList(name) || err == nil && pinlist.IsCAR(name)
+	if isList(name) {
+		return true
+	}
+	root := strings.TrimSuffix(strings.TrimSuffix(path.Base(name), directSuffix), ".car")
+	_, err := cid.Decode(root)
+	return err == nil && pinlist.IsCAR(name)
+}
+
+// exportedFile is a CAR file of an export.
+type exportedFile struct {
+	name    string
+	size    int64            // 0 if it does not exist
+	whole   bool             // it exists and is known to be complete
+	entries []*pinlist.Entry // all have the same CID and mode
 }
 
 // export writes a CAR file for each root that has no complete file yet, and then the list.
@@ -49,7 +57,7 @@ func (r *run) export(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	had, err := to.list(ctx)
+	existing, err := to.list(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("list %s: %w", r.request.To, err)
 	}
@@ -57,38 +65,64 @@ func (r *run) export(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	entries = slices.DeleteFunc(entries, func(e *pinlist.Entry) bool { // the bucket may be our own
-		name, below := strings.CutPrefix(e.Name, strings.TrimSuffix(r.request.To, "/")+"/")
-		_, there := had[name]
-		return below && there && isBucket(e.Name) && isExported(name)
+	entries = r.withoutOwnFiles(entries, existing)
+	files := filesFor(entries, existing, listedWhole(ctx, to, existing))
+	err = r.withWorkers(ctx, func(ctx context.Context) error {
+		for _, file := range files {
+			if ctx.Err() != nil {
+				break
+			}
+			r.work.Go(func() error { return r.exportFile(ctx, to, file) })
+		}
+		return ctx.Err()
 	})
-	whole := listedWhole(ctx, to, had)
-	byFile := make(map[string][]*pinlist.Entry)
+	if err != nil || r.dry {
+		return err
+	}
+	return r.writeList(ctx, to, entries)
+}
+
+// withoutOwnFiles drops the objects that an export into one of the cluster's buckets has written.
+func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
+	existing map[string]int64) []*pinlist.Entry {
+	if !isBucket(r.request.To) {
+		return entries
+	}
+	prefix := strings.TrimSuffix(r.request.To, "/") + "/"
+	return slices.DeleteFunc(entries, func(e *pinlist.Entry) bool {
+		name, below := strings.CutPrefix(e.Name, prefix)
+		_, exists := existing[name]
+		return below && exists && isExported(name)
+	})
+}
+
+// filesFor groups entries by the names of their files.
+func filesFor(entries []*pinlist.Entry, sizes map[string]int64,
+	whole map[string]bool) map[string]*exportedFile {
+	files := make(map[string]*exportedFile)
 	for _, e := range entries {
 		name := e.Cid + ".car"
 		if e.Mode == api.PinModeDirect {
 			name = e.Cid + directSuffix
 		}
-		byFile[name] = append(byFile[name], e)
-	}
-	if err := r.withWorkers(ctx, func(ctx context.Context) error {
-		for name, users := range byFile {
-			r.work.Go(func() error { return r.exportFile(ctx, to, name, had[name], whole[name], users) })
-			if ctx.Err() != nil {
-				break
-			}
+		if files[name] == nil {
+			files[name] = &exportedFile{name: name, size: sizes[name], whole: whole[name]}
 		}
-		return ctx.Err()
-	}); err != nil || r.dry {
-		return err
+		files[name].entries = append(files[name].entries, e)
 	}
+	return files
+}
+
+// writeList writes the list of the request's selection.
+func (r *run) writeList(ctx context.Context, to folder, entries []*pinlist.Entry) error {
 	suffix := ""
-	if q := r.request; q.Name+q.Label+q.Account != "" {
+	if q := r.request; q.Name != "" || q.Label != "" || q.Account != "" {
 		suffix = "-" + digest(q.Name, q.Label, q.Account)
 	}
 	return to.create(ctx, strings.Replace(listPattern, "*", suffix, 1), func(w io.Writer) error {
+		lines := json.NewEncoder(w)
 		for _, e := range entries {
-			if err := json.NewEncoder(w).Encode(e); err != nil {
+			if err := lines.Encode(e); err != nil {
 				return err
 			}
 		}
@@ -100,12 +134,15 @@ func (r *run) export(ctx context.Context) error {
 func listedWhole(ctx context.Context, in folder, sizes map[string]int64) map[string]bool {
 	whole := make(map[string]bool)
 	for name := range sizes {
-		if isList(name) && path.Dir(name) == "." {
-			_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, files are measured
-				whole[e.CAR] = whole[e.CAR] || e.CARBytes > 0 && e.CARBytes == sizes[e.CAR]
-				return nil
-			})
+		if !isList(name) || path.Dir(name) != "." {
+			continue
 		}
+		_ = readExport(ctx, in, name, func(e pinlist.Entry) error { // on error, files are measured
+			if e.CARBytes > 0 && e.CARBytes == sizes[e.CAR] {
+				whole[e.CAR] = true
+			}
+			return nil
+		})
 	}
 	return whole
 }
@@ -121,46 +158,62 @@ func (c *counter) Write(p []byte) (int, error) {
 	return c.Writer.Write(p)
 }
 
-// exportFile writes a CAR file, unless the existing one is known to be complete or has the right
-// size. If it is complete, the entries get its name.
-func (r *run) exportFile(ctx context.Context, to folder, name string, size int64, known bool,
-	users []*pinlist.Entry) error {
-	c, err := cid.Decode(users[0].Cid)
-	pin := pinOf(c, *users[0])
-	write := func(w io.Writer) error {
-		file := &counter{Writer: w}
-		defer func() { size = file.bytes }()
-		return r.writeCAR(ctx, file, pin, r.copied)
-	}
-	if err == nil && !known && size > 0 {
-		wanted := &counter{Writer: io.Discard}
-		err = r.writeCAR(ctx, wanted, pin, func(int) {})
-		known = wanted.bytes == size
-		for i := 0; err != nil && i < len(users); i++ {
-			users[i].CAR = name // the file may be the only complete copy
-		}
-	}
-	switch {
-	case err != nil || known:
-	case r.dry:
-		err = write(io.Discard)
-	default:
-		err = to.create(ctx, name, write)
-	}
+// exportFile makes a CAR file complete, and enters it in its entries. Missing blocks are reported
+// as a problem, and do not end the export.
+func (r *run) exportFile(ctx context.Context, to folder, file *exportedFile) error {
+	first := *file.entries[0]
+	err := r.completeFile(ctx, to, file)
 	if lacks, ok := errors.AsType[missing](err); ok {
-		return r.report(ctx, users[0].Cid, users[0].Name, lacks)
+		return r.report(ctx, first.Cid, first.Name, lacks)
 	}
 	if err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
+		return fmt.Errorf("write %s: %w", file.name, err)
 	}
-	for _, e := range users {
-		if e.CAR, e.CARBytes = name, size; e.Published != nil {
-			r.count(&r.now.Names, known)
+	for _, e := range file.entries {
+		e.CAR = file.name
+		e.CARBytes = file.size
+		if e.Published != nil {
+			r.count(&r.record.Names, file.whole)
 		} else {
-			r.count(&r.now.Pins, known)
+			r.count(&r.record.Pins, file.whole)
 		}
 	}
 	return nil
+}
+
+// completeFile writes a CAR file, unless it is whole or turns out to have the right size.
+func (r *run) completeFile(ctx context.Context, to folder, file *exportedFile) error {
+	if file.whole {
+		return nil
+	}
+	c, err := cid.Decode(file.entries[0].Cid)
+	if err != nil {
+		return err
+	}
+	pin := pinOf(c, *file.entries[0])
+	if file.size > 0 {
+		wanted := &counter{Writer: io.Discard}
+		if err := r.writeCAR(ctx, wanted, pin, func(int) {}); err != nil {
+			for _, e := range file.entries {
+				e.CAR = file.name // the file may be the only complete copy
+			}
+			return err
+		}
+		if wanted.bytes == file.size {
+			file.whole = true
+			return nil
+		}
+	}
+	write := func(w io.Writer) error {
+		written := &counter{Writer: w}
+		err := r.writeCAR(ctx, written, pin, r.copied)
+		file.size = written.bytes
+		return err
+	}
+	if r.dry {
+		return write(io.Discard)
+	}
+	return to.create(ctx, file.name, write)
 }
 
 // writeCAR writes a pin as a CAR. Blocks fetched from other members are only cached here.
@@ -193,112 +246,4 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied fun
 		copied(len(b.RawData()))
 		return links, out.Put(ctx, c.KeyString(), b.RawData())
 	})
-}
-
-// selected returns the pins, names and files that the request selects.
-func (r *run) selected(ctx context.Context) (entries []*pinlist.Entry, err error) {
-	q := r.request
-	var unknown error // a removed account may still have pins under its ID
-	if !r.selects("") && r.o.Account != nil {
-		var owner consensus.Owner
-		if owner, unknown = r.o.Account(ctx, r.o.State, q.Account); unknown == nil {
-			r.request.Account = cmp.Or(owner.Name, consensus.ByCluster)
-		}
-	}
-	if q.Label == "" || q.Name != "" || strings.Contains(q.Label, "=") {
-		if entries, err = r.selectedPins(ctx); err != nil {
-			return nil, err
-		}
-	}
-	names, err := r.o.Sites.List(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var left []string
-	for _, n := range names {
-		switch v := n.Current(); {
-		case q.Name+q.Label != "" && q.Label != n.Label, !r.selects(n.Account):
-		case n.Plain || n.Gone != nil || v.Cid == "":
-			left = append(left, n.Label)
-		default:
-			entries = append(entries, &pinlist.Entry{Cid: v.Cid, PinOptions: api.PinOptions{Name: n.Label},
-				Published: &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File}})
-		}
-	}
-	if len(left) > 0 {
-		r.note("names that are down, plain IPNS names or without a current version are left out (%d): %s",
-			len(left), strings.Join(left, ", "))
-	}
-	if q.Name+q.Label == "" {
-		entries, err = r.withFiles(ctx, entries)
-	}
-	if err == nil && len(entries) == 0 && q.Name+q.Label+q.Account != "" {
-		err = cmp.Or(unknown, errors.New("no pin or published name matches the selection"))
-	}
-	return entries, err
-}
-
-// withFiles adds the files of the selected tenant, or those of the cluster, unless they are empty.
-func (r *run) withFiles(ctx context.Context, entries []*pinlist.Entry) ([]*pinlist.Entry, error) {
-	if !r.selects("") {
-		ctx = consensus.WithOwner(ctx,
-			consensus.Owner{Name: r.request.Account, Confined: true, Apart: true})
-	}
-	tree, release, err := r.o.Files.Read(ctx, false)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	root, err := tree.GetDirectory().GetNode()
-	if err != nil || len(root.Links()) == 0 {
-		return entries, err
-	}
-	return append(entries,
-		&pinlist.Entry{Cid: root.Cid().String(), PinOptions: api.PinOptions{Name: "files"}}), nil
-}
-
-func (r *run) selects(account string) bool {
-	return r.request.Account == "" || r.request.Account == cmp.Or(account, consensus.ByCluster)
-}
-
-// selectedPins returns an entry for each selected object and claim. It skips the claims of
-// published names, and those of buckets on the content of a current object.
-func (r *run) selectedPins(ctx context.Context) (entries []*pinlist.Entry, err error) {
-	key, value, labelled := strings.Cut(r.request.Label, "=")
-	current := make(map[string]bool)
-	add := func(account string, e pinlist.Entry) {
-		if r.selects(account) && strings.HasPrefix(e.Name, r.request.Name) &&
-			(!labelled || e.Metadata[key] == value) {
-			entries = append(entries, &e)
-		}
-	}
-	if err := r.o.Buckets.EachObject(ctx, func(account, c string, as api.PinOptions) {
-		current[c] = true
-		add(account, pinlist.Entry{Cid: c, PinOptions: as})
-	}); err != nil {
-		return nil, err
-	}
-	if len(entries) > 0 {
-		r.note("the settings of buckets and the locks of objects are left out; a backup has them")
-	}
-	err = r.o.Pinset.EachSaved(ctx, func(saved backup.Pin) error {
-		if saved.Type != api.DataType && saved.Type != api.MetaType {
-			return nil
-		}
-		for _, claim := range saved.Claims {
-			if strings.HasPrefix(claim.Owner, consensus.ForName) ||
-				strings.HasPrefix(claim.Owner, consensus.ForBucket) && current[saved.Cid.String()] {
-				continue
-			}
-			pin := cmp.Or(claim.Pin, &saved.Pin)
-			if saved.Type == api.MetaType {
-				pin.Mode = api.PinModeRecursive
-			}
-			add(consensus.AccountOf(pinset.Claim{Owner: claim.Owner, Account: claim.Account}),
-				pinlist.Entry{Cid: saved.Cid.String(), Timestamp: pin.Timestamp, PinOptions: api.PinOptions{
-					Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt}})
-		}
-		return nil
-	})
-	return entries, err
 }

@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,16 +41,18 @@ func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
 	}
 	for some := range slices.Chunk(entries, filesPerChange) {
 		var results []error
-		if err := r.retry(ctx, func() (err error) {
+		err := r.retry(ctx, func() (err error) {
 			results, err = r.link(ctx, dag, some)
 			return err
-		}); err != nil {
+		})
+		if err != nil {
 			return fmt.Errorf("adopt the files; repeating continues: %w", err)
 		}
 		for i, e := range some {
 			err := results[i]
-			if known := errors.Is(err, os.ErrExist); known || err == nil {
-				r.count(&r.now.Files, known)
+			known := errors.Is(err, os.ErrExist)
+			if known || err == nil {
+				r.count(&r.record.Files, known)
 				err = r.checkComplete(ctx, api.PinCid(api.NewCid(e.Cid)))
 			}
 			if err := r.report(ctx, e.Cid.String(), "/"+e.Name, err); err != nil {
@@ -62,6 +63,7 @@ func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
 	return nil
 }
 
+// topFolder returns the entries in the top folder of a repository's files.
 func topFolder(ctx context.Context, dag ipld.DAGService, s *kuborepo.State) ([]*ipld.Link, error) {
 	root, err := s.Files(ctx)
 	if err != nil || !root.Defined() {
@@ -86,11 +88,15 @@ func (r *run) topOfFiles(ctx context.Context) (map[cid.Cid]bool, error) {
 	}
 	defer release()
 	all := make(map[cid.Cid]bool)
-	return all, tree.GetDirectory().ForEachEntry(ctx, func(e mfs.NodeListing) error {
+	err = tree.GetDirectory().ForEachEntry(ctx, func(e mfs.NodeListing) error {
 		c, err := cid.Decode(e.Hash)
+		if err != nil {
+			return err
+		}
 		all[c] = true
-		return err
+		return nil
 	})
+	return all, err
 }
 
 // link makes one change to the files, and returns the result of linkOne for each entry.
@@ -103,7 +109,8 @@ func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Lin
 	for _, e := range entries {
 		results = append(results, r.linkOne(ctx, dag, root.GetDirectory(), e))
 	}
-	return results, end()(ctx)
+	commit := end()
+	return results, commit(ctx)
 }
 
 // linkOne returns os.ErrExist if the folder has the same entry.
@@ -111,8 +118,12 @@ func (r *run) linkOne(ctx context.Context, dag ipld.DAGService, top *mfs.Directo
 	e *ipld.Link) error {
 	old, err := top.Child(e.Name)
 	if err == nil {
-		if node, err := old.GetNode(); err != nil || node.Cid() == e.Cid {
-			return cmp.Or(err, os.ErrExist)
+		node, err := old.GetNode()
+		if err != nil {
+			return err
+		}
+		if node.Cid() == e.Cid {
+			return os.ErrExist
 		}
 		return errors.New("the cluster's files have other content there; give this another name with " +
 			"\"ipfs files cp /ipfs/CID /NAME\"")

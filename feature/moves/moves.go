@@ -7,8 +7,9 @@
 //
 // Not promised: that another member continues a move, because its paths are local.
 //
-// Start reading at run.go. The sources are in kubo.go, lists.go and services.go. release.go copies
-// the blocks out of an adopted repository, and export.go writes CAR files.
+// Start reading at run.go. The sources are in kubo.go, cluster.go, service.go, lists.go and
+// readfolder.go. release.go copies the blocks out of an adopted repository. export.go writes CAR
+// files for the content that selection.go lists.
 package moves
 
 import (
@@ -23,9 +24,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -35,12 +33,10 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/feature/sites"
-	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/reach"
@@ -75,7 +71,7 @@ type parts struct {
 	Members  link.Members
 	Now      func() time.Time // by the clocks of all members
 	Logger   *slog.Logger
-	// Account returns the account with a name or ID; may be nil.
+	// Account returns the account with a name or ID.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
 	// Recover makes the holders of a pin retry immediately.
 	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
@@ -94,15 +90,15 @@ type Moves struct {
 	unreadable logging.Throttle
 }
 
-// kept is the number of moves to keep. Older finished ones are deleted.
-const kept = 50
-
 // newMoves returns the moves. They run in Serve.
 func newMoves(o parts) *Moves {
-	return &Moves{o: o, table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
-		Codec: records.JSON[move](1), Sealer: o.Sealer},
+	return &Moves{
+		o: o,
+		table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
+			Codec: records.JSON[move](1), Sealer: o.Sealer},
 		unreadable: logging.Throttle{Logger: o.Logger, Works: "all moves are readable again",
-			Fails: "some moves are unreadable; this peer neither lists nor runs them"}}
+			Fails: "some moves are unreadable; this peer neither lists nor runs them"},
+	}
 }
 
 // Start begins a move on this peer, for the owner of ctx. If the same request is still running,
@@ -123,11 +119,7 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	}
 	m.tidying.Lock()
 	defer m.tidying.Unlock()
-	err := os.MkdirAll(m.o.Dir, 0o700)
-	if err == nil && r.List != "" {
-		err = disk.WritePrivate(m.file(next.ID, "list"), []byte(r.List))
-	}
-	if err != nil {
+	if err := m.saveList(next.ID, r.List); err != nil {
 		return wire.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
 	}
 	return m.change(ctx, next.ID, func(old *move) error {
@@ -145,64 +137,24 @@ func digest(values ...any) string {
 	return hex.EncodeToString(sum.Sum(nil)[:6])
 }
 
-func (m *Moves) file(id, kind string) string { return filepath.Join(m.o.Dir, id+"."+kind) }
-
-// change edits the record of a move, which is zero if there is none.
-func (m *Moves) change(ctx context.Context, id string,
-	edit func(*move) error) (wire.MoveStatus, error) {
-	var r records.Record[move]
-	_, err := m.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
-		if r, err = m.table.Get(ctx, id); err != nil {
-			return nil, err
-		}
-		if err := edit(&r.Value); err != nil {
-			return nil, err
-		}
-		return []pinset.Op{m.table.Set(r)}, nil
-	})
-	return r.Value.status(), err
-}
-
-// all returns the moves that this program can read, latest first, and logs the others.
-func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
-	all, _, err := m.stored(ctx)
-	return all, err
-}
-
-// stored is all, and also returns the IDs of the unreadable moves.
-func (m *Moves) stored(ctx context.Context) (
-	all []records.Record[move], unreadable []string, err error) {
-	var faults error
-	all, err = m.table.Readable(ctx, func(u records.Unreadable) {
-		unreadable = append(unreadable, u.ID)
-		faults = errors.Join(faults, u.Err)
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	slices.SortFunc(all, func(a, b records.Record[move]) int {
-		return b.Value.Started.Compare(a.Value.Started)
-	})
-	m.noting.Lock()
-	defer m.noting.Unlock()
-	m.unreadable.Note(faults)
-	return all, unreadable, nil
-}
-
 // List returns the moves of all members, latest first.
 func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	all, err := m.all(ctx)
+	if err != nil {
+		return nil, err
+	}
 	list := make([]wire.MoveStatus, len(all))
 	for i, r := range all {
 		list[i] = m.shown(r.Value.status())
 	}
-	return list, err
+	return list, nil
 }
 
 // shown sets PeerDown in a status, because a peer cannot record that it is down.
 func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
-	id, err := peer.Decode(s.Peer)
-	s.PeerDown = err == nil && !s.Ended() && id != m.o.ID && !m.o.Connected(id)
+	if id, err := peer.Decode(s.Peer); err == nil {
+		s.PeerDown = !s.Ended() && id != m.o.ID && !m.o.Connected(id)
+	}
 	return s
 }
 
@@ -213,10 +165,13 @@ func noMove(id string) error {
 // Get returns a move of any member.
 func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
 	r, err := m.table.Get(ctx, id)
-	if err == nil && r.Revision == 0 {
-		err = noMove(id)
+	if err != nil {
+		return wire.MoveStatus{}, err
 	}
-	return m.shown(r.Value.status()), err
+	if r.Revision == 0 {
+		return wire.MoveStatus{}, noMove(id)
+	}
+	return m.shown(r.Value.status()), nil
 }
 
 // Stop cancels a move of any member within seconds. Adopted items stay.
@@ -239,31 +194,4 @@ func (m *Moves) Problems(of wire.MoveStatus) (io.ReadCloser, error) {
 		return http.NoBody, nil
 	}
 	return file, err
-}
-
-// tidy deletes old moves and their files on this peer.
-func (m *Moves) tidy(ctx context.Context) error {
-	m.tidying.Lock()
-	defer m.tidying.Unlock()
-	all, unreadable, err := m.stored(ctx)
-	if err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(m.o.Dir)
-	for _, r := range all[min(kept, len(all)):] {
-		if r.Value.ended() {
-			err = errors.Join(err, records.Commit(ctx, m.o.State, m.table.Delete(r)))
-		}
-	}
-	for _, entry := range entries {
-		id, kind, _ := strings.Cut(entry.Name(), ".")
-		if slices.Contains(unreadable, id) {
-			continue
-		}
-		i := slices.IndexFunc(all, func(r records.Record[move]) bool { return r.ID == id })
-		if i < 0 || kind == "list" && all[i].Value.ended() {
-			err = errors.Join(err, os.Remove(m.file(id, kind)))
-		}
-	}
-	return err
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,47 +16,11 @@ import (
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
-	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
 // requestBytes bounds a request without its list, because it is part of a replicated value.
 const requestBytes = 8 << 10
-
-func isWeb(place string) bool {
-	u, err := url.Parse(place)
-	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
-}
-
-func hasUser(place string) bool {
-	u, err := url.Parse(place)
-	return err == nil && u.User != nil
-}
-
-// hasRawPassword reports whether the password in a URL has unescaped characters that end it early.
-// The remainder would be displayed, and looked up as a host.
-func hasRawPassword(place string) bool {
-	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
-		return false
-	}
-	u, err := url.Parse(place)
-	return err != nil || u.User != nil && strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")
-}
-
-func isBucket(place string) bool {
-	name, ok := strings.CutPrefix(place, "s3://")
-	return ok && name != "" && name[0] != '/'
-}
-
-// redacted returns a path or URL without credentials.
-func redacted(place string) string {
-	if strings.Contains(place, "://") {
-		return weburl.URL(place).Bare()
-	}
-	return place
-}
-
-func placeOf(r wire.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }
 
 func parsePatience(text string) (time.Duration, error) {
 	return human.ParseDuration(cmp.Or(text, "2m"))
@@ -75,7 +38,8 @@ func (m *Moves) complete(r *wire.MoveRequest) error {
 	if err != nil {
 		return err
 	}
-	if r.Kind = cmp.Or(r.Kind, kinds[0]); !slices.Contains(kinds, r.Kind) {
+	r.Kind = cmp.Or(r.Kind, kinds[0])
+	if !slices.Contains(kinds, r.Kind) {
 		return fmt.Errorf("kind: %s can only be %s", placeOf(*r), strings.Join(kinds, " or "))
 	}
 	if (r.Release || r.BlocksOnly) && r.Kind != wire.MoveRepo {
@@ -84,8 +48,10 @@ func (m *Moves) complete(r *wire.MoveRequest) error {
 	return nil
 }
 
+// check refuses a request that is invalid on any peer.
 func check(r wire.MoveRequest) error {
-	if min(len(r.From), 1)+min(len(r.List), 1)+min(len(r.To), 1) != 1 {
+	places := slices.DeleteFunc([]string{r.From, r.List, r.To}, func(s string) bool { return s == "" })
+	if len(places) != 1 {
 		return errors.New("a move needs exactly one of from, list and to")
 	}
 	if hasRawPassword(r.From) || slices.ContainsFunc(r.Gateways, hasRawPassword) {
@@ -140,7 +106,10 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 		return []string{wire.MoveFile, wire.MoveCluster, wire.MoveService}, nil
 	case filepath.IsAbs(r.From):
 		kind, err := m.kindOfPath(r)
-		return []string{kind}, err
+		if err != nil {
+			return nil, err
+		}
+		return []string{kind}, nil
 	}
 	if _, err := parse.CID(r.From); err == nil {
 		return nil, fmt.Errorf("%s is a CID; pin it with \"underlay pin add\"", r.From)

@@ -3,19 +3,16 @@ package moves
 import (
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -43,15 +40,20 @@ func (m *Moves) Serve(ctx context.Context) error {
 // runNext runs one move. Finishing it changes its record, which triggers the next call.
 func (m *Moves) runNext(ctx context.Context) error {
 	all, err := m.all(consensus.WithStale(ctx))
-	for _, r := range slices.Backward(all) {
-		if r.Value.Peer == m.o.ID.String() && !r.Value.ended() {
-			if err := m.supervise(ctx, newRun(m, r.Value)); err != nil && !errors.Is(err, errStopped) {
-				return err
-			}
-			return m.tidy(ctx)
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	for _, r := range slices.Backward(all) {
+		if r.Value.Peer != m.o.ID.String() || r.Value.ended() {
+			continue
+		}
+		err := m.supervise(ctx, newRun(m, r.Value))
+		if err != nil && !errors.Is(err, errStopped) {
+			return err
+		}
+		return m.tidy(ctx)
+	}
+	return nil
 }
 
 // supervise runs a move and saves its progress.
@@ -74,8 +76,11 @@ func (m *Moves) supervise(ctx context.Context, r *run) error {
 	if ctx.Err() != nil {
 		return ctx.Err() // it resumes at the next start
 	}
-	if r.now.end(wire.MoveDone); err != nil {
-		r.now.State, r.now.Error = wire.MoveFailed, cut(err.Error(), 1000)
+	if err != nil {
+		r.record.end(wire.MoveFailed)
+		r.record.Error = cut(err.Error(), 1000)
+	} else {
+		r.record.end(wire.MoveDone)
 	}
 	return r.save(ctx)
 }
@@ -85,52 +90,12 @@ func (r *run) save(ctx context.Context) error {
 	_, err := r.change(ctx, r.id, func(saved *move) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if saved.ended() || !saved.Started.Equal(r.now.Started) {
+		if saved.ended() || !saved.Started.Equal(r.record.Started) {
 			return errStopped
 		}
-		*saved = r.now
+		*saved = r.record
 		saved.Updated = time.Now().UTC()
 		return nil
 	})
 	return err
-}
-
-// connect connects this peer's node to the source nodes of running moves.
-func (m *Moves) connect(ctx context.Context) error {
-	all, err := m.all(consensus.WithStale(ctx))
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
-	defer cancel()
-	var dialing sync.WaitGroup
-	for _, r := range all {
-		for _, addr := range r.Value.Nodes {
-			if node, err := peer.AddrInfoFromString(addr); err == nil {
-				dialing.Go(func() { _ = m.o.Node.PeerHost.Connect(ctx, *node) }) // each save retries
-			}
-		}
-	}
-	dialing.Wait()
-	return err
-}
-
-// retry repeats f while the cluster or a server is unavailable, for at most r.patience.
-func (r *run) retry(ctx context.Context, f func() error) error {
-	var first time.Time
-	for failures := 0; ; failures++ {
-		err := f()
-		if first.IsZero() {
-			first = time.Now()
-		}
-		wait := syncs.Backoff(250*time.Millisecond, 30*time.Second, failures)
-		if !transient(err) || time.Since(first) > r.patience || !syncs.Sleep(ctx, wait) {
-			return err
-		}
-	}
-}
-
-func transient(err error) bool {
-	if status := httperr.Status(err); status != 0 {
-		return status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
-	}
-	return slices.ContainsFunc([]error{consensus.ErrNoLeader, consensus.ErrUnknownOutcome,
-		consensus.ErrOverloaded, consensus.ErrConflict}, func(e error) bool { return errors.Is(err, e) })
 }

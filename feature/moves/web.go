@@ -8,17 +8,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
+	"strings"
 	"time"
-
-	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/weburl"
 )
-
-// maxNodes bounds the addresses of nodes in the record of a move.
-const maxNodes = 64
 
 // newClient returns a client that connects only to allowed addresses, even after a redirect. It
 // times out on idle connections.
@@ -37,7 +32,7 @@ func (r *run) newClient() *http.Client {
 		}}}
 }
 
-// idleTimeoutConn is a connection that fails when no byte moves in either direction.
+// idleTimeoutConn is a connection that fails when neither side sends anything.
 type idleTimeoutConn struct {
 	net.Conn
 	patience time.Duration
@@ -54,27 +49,36 @@ func (c idleTimeoutConn) Write(p []byte) (int, error) {
 }
 
 // get returns the body at a URL. It retries if the server limits the rate.
-func (r *run) get(ctx context.Context, url, token, accept string) (body io.ReadCloser, err error) {
+func (r *run) get(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, weburl.Hide(err)
 	}
-	if req.Header.Set("Accept", accept); token != "" {
+	req.Header.Set("Accept", accept)
+	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
+	var body io.ReadCloser
 	err = r.retry(ctx, func() error {
 		resp, err := r.web.Do(req)
 		if err != nil {
 			return weburl.Hide(err)
 		}
-		if body = (checkedBody{resp.Body, resp}); resp.StatusCode < http.StatusMultipleChoices {
-			return nil
+		if resp.StatusCode >= http.StatusMultipleChoices {
+			defer resp.Body.Close()
+			refusal := fmt.Errorf("%s answers %s%s", redacted(url), resp.Status, explanation(resp.Body))
+			return httperr.With(resp.StatusCode, refusal)
 		}
-		defer body.Close()
-		return httperr.With(resp.StatusCode, fmt.Errorf("%s answers %s%s", redacted(url), resp.Status,
-			explanation(body)))
+		body = checkedBody{resp.Body, resp}
+		return nil
 	})
 	return body, err
+}
+
+// getAPI sends a request to the API of the source.
+func (r *run) getAPI(ctx context.Context, path string) (io.ReadCloser, error) {
+	base := strings.TrimSuffix(strings.TrimSuffix(r.request.From, "/"), "/pins")
+	return r.get(ctx, base+path, r.request.Token, "application/json")
 }
 
 // explanation returns the reason in an error response from a pinning service or an IPFS Cluster,
@@ -105,25 +109,4 @@ func (b checkedBody) Read(p []byte) (int, error) {
 		}
 	}
 	return n, err
-}
-
-// addNode lets all members connect to a node, if its address is allowed.
-func (r *run) addNode(ctx context.Context, address string) error {
-	addr, err := ma.NewMultiaddr(address)
-	allowed := []ma.Multiaddr{addr}
-	if err == nil && !r.anywhere {
-		allowed, err = r.o.Dials.Resolve(ctx, r.o.Node.DNSResolver, addr)
-	}
-	if err != nil || r.dry {
-		return err
-	}
-	r.update(func(m *move) {
-		for _, a := range allowed {
-			text := a.String()
-			if len(m.Nodes) < maxNodes && len(text) < textBytes && !slices.Contains(m.Nodes, text) {
-				m.Nodes = append(m.Nodes, text)
-			}
-		}
-	})
-	return nil
 }

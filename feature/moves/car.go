@@ -1,0 +1,111 @@
+package moves
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/parse"
+	"github.com/underlay/underlay/peer/ipfs/carfile"
+)
+
+// placeholderRoot is the usual root of a CAR file that has none.
+const placeholderRoot = "bafkqaaa"
+
+// openCAR reads the header of a CAR file.
+func openCAR(file io.Reader) (*carfile.File, error) {
+	in, err := carfile.Open(file)
+	if err != nil {
+		return nil, fmt.Errorf("it is not a CAR file: %w", err)
+	}
+	return in, nil
+}
+
+// importCAR imports the blocks of a file, and names the remedy if it is truncated.
+func importCAR(ctx context.Context, in *carfile.File, store func(blocks.Block) error) error {
+	_, err := in.Import(ctx, store)
+	bad, ok := errors.AsType[*carfile.BlockError](err)
+	if ok && errors.Is(bad, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("it is truncated in block %d; copy or download it again", bad.Number)
+	}
+	return err
+}
+
+// takeCAR adopts the CAR file of an entry.
+func (r *run) takeCAR(ctx context.Context, e pinlist.Entry, open opener) error {
+	file, err := open(ctx, e.CAR)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return r.readCAR(ctx, bufio.NewReader(file), e)
+}
+
+// readCAR stores the blocks of a file, unless its roots are here. It pins the CID of the entry, or
+// the roots under the name of the file. A DAG may be spread over several files.
+func (r *run) readCAR(ctx context.Context, file io.Reader, e pinlist.Entry) error {
+	in, err := openCAR(file)
+	if err != nil {
+		return err
+	}
+	roots := slices.DeleteFunc(in.Roots, func(c cid.Cid) bool { return c.String() == placeholderRoot })
+	if c, err := parse.CID(e.Cid); err == nil {
+		roots = []cid.Cid{c}
+	} else {
+		e = namedAfterFile(e, roots)
+	}
+	partial := func(c cid.Cid) bool { return r.checkComplete(ctx, pinOf(c, e)) != nil }
+	if len(roots) == 0 || slices.ContainsFunc(roots, partial) {
+		err := importCAR(ctx, in, func(b blocks.Block) error { return r.store(ctx, b) })
+		if err != nil {
+			return err
+		}
+	}
+	if e.Published != nil { // the name pins it
+		return nil
+	}
+	if len(roots) == 0 {
+		r.note("%s has no root; its blocks stay only as parts of other pins", redacted(e.CAR))
+	}
+	for _, c := range roots {
+		if partial(c) {
+			r.afterwards(func(ctx context.Context) error { return r.takeRoot(ctx, c, e) })
+			continue
+		}
+		if err := r.takeRoot(ctx, c, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// namedAfterFile completes an entry that has no CID with the name and mode that its file implies.
+func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
+	name := path.Base(redacted(e.CAR))
+	if len(roots) == 1 && name == roots[0].String()+directSuffix {
+		name = roots[0].String()
+		e.Mode = api.PinModeDirect
+	}
+	e.Name = cmp.Or(e.Name, strings.TrimSuffix(name, ".car"))
+	return e
+}
+
+// takeRoot pins the root of a CAR file, or stores it as the object that it was exported from.
+func (r *run) takeRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
+	if !strings.HasPrefix(e.Name, "s3://") || e.Metadata["etag"] == "" {
+		return r.pinLocal(ctx, pinOf(c, e))
+	}
+	err := r.storeObject(ctx, c, e.PinOptions)
+	return r.report(ctx, c.String(), e.Name, err)
+}

@@ -1,0 +1,110 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/feature/moves/pinlist"
+)
+
+// readCluster reads the pins of an IPFS Cluster. A member that has adopted the repository of an old
+// holder is preferred as a new holder.
+func (r *run) readCluster(ctx context.Context) error {
+	successors, err := r.connectCluster(ctx)
+	if err != nil {
+		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
+	}
+	body, err := r.getAPI(ctx, "/allocations?filter=all")
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	err = pinlist.Read(body, api.PinOptions{}, func(e pinlist.Entry) error {
+		c, err := cid.Decode(e.Cid)
+		if err := cmp.Or(e.Err, err); err != nil {
+			return r.report(ctx, fmt.Sprintf("pin %d", e.Number), e.Name, err)
+		}
+		if e.Shard { // the pin of their root covers them
+			return ctx.Err()
+		}
+		pin := pinOf(c, e)
+		for _, old := range e.Allocations {
+			if successor := successors[old]; successor != "" {
+				pin.Allocations = append(pin.Allocations, successor)
+			}
+		}
+		return r.pinRemote(ctx, pin)
+	})
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("the list of pins was cut off; repeat the move: %w", err)
+	}
+	return err
+}
+
+// connectCluster connects to the nodes of an IPFS Cluster. It maps each old peer to the member that
+// has adopted its repository.
+func (r *run) connectCluster(ctx context.Context) (map[string]peer.ID, error) {
+	earlier, err := r.all(ctx)
+	if err != nil {
+		return nil, err
+	}
+	body, err := r.getAPI(ctx, "/peers")
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	successors := make(map[string]peer.ID)
+	for peers := json.NewDecoder(body); peers.More(); {
+		var old clusterPeer
+		if err := peers.Decode(&old); err != nil {
+			return nil, err
+		}
+		for _, m := range earlier {
+			if old.IPFS.ID != "" && m.Value.Identity == old.IPFS.ID {
+				successors[old.ID], _ = peer.Decode(m.Value.Peer) // this program has written it
+			}
+		}
+		if err := r.addNodeOf(ctx, old); err != nil {
+			r.note("no blocks come from the node of %s: %v", cmp.Or(old.Peername, old.ID), err)
+		}
+	}
+	return successors, nil
+}
+
+// clusterPeer is an item in the response of an IPFS Cluster to GET /peers.
+type clusterPeer struct {
+	ID, Peername string
+	IPFS         struct {
+		ID        string
+		Addresses []string
+	}
+}
+
+// addNodeOf adds the TCP addresses of a peer's node. It fails only if none of them is usable.
+func (r *run) addNodeOf(ctx context.Context, old clusterPeer) error {
+	added := false
+	failure := errors.New("it has no TCP address")
+	for _, addr := range old.IPFS.Addresses {
+		if !strings.Contains(addr, "/tcp/") { // a node has dozens of others
+			continue
+		}
+		if err := r.addNode(ctx, addr); err != nil {
+			failure = err
+			continue
+		}
+		added = true
+	}
+	if !added {
+		return failure
+	}
+	return nil
+}

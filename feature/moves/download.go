@@ -1,0 +1,96 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs"
+)
+
+// download fetches a pin from the gateways, unless a member holds it. It reports whether this peer
+// has all blocks.
+func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
+	if r.checkComplete(ctx, pin) == nil {
+		return true, nil
+	}
+	if r.heldByMember(ctx, pin) {
+		return false, nil
+	}
+	for _, gateway := range r.request.Gateways {
+		err = r.downloadFrom(ctx, gateway, pin)
+		if err == nil {
+			return true, nil
+		}
+		if errors.As(err, new(fatal)) {
+			return false, err
+		}
+	}
+	r.note("no gateway has sent %s: %v", pin.Cid, err)
+	return false, ctx.Err()
+}
+
+// heldByMember reports whether a member is known to have all blocks of a pin.
+func (r *run) heldByMember(ctx context.Context, pin api.Pin) bool {
+	old, err := r.o.State.Local().Get(ctx, pin.Cid)
+	if err != nil || old.Mode != pin.Mode {
+		return false
+	}
+	summaries, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid})
+	return err == nil && summaries[0].Held() > 0
+}
+
+// downloadFrom accepts only blocks that an earlier one links to.
+func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) error {
+	base := strings.TrimSuffix(strings.TrimSuffix(gateway, "/"), "/ipfs")
+	url := base + "/ipfs/" + pin.Cid.String() + "?format=car"
+	if pin.MaxDepth == 0 {
+		url += "&dag-scope=block"
+	}
+	body, err := r.get(ctx, url, "", "application/vnd.ipld.car; version=1; order=dfs; dups=n")
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	in, err := openCAR(body)
+	if err != nil {
+		return err
+	}
+	expected := make(map[string]bool)
+	r.expect(ctx, expected, []cid.Cid{pin.Cid.Cid})
+	err = importCAR(ctx, in, func(b blocks.Block) error {
+		if !expected[string(b.Cid().Hash())] {
+			return fmt.Errorf("block %s is not a part of it", b.Cid())
+		}
+		if err := r.store(ctx, b); err != nil {
+			return err
+		}
+		links, err := ipfs.DecodeLinks(b)
+		if err != nil {
+			return err
+		}
+		r.expect(ctx, expected, links)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return r.checkComplete(ctx, pin)
+}
+
+// expect adds the hashes of CIDs to a set. It follows the links of inline blocks, because gateways
+// leave those out.
+func (r *run) expect(ctx context.Context, expected map[string]bool, cids []cid.Cid) {
+	for _, c := range cids {
+		expected[string(c.Hash())] = true
+		if isInline(c) {
+			below, _ := r.links(ctx, c) // checkComplete reports the error
+			r.expect(ctx, expected, below)
+		}
+	}
+}

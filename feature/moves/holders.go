@@ -1,0 +1,117 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"golang.org/x/sync/errgroup"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+)
+
+const (
+	askPins    = 4096 // pins in one status request to the holders
+	askWorkers = 2    // concurrent requests
+)
+
+// awaitHolders waits until the holders have all pins. After r.patience without progress, it reports
+// the rest as incomplete. They stay pinned, so the holders keep trying.
+func (r *run) awaitHolders(ctx context.Context) error {
+	if r.dry || len(r.pending) == 0 {
+		return ctx.Err()
+	}
+	best := make(map[api.Cid]uint64) // a new attempt counts from zero, which is no progress
+	retried := make(map[api.Cid]bool)
+	advanced := time.Now()
+	observe := func(c api.Cid, s pinstatus.Summary) error {
+		if s.Any(api.TrackerStatusPinError) && !retried[c] { // its backoff may be long
+			retried[c] = true
+			_, _ = r.o.Recover(ctx, c) // the next round shows the result
+		}
+		if reached := fetched(s); reached > best[c] {
+			best[c] = reached
+			advanced = time.Now()
+		}
+		return nil
+	}
+	for {
+		began, before := time.Now(), len(r.pending)
+		r.update(func(m *move) {
+			m.State = wire.MoveSecuring
+			m.Pending = before
+		})
+		if err := r.eachUnsafe(ctx, observe); err != nil {
+			return err
+		}
+		if len(r.pending) < before {
+			advanced = time.Now()
+		}
+		if len(r.pending) == 0 || time.Since(advanced) > r.patience {
+			r.update(func(m *move) { m.Pending = 0 })
+			return r.listUnsafe(ctx)
+		}
+		// Spend at most a quarter of the time polling. The next round polls only the remaining pins.
+		next := time.Since(began) / time.Duration(before) * time.Duration(len(r.pending))
+		if !syncs.Sleep(ctx, max(100*time.Millisecond, 3*next)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// fetched measures the progress of a pin's holders. A complete copy outweighs any number of blocks.
+func fetched(s pinstatus.Summary) uint64 {
+	total := uint64(s.Held()) << 48
+	for _, h := range s.Holders {
+		total += uint64(h.Nodes)
+	}
+	return total
+}
+
+// eachUnsafe removes the pins that have their holders from r.pending, and calls f for the others.
+func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary) error) error {
+	var left []api.Cid
+	var mu sync.Mutex
+	var asking errgroup.Group
+	asking.SetLimit(askWorkers)
+	for some := range slices.Chunk(r.pending, askPins) {
+		asking.Go(func() error {
+			summaries, err := r.o.Pinset.Summaries(ctx, some)
+			if err != nil { // the next round asks again
+				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			for i, s := range summaries {
+				if s.Pinned && !s.Safe() {
+					left = append(left, some[i])
+					if err := f(some[i], s); err != nil {
+						return err
+					}
+				}
+			}
+			return nil
+		})
+	}
+	err := asking.Wait()
+	r.pending = left
+	return cmp.Or(err, ctx.Err())
+}
+
+// listUnsafe reports the pins in r.pending that still lack holders.
+func (r *run) listUnsafe(ctx context.Context) error {
+	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
+		pin, _ := r.o.State.Local().Get(ctx, c) // only for its name
+		why := fmt.Sprintf("no block has arrived for %s", r.patience)
+		for _, h := range s.Holders {
+			why = cmp.Or(h.Error, why)
+		}
+		return r.report(ctx, c.String(), pin.Name, missing{fmt.Errorf("%s: %s", s, why)})
+	})
+}

@@ -1,0 +1,47 @@
+package moves
+
+import (
+	"cmp"
+	"net/url"
+	"strings"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+// A place is the source or target of a move: a path, a URL or a bucket.
+
+func isWeb(place string) bool {
+	u, err := url.Parse(place)
+	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+}
+
+func hasUser(place string) bool {
+	u, err := url.Parse(place)
+	return err == nil && u.User != nil
+}
+
+// hasRawPassword reports whether the password in a URL has unescaped characters that end it early.
+// The remainder would be displayed, and looked up as a host.
+func hasRawPassword(place string) bool {
+	if !strings.HasPrefix(place, "http") || !strings.Contains(place, "@") {
+		return false
+	}
+	u, err := url.Parse(place)
+	return err != nil || u.User != nil && strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")
+}
+
+func isBucket(place string) bool {
+	name, ok := strings.CutPrefix(place, "s3://")
+	return ok && name != "" && name[0] != '/'
+}
+
+// redacted returns a path or URL without credentials.
+func redacted(place string) string {
+	if strings.Contains(place, "://") {
+		return weburl.URL(place).Bare()
+	}
+	return place
+}
+
+func placeOf(r wire.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }

@@ -1,0 +1,87 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// The record of a move lists up to maxListed problems and notes, with texts of about textBytes.
+const (
+	maxListed = 10
+	textBytes = 250
+)
+
+// update changes the record of the run, which is saved every second.
+func (r *run) update(f func(*move)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f(&r.record)
+}
+
+// count increments a counter in r.record, and also Known if the item already existed.
+func (r *run) count(field *int, known bool) {
+	r.update(func(m *move) {
+		*field++
+		if known {
+			m.Known++
+		}
+	})
+}
+
+func (r *run) copied(bytes int) { r.update(func(m *move) { m.Bytes += uint64(bytes) }) }
+
+func (r *run) note(format string, args ...any) {
+	r.update(func(m *move) {
+		if len(m.Notes) < maxListed {
+			m.Notes = append(m.Notes, cut(fmt.Sprintf(format, args...), 2*textBytes))
+		}
+	})
+}
+
+// missing reports content that lacks blocks.
+type missing struct{ error }
+
+var errUnheld = errors.New("no reachable peer has all its blocks")
+
+// fatal is an error that aborts the move, because every further item would fail too.
+type fatal struct{ error }
+
+// report lists an item if err is not nil. It returns an error if the move must end instead.
+func (r *run) report(ctx context.Context, what, name string, err error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err == nil || errors.As(err, new(fatal)) {
+		return err
+	}
+	p := problem{What: what, Name: name, Reason: err.Error(),
+		Incomplete: errors.As(err, new(missing))}
+	r.update(func(m *move) {
+		if err := r.problems.Encode(p); err != nil {
+			r.unlisted = cmp.Or(r.unlisted, err)
+		}
+		if p.Incomplete {
+			m.Incomplete++
+		} else {
+			m.Refused++
+		}
+		if len(m.Problems) < maxListed {
+			p.What = cut(what, textBytes)
+			p.Name = cut(name, textBytes/2)
+			p.Reason = cut(p.Reason, textBytes)
+			m.Problems = append(m.Problems, p)
+		}
+	})
+	return nil
+}
+
+// cut shortens a text that has more than this many bytes.
+func cut(text string, bytes int) string {
+	if len(text) <= bytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:bytes], "") + "…"
+}

@@ -1,0 +1,147 @@
+package moves
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// readFolder reads the export lists in a folder or bucket, then its other CAR files. For any other
+// object in a bucket, it pins the CID in the metadata.
+func (r *run) readFolder(ctx context.Context) error {
+	from, names, err := r.listSource(ctx)
+	if err != nil {
+		return err
+	}
+	readsCARs := r.request.Kind == wire.MoveFolder
+	var taken map[string]bool
+	if readsCARs {
+		taken, err = r.takeExports(ctx, from, names)
+		if err != nil {
+			return err
+		}
+	}
+	objects, inBucket := from.(*bucket)
+	var skipped, unlisted []string
+	for _, name := range names {
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case taken[name]:
+		case readsCARs && pinlist.IsCAR(name):
+			if isExported(name) {
+				unlisted = append(unlisted, name)
+			}
+			if err := r.take(ctx, pinlist.Entry{CAR: name}, from.open); err != nil {
+				return err
+			}
+		case inBucket:
+			r.work.Go(func() error {
+				err := r.takeObject(ctx, objects, name)
+				return r.report(ctx, name, "", err)
+			})
+		default:
+			skipped = append(skipped, name)
+		}
+	}
+	r.noteFiles(skipped, "skipped, because only names that end with .car are read. Unpack or "+
+		"rename any CAR files among them")
+	r.noteFiles(unlisted, "pinned without the original name, because no pins.ndjson lists it. An "+
+		"export is unfinished, or the pin was removed; adopt the list itself to take only its pins")
+	if len(skipped) == len(names) {
+		return fmt.Errorf("%s has no CAR files, and is not a kubo repository", r.request.From)
+	}
+	return ctx.Err()
+}
+
+// listSource opens the source, and returns the sorted names of its files.
+func (r *run) listSource(ctx context.Context) (folder, []string, error) {
+	from, err := r.openFolder(ctx, r.request.From)
+	if err != nil {
+		return nil, nil, err
+	}
+	sizes, err := from.list(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("list %s: %w", r.request.From, err)
+	}
+	objects, inBucket := from.(*bucket)
+	names := slices.Sorted(maps.Keys(sizes))
+	if r.request.Kind == wire.MoveFolder {
+		names = slices.DeleteFunc(names, func(name string) bool {
+			// macOS keeps the attributes of a file in a companion file with this prefix.
+			return strings.HasPrefix(path.Base(name), "._") && (pinlist.IsCAR(name) || !inBucket)
+		})
+	}
+	if inBucket && len(names) == 0 && pinlist.IsCAR(r.request.From) { // a single object
+		prefix, name := path.Split(strings.TrimSuffix(objects.prefix, "/"))
+		objects.prefix = prefix
+		names = []string{name}
+	}
+	return from, names, nil
+}
+
+// takeExports adopts the export lists among names. It returns these and the files that they list.
+func (r *run) takeExports(ctx context.Context, from folder,
+	names []string) (map[string]bool, error) {
+	taken := make(map[string]bool)
+	for _, name := range names {
+		if !isList(name) {
+			continue
+		}
+		taken[name] = true
+		err := readExport(ctx, from, name, func(e pinlist.Entry) error {
+			taken[e.CAR] = true
+			return r.take(ctx, e, from.open)
+		})
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", name, err)
+		}
+	}
+	return taken, nil
+}
+
+func (r *run) noteFiles(names []string, text string) {
+	if len(names) > 0 {
+		r.note("%s, such as %s: %s", human.Plural(len(names), "file"), names[0], text)
+	}
+}
+
+// readExport calls f for each entry of an export's list, with the path of its file in the folder.
+func readExport(ctx context.Context, from folder, list string, f func(pinlist.Entry) error) error {
+	file, err := from.open(ctx, list)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(file) // a server would time out while the files are read
+	if err != nil {
+		return err
+	}
+	return pinlist.Read(bytes.NewReader(text), api.PinOptions{}, func(e pinlist.Entry) error {
+		if e.CAR != "" {
+			e.CAR = path.Join(path.Dir(list), path.Base(e.CAR))
+		}
+		return f(e)
+	})
+}
+
+// takeObject pins the CID in the metadata of an object.
+func (r *run) takeObject(ctx context.Context, from *bucket, name string) error {
+	c, metadata, err := from.describe(ctx, name)
+	if err != nil {
+		return err
+	}
+	return r.fetchAndPin(ctx, api.PinWithOpts(api.NewCid(c),
+		api.PinOptions{Name: from.prefix + name, Metadata: metadata}))
+}

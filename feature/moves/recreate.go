@@ -1,0 +1,66 @@
+package moves
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	uio "github.com/ipfs/boxo/ipld/unixfs/io"
+	"github.com/ipfs/go-cid"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/pinlist"
+)
+
+// storeObject puts an exported object into its bucket. It counts as a pin.
+func (r *run) storeObject(ctx context.Context, c cid.Cid, as api.PinOptions) error {
+	if err := r.checkComplete(ctx, api.PinCid(api.NewCid(c))); err != nil {
+		return err
+	}
+	return r.retry(ctx, func() error {
+		content, err := r.objectContent(ctx, c)
+		if err != nil {
+			return err
+		}
+		known, err := r.o.Buckets.AdoptObject(ctx, as, content)
+		if err != nil {
+			return err
+		}
+		r.count(&r.record.Pins, known)
+		return nil
+	})
+}
+
+// objectContent returns the bytes of a file, or nil in a dry run.
+func (r *run) objectContent(ctx context.Context, c cid.Cid) (io.Reader, error) {
+	if r.dry {
+		return nil, nil
+	}
+	root, err := r.o.Node.DAG.Get(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return uio.NewDagReader(ctx, root, r.o.Node.DAG)
+}
+
+// publish creates a name of an export, unless the cluster has it with that version.
+func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) error {
+	// If the name is unreadable, the change below fails, because it replaces nothing.
+	if old, err := r.o.Sites.Get(ctx, as.Label); err == nil {
+		if !slices.ContainsFunc(old.Versions, func(v wire.Version) bool { return v.Cid == c.String() }) {
+			return fmt.Errorf("the cluster has other content under this label; publish %s under another", c)
+		}
+		r.count(&r.record.Names, true)
+		return nil
+	}
+	if !r.dry {
+		first := wire.NameRequest{Cid: c.String(), Title: as.Title, File: as.File, Over: wire.OverNothing}
+		if _, err := r.o.Sites.Change(ctx, as.Label, first); err != nil {
+			return err
+		}
+	}
+	r.count(&r.record.Names, false)
+	return nil
+}

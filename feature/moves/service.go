@@ -1,0 +1,177 @@
+package moves
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// servicePage is a response of a pinning service to GET /pins, latest first.
+type servicePage struct {
+	Count   *int
+	Results []serviceRequest
+}
+
+type serviceRequest struct {
+	RequestID, Status string
+	Created           serviceTime
+	Delegates         []string
+	Pin               struct {
+		Cid, Name string
+		Meta      map[string]any
+	}
+}
+
+// serviceTime is a time that may lack its time zone.
+type serviceTime struct{ time.Time }
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *serviceTime) UnmarshalJSON(raw []byte) error {
+	var text string
+	if err := json.Unmarshal(raw, &text); err != nil {
+		return err
+	}
+	if text == "" {
+		return nil
+	}
+	parsed, err := human.ParseTime(text)
+	if err != nil {
+		return fmt.Errorf("created: %q %w", text, err)
+	}
+	t.Time = parsed
+	return nil
+}
+
+// readService reads the pins of a pinning service, and connects to their delegates.
+func (r *run) readService(ctx context.Context) error {
+	limit := 1000
+	nextPage := func(before time.Time) (servicePage, error) {
+		for {
+			page, err := r.retryPage(ctx, before, limit)
+			if httperr.Status(err) != http.StatusBadRequest || limit == 10 {
+				return page, err
+			}
+			limit /= 10 // some services allow less than the specification
+		}
+	}
+	delegates := make(map[string]bool)
+	unseen, err := eachRequest(nextPage, func(s serviceRequest) error {
+		for _, addr := range s.Delegates {
+			if !delegates[addr] {
+				delegates[addr] = true
+				_ = r.addNode(ctx, addr) // services name their private addresses too
+			}
+		}
+		return r.takeRequest(ctx, s)
+	})
+	if err != nil || unseen <= 0 {
+		return err
+	}
+	return r.report(ctx, fmt.Sprintf("%d pins", unseen), "", errors.New("the service counts them, "+
+		"but no page has them; adopt the list that its website offers"))
+}
+
+// takeRequest pins the content of a request. A dry run warns if the service does not have it yet.
+func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
+	c, err := cid.Decode(s.Pin.Cid)
+	if err != nil {
+		return r.report(ctx, "request "+s.RequestID, s.Pin.Name, err)
+	}
+	e := pinlist.Entry{PinOptions: api.PinOptions{Name: s.Pin.Name}, Timestamp: s.Created.Time}
+	e.AddMetadata(s.Pin.Meta)
+	pin := pinOf(c, e)
+	if r.dry && s.Status != "pinned" && r.checkComplete(ctx, pin) != nil {
+		unpinned := missing{fmt.Errorf("its status at the service is %s", s.Status)}
+		if err := r.report(ctx, s.Pin.Cid, e.Name, unpinned); err != nil {
+			return err
+		}
+	}
+	return r.pinRemote(ctx, pin)
+}
+
+// retryPage is getPage, repeated if the response is cut off or comes from a failing proxy.
+func (r *run) retryPage(ctx context.Context, before time.Time,
+	limit int) (page servicePage, err error) {
+	err = r.retry(ctx, func() (err error) {
+		page, err = r.getPage(ctx, before, limit)
+		status := httperr.Status(err)
+		if status == http.StatusBadGateway || status == http.StatusGatewayTimeout ||
+			errors.Is(err, io.ErrUnexpectedEOF) {
+			return httperr.With(http.StatusServiceUnavailable, err)
+		}
+		return err
+	})
+	return page, err
+}
+
+func (r *run) getPage(ctx context.Context, before time.Time,
+	limit int) (page servicePage, err error) {
+	path := fmt.Sprintf("/pins?limit=%d&status=queued,pinning,pinned,failed", limit)
+	if !before.IsZero() {
+		path += "&before=" + url.QueryEscape(before.UTC().Format(time.RFC3339Nano))
+	}
+	body, err := r.getAPI(ctx, path)
+	if err != nil {
+		return page, err
+	}
+	defer body.Close()
+	if err = json.NewDecoder(io.LimitReader(body, 128<<20)).Decode(&page); err != nil {
+		return page, fmt.Errorf("read the answer of the pinning service: %w", err)
+	}
+	if page.Count == nil {
+		return page, fmt.Errorf("%s does not answer like a pinning service", redacted(r.request.From))
+	}
+	return page, nil
+}
+
+// eachRequest calls f once for each request of a service. Paging is by time alone, and requests
+// with equal timestamps may straddle two pages, so each page repeats the previous page's last
+// timestamp. If requests with one timestamp overflow a page, unseen counts the rest.
+func eachRequest(nextPage func(before time.Time) (servicePage, error),
+	f func(serviceRequest) error) (unseen int, err error) {
+	seen, total := make(map[string]bool), 0
+	tick := time.Second // the finest precision seen in the service's times
+	var before time.Time
+	for {
+		page, err := nextPage(before)
+		if err != nil {
+			return 0, err
+		}
+		known, oldest := len(seen), before
+		for _, s := range page.Results {
+			if oldest.IsZero() || s.Created.Before(oldest) {
+				oldest = s.Created.Time
+			}
+			for s.Created.Nanosecond()%int(tick) != 0 {
+				tick /= 1000
+			}
+			if id := s.RequestID + " " + s.Pin.Cid; !seen[id] {
+				seen[id] = true
+				if err := f(s); err != nil {
+					return 0, err
+				}
+			}
+		}
+		total = max(total, *page.Count)
+		switch {
+		case len(seen) > known:
+			before = oldest.Add(tick)
+		case oldest.Before(before):
+			before = oldest
+		default:
+			return total - len(seen), nil
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/ipfs/kubo/repo/common"
+	"github.com/ipfs/kubo/repo/fsrepo"
+
+	"github.com/underlay/underlay/peer/ipfs/kuborepo"
+)
+
+// portable lists the settings of a configuration that do not describe one machine or its network
+// access.
+func portable(conf map[string]any) []string {
+	all := []string{"Ipns.RecordLifetime", "Ipns.RepublishPeriod", "Ipns.MaxCacheTTL",
+		"Peering.Peers", "Pinning.RemoteServices"}
+	imports, _ := conf["Import"].(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(imports)) {
+		if !strings.HasPrefix(name, "FastProvide") {
+			all = append(all, "Import."+name)
+		}
+	}
+	return all
+}
+
+// unset reports whether a decoded JSON value is null or empty.
+func unset(value any) bool {
+	switch v := reflect.ValueOf(value); v.Kind() {
+	case reflect.String, reflect.Slice, reflect.Map:
+		return v.Len() == 0
+	}
+	return value == nil
+}
+
+// takeSettings imports the portable settings that the cluster has not set.
+func (r *run) takeSettings(ctx context.Context, state *kuborepo.State) error {
+	if err := r.retry(ctx, func() error { return r.o.Settings.Sync(ctx) }); err != nil {
+		return err
+	}
+	for _, key := range portable(state.Config) {
+		theirs, _ := common.MapGetKV(state.Config, key) // an absent one is unset
+		err := r.takeSetting(ctx, key, theirs)
+		if err := r.report(ctx, "setting "+key, "", err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) takeSetting(ctx context.Context, key string, theirs any) error {
+	if unset(theirs) {
+		return nil
+	}
+	ours, _ := r.o.Node.Repo.GetConfigKey(key) // an absent one is unset
+	known := reflect.DeepEqual(ours, theirs)
+	if !known && !unset(ours) {
+		r.note("the cluster keeps its own setting %s", key)
+		return nil
+	}
+	if !known && !r.dry {
+		if err := r.retry(ctx, func() error { return r.changeSetting(ctx, key, theirs) }); err != nil {
+			return err
+		}
+	}
+	r.count(&r.record.Settings, known)
+	return nil
+}
+
+// changeSetting changes a setting on all members.
+func (r *run) changeSetting(ctx context.Context, key string, value any) error {
+	var editErr error
+	_, err := r.o.Settings.Change(ctx, func(dir string) bool {
+		editErr = editConfig(dir, key, value)
+		return editErr == nil
+	})
+	return cmp.Or(err, editErr)
+}
+
+// editConfig changes a setting of the repository in dir.
+func editConfig(dir, key string, value any) error {
+	repo, err := fsrepo.Open(dir)
+	if err != nil {
+		return err
+	}
+	err = repo.SetConfigKey(key, value)
+	return errors.Join(err, repo.Close())
+}
