@@ -1,0 +1,54 @@
+package moves
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// The pins before an error in the trailer are kept, and a repetition brings the rest.
+func adoptCluster(t *testing.T, r *rig) {
+	first, second := r.addText(t, "first of a cluster"), r.addText(t, "second of a cluster")
+	shard := testkit.BlockCID("shard")
+	var brokeOff atomic.Bool
+	url := serveHTTP(t, func(w http.ResponseWriter, req *http.Request) {
+		if _, password, _ := req.BasicAuth(); password != "right" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		if req.URL.Path == "/peers" {
+			fmt.Fprintln(w, `{"id":"old","peername":"unreachable","ipfs":{"addresses":[]}}`)
+			return
+		}
+		w.Header().Set("Trailer", "X-Stream-Error")
+		fmt.Fprintf(w, `{"cid":%q,"name":"first"}`+"\n", first)
+		if !brokeOff.Swap(true) {
+			w.Header().Set("X-Stream-Error", "state unreadable")
+			return
+		}
+		fmt.Fprintf(w, `{"cid":%q,"type":"shard-pin"}`+"\n", shard)
+		fmt.Fprintf(w, `{"cid":%q}`+"\n", second)
+		fmt.Fprintln(w, `{"cid":"no CID"}`)
+	})
+	as := func(user string) wire.MoveRequest {
+		return wire.MoveRequest{From: strings.Replace(url, "//", "//"+user, 1)}
+	}
+	contains(t, r.finish(t, as("")).Notes, "UNDERLAY_SOURCE_TOKEN")
+	contains(t, r.finish(t, as("ann:wrong@")).Notes, "refused the user and password")
+
+	broken := r.finish(t, as("ann:right@"))
+	contains(t, broken.Error, "state unreadable")
+	if broken.State != wire.MoveFailed || !r.isPinned(t, first) {
+		t.Errorf("the move is %s, want it to fail and keep the first pin", broken.State)
+	}
+	done := r.expect(t, as("ann:right@"), counts{pins: 2, known: 1, refused: 1})
+	contains(t, done.Notes, "the node of unreachable: it has no TCP address")
+	if r.isPinned(t, shard) {
+		t.Error("a shard has a pin of its own")
+	}
+}

@@ -1,0 +1,73 @@
+package moves
+
+import (
+	"io"
+	"os"
+	"testing"
+
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/boxo/pinning/pinner/dspinner"
+	ipld "github.com/ipfs/go-ipld-format"
+	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/ipfs/kubo/core/coreiface/options"
+	"github.com/ipfs/kubo/core/node"
+	"github.com/ipfs/kubo/repo/fsrepo"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// kuboRepo returns a repository with a pin, a file and a setting, and the CID of the pin's last
+// block. A peer must have been started, because that loads kubo's datastores.
+func kuboRepo(t *testing.T, name string) (dir, leaf string) {
+	ctx := t.Context()
+	identity, err := kuboconfig.CreateIdentity(io.Discard,
+		[]options.KeyGenerateOption{options.Key.Type(options.Ed25519Key)})
+	must(t, err)
+	conf, err := kuboconfig.InitWithIdentity(identity)
+	must(t, err)
+	conf.Ipns.RecordLifetime = "72h"
+	dir = t.TempDir()
+	must(t, fsrepo.Init(dir, conf))
+	repo, err := fsrepo.Open(dir)
+	must(t, err)
+
+	dag := ipfs.LocalDAG(blockstore.NewBlockstore(repo.Datastore()))
+	root, left, right := testkit.Tree(t, name)
+	folder, top := unixfs.EmptyDirNode(), unixfs.EmptyDirNode()
+	must(t, top.AddNodeLink(name, folder))
+	must(t, dag.AddMany(ctx, []ipld.Node{root, left, right, folder, top}))
+	must(t, repo.Datastore().Put(ctx, node.FilesRootDatastoreKey, top.Cid().Bytes()))
+	pinner, err := dspinner.New(ctx, repo.Datastore(), dag)
+	must(t, err)
+	must(t, pinner.Pin(ctx, root, true, name))
+	must(t, pinner.Close())
+	must(t, repo.Close())
+	return dir, right.Cid().String()
+}
+
+func adoptRepository(t *testing.T, r *rig) {
+	partial, _ := kuboRepo(t, "left behind")
+	contains(t, r.finish(t, wire.MoveRequest{From: partial, Release: true}).Error, "adopt it first")
+	r.expect(t, wire.MoveRequest{From: partial, BlocksOnly: true}, counts{})
+	released := r.expect(t, wire.MoveRequest{From: partial, Release: true}, counts{refused: 2})
+	contains(t, released.Problems, "not in the cluster", "/left behind")
+	contains(t, released.Notes, "keep it if you need")
+
+	dir, leaf := kuboRepo(t, "adopted")
+	want := counts{pins: 1, keys: 1, files: 1, settings: 1}
+	r.expect(t, wire.MoveRequest{From: dir, DryRun: true}, want)
+	if r.hasBlock(t, leaf) {
+		t.Error("a dry run serves the repository")
+	}
+	r.expect(t, wire.MoveRequest{From: dir}, want)
+	want.known = 4
+	r.expect(t, wire.MoveRequest{From: dir}, want)
+	contains(t, r.expect(t, wire.MoveRequest{From: dir, Release: true}, counts{}).Notes, "may delete")
+	must(t, os.RemoveAll(dir))
+	if !r.hasBlock(t, leaf) {
+		t.Error("the release has not copied the blocks")
+	}
+}
