@@ -83,7 +83,7 @@ func (d *daemon) s3Options() (s3.Options, error) {
 }
 
 func (d *daemon) movesOptions() (moves.Options, error) {
-	return moves.Options{Sites: d.sites, S3: d.s3}, nil
+	return moves.Options{Accounts: d.guard, Sites: d.sites, S3: d.s3}, nil
 }
 
 func (d *daemon) consoleOptions() (console.Options, error) {

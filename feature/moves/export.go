@@ -116,7 +116,7 @@ func filesFor(entries []*pinlist.Entry, sizes map[string]int64,
 // writeList writes the list of the request's selection.
 func (r *run) writeList(ctx context.Context, to folder, entries []*pinlist.Entry) error {
 	suffix := ""
-	if q := r.request; q.Name != "" || q.Label != "" || q.Account != "" {
+	if q := r.request; q.isFiltered() {
 		suffix = "-" + digest(q.Name, q.Label, q.Account)
 	}
 	return to.create(ctx, strings.Replace(listPattern, "*", suffix, 1), func(w io.Writer) error {

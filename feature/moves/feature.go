@@ -12,8 +12,9 @@ import (
 
 // Options are the features whose resources are adopted and exported. All are required.
 type Options struct {
-	Sites *sites.Sites
-	S3    *s3.Service
+	Accounts *accounts.Guard
+	Sites    *sites.Sites
+	S3       *s3.Service
 }
 
 // Open returns a peer's adoptions and exports.
@@ -26,7 +27,8 @@ func Open(p *peer.Peer, o Options) (*Moves, error) {
 		Pinset: p.Pinset(), Keys: p.SharedKeys(), IPNS: p.IPNS(), Files: p.Files(),
 		Settings: p.Settings(), Members: p, Now: p.Now,
 		Recover: p.API().Recover, Connected: p.API().Connected,
-		Account: accounts.OwnerNamed, Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
+		Account: accounts.OwnerNamed, AccountName: o.Accounts.AccountName,
+		Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
 	}), nil
 }
 

@@ -56,7 +56,7 @@ func newIdleRig(t *testing.T) *rig {
 	must(t, err)
 	r.s3, err = s3.Open(r.peer, s3.Options{Accounts: r.accounts, Sites: r.sites, Logger: logger})
 	must(t, err)
-	r.Moves, err = Open(r.peer, Options{Sites: r.sites, S3: r.s3})
+	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3})
 	must(t, err)
 	must(t, r.peer.Pinset().Register(r.pinning.Feature().Resource))
 	must(t, r.peer.Pinset().Register(r.sites.Feature().Resource))

@@ -73,6 +73,8 @@ type parts struct {
 	Logger   *slog.Logger
 	// Account returns the account with a name or ID.
 	Account func(context.Context, records.State, string) (consensus.Owner, error)
+	// AccountName returns the name of an account, or the ID of a removed one.
+	AccountName func(id string) string
 	// Recover makes the holders of a pin retry immediately.
 	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
 	// Connected reports whether this peer reaches another member.
