@@ -27,13 +27,14 @@ func rows() []access.Route {
 			"POST /ui/pins/{rest...}",
 		),
 		access.Row{Needs: access.Add, On: "content", Shared: true}.For("POST /ui/add"),
-		access.Row{Needs: access.Add | access.Pin, On: "files", Shared: true}.For(
-			"POST /ui/files/{rest...}",
-		),
+		access.Row{Needs: access.Add | access.Pin, On: "files", Shared: true, Audited: true,
+			Frequent: true}.For("POST /ui/files/{rest...}"),
 		access.Row{Needs: access.Add | access.Pin, On: "pins", Shared: true}.For(
 			"POST /ui/pins/{cid}/mend",
-			"POST /ui/pins/{cid}/name",
 			"POST /ui/pins/{cid}/replace",
+		),
+		access.Row{Needs: access.Add | access.Pin, On: "pins", Shared: true, Audited: true}.For(
+			"POST /ui/pins/{cid}/name",
 		),
 		access.Row{Needs: access.Add | access.Pin, On: "names", Shared: true, Audited: true}.For(
 			"POST /ui/names",
@@ -43,13 +44,15 @@ func rows() []access.Route {
 			"GET /ui/buckets",
 			"GET /ui/buckets/{bucket}",
 		),
-		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets"}.For(
+		access.Row{Needs: access.Add | access.Pin, On: "one's own buckets", Audited: true}.For(
 			"POST /ui/buckets",
 			"POST /ui/buckets/{rest...}",
 		),
-		access.Row{Needs: access.Admin, On: "the cluster", Audited: true}.For(
+		access.Row{Needs: access.Admin, On: "the cluster"}.For(
 			"GET /ui/admin",
 			"GET /ui/admin/{rest...}",
+		),
+		access.Row{Needs: access.Admin, On: "the cluster", Audited: true}.For(
 			"POST /ui/admin/{rest...}",
 		),
 		access.Row{Needs: access.Read, On: "the credential itself", Audited: true}.For(

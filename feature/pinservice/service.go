@@ -69,7 +69,8 @@ const Path = "/psa"
 // routes returns the routes, with Path in front.
 func (s *Service) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "pins"}
-	write := access.Row{Needs: access.Pin, On: "pins", Does: access.Looks}
+	write := access.Row{Needs: access.Pin, On: "pins", Does: access.Looks, Audited: true,
+		Frequent: true}
 	return []access.Route{
 		{Pattern: "GET /psa/pins", Row: read, Handle: fault.JSON(http.StatusOK, s.getPins)},
 		{Pattern: "POST /psa/pins", Row: write, Handle: fault.JSON(http.StatusAccepted, s.postPin)},

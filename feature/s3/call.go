@@ -61,6 +61,7 @@ func (c *call) admit(bucket string) (err error) {
 		if c.key, err = c.o.Keys.S3Key(c.ctx, id); err != nil {
 			return err
 		}
+		c.ctx = c.audited(c.key.Owner.Name, accounts.KindS3+" "+id)
 		c.ctx = consensus.WithOwner(c.ctx, c.key.Owner)
 		request.SetAccount(c.ctx, principal(c.key.Owner.Name))
 	}

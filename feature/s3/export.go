@@ -84,8 +84,8 @@ func (m Exporter) AdoptObject(ctx context.Context, as api.PinOptions,
 		if content == nil {
 			return false, nil
 		}
-		if err = m.Buckets.Create(ctx, name, buckets.Settings{}); err == nil ||
-			errors.Is(err, buckets.ErrExists) { // by a concurrent call
+		err = m.Buckets.Create(consensus.AsSideEffect(ctx), name, buckets.Settings{})
+		if err == nil || errors.Is(err, buckets.ErrExists) { // by a concurrent call
 			b, err = m.Buckets.Bucket(ctx, name)
 		}
 	}

@@ -24,6 +24,8 @@ import (
 	"github.com/versity/versitygw/s3api/middlewares"
 	"github.com/versity/versitygw/s3err"
 
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/proxy/fault"
@@ -103,6 +105,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c := &call{Handler: h, ctx: r.Context(), r: r, header: w.Header(),
 		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
+	c.ctx = c.audited(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
 	err := c.upgradeSignature()
 	if err == nil {
 		err = c.convert()

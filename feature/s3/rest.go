@@ -17,7 +17,7 @@ const maxRequestBytes = 64 << 10
 func (s *Service) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "one's own buckets"}
 	write := access.Row{Needs: access.Add | access.Pin, On: "one's own buckets"}
-	give := access.Row{Needs: access.Admin, On: "buckets"}
+	give := access.Row{Needs: access.Admin, On: "buckets", Audited: true}
 	return []access.Route{
 		{Pattern: "GET /buckets", Row: read, Handle: rest.Returns(s.listBuckets)},
 		{Pattern: "GET /buckets/{name}", Row: read, Handle: rest.WithParam(s.bucketParam, countBucket)},

@@ -40,9 +40,10 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	if err := b.checkFree(ctx, name); err != nil {
 		return err
 	}
-	if name, err = b.publish(ctx, name); err != nil {
+	if name, err = b.publish(consensus.AsSideEffect(ctx), name); err != nil {
 		return err
 	}
+	consensus.Describe(ctx, "publish the bucket %s", b.Name)
 	if err := b.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: name.IPNS} }); err != nil {
 		return err
 	}
@@ -105,6 +106,7 @@ func (b *Bucket) Unpublish(ctx context.Context) error {
 	if err := b.takeDown(ctx); err != nil {
 		return err
 	}
+	consensus.Describe(ctx, "stop publishing the bucket %s", b.Name)
 	return b.setSite(ctx, func(s *Site) { s.On, s.Problem = false, "" })
 }
 
@@ -112,7 +114,8 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
-	_, err := b.s.o.Sites.Change(b.asOwner(ctx), b.Site.IPNS, wire.NameRequest{Gone: new(true)})
+	ctx = b.asOwner(consensus.AsSideEffect(ctx))
+	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, wire.NameRequest{Gone: new(true)})
 	if isLost(err) {
 		return nil
 	}
@@ -135,6 +138,7 @@ func (b *Bucket) republish(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
+	ctx = consensus.WithActor(ctx, consensus.ByCluster) // one version has the writes of many
 	name, err := b.Website(ctx)
 	var problem string
 	var later error

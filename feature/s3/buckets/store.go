@@ -160,6 +160,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 	if with.Documents == nil {
 		with.Documents = make(map[string]string)
 	}
+	consensus.Describe(ctx, "create the bucket %s", name)
 	err := records.Commit(ctx, s.o.State, s.buckets.Put(name, with).IfRevision(0))
 	if errors.Is(err, consensus.ErrConflict) {
 		return fmt.Errorf("%s: %w", name, ErrExists)
@@ -208,8 +209,10 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 // Writers do not lock the bucket, so Remove announces itself before it looks for objects, and each
 // writer looks for that announcement after its commit. At least one of the two sees the other.
 func (b *Bucket) Remove(ctx context.Context) error {
+	consensus.Describe(ctx, "remove the bucket %s", b.Name)
+	announce := func(s *Settings) error { s.Closing = true; return nil }
 	for {
-		if err := b.Change(ctx, func(s *Settings) error { s.Closing = true; return nil }); err != nil {
+		if err := b.Change(consensus.AsSideEffect(ctx), announce); err != nil {
 			return err
 		}
 		for _, err := range b.heads(ctx, "") {
@@ -237,9 +240,11 @@ func (b *Bucket) Remove(ctx context.Context) error {
 func (b *Bucket) Give(ctx context.Context, account string) error {
 	to, err := accounts.OwnerNamed(ctx, b.s.o.State, account)
 	if err == nil && b.Site.On {
-		_, err = b.s.o.Sites.Change(ctx, b.Site.IPNS, wire.NameRequest{Account: account})
+		_, err = b.s.o.Sites.Change(consensus.AsSideEffect(ctx), b.Site.IPNS,
+			wire.NameRequest{Account: account})
 	}
 	if err == nil {
+		consensus.Describe(ctx, "give the bucket %s to %s", b.Name, account)
 		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })
 	}
 	if err != nil {

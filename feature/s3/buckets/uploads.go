@@ -68,7 +68,7 @@ func valuesOf[T any](ctx context.Context, t records.Table[T]) (values []T, err e
 // Begin starts an upload of o. by names the client.
 func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error) {
 	u := Upload{uuid.NewString(), o.Key, by, b.s.o.Pins.Now().UTC(), o}
-	return u, b.commit(ctx, nil, func(_ context.Context, c *change) error {
+	return u, b.commit(consensus.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
 		c.add(b.uploads().Put(u.ID, u))
 		return checkKey(o.Key)
 	})
@@ -119,6 +119,7 @@ func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error
 func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
 	p := Part{Number: number, Modified: b.s.o.Pins.Now().UTC()}
 	store := b.storing(from, &p.Content, false)
+	ctx = b.onObject(ctx, "upload a part of", u.Key)
 	err := b.commit(ctx, store, func(ctx context.Context, c *change) error {
 		guard, err := b.upload(ctx, u.Key, u.ID)
 		if err != nil {
@@ -151,6 +152,7 @@ func (c *change) end(ctx context.Context, u Upload) error {
 
 // Abort ends an upload without an object.
 func (b *Bucket) Abort(ctx context.Context, u Upload) error {
+	ctx = b.onObject(ctx, "abort an upload of", u.Key)
 	return b.transact(ctx, nil, func(ctx context.Context, c *change) error { return c.end(ctx, u) })
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -50,7 +51,7 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 		return o, err
 	}
 	store := b.storing(from, &o.Content, strings.EqualFold(o.Meta["import"], "car"))
-	err = b.commit(ctx, store, func(ctx context.Context, c *change) error {
+	err = b.commit(b.onObject(ctx, "put", o.Key), store, func(ctx context.Context, c *change) error {
 		if err := also(ctx, c); err != nil {
 			return err
 		}
@@ -128,6 +129,7 @@ func (c *change) discard(ctx context.Context, o Object) error {
 
 // Edit changes the tags or the lock of a version. edit may be called several times.
 func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) error) error {
+	ctx = b.onObject(ctx, "change the tags or the lock of", key)
 	return b.transact(ctx, nil, func(ctx context.Context, c *change) error {
 		head, o, err := b.find(ctx, key, id)
 		if err == nil {
@@ -161,12 +163,18 @@ func (b *Bucket) Delete(ctx context.Context, all ...*Deletion) error {
 			!slices.ContainsFunc(all[:n], func(d *Deletion) bool { return d.Key == all[n].Key }) {
 			n++
 		}
-		err := b.commit(ctx, nil, func(ctx context.Context, c *change) error {
+		err := b.commit(consensus.AsFrequent(ctx), nil, func(ctx context.Context, c *change) error {
+			var done []*Deletion
 			for _, d := range all[:n] {
+				before := len(c.ops)
 				if err := c.delete(ctx, d); err != nil {
 					return err
 				}
+				if len(c.ops) > before {
+					done = append(done, d)
+				}
 			}
+			b.describeDeletions(ctx, done)
 			return nil
 		})
 		if err != nil {

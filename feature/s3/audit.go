@@ -1,0 +1,44 @@
+package s3
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
+)
+
+// settingNames are the parameters that say which setting a request changes. The audit log shows no
+// others, because they may hold the signature of a presigned URL.
+const settingNames = "acl cors legal-hold lifecycle object-lock ownershipControls policy " +
+	"retention tagging versioning website"
+
+// audited returns a context whose changes are logged as the deeds of an account. Package buckets
+// describes them further.
+func (c *call) audited(account, credential string) context.Context {
+	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
+		return c.ctx
+	}
+	action := &consensus.Action{Source: accounts.SourceOf(c.r, credential), What: c.summary()}
+	return consensus.WithAction(consensus.WithActor(c.ctx, account), action)
+}
+
+// summary returns the request in the form "PUT s3://photos?policy".
+func (c *call) summary() string {
+	place := strings.TrimPrefix(c.r.URL.Path, "/")
+	if bucket, ok := c.hostBucket(c.r); ok {
+		place = bucket + "/" + place
+	}
+	if c.Target(c.r) == "bucket" {
+		place = strings.TrimSuffix(place, "/")
+	}
+	what := c.r.Method + " s3://" + place
+	query := c.r.URL.Query()
+	for name := range strings.FieldsSeq(settingNames) {
+		if query.Has(name) {
+			return what + "?" + name
+		}
+	}
+	return what
+}

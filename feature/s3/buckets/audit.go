@@ -1,0 +1,31 @@
+package buckets
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// onObject returns the context for one change of an object, which the audit log describes as the
+// verb and the object's address.
+func (b *Bucket) onObject(ctx context.Context, verb, key string) context.Context {
+	ctx = consensus.AsFrequent(ctx)
+	consensus.Describe(ctx, "%s s3://%s/%s", verb, b.Name, key)
+	return ctx
+}
+
+// describeDeletions describes the deletions that take effect in one commit. It names the first.
+func (b *Bucket) describeDeletions(ctx context.Context, done []*Deletion) {
+	if len(done) == 0 {
+		return
+	}
+	what := "s3://" + b.Name + "/" + done[0].Key
+	if done[0].Version != "" {
+		what = "version " + done[0].Version + " of " + what
+	}
+	if len(done) > 1 {
+		what += fmt.Sprintf(" and %d more", len(done)-1)
+	}
+	consensus.Describe(ctx, "delete %s", what)
+}
