@@ -27,6 +27,10 @@ func changeItem(do change) handler {
 		if err != nil {
 			return err
 		}
+		if pl.name == nil { // a name describes its own changes
+			consensus.Describe(c.ctx, "files: %s %s", path.Base(c.r.URL.Path),
+				path.Join(p, c.form.Get("name")))
+		}
 		next, err := do(c, pl, p)
 		if err != nil {
 			return err

@@ -43,18 +43,18 @@ func commandTable() []commands {
 		{Row{Needs: Add, On: "content"}, `
 			add block/put dag/import dag/put object/new object/put
 			object/patch/add-link object/patch/append-data object/patch/rm-link object/patch/set-data`},
-		{Row{Needs: Add | Pin, On: "files"}, `
+		{Row{Needs: Add | Pin, On: "files", Audited: true, Frequent: true}, `
 			add?to-files files/chcid files/chmod files/cp files/flush files/mkdir files/mv files/rm files/touch files/write`},
 		{Row{Needs: Add | Pin, On: "names", Does: Looks, Audited: true}, `name/publish name/put`},
 		{Row{Needs: Add | Pin, On: "one's own keys",
 			Audited: true}, `key/gen key/import key/rename key/rm`},
 		{Row{Needs: Admin, On: "content", Does: ReadsFiles}, `add?nocopy`},
 		{Row{Needs: Admin, On: "content"}, `block/rm repo/gc repo/verify`},
-		{Row{Needs: Admin, On: "keys", Audited: true}, `key/sign`},
+		{Row{Needs: Admin, On: "keys"}, `key/sign`},
 		{Row{Needs: Admin, On: "settings", Does: WritesSettings, Audited: true}, `
 			bootstrap/add bootstrap/rm bootstrap/rm/all config config/profile/apply config/replace
 			pin/remote/service/add pin/remote/service/rm`},
-		{Row{Needs: Admin, On: "settings", Audited: true}, `config/show`},
+		{Row{Needs: Admin, On: "settings"}, `config/show`},
 		{Row{Needs: Admin, On: "other pinning services", Does: Calls},
 			`pin/remote/add pin/remote/ls pin/remote/rm pin/remote/service/ls`},
 		{Row{Needs: Admin, On: "this peer", Does: Dials, Local: true},

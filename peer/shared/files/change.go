@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // operationLimit bounds an operation. Operations run one at a time, and only wait for missing
@@ -24,9 +25,11 @@ type writer struct {
 	next cid.Cid // the root after the last operation
 	// seq counts the changes of next. done is the seq of the last committed change.
 	seq, done uint64
-	commit    *commit // the commit in progress
-	failed    error   // set once it can no longer commit
-	tried     uint64  // the seq of the failed commit
+	// audit stores the audit entries of the changes that no commit has taken yet.
+	audit  []pinset.Op
+	commit *commit // the commit in progress
+	failed error   // set once it can no longer commit
+	tried  uint64  // the seq of the failed commit
 
 	root   *mfs.Root          // opened on next, or nil; set by the holder of the turn
 	uses   int                // uploads that add to root
@@ -80,13 +83,14 @@ func (f *Files) Begin(ctx context.Context) (
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	over := context.AfterFunc(ctx, w.end)
 	late := time.AfterFunc(operationLimit, w.end)
+	before := w.next // only the holder of the turn changes it
 	return w.root, func() func(context.Context) error {
 		defer s.giveTurn()
 		defer lock.Unlock(ctx)
 		if inTime := late.Stop(); !over() || !inTime { // the operation was interrupted
 			return s.discard(w, cmp.Or(errors.Join(ctx.Err(), s.ctx.Err()), errSlow))
 		}
-		return s.finish(ctx, w)
+		return s.finish(ctx, w, before)
 	}, nil
 }
 
@@ -170,8 +174,10 @@ func (s *system) discard(w *writer, err error) (commit func(context.Context) err
 	return func(context.Context) error { return err }
 }
 
-// finish ends a complete operation. The caller has the turn and the pin lock.
-func (s *system) finish(ctx context.Context, w *writer) (commit func(context.Context) error) {
+// finish ends a complete operation. The caller has the turn and the pin lock. The operation
+// is audited if the root differs from the one before it.
+func (s *system) finish(ctx context.Context, w *writer,
+	before cid.Cid) (commit func(context.Context) error) {
 	node, err := w.root.GetDirectory().GetNode()
 	s.mu.Lock()
 	err = cmp.Or(w.lost, err)
@@ -183,6 +189,9 @@ func (s *system) finish(ctx context.Context, w *writer) (commit func(context.Con
 		return s.discard(w, err)
 	}
 	s.mu.Lock()
+	if node.Cid() != before {
+		w.audit = append(w.audit, s.opts.Consensus.AuditOps(consensus.AsFrequent(ctx))...)
+	}
 	w.next = node.Cid()
 	w.seq++
 	seq, used := w.seq, w.uses > 0
@@ -228,9 +237,10 @@ func (s *system) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
 func (s *system) startCommit(w *writer) {
 	c := &commit{next: w.next, ended: make(chan struct{})}
 	w.commit = c
-	base, next, seq := w.base, w.next, w.seq
+	base, next, seq, audit := w.base, w.next, w.seq, w.audit
+	w.audit = nil
 	s.running.Go(func() {
-		done, err := s.publish(s.ctx, base, next)
+		done, err := s.publish(s.ctx, base, next, audit...)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if err != nil {

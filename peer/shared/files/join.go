@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/ipfs/boxo/mfs"
+	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
@@ -36,10 +37,12 @@ func (f *Files) Join(ctx context.Context) (
 	defer s.mu.Unlock()
 	w.uses++
 	root, w.joined = w.root, true
-	return root, func(ctx context.Context) error { return s.commitJoined(ctx, w, root) }, nil
+	before := w.next
+	return root, func(ctx context.Context) error { return s.commitJoined(ctx, w, root, before) }, nil
 }
 
-func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root) error {
+func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root,
+	before cid.Cid) error {
 	if node, err := root.GetDirectory().GetNode(); err == nil {
 		s.Prepare(ctx, node.Cid())
 	}
@@ -56,7 +59,7 @@ func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root) er
 		return errReplaced
 	}
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
-	await := s.finish(ctx, w)
+	await := s.finish(ctx, w, before)
 	lock.Unlock(ctx)
 	s.giveTurn()
 	err = await(ctx)

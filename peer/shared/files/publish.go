@@ -7,15 +7,17 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the
-// new blocks to the disks of a majority.
-func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, error) {
+// new blocks to the disks of a majority. audit stores the audit entries of the changes.
+func (s *system) publish(ctx context.Context, base tree, next cid.Cid,
+	audit ...pinset.Op) (tree, error) {
 	if err := s.reached(ctx, Changed); err != nil {
 		return tree{}, err
 	}
-	if next == base.Root {
+	if next == base.Root && len(audit) == 0 {
 		return base, s.confirm(ctx, base)
 	}
 	if err := s.replicate(ctx, base, next); err != nil {
@@ -24,10 +26,10 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid) (tree, er
 	if err := s.reached(ctx, Held); err != nil {
 		return tree{}, err
 	}
-	op := s.trees.Put(s.id, treeRecord{next})
-	done, err := s.opts.Consensus.Commit(ctx, op.IfRevision(base.Revision))
+	op := s.trees.Put(s.id, treeRecord{next}).IfRevision(base.Revision)
+	done, err := s.opts.Consensus.CommitAtomic(ctx, append([]pinset.Op{op}, audit...)...)
 	if err == nil {
-		err = done.Errs[0]
+		err = done.Err()
 	}
 	if err != nil {
 		return tree{}, fmt.Errorf("commit the root of the files: %w", err)
