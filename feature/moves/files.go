@@ -102,7 +102,7 @@ func (r *run) topOfFiles(ctx context.Context) (map[cid.Cid]bool, error) {
 // link makes one change to the files, and returns the result of linkOne for each entry.
 func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
 	results []error, err error) {
-	root, end, err := r.o.Files.Begin(ctx)
+	root, end, err := r.o.Files.Begin(adopting(ctx, "files"))
 	if err != nil {
 		return nil, err
 	}

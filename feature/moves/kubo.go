@@ -136,7 +136,7 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 	var called string
 	var known bool
 	err = r.retry(ctx, func() (err error) {
-		called, known, err = r.o.Keys.Adopt(ctx, k.Name, k.Key, r.dry)
+		called, known, err = r.o.Keys.Adopt(adopting(ctx, "the key "+k.Name), k.Name, k.Key, r.dry)
 		return err
 	})
 	if err != nil {
@@ -151,6 +151,7 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 		return err
 	}
 	err = r.retry(ctx, func() (err error) {
+		ctx := adopting(ctx, "the name of the key "+called)
 		known, err = r.o.IPNS.Adopt(ctx, ipns.NameFromPeer(id), k.Key, record, r.dry)
 		return err
 	})

@@ -119,6 +119,7 @@ func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: wire.MoveWaiting,
 		Started: now, Updated: now, Request: requestOf(r), Owner: who, Anywhere: anywhere,
 	}
+	next.noteStarter(ctx)
 	m.tidying.Lock()
 	defer m.tidying.Unlock()
 	if err := m.saveList(next.ID, r.List); err != nil {

@@ -29,6 +29,10 @@ type move struct {
 	Anywhere bool            `json:"anywhere,omitempty"` // it may connect to any address
 	Nodes    []string        `json:"nodes,omitempty"`    // all members connect to them
 	Identity string          `json:"identity,omitempty"` // ID of the node whose repository it adopts
+
+	// Credential and Client are those of the request that has started the move, for the audit log.
+	Credential string `json:"credential,omitempty"`
+	Client     string `json:"client,omitempty"`
 }
 
 // progress is the result of one attempt at a move. The next attempt counts from zero.

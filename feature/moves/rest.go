@@ -13,15 +13,16 @@ import (
 
 // routes returns the routes in the REST API.
 func (m *Moves) routes() []access.Route {
+	read := access.Row{Needs: access.Admin, On: "the cluster"}
 	manage := access.Row{Needs: access.Admin, On: "the cluster", Audited: true}
 	start := manage
 	start.Does = access.Calls + ", reads and writes files of its machine"
 	return []access.Route{
-		{Pattern: "GET /moves", Row: manage, Handle: rest.Returns(m.serveList)},
+		{Pattern: "GET /moves", Row: read, Handle: rest.Returns(m.serveList)},
 		{Pattern: "POST /moves", Row: start, Handle: rest.Returns(m.serveStart)},
-		{Pattern: "GET /moves/{id}", Row: manage, Handle: rest.Returns(m.serveStatus)},
+		{Pattern: "GET /moves/{id}", Row: read, Handle: rest.Returns(m.serveStatus)},
 		{Pattern: "DELETE /moves/{id}", Row: manage, Handle: rest.Returns(m.serveStop)},
-		{Pattern: "GET /moves/{id}/problems", Row: manage, Handle: m.serveProblems, Forwarded: true},
+		{Pattern: "GET /moves/{id}/problems", Row: read, Handle: m.serveProblems, Forwarded: true},
 	}
 }
 

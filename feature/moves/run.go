@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	wire "github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
@@ -65,7 +64,7 @@ func newRun(m *Moves, of move) *run {
 
 // do runs the move. Problems with individual items are not errors.
 func (r *run) do(ctx context.Context) (err error) {
-	ctx = consensus.WithOwner(ctx, r.record.Owner)
+	ctx = r.record.asStarter(ctx)
 	defer r.web.CloseIdleConnections()
 	file, err := os.Create(r.file(r.id, "problems"))
 	if err != nil {

@@ -75,7 +75,7 @@ func (r *run) takeSetting(ctx context.Context, key string, theirs any) error {
 // changeSetting changes a setting on all members.
 func (r *run) changeSetting(ctx context.Context, key string, value any) error {
 	var editErr error
-	_, err := r.o.Settings.Change(ctx, func(dir string) bool {
+	_, err := r.o.Settings.Change(adopting(ctx, "the setting "+key), func(dir string) bool {
 		editErr = editConfig(dir, key, value)
 		return editErr == nil
 	})

@@ -1,0 +1,29 @@
+package moves
+
+import (
+	"context"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+// noteStarter stores the source of the request that starts the move, and describes that request.
+func (m *move) noteStarter(ctx context.Context) {
+	if a := consensus.ActionOf(ctx); a != nil {
+		m.Credential, m.Client = a.Credential, a.From
+	}
+	consensus.Describe(ctx, "start the move %s: %s %s", m.ID, m.Kind, m.Place)
+}
+
+// asStarter returns the context in which the move's changes are the deeds of its starter.
+func (m *move) asStarter(ctx context.Context) context.Context {
+	source := consensus.Source{Credential: m.Credential, From: m.Client}
+	ctx = consensus.WithActor(consensus.WithOwner(ctx, m.Owner), m.Owner.Name)
+	return consensus.WithAction(ctx, &consensus.Action{Source: source})
+}
+
+// adopting returns the context in which the adoption of one item gets an audit entry.
+func adopting(ctx context.Context, item string) context.Context {
+	ctx = consensus.AsSideEffect(ctx)
+	consensus.Describe(ctx, "adopt %s", item)
+	return ctx
+}
