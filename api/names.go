@@ -187,6 +187,9 @@ type NameChange struct {
 	Was     string    `json:"was,omitempty"`     // the earlier title of a renamed name
 	// Undo is the request to POST /names/IPNS that reverts the change; nil: there is none.
 	Undo *NameRequest `json:"undo,omitempty"`
+	// Credential names a token with the scope publish:NAME that has made the change for the account
+	// By, in the form "token ID". It is empty for other credentials.
+	Credential string `json:"credential,omitempty"`
 }
 
 // The values of Domain.State.

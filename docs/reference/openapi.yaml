@@ -1018,7 +1018,8 @@ components:
       additionalProperties: false
       properties:
         at: { type: string, format: date-time }
-        by: { type: string }
+        by: { type: string, description: "The account that has made the change, or `cluster` for a bucket's later versions." }
+        credential: { type: string, description: "The token, if it has the scope `publish:NAME`." }
         did: { type: string, enum: [published, replaced, previewed, rolled back, renamed, handed over, changed the settings of, took down, brought back, removed] }
         title: { type: string }
         ipns: { type: string }

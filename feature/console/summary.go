@@ -149,6 +149,9 @@ func (c *call) nameLines(changes []wire.NameChange, now time.Time) (lines []*his
 		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: c.Who(did.By), What: did.Did,
 			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}}, Was: did.Was,
 			When: human.Ago(did.At, now), from: did.At, to: did.At}
+		if did.Credential != "" && did.Credential != did.By {
+			line.Who = did.Credential + " of " + line.Who
+		}
 		if did.Undo != nil && !seen[did.IPNS] && c.mayManage(did.Account) {
 			undo, _ := json.Marshal(did.Undo) // never fails
 			line.Undo = string(undo)

@@ -56,7 +56,7 @@ func (s *Sites) Change(ctx context.Context, address string,
 				return err
 			}
 		}
-		r.at, r.by = s.now(), consensus.OwnerOf(ctx).Name
+		r.at, r.by = s.now(), consensus.ActorOf(ctx)
 		r.apply(n, v)
 		if warnings = s.inspect(ctx, v); v.Cid != "" && !v.Preview {
 			n.Warnings = warnings
@@ -98,7 +98,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 		c.account = consensus.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)
-	v.At, v.By = s.now(), consensus.OwnerOf(ctx).Name
+	v.At, v.By = s.now(), consensus.ActorOf(ctx)
 	c.edit = func(ctx context.Context, n *keys.Site) error {
 		if to.String() != target(*n) {
 			if addVersion(n, v); !n.Plain {

@@ -32,7 +32,7 @@ func (s *Sites) deny(ctx context.Context, st *step) (err error) {
 				"allow it again", st.of.Label)
 		case denied:
 			more, err = denylist.TakeDown(ctx, s.o.State, wire.DenyRule{Rule: v.Target(), At: s.now(),
-				By: cmp.Or(who.Name, consensus.ByCluster)})
+				By: cmp.Or(consensus.ActorOf(ctx), consensus.ByCluster)})
 		default:
 			more, err = s.allow(ctx, st.after.IPNS, v)
 		}

@@ -28,6 +28,8 @@ type historyEntry struct {
 	Cid     string    `json:"cid,omitempty"`     // the new version
 	Was     string    `json:"was,omitempty"`     // the title before a rename
 	Undo    *undo     `json:"undo,omitempty"`    // nil: the change cannot be undone
+	// Credential is set for a token with the scope publish:NAME.
+	Credential string `json:"credential,omitempty"`
 }
 
 // undo is the stored form of the request that reverts a change.
@@ -78,7 +80,10 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 	// IDs sort latest first, and end with the name.
 	id := fmt.Sprintf("%016x-%s", math.MaxInt64-s.o.Now().UnixNano(), st.after.IPNS)
 	if c := st.describe(); c.Did != "" {
-		c.At, c.By = s.now(), consensus.OwnerOf(ctx).Name
+		c.At, c.By = s.now(), consensus.ActorOf(ctx)
+		if a := consensus.ActionOf(ctx); a != nil && consensus.OwnerOf(ctx).Publishes != "" {
+			c.Credential = a.Credential
+		}
 		consensus.Describe(ctx, "%s %s", c.Did, c.Title)
 		st.add(s.history.Put(id, c))
 	}

@@ -39,7 +39,7 @@ func (s *Sites) urlOf(label string) string { return s.o.Domains.URL(s.o.Domains.
 // publicChange returns an entry of the history.
 func publicChange(e historyEntry) wire.NameChange {
 	public := wire.NameChange{At: e.At, By: e.By, Did: e.Did, Title: e.Title, IPNS: e.IPNS,
-		Account: e.Account, Cid: e.Cid, Was: e.Was}
+		Account: e.Account, Cid: e.Cid, Was: e.Was, Credential: e.Credential}
 	if u := e.Undo; u != nil {
 		public.Undo = &wire.NameRequest{Over: u.Over, Return: u.Return, Label: u.Label, Title: u.Title,
 			Account: u.Account, Hosts: u.Hosts, Gone: u.Gone, Content: u.Content}

@@ -108,7 +108,11 @@ func namesHistoryCommand(g *globals) *cobra.Command {
 		accountName := s.accountNames(ctx)
 		for _, c := range changes {
 			what := c.Did + " " + printable(c.Title)
-			s.row(c, what, human.Ago(c.At, time.Now()), accountName(c.By), what, c.Cid)
+			who := accountName(c.By)
+			if c.Credential != "" && c.Credential != c.By {
+				who = c.Credential + " of " + who
+			}
+			s.row(c, what, human.Ago(c.At, time.Now()), who, what, c.Cid)
 		}
 		return nil
 	})
