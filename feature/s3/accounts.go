@@ -63,9 +63,13 @@ func (a iam) GetUserAccount(id string) (auth.Account, error) {
 
 // ResolveAccounts returns the principals that do not exist.
 func (a iam) ResolveAccounts(principals []string) ([]string, error) {
-	return slices.DeleteFunc(slices.Clone(principals), func(p string) bool {
+	unknown := slices.DeleteFunc(slices.Clone(principals), func(p string) bool {
 		return p == principal(p) && a.keys.HasAccount(p) || a.keys.HasAccount(imported+p)
-	}), nil
+	})
+	if slices.ContainsFunc(unknown, func(p string) bool { return strings.Contains(p, "=") }) {
+		return nil, errGrantee() // see withBareGrantees; the library would log an internal error
+	}
+	return unknown, nil
 }
 
 // grantsOf returns the stored form of an ACL. It lacks the first grant, which is the owner's, so

@@ -67,7 +67,14 @@ func (c *call) amendment() controllers.Controller {
 	case metrics.ActionCreateBucket: // an ACL turns ACLs on, unless the request turns them off
 		if failedWith(s3err.ErrInvalidBucketAclWithObjectOwnership) && c.r.Header.Get(ownership) == "" {
 			c.fast.Request.Header.Set(ownership, string(types.ObjectOwnershipBucketOwnerPreferred))
-			return c.controllers.CreateBucket
+			return c.withBareGrantees(c.controllers.CreateBucket)
+		}
+		if isAboutGrantee(c.failed) {
+			return c.withBareGrantees(c.controllers.CreateBucket)
+		}
+	case metrics.ActionPutBucketAcl:
+		if isAboutGrantee(c.failed) {
+			return c.withBareGrantees(c.controllers.PutBucketAcl)
 		}
 	case metrics.ActionGetBucketPolicy: // without the owner's statement
 		if c.failed == nil {
