@@ -102,6 +102,7 @@ func (c *call) checkConditionKeys() error {
 func (c *call) mayUpload(b *buckets.Bucket, o buckets.Object) error {
 	switch fields := c.formFields(); { // conditions on s3:x-amz-acl read the header
 	case fields != nil:
+		c.knowsFormKey = true
 		c.fast.Request.Header.Set(aclHeader, fields[aclField])
 	case c.query(aclHeader) != "":
 		c.fast.Request.Header.Set(aclHeader, c.query(aclHeader))

@@ -36,6 +36,8 @@ type call struct {
 	reply       any             // replaces the library's document in a successful response
 	action      string          // the operation, once the library has responded
 	failed      error           // the error of that response
+
+	knowsFormKey bool // the library has passed a form on, after checking it without its key
 }
 
 type callKey struct{}

@@ -99,6 +99,8 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 			return nil, err
 		}
 		switch {
+		case c.formFields() != nil && !c.knowsFormKey: // mayUpload decides, for the form's key
+			return policyOf(everything("Allow", "*", name))
 		case !isOwner && b.Fault(docPolicy) == nil:
 			return []byte(b.Documents[docPolicy]), nil
 		case !isOwner:

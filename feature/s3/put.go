@@ -119,9 +119,20 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)
-		size, tooLarge := c.expect(b, *in.ContentLength)
-		content, badSum := sent(&in, in.Body)
-		err = cmp.Or(err, c.mayUpload(b, o), c.checkACL(b, o.Key), tooLarge, badSum)
+		if denied := c.mayUpload(b, o); denied != nil { // first, to tell strangers nothing
+			return denied
+		}
+		if err != nil {
+			return err
+		}
+		if err := c.checkACL(b, o.Key); err != nil {
+			return err
+		}
+		size, err := c.expect(b, *in.ContentLength)
+		if err != nil {
+			return err
+		}
+		content, err := sent(&in, in.Body)
 		if err != nil {
 			return err
 		}
