@@ -1,0 +1,47 @@
+package s3
+
+import "testing"
+
+// TestAPI runs the tests of the protocol on one peer. Each has a bucket with its name.
+func TestAPI(t *testing.T) {
+	t.Parallel()
+	s := startServer(t)
+	for name, test := range map[string]func(caller){
+		"objects":            testObjects,
+		"conditional-reads":  testConditionalReads,
+		"conditional-writes": testConditionalWrites,
+		"ranges":             testRanges,
+		"copies":             testCopies,
+		"checksums":          testChecksums,
+		"deletions":          testDeletions,
+		"refusals":           testRefusals,
+		"lists":              testLists,
+		"pages":              testPages,
+		"versions":           testVersions,
+		"tags":               testTags,
+		"locks":              testLocks,
+		"multipart":          testMultipart,
+		"bad-completions":    testBadCompletions,
+		"part-checksums":     testPartChecksums,
+		"upload-lists":       testUploadLists,
+		"buckets":            testBuckets,
+		"lifecycle":          testLifecycle,
+		"cors":               testCORS,
+		"website":            testWebsite,
+		"limited-keys":       testLimitedKeys,
+		"policies":           testPolicies,
+		"version-policies":   testVersionPolicies,
+		"faulty-policy":      testFaultyPolicy,
+		"grants":             testGrants,
+		"grantees":           testGrantees,
+		"signature-v2":       testSignatureV2,
+		"links":              testLinks,
+		"forms":              testForms,
+		"export":             testExport,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(caller{server: s, t: t, key: s.ann}.withNewBucket(name))
+		})
+	}
+}

@@ -1,0 +1,48 @@
+package s3
+
+import (
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+func TestErrorsByStatus(t *testing.T) {
+	for cause, want := range map[error]string{
+		fault.With(507, consensus.ErrOverBytes): "507 QuotaExceeded",
+		fault.With(507, consensus.ErrOverPins):  "507 QuotaExceeded",
+		consensus.ErrDiskFull:                   "507 InsufficientStorage",
+		consensus.ErrUnknownOutcome:             "504 ServiceUnavailable",
+		holdings.ErrTooFewHolders:               "504 ServiceUnavailable",
+		fault.Errorf(403, "refused"):            "403 AccessDenied",
+		fault.Errorf(409, "in use"):             "409 InvalidRequest",
+		fault.Errorf(404, "no block"):           "500 InternalError",
+		errors.New("unexpected"):                "500 InternalError",
+	} {
+		failure := byStatus(fmt.Errorf("store: %w", cause))
+		if got := fmt.Sprint(failure.HTTPStatusCode, " ", failure.Code); got != want {
+			t.Errorf("%v: got %s, want %s", cause, got, want)
+		}
+	}
+}
+
+func TestIsHealthCheck(t *testing.T) {
+	for _, c := range []struct {
+		method, url string
+		want        bool
+	}{
+		{"GET", "http://s3.test/healthz", true},
+		{"HEAD", "http://127.0.0.1/readyz", true},
+		{"PUT", "http://s3.test/healthz", false},
+		{"GET", "http://photos.s3.test/healthz", false},
+		{"GET", "http://s3.test/photos/healthz", false},
+	} {
+		if got := IsHealthCheck(httptest.NewRequest(c.method, c.url, nil), testDomain); got != c.want {
+			t.Errorf("%s %s: got %t", c.method, c.url, got)
+		}
+	}
+}

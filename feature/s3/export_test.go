@@ -1,0 +1,59 @@
+package s3
+
+import (
+	"io"
+	"maps"
+	"strings"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+)
+
+func testExport(c caller) {
+	headers := []string{"Content-Type: text/plain", "Cache-Control: no-cache", "X-Amz-Meta-Of: ann"}
+	u := c.beginUpload("a", append(headers, "X-Amz-Tagging: k=v%20w&l=x")...)
+	u.sendPart(1, hello).is(200)
+	u.complete(partElement(1, helloTag)).is(200)
+	tag := c.ask("HEAD /a").header.Get("Etag")
+
+	exporter, account := Exporter{c.Buckets()}, c.stored().Account
+	asAnn := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: account, Confined: true})
+	var pin api.PinOptions
+	check(c.t, exporter.EachObject(asAnn, func(owner, cid string, as api.PinOptions) {
+		if as.Name == "s3://export/a" && owner == account && cid == helloCID {
+			pin = as
+		}
+	}))
+	want := map[string]string{"etag": strings.Trim(tag, `"`), "content-type": "text/plain",
+		"cache-control": "no-cache", "x-amz-meta-of": "ann", "x-amz-tagging": "k=v+w&l=x"}
+	if !maps.Equal(pin.Metadata, want) {
+		c.t.Fatalf("got the headers %q, want %q", pin.Metadata, want)
+	}
+
+	c.bucket, pin.Name = "adopted", "s3://adopted/b"
+	adopt := func(content io.Reader, want bool) {
+		c.t.Helper()
+		known, err := exporter.AdoptObject(asAnn, pin, content)
+		if err != nil || known != want {
+			c.t.Errorf("adopt: got %t, %v, want that it is known: %t", known, err, want)
+		}
+	}
+	adopt(nil, false)
+	c.ask("HEAD").is(404)
+	adopt(strings.NewReader(hello), false)
+	adopt(strings.NewReader(hello), true)
+	adopt(nil, true)
+	c.ask("GET /b").shows(200, hello).is(200, headers...).is(200, "Etag: "+tag)
+	c.ask("GET /b?tagging").lists("Key|Value", "k v w l x")
+
+	asBob := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: "bob", Confined: true})
+	if _, err := exporter.AdoptObject(asBob, pin, strings.NewReader(hello)); err == nil {
+		c.t.Error("an object was adopted into the bucket of another account")
+	}
+	c.put("b", "newer")
+	if _, err := exporter.AdoptObject(asAnn, pin, strings.NewReader(hello)); err == nil {
+		c.t.Error("an adoption over other content succeeded")
+	}
+	c.ask("GET /b").shows(200, "newer")
+}
