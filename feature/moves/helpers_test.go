@@ -54,7 +54,8 @@ func newIdleRig(t *testing.T) *rig {
 	must(t, err)
 	r.sites, err = sites.Open(r.peer, sites.Options{Account: accounts.OwnerNamed, Logger: logger})
 	must(t, err)
-	r.s3, err = s3.Open(r.peer, s3.Options{Accounts: r.accounts, Sites: r.sites, Logger: logger})
+	r.s3, err = s3.Open(r.peer, s3.Options{Accounts: r.accounts, Sites: r.sites, Listens: true,
+		Region: "us-east-1", Logger: logger})
 	must(t, err)
 	r.Moves, err = Open(r.peer, Options{Accounts: r.accounts, Sites: r.sites, S3: r.s3})
 	must(t, err)

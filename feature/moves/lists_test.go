@@ -30,7 +30,7 @@ func TestAdoptions(t *testing.T) {
 		{"gateways", adoptFromGateways}, {"list on the web", adoptListOnTheWeb},
 		{"private address", refusePrivateAddress}, {"folder", adoptFolder},
 		{"service", adoptService}, {"failing services", refuseFailingServices},
-		{"cluster", adoptCluster}, {"repository", adoptRepository},
+		{"cluster", adoptCluster}, {"repository", adoptRepository}, {"bucket", moveThroughBucket},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, r) })
 	}

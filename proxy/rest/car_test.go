@@ -104,3 +104,26 @@ func TestRESTAddCARWithoutBlocks(t *testing.T) {
 		}
 	}
 }
+
+// A damaged CAR file is the client's fault, and nothing is pinned.
+func TestRESTAddDamagedCAR(t *testing.T) {
+	archive, _ := testCAR(t, "one", "two")
+	const lastBlock = 36 + len("two") // its CID and its data
+	for name, c := range map[string]struct {
+		archive []byte
+		want    string
+	}{
+		"no header":         {[]byte("text"), "x.car is not a CAR file"},
+		"wrong hash":        {bytes.Replace(archive, []byte("two"), []byte("owt"), 1), "block 2 of"},
+		"ends in a block":   {archive[:len(archive)-1], "block 2 of x.car: unexpected EOF"},
+		"ends after a size": {archive[:len(archive)-lastBlock], "block 2 of x.car: unexpected EOF"},
+	} {
+		body, contentType := testForm(t, map[string]string{"x.car": string(c.archive)})
+		f := newFake()
+		got := ask(t, "POST", serve(t, f, nil).URL+"/add?format=car", body, "Content-Type", contentType)
+		if got.StatusCode != http.StatusBadRequest || !strings.Contains(got.body, c.want) ||
+			len(f.changes()) != 0 {
+			t.Errorf("%s: %d %s, changes %q", name, got.StatusCode, got.body, f.changes())
+		}
+	}
+}
