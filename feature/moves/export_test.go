@@ -78,10 +78,12 @@ func TestExportOfMissingContent(t *testing.T) {
 	t.Parallel()
 	r, dir := newRig(t), t.TempDir()
 	here, absent := r.addText(t, "here"), testkit.BlockCID("absent")
-	r.expect(t, wire.MoveRequest{List: here + "\n" + absent, Patience: "1s"},
-		counts{pins: 2, incomplete: 1})
-	r.expect(t, wire.MoveRequest{To: dir, DryRun: true}, counts{pins: 1, incomplete: 1})
-	done := r.expect(t, wire.MoveRequest{To: dir, Patience: "1s"}, counts{pins: 1, incomplete: 1})
+	r.expect(t, wire.MoveRequest{List: here}, counts{pins: 1})
+	r.expect(t, wire.MoveRequest{To: dir}, counts{pins: 1})
+	r.expect(t, wire.MoveRequest{List: absent, Patience: "1s"}, counts{pins: 1, incomplete: 1})
+	want := counts{pins: 1, known: 1, incomplete: 1}
+	r.expect(t, wire.MoveRequest{To: dir, DryRun: true}, want)
+	done := r.expect(t, wire.MoveRequest{To: dir, Patience: "1s"}, want)
 	contains(t, done.Problems, absent)
 	if partial, _ := filepath.Glob(filepath.Join(dir, absent+"*")); len(partial) > 0 {
 		t.Errorf("the export has left %v", partial)

@@ -212,17 +212,19 @@ func TestExportHasEveryResource(t *testing.T) {
 			}
 		})
 	}
-	t.Run("filters", func(t *testing.T) {
-		only := func(what string) content { return content{what: all[what]} }
-		r.expectExport(t, wire.MoveRequest{Name: "ten"}, only("pin of the tenant"))
-		r.expectExport(t, wire.MoveRequest{Name: "s3://tenant/"}, only("object of the tenant"))
-		r.expectExport(t, wire.MoveRequest{Label: "of=tenant"}, only("pin of the tenant"))
-		r.expectExport(t, wire.MoveRequest{Label: "tenant"}, only("name of the tenant"))
-		dir := t.TempDir()
-		contains(t, r.finish(t, wire.MoveRequest{To: dir, Account: "eve"}).Error, "no account")
-		contains(t, r.finish(t, wire.MoveRequest{To: dir, Label: "tenant", Account: "ann"}).Error,
-			"matches the selection")
-	})
+	t.Run("filters", func(t *testing.T) { exportWithFilters(t, r, all) })
+}
+
+func exportWithFilters(t *testing.T, r *rig, all content) {
+	only := func(what string) content { return content{what: all[what]} }
+	r.expectExport(t, wire.MoveRequest{Name: "ten"}, only("pin of the tenant"))
+	r.expectExport(t, wire.MoveRequest{Name: "s3://tenant/"}, only("object of the tenant"))
+	r.expectExport(t, wire.MoveRequest{Label: "of=tenant"}, only("pin of the tenant"))
+	r.expectExport(t, wire.MoveRequest{Label: "tenant"}, only("name of the tenant"))
+	dir := t.TempDir()
+	contains(t, r.finish(t, wire.MoveRequest{To: dir, Account: "eve"}).Error, "no account")
+	contains(t, r.finish(t, wire.MoveRequest{To: dir, Label: "tenant", Account: "ann"}).Error,
+		"matches the selection")
 }
 
 // Content that garbage collection keeps is either exported, or named in the notes.

@@ -127,7 +127,7 @@ func (r *run) getPage(ctx context.Context, before time.Time,
 		return page, err
 	}
 	defer body.Close()
-	if err = json.NewDecoder(io.LimitReader(body, 128<<20)).Decode(&page); err != nil {
+	if err := json.NewDecoder(io.LimitReader(body, 128<<20)).Decode(&page); err != nil {
 		return page, fmt.Errorf("read the answer of the pinning service: %w", err)
 	}
 	if page.Count == nil {

@@ -31,7 +31,8 @@ func header(line string) *table {
 		}
 		t.width = len(cells)
 		t.cid = column("cid", "ipfscid", "ipfspinhash", "ipfshash", "rootcid", "root", "hash")
-		if t.name = column("name", "filename", "title"); t.cid >= 0 {
+		t.name = column("name", "filename", "title")
+		if t.cid >= 0 {
 			return t
 		}
 	}
