@@ -3,19 +3,14 @@ package s3
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/versity/versitygw/auth"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
-	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -70,64 +65,4 @@ func (a iam) ResolveAccounts(principals []string) ([]string, error) {
 		return nil, errGrantee() // see withBareGrantees; the library would log an internal error
 	}
 	return unknown, nil
-}
-
-// grantsOf returns the stored form of an ACL. It lacks the first grant, which is the owner's, so
-// that an earlier owner keeps no rights.
-func grantsOf(acl []byte) (string, error) {
-	parsed, err := auth.ParseACL(acl)
-	if err != nil || len(parsed.Grantees) < 2 {
-		return "", err
-	}
-	grants, err := json.Marshal(parsed.Grantees[1:])
-	return string(grants), err
-}
-
-func parsedACL(b *buckets.Bucket) (auth.ACL, error) {
-	acl := auth.ACL{Owner: principal(b.Account)}
-	if err := json.Unmarshal([]byte(cmp.Or(b.Documents[docGrants], "[]")), &acl.Grantees); err != nil {
-		return auth.ACL{}, err
-	}
-	acl.Grantees = slices.Insert(acl.Grantees, 0, auth.Grantee{Access: acl.Owner,
-		Permission: auth.PermissionFullControl, Type: types.TypeCanonicalUser})
-	return acl, nil
-}
-
-func aclOf(_ *call, b *buckets.Bucket) ([]byte, error) {
-	acl, err := parsedACL(b)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(acl)
-}
-
-func (store) GetBucketAcl(ctx context.Context, in *s3.GetBucketAclInput) ([]byte, error) {
-	return within(ctx, *in.Bucket, aclOf)
-}
-
-func (store) PutBucketAcl(ctx context.Context, name string, acl []byte) error {
-	grants, err := grantsOf(acl)
-	if err != nil {
-		return err
-	}
-	return putDocument(ctx, name, docGrants, grants)
-}
-
-// GetObjectAcl returns the ACL of the bucket. Objects have none of their own.
-func (store) GetObjectAcl(ctx context.Context,
-	in *s3.GetObjectAclInput) (*s3.GetObjectAclOutput, error) {
-	return nil, do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		if _, err := c.object(b, *in.Key, c.query("versionId")); err != nil {
-			return err
-		}
-		stored, err := aclOf(c, b)
-		acl, unread := auth.ParseACLOutput(stored, "")
-		acl.Owner = ownerOf(b)
-		c.reply = acl
-		return errors.Join(err, unread)
-	})
-}
-
-func ownerOf(b *buckets.Bucket) *types.Owner {
-	return &types.Owner{ID: new(principal(b.Account)), DisplayName: new(principal(b.Account))}
 }

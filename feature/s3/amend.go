@@ -13,17 +13,17 @@ import (
 	"github.com/versity/versitygw/s3log"
 )
 
-// outcomes records the library's result for a request.
-type outcomes struct{ s3log.AuditLogger }
+// resultRecorder records the library's result for a request.
+type resultRecorder struct{ s3log.AuditLogger }
 
 // Log implements s3log.AuditLogger.
-func (outcomes) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
+func (resultRecorder) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
 	c := callOf(ctx.RequestCtx())
 	c.action, c.failed = meta.Action, err
 }
 
-// around runs the library's route of a request, and then amends its response.
-func around(ctx fiber.Ctx) error {
+// routeAndAmend runs the library's route of a request, and then amends its response.
+func routeAndAmend(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
 	c.routed = ctx
 	defer c.dropBody()

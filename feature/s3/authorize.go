@@ -38,9 +38,10 @@ func (c *call) may(b *buckets.Bucket, key string, action auth.Action, by auth.Pe
 		return auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: acl, Acc: c.account(),
 			AclPermission: by, Bucket: b.Name, Object: key, Actions: []auth.Action{action}})
 	}
-	statements := append([]any{}, applied(b, "")...) // the library needs a list, even an empty one
+	// The library needs a list, even an empty one.
+	statements := append([]any{}, statementsFor(b, "")...)
 	if acl.IsPublic(by) {
-		statements = append(statements, everything("Allow", "*", b.Name))
+		statements = append(statements, aboutAllActions("Allow", "*", b.Name))
 	}
 	policy, err := policyOf(statements...)
 	if err != nil {
@@ -53,7 +54,7 @@ func (c *call) may(b *buckets.Bucket, key string, action auth.Action, by auth.Pe
 // library has checked an anonymous request only for the latest version. It has checked a signed one
 // only for a version, although an empty parameter means the latest.
 func mayUseVersion(ctx context.Context, name, key string, action auth.Action) error {
-	return do(ctx, name, func(c *call, b *buckets.Bucket) error {
+	return onBucket(ctx, name, func(c *call, b *buckets.Bucket) error {
 		named := c.query("versionId") != ""
 		if !c.fast.QueryArgs().Has("versionId") || named != c.isAnonymous() {
 			return nil // the library has checked the right action

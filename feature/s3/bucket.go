@@ -1,12 +1,8 @@
 package s3
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"encoding/xml"
 	"errors"
-	"net/http"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -18,41 +14,8 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// The documents of a bucket. Their names are stored.
-const (
-	docCORS      = "cors"
-	docGrants    = "grants"
-	docLifecycle = buckets.Lifecycle
-	docLock      = "lock"
-	docOwnership = "ownership"
-	docPolicy    = "policy"
-	docTags      = "tags"
-	docWebsite   = "website"
-)
-
 // ownership is the header that turns the ACLs of a new bucket on or off.
 const ownership = "X-Amz-Object-Ownership"
-
-func change(ctx context.Context, name string, edit func(*buckets.Settings) error) error {
-	return do(ctx, name, func(c *call, b *buckets.Bucket) error { return b.Change(c.ctx, edit) })
-}
-
-// putDocument stores a document. An empty one counts as deleted.
-func putDocument(ctx context.Context, name, kind, document string) error {
-	return change(ctx, name, func(s *buckets.Settings) error {
-		s.Documents[kind] = document
-		return nil
-	})
-}
-
-func getDocument(ctx context.Context, name, kind string, absent s3err.ErrorCode) ([]byte, error) {
-	return within(ctx, name, func(_ *call, b *buckets.Bucket) ([]byte, error) {
-		if b.Documents[kind] == "" {
-			return nil, s3err.GetBucketErr(absent, name)
-		}
-		return []byte(b.Documents[kind]), nil
-	})
-}
 
 func (store) ListBuckets(ctx context.Context, in s3response.ListBucketsInput) (
 	out s3response.ListAllMyBucketsResult, err error) {
@@ -60,8 +23,11 @@ func (store) ListBuckets(ctx context.Context, in s3response.ListBucketsInput) (
 	if err := c.admit(""); err != nil {
 		return out, c.translate(err, "")
 	}
-	out.Owner, out.Prefix = s3response.CanonicalUser{ID: in.Owner, DisplayName: in.Owner}, in.Prefix
 	all, err := c.o.Buckets.List(c.ctx)
+	if err != nil {
+		return out, c.translate(err, "")
+	}
+	out.Owner, out.Prefix = s3response.CanonicalUser{ID: in.Owner, DisplayName: in.Owner}, in.Prefix
 	for _, b := range all {
 		if b.Name <= in.ContinuationToken || !strings.HasPrefix(b.Name, in.Prefix) ||
 			c.admit(b.Name) != nil {
@@ -74,15 +40,34 @@ func (store) ListBuckets(ctx context.Context, in s3response.ListBucketsInput) (
 		out.Buckets.Bucket = append(out.Buckets.Bucket,
 			s3response.ListAllMyBucketsEntry{Name: b.Name, CreationDate: b.Created})
 	}
-	return out, c.translate(err, "")
+	return out, nil
 }
 
 func (store) CreateBucket(ctx context.Context, in *s3.CreateBucketInput, acl []byte) error {
 	c, name := callOf(ctx), *in.Bucket
-	tags, badTags := backend.ParseCreateBucketTags(in.CreateBucketConfiguration.Tags)
-	grants, err := grantsOf(acl)
-	if err = errors.Join(c.admit(name), badTags, err); err != nil {
+	if err := c.admit(name); err != nil {
 		return c.translate(err, name)
+	}
+	with, err := c.settingsOfNew(in, acl)
+	if err != nil {
+		return c.translate(err, name)
+	}
+	err = c.o.Buckets.Create(c.ctx, name, with)
+	if errors.Is(err, buckets.ErrExists) {
+		err = c.createAgain(name, with)
+	}
+	return c.translate(err, name)
+}
+
+// settingsOfNew returns the settings that a request asks of a new bucket.
+func (c *call) settingsOfNew(in *s3.CreateBucketInput, acl []byte) (buckets.Settings, error) {
+	tags, err := backend.ParseCreateBucketTags(in.CreateBucketConfiguration.Tags)
+	if err != nil {
+		return buckets.Settings{}, err
+	}
+	grants, err := grantsOf(acl)
+	if err != nil {
+		return buckets.Settings{}, err
 	}
 	with := buckets.Settings{Documents: map[string]string{docGrants: grants,
 		docTags: encodeTags(tags)}}
@@ -93,16 +78,23 @@ func (store) CreateBucket(ctx context.Context, in *s3.CreateBucketInput, acl []b
 	if *in.ObjectLockEnabledForBucket {
 		with.Versioning, with.Documents[docLock] = buckets.Enabled, `{"Enabled":true}`
 	}
-	if err = c.o.Buckets.Create(c.ctx, name, with); errors.Is(err, buckets.ErrExists) {
-		if b, err := c.bucket(name); err == nil && b.Account == c.key.Owner.Name {
-			ignoresACL := c.wantedACL().limited && b.Documents[docGrants] != ""
-			if c.o.Region == "us-east-1" && grants+with.Versioning == "" && tags == nil && !ignoresACL {
-				return nil // as S3 does in this region, but never for settings that were not applied
-			}
-			return s3err.GetBucketErr(s3err.ErrBucketAlreadyOwnedByYou, name)
-		}
+	return with, nil
+}
+
+// createAgain returns the result of creating a bucket that exists. As in S3, its owner succeeds in
+// the region us-east-1, but never with settings that were not applied.
+func (c *call) createAgain(name string, with buckets.Settings) error {
+	b, err := c.bucket(name)
+	if err != nil || b.Account != c.key.Owner.Name {
+		return buckets.ErrExists
 	}
-	return c.translate(err, name)
+	hasSettings := with.Versioning != "" || with.Documents[docGrants] != "" ||
+		with.Documents[docTags] != ""
+	ignoresACL := c.wantedACL().limited && b.Documents[docGrants] != ""
+	if c.o.Region == "us-east-1" && !hasSettings && !ignoresACL {
+		return nil
+	}
+	return s3err.GetBucketErr(s3err.ErrBucketAlreadyOwnedByYou, name)
 }
 
 func (store) HeadBucket(ctx context.Context, in *s3.HeadBucketInput) (*s3.HeadBucketOutput, error) {
@@ -111,129 +103,11 @@ func (store) HeadBucket(ctx context.Context, in *s3.HeadBucketInput) (*s3.HeadBu
 }
 
 func (store) DeleteBucket(ctx context.Context, name string) error {
-	return do(ctx, name, func(c *call, b *buckets.Bucket) error {
+	return onBucket(ctx, name, func(c *call, b *buckets.Bucket) error {
 		err := b.Remove(c.ctx)
 		if errors.Is(err, buckets.ErrNotEmpty) && b.Versioning != "" {
 			return s3err.GetBucketErr(s3err.ErrVersionedBucketNotEmpty, name)
 		}
 		return err
 	})
-}
-
-// checkVersioning refuses the parts of a request that the library drops.
-func checkVersioning(document []byte) error {
-	if err := (schema{"": "Status MfaDelete MFADelete"}).check(document); err != nil {
-		return err
-	}
-	var asked struct{ MfaDelete, MFADelete string }
-	if err := xml.Unmarshal(document, &asked); err != nil {
-		return s3err.GetAPIError(s3err.ErrMalformedXML)
-	}
-	if mfa := asked.MfaDelete + asked.MFADelete; mfa != "" && mfa != "Disabled" {
-		return errUnsupported("MfaDelete")
-	}
-	return nil
-}
-
-func (store) PutBucketVersioning(ctx context.Context, name string,
-	status types.BucketVersioningStatus) error {
-	if err := checkVersioning(callOf(ctx).fast.Request.Body()); err != nil {
-		return err
-	}
-	return change(ctx, name, func(s *buckets.Settings) error {
-		if s.Versioning = string(status); s.Versioning == buckets.Suspended &&
-			s.Documents[docLock] != "" {
-			locked := s3err.GetAPIError(s3err.ErrSuspendedVersioningNotAllowed)
-			locked.HTTPStatusCode = http.StatusConflict
-			return locked
-		}
-		return nil
-	})
-}
-
-func (store) GetBucketVersioning(ctx context.Context, name string) (
-	out s3response.GetBucketVersioningOutput, err error) {
-	b, err := callOf(ctx).bucket(name)
-	if err == nil && b.Versioning != "" {
-		out.Status = new(types.BucketVersioningStatus(b.Versioning))
-	}
-	return out, err
-}
-
-func (store) PutBucketOwnershipControls(ctx context.Context, name string,
-	o types.ObjectOwnership) error {
-	return change(ctx, name, func(s *buckets.Settings) error {
-		if o == types.ObjectOwnershipBucketOwnerEnforced && s.Documents[docGrants] != "" {
-			return s3err.GetAPIError(s3err.ErrInvalidBucketAclWithObjectOwnership)
-		}
-		s.Documents[docOwnership] = string(o)
-		return nil
-	})
-}
-
-// GetBucketOwnershipControls also decides whether the library accepts an ACL. Until the owner
-// chooses, ACLs are off, and setting one turns them on.
-func (store) GetBucketOwnershipControls(ctx context.Context,
-	name string) (types.ObjectOwnership, error) {
-	return within(ctx, name, func(c *call, b *buckets.Bucket) (types.ObjectOwnership, error) {
-		switch stored, chosen := b.Documents[docOwnership]; {
-		case stored != "":
-			return types.ObjectOwnership(stored), nil
-		case chosen:
-			return "", s3err.GetBucketErr(s3err.ErrOwnershipControlsNotFound, name)
-		case b.Documents[docGrants] != "" || c.r.Method == http.MethodPut:
-			return types.ObjectOwnershipBucketOwnerPreferred, nil
-		}
-		return types.ObjectOwnershipBucketOwnerEnforced, nil
-	})
-}
-
-func (store) DeleteBucketOwnershipControls(ctx context.Context, name string) error {
-	return putDocument(ctx, name, docOwnership, "")
-}
-
-func (store) PutBucketWebsite(ctx context.Context, name string, settings []byte) error {
-	err := do(ctx, name, func(c *call, b *buckets.Bucket) error { return b.Publish(c.ctx) })
-	if err != nil {
-		return err
-	}
-	return putDocument(ctx, name, docWebsite, string(settings))
-}
-
-func (store) GetBucketWebsite(ctx context.Context, name string) ([]byte, error) {
-	return within(ctx, name, func(_ *call, b *buckets.Bucket) ([]byte, error) {
-		if !b.Site.On {
-			return nil, s3err.GetBucketErr(s3err.ErrNoSuchWebsiteConfiguration, name)
-		}
-		return []byte(cmp.Or(b.Documents[docWebsite], "<WebsiteConfiguration/>")), nil
-	})
-}
-
-func (store) DeleteBucketWebsite(ctx context.Context, name string) error {
-	return do(ctx, name, func(c *call, b *buckets.Bucket) error { return b.Unpublish(c.ctx) })
-}
-
-func encodeTags(tags map[string]string) string {
-	if tags == nil {
-		return ""
-	}
-	document, _ := json.Marshal(tags) // strings always encode
-	return string(document)
-}
-
-func (store) PutBucketTagging(ctx context.Context, name string, tags map[string]string) error {
-	return putDocument(ctx, name, docTags, encodeTags(tags))
-}
-
-func (store) GetBucketTagging(ctx context.Context, name string) (
-	tags map[string]string, err error) {
-	document, err := getDocument(ctx, name, docTags, s3err.ErrBucketTaggingNotFound)
-	if err == nil {
-		err = json.Unmarshal(document, &tags)
-	}
-	return callOf(ctx).replyTags(tags), err
-}
-
-func (store) DeleteBucketTagging(ctx context.Context, name string) error {
-	return putDocument(ctx, name, docTags, "")
 }

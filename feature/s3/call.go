@@ -78,23 +78,29 @@ func (c *call) admit(bucket string) (err error) {
 }
 
 // bucket returns a bucket that the request's key may use. Only the first call queries the leader.
-func (c *call) bucket(name string) (b *buckets.Bucket, err error) {
-	switch err = c.admit(name); {
-	case err != nil:
-	case c.firstBucket == nil:
-		if b, err = c.o.Buckets.Bucket(c.ctx, name); err == nil {
-			c.firstBucket = b
-		}
-	case c.firstBucket.Name == name:
-		b = c.firstBucket
-	default:
-		b, err = c.o.Buckets.Bucket(consensus.WithStale(c.ctx), name)
+func (c *call) bucket(name string) (*buckets.Bucket, error) {
+	if err := c.admit(name); err != nil {
+		return nil, c.translate(err, name)
 	}
-	return b, c.translate(err, name)
+	ctx := c.ctx
+	if c.firstBucket != nil {
+		if c.firstBucket.Name == name {
+			return c.firstBucket, nil
+		}
+		ctx = consensus.WithStale(ctx)
+	}
+	b, err := c.o.Buckets.Bucket(ctx, name)
+	if err != nil {
+		return nil, c.translate(err, name)
+	}
+	if c.firstBucket == nil {
+		c.firstBucket = b
+	}
+	return b, nil
 }
 
-// within runs an operation on a bucket, and translates its error.
-func within[T any](ctx context.Context, name string,
+// withBucket runs an operation on a bucket, and translates its error.
+func withBucket[T any](ctx context.Context, name string,
 	f func(*call, *buckets.Bucket) (T, error)) (out T, err error) {
 	c := callOf(ctx)
 	b, err := c.bucket(name)
@@ -105,9 +111,10 @@ func within[T any](ctx context.Context, name string,
 	return out, c.translate(err, name)
 }
 
-// do is within for an operation without a result.
-func do(ctx context.Context, name string, f func(*call, *buckets.Bucket) error) error {
-	_, err := within(ctx, name, func(c *call, b *buckets.Bucket) (any, error) { return nil, f(c, b) })
+// onBucket is withBucket for an operation without a result.
+func onBucket(ctx context.Context, name string, f func(*call, *buckets.Bucket) error) error {
+	_, err := withBucket(ctx, name,
+		func(c *call, b *buckets.Bucket) (any, error) { return nil, f(c, b) })
 	return err
 }
 

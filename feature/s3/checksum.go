@@ -55,51 +55,62 @@ func typeOf(sum buckets.Checksum) types.ChecksumType {
 
 func hashType(algorithm string) utils.HashType { return utils.HashType(strings.ToLower(algorithm)) }
 
-// summed is content with a checksum, which is verified and available at EOF.
-type summed struct {
+// checksummed is content with a checksum, which is verified and available at EOF.
+type checksummed struct {
 	io.Reader
 	algorithm string // empty: none
 	sum       func() string
 }
 
-// sent returns the content of a request with the checksum in its trailer or headers, if there is
-// one.
-func sent(in any, content io.Reader) (summed, error) {
+// checksummedBody returns the content of a request with the checksum in its trailer or headers, if
+// there is one.
+func checksummedBody(in any, content io.Reader) (checksummed, error) {
 	if trailer, ok := content.(middlewares.ChecksumReader); ok && trailer.Algorithm() != "" {
-		return summed{content, strings.ToUpper(trailer.Algorithm()), trailer.Checksum}, nil
+		return checksummed{content, strings.ToUpper(trailer.Algorithm()), trailer.Checksum}, nil
 	}
 	for _, want := range checksumsIn(in) {
 		r, err := utils.NewHashReader(content, want.Value, hashType(want.Algorithm))
-		return summed{r, want.Algorithm, r.Sum}, err
+		if err != nil {
+			return checksummed{}, err
+		}
+		return checksummed{r, want.Algorithm, r.Sum}, nil
 	}
-	return summed{Reader: content}, nil
+	return checksummed{Reader: content}, nil
 }
 
 // source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
 // unless size is negative.
-func (s summed) source(algorithm string, size int64) buckets.Source {
+func (s checksummed) source(algorithm string, size int64) buckets.Source {
+	algorithm = cmp.Or(algorithm, defaultChecksum)
 	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
-		if algorithm = cmp.Or(algorithm, defaultChecksum); algorithm != s.algorithm {
+		if algorithm != s.algorithm {
 			r, err := utils.NewHashReader(s.Reader, "", hashType(algorithm))
 			if err != nil {
 				return buckets.Content{}, err
 			}
-			s = summed{r, algorithm, r.Sum}
+			s = checksummed{r, algorithm, r.Sum}
 		}
 		c, err := buckets.FromReader(s)(ctx, to)
-		if err == nil && size >= 0 && c.Size != size || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = errIncomplete(io.ErrUnexpectedEOF)
+		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+			return buckets.Content{}, err
+		}
+		if err != nil || size >= 0 && c.Size != size {
+			return buckets.Content{}, errIncomplete(io.ErrUnexpectedEOF)
 		}
 		c.Checksum = buckets.Checksum{Algorithm: algorithm, Value: s.sum()}
-		return c, err
+		return c, nil
 	}
 }
 
-// expect raises the limit of the body to maxContent, and returns its size, or -1 if it is unknown.
-func (c *call) expect(b *buckets.Bucket, declared int64) (size int64, err error) {
+// allowContent raises the limit of the body to maxContent, and returns its size, or -1 if it is
+// unknown.
+func (c *call) allowContent(b *buckets.Bucket, declared int64) (size int64, err error) {
 	c.body.left = maxContent + maxContent/64 // with the signatures of chunks
-	if size = declared; c.r.Method == http.MethodPost || c.r.ContentLength < 0 && declared == 0 {
-		size = -1
+	if err := b.Fits(declared); err != nil {
+		return 0, err
 	}
-	return size, b.Fits(declared)
+	if c.r.Method == http.MethodPost || c.r.ContentLength < 0 && declared == 0 {
+		return -1, nil
+	}
+	return declared, nil
 }

@@ -22,17 +22,18 @@ import (
 // CompleteMultipartUpload may be repeated while its object is the latest version.
 func (store) CompleteMultipartUpload(ctx context.Context, in *s3.CompleteMultipartUploadInput) (
 	out s3response.CompleteMultipartUploadResult, version string, err error) {
-	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 		o, err := c.complete(b, in)
 		if errors.Is(err, buckets.ErrNoUpload) {
 			o, err = b.Completed(c.ctx, *in.Key, *in.UploadId)
 		}
-		if err == nil {
-			c.stored(o)
-			out = *withChecksum(&s3response.CompleteMultipartUploadResult{Bucket: in.Bucket, Key: in.Key,
-				ETag: etag(o.Content), ChecksumType: new(typeOf(o.Checksum))}, o.Checksum)
+		if err != nil {
+			return err
 		}
-		return err
+		c.setWriteHeaders(o)
+		out = *withChecksum(&s3response.CompleteMultipartUploadResult{Bucket: in.Bucket, Key: in.Key,
+			ETag: etag(o.Content), ChecksumType: new(typeOf(o.Checksum))}, o.Checksum)
+		return nil
 	})
 	return out, "", err
 }
@@ -47,16 +48,20 @@ func (c *call) complete(b *buckets.Bucket,
 	if in.ChecksumType != "" && in.ChecksumType != typeOf(chosen) {
 		return o, s3err.GetChecksumTypeMismatchOnMpErr(cmp.Or(typeOf(chosen), "null"))
 	}
-	parts, err := b.Parts(c.ctx, u)
-	if err == nil {
-		parts, err = pick(u, parts, in)
-	}
+	stored, err := b.Parts(c.ctx, u)
 	if err != nil {
 		return o, err
 	}
-	tag, badTag := backend.ComputeMultipartETagFromPartETags(in.MultipartUpload.Parts)
-	sum, err := combine(parts, chosen.Composite)
-	if err = cmp.Or(badTag, err); err != nil {
+	parts, err := namedParts(u, stored, in)
+	if err != nil {
+		return o, err
+	}
+	tag, err := backend.ComputeMultipartETagFromPartETags(in.MultipartUpload.Parts)
+	if err != nil {
+		return o, err
+	}
+	sum, err := combineChecksums(parts, chosen.Composite)
+	if err != nil {
 		return o, err
 	}
 	bare, _, _ := strings.Cut(sum.Value, "-")
@@ -72,8 +77,8 @@ func (c *call) complete(b *buckets.Bucket,
 	return b.Complete(c.ctx, u, parts, c.mayReplace)
 }
 
-// pick returns the stored parts that a request names.
-func pick(u buckets.Upload, stored []buckets.Part, in *s3.CompleteMultipartUploadInput) (
+// namedParts returns the stored parts that a request names.
+func namedParts(u buckets.Upload, stored []buckets.Part, in *s3.CompleteMultipartUploadInput) (
 	parts []buckets.Part, err error) {
 	size, named := int64(0), in.MultipartUpload.Parts
 	for i, want := range named {
@@ -128,23 +133,28 @@ func checkPart(u buckets.Upload, p buckets.Part, given []buckets.Checksum) error
 	return nil
 }
 
-// combine returns the checksum of an object from those of its parts.
-func combine(parts []buckets.Part, composite bool) (sum buckets.Checksum, err error) {
+// combineChecksums returns the checksum of an object from those of its parts.
+func combineChecksums(parts []buckets.Part, composite bool) (sum buckets.Checksum, err error) {
 	sum = parts[0].Checksum
 	if !composite {
-		for i := 1; i < len(parts) && err == nil; i++ {
+		for _, p := range parts[1:] {
 			sum.Value, err = utils.AddCRCChecksum(types.ChecksumAlgorithm(sum.Algorithm), sum.Value,
-				parts[i].Checksum.Value, parts[i].Size)
+				p.Checksum.Value, p.Size)
+			if err != nil {
+				return sum, err
+			}
 		}
-		return sum, err
+		return sum, nil
 	}
 	all, err := utils.NewCompositeChecksumReader(hashType(sum.Algorithm))
 	if err != nil {
 		return sum, err
 	}
 	for _, p := range parts {
-		err = errors.Join(err, all.Process(p.Checksum.Value))
+		if err := all.Process(p.Checksum.Value); err != nil {
+			return sum, err
+		}
 	}
 	sum.Value, sum.Composite = fmt.Sprintf("%s-%d", all.Sum(), len(parts)), true
-	return sum, err
+	return sum, nil
 }

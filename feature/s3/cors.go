@@ -24,7 +24,7 @@ func (store) PutBucketCors(ctx context.Context, name string, rules []byte) error
 
 // GetBucketCors returns the rules that the library applies. Faulty ones allow no origin.
 func (store) GetBucketCors(ctx context.Context, name string) ([]byte, error) {
-	return within(ctx, name, func(_ *call, b *buckets.Bucket) ([]byte, error) {
+	return withBucket(ctx, name, func(_ *call, b *buckets.Bucket) ([]byte, error) {
 		if b.Documents[docCORS] == "" || b.Fault(docCORS) != nil {
 			return nil, s3err.GetBucketErr(s3err.ErrNoSuchCORSConfiguration, name)
 		}

@@ -41,18 +41,24 @@ func (store) DeleteObject(ctx context.Context,
 	if err := mayUseVersion(ctx, *in.Bucket, *in.Key, auth.DeleteObjectVersionAction); err != nil {
 		return nil, err
 	}
-	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
-		d := deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
-		err := b.Delete(c.ctx, d)
-		done := deleted(d)
-		return &s3.DeleteObjectOutput{DeleteMarker: done.DeleteMarker,
-			VersionId: cmp.Or(done.VersionId, done.DeleteMarkerVersionId)}, cmp.Or(err, d.Refused)
-	})
+	return withBucket(ctx, *in.Bucket,
+		func(c *call, b *buckets.Bucket) (*s3.DeleteObjectOutput, error) {
+			d := deletion(in.Key, in.VersionId, in.IfMatch, in.IfMatchLastModifiedTime, in.IfMatchSize)
+			if err := b.Delete(c.ctx, d); err != nil {
+				return nil, err
+			}
+			if d.Refused != nil {
+				return nil, d.Refused
+			}
+			done := deleted(d)
+			return &s3.DeleteObjectOutput{DeleteMarker: done.DeleteMarker,
+				VersionId: cmp.Or(done.VersionId, done.DeleteMarkerVersionId)}, nil
+		})
 }
 
 func (store) DeleteObjects(ctx context.Context,
 	in *s3.DeleteObjectsInput) (s3response.DeleteResult, error) {
-	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (out s3response.DeleteResult,
+	return withBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (out s3response.DeleteResult,
 		err error) {
 		if len(in.Delete.Objects) > maxPage {
 			return out, s3err.GetAPIError(s3err.ErrMalformedXML)
@@ -70,7 +76,9 @@ func (store) DeleteObjects(ctx context.Context,
 			}
 			all = append(all, deletion(o.Key, o.VersionId, o.ETag, o.LastModifiedTime, o.Size))
 		}
-		err = b.Delete(c.ctx, all...)
+		if err := b.Delete(c.ctx, all...); err != nil {
+			return out, err
+		}
 		for _, d := range all {
 			if d.Refused == nil {
 				out.Deleted = append(out.Deleted, deleted(d))
@@ -79,7 +87,7 @@ func (store) DeleteObjects(ctx context.Context,
 					s3err.ObjectDeleteError(&d.Key, optional(d.Version), c.translate(d.Refused, b.Name)))
 			}
 		}
-		return out, err
+		return out, nil
 	})
 }
 
@@ -90,7 +98,9 @@ func (c *call) dropSuccesses() controllers.Controller {
 		return nil
 	}
 	var out s3response.DeleteResult
-	err := xml.Unmarshal(c.fast.Response.Body(), &out)
+	if err := xml.Unmarshal(c.fast.Response.Body(), &out); err != nil {
+		return replyWith(nil, err)
+	}
 	out.Deleted = nil
-	return replyWith(out, err)
+	return replyWith(out, nil)
 }

@@ -31,6 +31,9 @@ func errTooLarge() s3err.APIError {
 
 // translate converts a store error to an S3 error.
 func (c *call) translate(err error, bucket string) error {
+	if err == nil {
+		return nil
+	}
 	if known, ok := errors.AsType[s3err.S3Error](err); ok {
 		return known
 	}
@@ -55,9 +58,6 @@ func (c *call) translate(err error, bucket string) error {
 		return s3err.GetNoSuchUploadErr(c.query("uploadId"))
 	case buckets.ErrLocked:
 		return s3err.GetAPIError(s3err.ErrObjectLocked)
-	}
-	if err == nil {
-		return nil
 	}
 	if fault.Status(err) == http.StatusInternalServerError {
 		c.o.Logger.ErrorContext(c.ctx, "an S3 request failed", "bucket", bucket, "error", err)

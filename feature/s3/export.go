@@ -50,6 +50,8 @@ func headersOf(o buckets.Object) map[string]string {
 	tags := make(url.Values)
 	for name, value := range o.Tags {
 		tags.Set(name, value)
+	}
+	if len(tags) > 0 {
 		headers["x-amz-tagging"] = tags.Encode()
 	}
 	return headers
@@ -61,17 +63,23 @@ func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets
 	o, err := objectFields{key: &key, kind: get("content-type"), encoding: get("content-encoding"),
 		disposition: get("content-disposition"), language: get("content-language"),
 		cache: get("cache-control"), expires: get("expires"), redirect: get(redirectHeader)}.object(b)
+	if err != nil {
+		return o, err
+	}
 	o.Meta, o.Tags = make(map[string]string), make(map[string]string)
 	for name, value := range headers {
 		if name, ok := strings.CutPrefix(name, metaPrefix); ok {
 			o.Meta[name] = value
 		}
 	}
-	tags, badTags := url.ParseQuery(headers["x-amz-tagging"])
+	tags, err := url.ParseQuery(headers["x-amz-tagging"])
+	if err != nil {
+		return o, err
+	}
 	for name := range tags {
 		o.Tags[name] = tags.Get(name)
 	}
-	return o, cmp.Or(err, badTags)
+	return o, nil
 }
 
 // AdoptObject stores an object that EachObject has described, in a bucket of the owner of ctx. It
@@ -84,10 +92,7 @@ func (m Exporter) AdoptObject(ctx context.Context, as api.PinOptions,
 		if content == nil {
 			return false, nil
 		}
-		err = m.Buckets.Create(consensus.AsSideEffect(ctx), name, buckets.Settings{})
-		if err == nil || errors.Is(err, buckets.ErrExists) { // by a concurrent call
-			b, err = m.Buckets.Bucket(ctx, name)
-		}
+		b, err = m.createBucket(ctx, name)
 	}
 	if err != nil {
 		return false, err
@@ -95,30 +100,56 @@ func (m Exporter) AdoptObject(ctx context.Context, as api.PinOptions,
 	if b.Account != consensus.OwnerOf(ctx).Name {
 		return false, fmt.Errorf("the bucket %s belongs to another account; adopt as its owner", name)
 	}
-	etag := as.Metadata["etag"]
-	absent := func(old buckets.Object) error {
-		if known = old.Exists() && old.ETag == etag; old.Exists() {
-			return errors.New("the bucket has other content under this key")
-		}
-		return nil
-	}
 	o, err := objectOf(b, key, as.Metadata)
-	switch {
-	case err != nil:
-	case content == nil:
-		var old buckets.Object // zero if it is missing
-		if old, err = b.Get(ctx, key, ""); err == nil || errors.Is(err, buckets.ErrNoKey) {
-			err = absent(old)
-		}
-	default:
-		_, err = b.Put(ctx, o, func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
-			c, err := summed{Reader: content}.source("", -1)(ctx, to)
-			c.ETag = etag // the ETag of a multipart upload is not the MD5
-			return c, err
-		}, absent)
+	if err != nil {
+		return false, err
 	}
-	if known {
+	err = putIfAbsent(ctx, b, o, as.Metadata["etag"], content)
+	if errors.Is(err, errAdopted) {
 		return true, nil
 	}
 	return false, err
+}
+
+// createBucket creates a bucket and returns it, even if a concurrent call was first.
+func (m Exporter) createBucket(ctx context.Context, name string) (*buckets.Bucket, error) {
+	err := m.Buckets.Create(ctx, name, buckets.Settings{})
+	if err != nil && !errors.Is(err, buckets.ErrExists) {
+		return nil, err
+	}
+	return m.Buckets.Bucket(ctx, name)
+}
+
+var errAdopted = errors.New("the bucket has this object already")
+
+// putIfAbsent stores an object with the ETag of its source, which is not the MD5 after a multipart
+// upload. Without content it only checks the key.
+func putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.Object, etag string,
+	content io.Reader) error {
+	absent := func(old buckets.Object) error {
+		switch {
+		case !old.Exists():
+			return nil
+		case old.ETag == etag:
+			return errAdopted
+		}
+		return errors.New("the bucket has other content under this key")
+	}
+	if content == nil {
+		old, err := b.Get(ctx, o.Key, "")
+		if err != nil && !errors.Is(err, buckets.ErrNoKey) {
+			return err
+		}
+		return absent(old)
+	}
+	from := func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
+		c, err := checksummed{Reader: content}.source("", -1)(ctx, to)
+		if err != nil {
+			return c, err
+		}
+		c.ETag = etag
+		return c, nil
+	}
+	_, err := b.Put(ctx, o, from, absent)
+	return err
 }

@@ -33,11 +33,13 @@ func (c *call) expandForm() (length int64, _ s3err.S3Error) {
 	name, uses, fields := "", 0, make(map[string]bool)
 	for part, err := form.NextRawPart(); err == nil; part, err = form.NextRawPart() {
 		field := strings.ToLower(part.FormName())
-		if name = part.FileName(); name != "" || field == "file" {
+		name = part.FileName()
+		if name != "" || field == "file" {
 			break
 		}
 		value, _ := io.ReadAll(part) // the next part fails too
-		uses, fields[field] = uses+bytes.Count(value, []byte(nameVariable)), true
+		uses += bytes.Count(value, []byte(nameVariable))
+		fields[field] = true
 	}
 	name = name[strings.LastIndex(name, `\`)+1:]
 	switch {

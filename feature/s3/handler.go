@@ -1,28 +1,22 @@
 package s3
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/rand"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
-	"net/netip"
 	"reflect"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/gofiber/fiber/v3"
 	"github.com/valyala/fasthttp"
 	"github.com/versity/versitygw/s3api"
 	"github.com/versity/versitygw/s3api/controllers"
 	"github.com/versity/versitygw/s3api/middlewares"
-	"github.com/versity/versitygw/s3err"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
@@ -60,8 +54,8 @@ type Handler struct {
 func NewHandler(o HandlerOptions) (*Handler, error) {
 	h := &Handler{o: o}
 	noRoot := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}
-	server, err := s3api.New(store{}, noRoot, o.Region, iam{keys: o.Keys}, outcomes{}, nil, nil,
-		nil, s3api.WithQuiet(), s3api.WithHostStyle(o.Domain), s3api.WithMiddleware("/", around),
+	server, err := s3api.New(store{}, noRoot, o.Region, iam{keys: o.Keys}, resultRecorder{}, nil, nil,
+		nil, s3api.WithQuiet(), s3api.WithHostStyle(o.Domain), s3api.WithMiddleware("/", routeAndAmend),
 		s3api.WithConcurrencyLimiter(maxRequests, maxRequests))
 	if err != nil {
 		return nil, fmt.Errorf("set up the S3 API: %w", err)
@@ -122,16 +116,16 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		resp.SetBody(err.XMLBody(c.header.Get(request.Header), ""))
 	}
 	for name, value := range resp.Header.All() {
-		c.set(string(name), string(value))
+		c.setHeader(string(name), string(value))
 	}
 	if resp.StatusCode() == http.StatusServiceUnavailable {
-		c.set("Retry-After", fault.RetryAfter)
-		c.set("Cache-Control", "no-store")
+		c.setHeader("Retry-After", fault.RetryAfter)
+		c.setHeader("Cache-Control", "no-store")
 	}
 	content := resp.BodyStream()
 	if content == nil && r.Method != http.MethodHead {
 		content = bytes.NewReader(resp.Body())
-		c.set("Content-Length", strconv.Itoa(len(resp.Body())))
+		c.setHeader("Content-Length", strconv.Itoa(len(resp.Body())))
 	}
 	w.WriteHeader(resp.StatusCode())
 	if content == nil {
@@ -142,9 +136,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// set sets a response header, unless the value is empty. Some clients match names case-sensitively.
-func (c *call) set(name, value string) {
-	switch name = http.CanonicalHeaderKey(name); {
+// setHeader sets a response header, unless the value is empty. Some clients match names
+// case-sensitively.
+func (c *call) setHeader(name, value string) {
+	name = http.CanonicalHeaderKey(name)
+	switch {
 	case name == "Etag":
 		name = "ETag"
 	case strings.HasPrefix(name, "X-Amz-"):
@@ -153,82 +149,4 @@ func (c *call) set(name, value string) {
 	if value != "" || strings.HasPrefix(name, "x-amz-meta-") {
 		c.header[name] = []string{value}
 	}
-}
-
-// convert builds the library's request. It parses the headers again, because the library reads
-// metadata from their raw text.
-func (c *call) convert() s3err.S3Error {
-	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
-	c.fast.Init2(connOf(r), nil, true)
-	c.fast.SetUserValue(callKey{}, c)
-	c.fast.Response.Header.SetNoDefaultContentType(true)
-
-	line, _ := fmt.Fprintf(head, "%s %s HTTP/1.1\r\nHost: %s\r\n", r.Method, r.RequestURI, r.Host)
-	_ = r.Header.Write(head) // a buffer does not fail
-	if head.WriteString("\r\n"); head.Len()-line > maxHeaderBytes {
-		return s3err.GetRequestHeaderSectionTooLargeErr(maxHeaderBytes)
-	}
-	fast := &c.fast.Request
-	if err := fast.Header.Read(bufio.NewReaderSize(head, head.Len())); err != nil {
-		return s3err.GetAPIError(s3err.ErrCannotParseHTTPRequest)
-	}
-	length, err := c.expandForm()
-	if err != nil {
-		return err
-	}
-	if length != 0 || r.Method == http.MethodPut {
-		fast.SetBodyStream(&c.body, int(length))
-	}
-	if r.ContentLength < 0 && r.Method == http.MethodPut { // the library insists on a length
-		fast.Header.Set("Content-Length", "0")
-	}
-	return c.unsupported()
-}
-
-func connOf(r *http.Request) net.Conn {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	conn := client{from: net.TCPAddrFromAddrPort(from)}
-	if r.TLS != nil {
-		return secureClient{conn, r.TLS}
-	}
-	return conn
-}
-
-// client is the part of a connection that policy conditions need.
-type client struct {
-	net.Conn
-	from net.Addr
-}
-
-func (c client) RemoteAddr() net.Addr          { return c.from }
-func (client) SetReadDeadline(time.Time) error { return nil }
-
-type secureClient struct {
-	net.Conn
-	state *tls.ConnectionState
-}
-
-func (secureClient) Handshake() error                       { return nil }
-func (c secureClient) ConnectionState() tls.ConnectionState { return *c.state }
-
-// body is the body of a request. It returns S3 errors, because the library would mistake
-// io.ErrUnexpectedEOF for the end.
-type body struct {
-	from io.Reader
-	left int64 // bytes up to the limit
-	err  s3err.S3Error
-}
-
-// Read implements io.Reader.
-func (b *body) Read(p []byte) (int, error) {
-	n, err := b.from.Read(p)
-	if b.left -= int64(n); b.left < 0 {
-		b.err = errTooLarge()
-	} else if err != nil && err != io.EOF {
-		b.err = errIncomplete(err)
-	}
-	if b.err != nil {
-		return 0, b.err
-	}
-	return n, err
 }

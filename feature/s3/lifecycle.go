@@ -27,33 +27,44 @@ func (c *call) lifecycle(ctx fiber.Ctx) (*controllers.Response, error) {
 	err := auth.VerifyAccess(ctx, store{}, auth.AccessOptions{Acl: c.acl(), Acc: c.account(),
 		AclPermission: auth.PermissionFullControl, Bucket: b.Name, Actions: []auth.Action{action},
 		IsPublicRequest: utils.ContextKeyPublicBucket.IsSet(ctx)})
-	var document []byte
-	var rules []buckets.Rule
+	if err != nil {
+		return out, c.translate(err, b.Name)
+	}
 	switch {
-	case err != nil:
 	case c.r.Method == http.MethodDelete:
 		out.MetaOpts = &controllers.MetaOptions{Status: http.StatusNoContent}
+		err = c.storeRules(b, nil, "")
 	case c.r.Method == http.MethodPut:
-		document = ctx.BodyRaw()
-		if err = middlewares.VerifyChecksums(false, true, false)(ctx); err == nil {
-			rules, err = parseRules(document)
-		}
+		err = c.putLifecycle(ctx, b)
 	case b.Documents[docLifecycle] == "":
 		err = refusal(http.StatusNotFound, "NoSuchLifecycleConfiguration", "The bucket has no rules.")
 	default:
 		out.Data = []byte(b.Documents[docLifecycle])
-		return out, nil
-	}
-	if err == nil {
-		err = b.Change(c.ctx, func(s *buckets.Settings) error {
-			s.Rules, s.Documents[docLifecycle] = rules, string(document)
-			return nil
-		})
-	}
-	if err == nil {
-		err = b.ExpireSoon(c.ctx)
 	}
 	return out, c.translate(err, b.Name)
+}
+
+func (c *call) putLifecycle(ctx fiber.Ctx, b *buckets.Bucket) error {
+	document := ctx.BodyRaw()
+	if err := middlewares.VerifyChecksums(false, true, false)(ctx); err != nil {
+		return err
+	}
+	rules, err := parseRules(document)
+	if err != nil {
+		return err
+	}
+	return c.storeRules(b, rules, string(document))
+}
+
+func (c *call) storeRules(b *buckets.Bucket, rules []buckets.Rule, document string) error {
+	err := b.Change(c.ctx, func(s *buckets.Settings) error {
+		s.Rules, s.Documents[docLifecycle] = rules, document
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return b.ExpireSoon(c.ctx)
 }
 
 // checkLifecycle refuses unsupported elements. Ignoring one might delete too much.

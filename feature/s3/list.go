@@ -49,19 +49,22 @@ type listing struct {
 }
 
 func list(ctx context.Context, name string, q buckets.Query) (listing, error) {
-	return within(ctx, name, func(c *call, b *buckets.Bucket) (l listing, err error) {
+	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) (l listing, err error) {
 		if l.encoding, err = c.encoding(); err != nil {
 			return l, err
 		}
-		l.Page, err = b.List(c.ctx, q)
-		l.owner, l.prefix, l.delimiter = ownerOf(b), new(encode(l.encoding, q.Prefix)), l.key(q.Delimiter)
+		if l.Page, err = b.List(c.ctx, q); err != nil {
+			return l, err
+		}
+		l.owner = ownerOf(b)
+		l.prefix, l.delimiter = new(encode(l.encoding, q.Prefix)), l.key(q.Delimiter)
 		for _, folder := range l.Folders {
 			l.folders = append(l.folders, types.CommonPrefix{Prefix: l.key(folder)})
 		}
 		if !l.More {
 			l.Last, l.LastVersion = "", ""
 		}
-		return l, err
+		return l, nil
 	})
 }
 
@@ -87,15 +90,17 @@ func (l listing) entries() []s3response.Object {
 }
 
 func (store) ListObjects(ctx context.Context, in *s3.ListObjectsInput) (
-	s3response.ListObjectsResult,
-	error) {
+	s3response.ListObjectsResult, error) {
 	l, err := list(ctx, *in.Bucket, buckets.Query{Prefix: *in.Prefix, Delimiter: *in.Delimiter,
 		After: *in.Marker, Limit: int(*in.MaxKeys)})
+	if err != nil {
+		return s3response.ListObjectsResult{}, err
+	}
 	// Clients do not decode the prefix in this version of the API.
 	return s3response.ListObjectsResult{Name: in.Bucket, Prefix: in.Prefix, Delimiter: l.delimiter,
 		Marker: new(encode(l.encoding, *in.Marker)), NextMarker: l.key(l.Last), MaxKeys: in.MaxKeys,
 		IsTruncated: &l.More, Contents: l.entries(), CommonPrefixes: l.folders,
-		EncodingType: l.encoding}, err
+		EncodingType: l.encoding}, nil
 }
 
 func (store) ListObjectsV2(ctx context.Context, in *s3.ListObjectsV2Input) (
@@ -107,6 +112,9 @@ func (store) ListObjectsV2(ctx context.Context, in *s3.ListObjectsV2Input) (
 	}
 	l, err := list(ctx, *in.Bucket, buckets.Query{Prefix: *in.Prefix, Delimiter: *in.Delimiter,
 		After: max(after, *in.StartAfter), Limit: int(*in.MaxKeys)})
+	if err != nil {
+		return out, err
+	}
 	if !*in.FetchOwner {
 		l.owner = nil
 	}
@@ -117,13 +125,16 @@ func (store) ListObjectsV2(ctx context.Context, in *s3.ListObjectsV2Input) (
 	if callOf(ctx).fast.QueryArgs().Has("continuation-token") {
 		out.ContinuationToken = in.ContinuationToken
 	}
-	return out, err
+	return out, nil
 }
 
 func (store) ListObjectVersions(ctx context.Context, in *s3.ListObjectVersionsInput) (
 	s3response.ListVersionsResult, error) {
 	l, err := list(ctx, *in.Bucket, buckets.Query{Prefix: *in.Prefix, Delimiter: *in.Delimiter,
 		After: *in.KeyMarker, AfterVersion: *in.VersionIdMarker, Limit: int(*in.MaxKeys), Versions: true})
+	if err != nil {
+		return s3response.ListVersionsResult{}, err
+	}
 	out := s3response.ListVersionsResult{Name: in.Bucket, Prefix: l.prefix, Delimiter: l.delimiter,
 		KeyMarker: new(encode(l.encoding, *in.KeyMarker)), VersionIdMarker: in.VersionIdMarker,
 		NextKeyMarker: l.key(l.Last), NextVersionIdMarker: optional(l.LastVersion), MaxKeys: in.MaxKeys,
@@ -140,5 +151,5 @@ func (store) ListObjectVersions(ctx context.Context, in *s3.ListObjectVersionsIn
 			ChecksumAlgorithm: e.ChecksumAlgorithm, ChecksumType: e.ChecksumType,
 			StorageClass: types.ObjectVersionStorageClassStandard})
 	}
-	return out, err
+	return out, nil
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// withUpload is do for an operation on an unfinished upload.
+// withUpload is onBucket for an operation on an unfinished upload.
 func withUpload(ctx context.Context, name, key, id *string,
 	f func(*call, *buckets.Bucket, buckets.Upload) error) error {
-	return do(ctx, *name, func(c *call, b *buckets.Bucket) error {
+	return onBucket(ctx, *name, func(c *call, b *buckets.Bucket) error {
 		u, err := b.Upload(c.ctx, *key, *id)
 		if err != nil {
 			return err
@@ -39,19 +39,25 @@ func shownChecksum(u buckets.Upload, p buckets.Part) buckets.Checksum {
 
 func (store) CreateMultipartUpload(ctx context.Context, in s3response.CreateMultipartUploadInput) (
 	out s3response.InitiateMultipartUploadResult, err error) {
-	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
 		}.object(b)
-		if err = cmp.Or(err, c.checkACL(b, o.Key)); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := c.checkACL(b, o.Key); err != nil {
 			return err
 		}
 		o.Checksum = buckets.Checksum{Algorithm: string(in.ChecksumAlgorithm),
 			Composite: in.ChecksumType == types.ChecksumTypeComposite}
 		u, err := b.Begin(c.ctx, o, c.account().Access)
+		if err != nil {
+			return err
+		}
 		out.Bucket, out.Key, out.UploadId = b.Name, u.Key, u.ID
-		return err
+		return nil
 	})
 	return out, err
 }
@@ -60,9 +66,12 @@ func (store) UploadPart(ctx context.Context, in *s3.UploadPartInput) (*s3.Upload
 	out := &s3.UploadPartOutput{}
 	return out, withUpload(ctx, in.Bucket, in.Key, in.UploadId, func(c *call, b *buckets.Bucket,
 		u buckets.Upload) error {
-		size, tooLarge := c.expect(b, *in.ContentLength)
-		content, err := sent(in, in.Body)
-		if err = cmp.Or(err, tooLarge); err != nil {
+		size, err := c.allowContent(b, *in.ContentLength)
+		if err != nil {
+			return err
+		}
+		content, err := checksummedBody(in, in.Body)
+		if err != nil {
 			return err
 		}
 		chosen, given := u.Object.Checksum, content.algorithm
@@ -71,12 +80,15 @@ func (store) UploadPart(ctx context.Context, in *s3.UploadPartInput) (*s3.Upload
 				types.ChecksumAlgorithm(cmp.Or(given, "null")))
 		}
 		p, err := b.PutPart(c.ctx, u, *in.PartNumber, content.source(chosen.Algorithm, size))
+		if err != nil {
+			return err
+		}
 		sum := shownChecksum(u, p)
 		if given != "" {
 			sum = buckets.Checksum{Algorithm: given, Value: content.sum()}
 		}
 		withChecksum(out, sum).ETag = etag(p.Content)
-		return err
+		return nil
 	})
 }
 
@@ -87,15 +99,21 @@ func (store) UploadPartCopy(ctx context.Context, in *s3.UploadPartCopyInput) (
 		home, was, err := c.copySource(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
 			IfMatch: in.CopySourceIfMatch, IfNoneMatch: in.CopySourceIfNoneMatch,
 			IfModSince: in.CopySourceIfModifiedSince, IfUnmodeSince: in.CopySourceIfUnmodifiedSince})
-		from, length, badRange := backend.ParseCopySourceRange(was.Size, text(in.CopySourceRange))
-		if err = cmp.Or(err, badRange); err != nil {
+		if err != nil {
+			return err
+		}
+		from, length, err := backend.ParseCopySourceRange(was.Size, text(in.CopySourceRange))
+		if err != nil {
 			return err
 		}
 		p, err := b.PutPart(c.ctx, u, *in.PartNumber,
-			reread(home, was.Content, from, min(length, was.Size-from), u.Object.Checksum.Algorithm))
+			copyOfRange(home, was.Content, from, min(length, was.Size-from), u.Object.Checksum.Algorithm))
+		if err != nil {
+			return err
+		}
 		out = *withChecksum(&s3response.CopyPartResult{ETag: etag(p.Content), LastModified: p.Modified},
 			shownChecksum(u, p))
-		return err
+		return nil
 	})
 	return out, err
 }
@@ -129,25 +147,29 @@ func (store) ListParts(ctx context.Context,
 			ChecksumType:      cmp.Or(d.ChecksumType, "null")}
 		out.PartNumberMarker, _ = strconv.Atoi(*in.PartNumberMarker) // the library has checked it
 		parts, err := b.Parts(c.ctx, u)
+		if err != nil {
+			return err
+		}
 		for _, p := range parts {
 			if int(p.Number) <= out.PartNumberMarker {
 				continue
 			}
-			if out.IsTruncated = len(out.Parts) == out.MaxParts; out.IsTruncated {
+			if len(out.Parts) == out.MaxParts {
+				out.IsTruncated = true
 				break
 			}
 			out.NextPartNumberMarker = int(p.Number)
 			out.Parts = append(out.Parts, *withChecksum(&s3response.Part{PartNumber: int(p.Number),
 				ETag: *etag(p.Content), Size: p.Size, LastModified: p.Modified}, shownChecksum(u, p)))
 		}
-		return err
+		return nil
 	})
 	return out, err
 }
 
 func (store) ListMultipartUploads(ctx context.Context, in *s3.ListMultipartUploadsInput) (
 	s3response.ListMultipartUploadsResult, error) {
-	return within(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (
+	return withBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) (
 		out s3response.ListMultipartUploadsResult, err error) {
 		all, err := b.Uploads(c.ctx)
 		if err != nil {

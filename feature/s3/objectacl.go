@@ -33,7 +33,8 @@ type wantedACL struct {
 func (c *call) wantedACL() (w wantedACL) {
 	grantsToAll := false
 	add := func(name, value string) {
-		switch name = strings.ToLower(name); {
+		name = strings.ToLower(name)
+		switch {
 		case value == "":
 		case strings.HasPrefix(name, grantPrefix):
 			reads := name == grantPrefix+"read" || name == grantPrefix+"full-control"
@@ -75,6 +76,9 @@ func (c *call) exposure(b *buckets.Bucket, key string) (setting string, err erro
 		return "", err
 	}
 	allowed, denied, err := publicReads(b, key)
+	if err != nil || denied {
+		return "", err
+	}
 	isOtherReader := func(g auth.Grantee) bool {
 		return g.Access != acl.Owner && g.Access != c.account().Access &&
 			(g.Permission == auth.PermissionRead || g.Permission == auth.PermissionFullControl)
@@ -82,8 +86,6 @@ func (c *call) exposure(b *buckets.Bucket, key string) (setting string, err erro
 	// For other accounts, a policy replaces the ACL.
 	shared := b.Documents[docPolicy] == "" && slices.ContainsFunc(acl.Grantees, isOtherReader)
 	switch {
-	case err != nil || denied:
-		return "", err
 	case allowed:
 		return "policy", nil
 	case acl.IsPublic(auth.PermissionRead), wanted.private && shared:
@@ -132,7 +134,7 @@ func (c *call) checkACL(b *buckets.Bucket, key string) error {
 
 // PutObjectAcl accepts only a canned ACL that the object has through its bucket anyway.
 func (store) PutObjectAcl(ctx context.Context, in *s3.PutObjectAclInput) error {
-	return do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+	return onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 		if _, err := c.object(b, *in.Key, c.query("versionId")); err != nil {
 			return err
 		}

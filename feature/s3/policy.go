@@ -24,8 +24,8 @@ type statement struct {
 	Action, Resource  any
 }
 
-// everything returns a statement about all actions on a bucket and its objects.
-func everything(effect, who, bucket string) statement {
+// aboutAllActions returns a statement about all actions on a bucket and its objects.
+func aboutAllActions(effect, who, bucket string) statement {
 	arn := auth.ResourceArnPrefix + bucket
 	return statement{effect, who, auth.AllActions, []string{arn, arn + "/*"}}
 }
@@ -34,9 +34,9 @@ func policyOf(statements ...any) ([]byte, error) {
 	return json.Marshal(map[string]any{"Statement": statements})
 }
 
-// applied returns the statements of a bucket's policy that hold for a principal. A faulty policy,
-// which only an earlier release can have stored, denies everything to all but the owner.
-func applied(b *buckets.Bucket, who string) (statements []any) {
+// statementsFor returns the statements of a bucket's policy that hold for a principal. A faulty
+// policy, which only an earlier release can have stored, denies everything to all but the owner.
+func statementsFor(b *buckets.Bucket, who string) (statements []any) {
 	stored := b.Documents[docPolicy]
 	if stored == "" {
 		return nil
@@ -44,7 +44,7 @@ func applied(b *buckets.Bucket, who string) (statements []any) {
 	faulty := b.Fault(docPolicy) != nil
 	all, err := statementsOf([]byte(stored))
 	if err != nil || faulty && who != principal(b.Account) {
-		return []any{everything("Deny", "*", b.Name)}
+		return []any{aboutAllActions("Deny", "*", b.Name)}
 	}
 	for _, s := range all {
 		if !faulty || checkStatement(s) == nil {
@@ -58,7 +58,7 @@ func applied(b *buckets.Bucket, who string) (statements []any) {
 
 // widestDenial returns a denial of everything that a faulty statement may be meant to deny.
 func widestDenial(faulty json.RawMessage, bucket string) (_ statement, denies bool) {
-	denial := everything("Deny", "*", bucket)
+	denial := aboutAllActions("Deny", "*", bucket)
 	s, err := membersOf(faulty)
 	if err != nil || s.unique() != nil {
 		return denial, true
@@ -82,13 +82,13 @@ func widestDenial(faulty json.RawMessage, bucket string) (_ statement, denies bo
 // policy does not allow, so the owner gets a statement that allows everything.
 func ownersPolicy(b *buckets.Bucket) ([]byte, error) {
 	owner := principal(b.Account)
-	return policyOf(append(applied(b, owner), everything("Allow", owner, b.Name))...)
+	return policyOf(append(statementsFor(b, owner), aboutAllActions("Allow", owner, b.Name))...)
 }
 
 // GetBucketPolicy returns the policy that the library evaluates. No stored statement applies to the
 // owner's requests for the policy itself.
 func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
-	return within(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
+	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
 		who := c.account().Access
 		isOwner := who == principal(b.Account)
 		bypasses := isOwner && c.r.Header.Get("X-Amz-Bypass-Governance-Retention") != ""
@@ -100,13 +100,13 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 		}
 		switch {
 		case c.formFields() != nil && !c.knowsFormKey: // mayUpload decides, for the form's key
-			return policyOf(everything("Allow", "*", name))
+			return policyOf(aboutAllActions("Allow", "*", name))
 		case !isOwner && b.Fault(docPolicy) == nil:
 			return []byte(b.Documents[docPolicy]), nil
 		case !isOwner:
-			return policyOf(applied(b, who)...)
+			return policyOf(statementsFor(b, who)...)
 		case c.isForPolicy():
-			return policyOf(everything("Allow", who, name))
+			return policyOf(aboutAllActions("Allow", who, name))
 		}
 		return ownersPolicy(b)
 	})

@@ -3,7 +3,6 @@ package s3
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -15,8 +14,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	ipld "github.com/ipfs/go-ipld-format"
-	"github.com/versity/versitygw/auth"
 	"github.com/versity/versitygw/backend"
 	"github.com/versity/versitygw/s3err"
 	"github.com/versity/versitygw/s3response"
@@ -97,24 +94,26 @@ func (c *call) mayReplace(o buckets.Object) error {
 func (c *call) put(b *buckets.Bucket, o buckets.Object, from buckets.Source) (
 	buckets.Object, error) {
 	o, err := b.Put(c.ctx, o, from, c.mayReplace)
-	if err == nil {
-		c.stored(o)
+	if err != nil {
+		return o, err
 	}
-	return o, err
+	c.setWriteHeaders(o)
+	return o, nil
 }
 
-func (c *call) stored(o buckets.Object) {
+func (c *call) setWriteHeaders(o buckets.Object) {
 	c.fast.Response.Header.Set("x-amz-meta-"+cidMeta, o.Root()) // set here so CORS exposes it
-	c.set("x-amz-version-id", o.ID)
+	c.setHeader("x-amz-version-id", o.ID)
 	if at, rule := c.firstBucket.Expiry(o); !at.IsZero() {
-		c.set("x-amz-expiration", fmt.Sprintf("expiry-date=%q, rule-id=%q", at.Format(http.TimeFormat),
-			url.PathEscape(rule)))
+		c.setHeader("x-amz-expiration",
+			fmt.Sprintf("expiry-date=%q, rule-id=%q", at.Format(http.TimeFormat),
+				url.PathEscape(rule)))
 	}
 }
 
 func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 	out s3response.PutObjectOutput, err error) {
-	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
 		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
 			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
 			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
@@ -128,108 +127,21 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 		if err := c.checkACL(b, o.Key); err != nil {
 			return err
 		}
-		size, err := c.expect(b, *in.ContentLength)
+		size, err := c.allowContent(b, *in.ContentLength)
 		if err != nil {
 			return err
 		}
-		content, err := sent(&in, in.Body)
+		content, err := checksummedBody(&in, in.Body)
 		if err != nil {
 			return err
 		}
-		o, err = c.put(b, o, content.source(cmp.Or(content.algorithm, string(in.ChecksumAlgorithm)),
-			size))
-		if err == nil {
-			out = *withChecksum(&s3response.PutObjectOutput{ETag: *etag(o.Content), Size: &o.Size,
-				ChecksumType: typeOf(o.Checksum)}, o.Checksum)
-		}
-		return err
-	})
-	return out, err
-}
-
-// copySource returns the version that a copy reads, and its bucket.
-func (c *call) copySource(source, owner *string,
-	when backend.PreConditions) (b *buckets.Bucket, o buckets.Object, err error) {
-	// Split before decoding, because a decoded key may contain the separator.
-	path, version, versioned := strings.Cut(text(source), versionQuery)
-	if versioned && version == "" { // the library has authorized another key
-		return nil, o, buckets.ErrBadID
-	}
-	path, err = url.QueryUnescape(path)
-	name, key, _ := strings.Cut(path, "/")
-	if err == nil {
-		b, err = c.bucket(name)
-	}
-	if err == nil && version != "" { // the library has taken the version for a part of the key
-		err = c.mayOnVersion(b, key, version, auth.GetObjectVersionAction, auth.PermissionRead)
-	}
-	if err == nil {
-		o, err = b.Get(c.ctx, key, version)
-	}
-	switch {
-	case err != nil:
-		return b, o, err
-	case text(owner) != "" && text(owner) != principal(b.Account):
-		return b, o, s3err.GetAPIError(s3err.ErrAccessDenied)
-	case o.IsMarker() && version != "":
-		return b, o, refusal(http.StatusBadRequest, "InvalidRequest", "The source is a delete marker.")
-	case o.IsMarker():
-		return b, o, buckets.ErrNoKey
-	}
-	c.set("x-amz-copy-source-version-id", cmp.Or(version, o.ID))
-	if err = checkRead(o, when); errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) {
-		err = s3err.GetAPIError(s3err.ErrPreconditionFailed) // clients treat 304 as success
-	}
-	return b, o, err
-}
-
-// reread returns a source that copies a range of stored content.
-func reread(b *buckets.Bucket, c buckets.Content, from, length int64,
-	checksum string) buckets.Source {
-	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
-		r, err := b.Open(ctx, c, from, length)
-		if err != nil {
-			return c, err
-		}
-		defer r.Close()
-		return summed{Reader: r}.source(checksum, length)(ctx, to)
-	}
-}
-
-// CopyObject reads the content only for a new kind of checksum.
-func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
-	out s3response.CopyObjectOutput, err error) {
-	err = do(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
-		home, was, err := c.copySource(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
-			IfMatch: in.CopySourceIfMatch, IfNoneMatch: in.CopySourceIfNoneMatch,
-			IfModSince: in.CopySourceIfModifiedSince, IfUnmodeSince: in.CopySourceIfUnmodifiedSince})
-		o, invalid := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
-			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
-			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
-		}.object(b)
-		if err = cmp.Or(err, invalid, c.checkACL(b, o.Key)); err != nil {
+		algorithm := cmp.Or(content.algorithm, string(in.ChecksumAlgorithm))
+		if o, err = c.put(b, o, content.source(algorithm, size)); err != nil {
 			return err
 		}
-		if in.MetadataDirective != types.MetadataDirectiveReplace {
-			if home == b && was.Key == o.Key && !strings.Contains(*in.CopySource, versionQuery) {
-				return s3err.GetAPIError(s3err.ErrInvalidCopyDest)
-			}
-			delete(was.Headers, redirectHeader)
-			maps.DeleteFunc(o.Headers, func(name, _ string) bool { return name != redirectHeader })
-			maps.Copy(o.Headers, was.Headers)
-			o.Type, o.Meta = was.Type, was.Meta
-		}
-		if in.TaggingDirective != types.TaggingDirectiveReplace {
-			o.Tags = was.Tags
-		}
-		from := buckets.Same(was.Content)
-		if sum := string(in.ChecksumAlgorithm); sum != "" && sum != was.Checksum.Algorithm {
-			from = reread(home, was.Content, 0, was.Size, sum)
-		}
-		o, err = c.put(b, o, from)
-		out.CopyObjectResult = withChecksum(&s3response.CopyObjectResult{ETag: etag(o.Content),
-			LastModified: new(o.Modified()), ChecksumType: typeOf(o.Checksum)}, o.Checksum)
-		return err
+		out = *withChecksum(&s3response.PutObjectOutput{ETag: *etag(o.Content), Size: &o.Size,
+			ChecksumType: typeOf(o.Checksum)}, o.Checksum)
+		return nil
 	})
 	return out, err
 }

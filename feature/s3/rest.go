@@ -54,9 +54,12 @@ func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 		return nil, err
 	}
 	objects, bytes, err := b.Count(r.Context())
+	if err != nil {
+		return nil, err
+	}
 	shown := b.Shown()
 	shown.Objects, shown.Bytes = &objects, &bytes
-	return shown, err
+	return shown, nil
 }
 
 func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
@@ -65,16 +68,21 @@ func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 		return nil, err
 	}
 	root, err := b.Snapshot(r.Context(), may)
+	if err != nil {
+		return nil, err
+	}
 	shown := b.Shown()
 	shown.Cid = root.String()
-	return shown, err
+	return shown, nil
 }
 
 func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	var body wire.BucketRequest
-	err := fault.ReadJSON(r, maxRequestBytes, &body)
-	if err == nil {
-		err = b.Give(r.Context(), body.Account)
+	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
+		return nil, err
 	}
-	return b.Shown(), err
+	if err := b.Give(r.Context(), body.Account); err != nil {
+		return nil, err
+	}
+	return b.Shown(), nil
 }

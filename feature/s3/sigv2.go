@@ -18,6 +18,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/versity/versitygw/s3err"
 
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -66,25 +67,33 @@ func (c *call) upgradeSignature() s3err.S3Error {
 	default:
 		return nil
 	}
-	if end, _ := strconv.ParseInt(date, 10, 64); !inHeader && end < time.Now().Unix() {
+	if !inHeader && hasPassed(date) {
 		return refusal(http.StatusForbidden, "AccessDenied", "The link has expired.")
 	}
 	if inHeader && !isRecent(cmp.Or(date, r.Header.Get("X-Amz-Date"))) {
 		return s3err.GetAPIError(s3err.ErrRequestTimeTooSkewed)
 	}
+	r.URL.RawQuery = query.Encode()
+	return c.signAgain(r, key)
+}
+
+// signAgain gives a request a version 4 signature, and makes it the call's.
+func (c *call) signAgain(r *http.Request, key accounts.S3Key) s3err.S3Error {
 	payload := "UNSIGNED-PAYLOAD"
 	if r.Header.Get("X-Amz-Trailer") != "" {
 		payload = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 	}
-	r.URL.RawQuery, r.URL.RawPath = query.Encode(), escape(r.URL.Path)
+	r.URL.RawPath = escape(r.URL.Path)
 	r.Header.Set("X-Amz-Content-Sha256", payload)
 	r.Header.Del("Connection")
-	if err := v4.NewSigner().SignHTTP(c.ctx, aws.Credentials{AccessKeyID: key.ID,
-		SecretAccessKey: key.Secret}, r, payload, "s3", c.o.Region, time.Now(),
-		func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true }); err != nil {
+	credentials := aws.Credentials{AccessKeyID: key.ID, SecretAccessKey: key.Secret}
+	err := v4.NewSigner().SignHTTP(c.ctx, credentials, r, payload, "s3", c.o.Region, time.Now(),
+		func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	if err != nil {
 		return byStatus(err)
 	}
-	c.r, r.RequestURI = r, r.URL.RequestURI()
+	r.RequestURI = r.URL.RequestURI()
+	c.r = r
 	return nil
 }
 
@@ -98,6 +107,12 @@ func unpackLink(query url.Values, header http.Header) {
 		}
 		delete(query, name)
 	}
+}
+
+// hasPassed reports whether the end of a link, in seconds since 1970, is unreadable or in the past.
+func hasPassed(expires string) bool {
+	end, err := strconv.ParseInt(expires, 10, 64)
+	return err != nil || end < time.Now().Unix()
 }
 
 func isRecent(date string) bool {
@@ -117,7 +132,9 @@ func (h *Handler) resources(r *http.Request, query url.Values) []string {
 		case len(query[name]) > 1 || strings.Contains(name, " "):
 			return nil
 		case strings.HasPrefix(name, "response-") || strings.Contains(signedParameters, " "+name+" "):
-			if signed, separator = signed+separator+name, "&"; query.Get(name) != "" {
+			signed += separator + name
+			separator = "&"
+			if query.Get(name) != "" {
 				signed += "=" + query.Get(name)
 			}
 		case !strings.Contains(pageParameters, " "+name+" "):

@@ -28,11 +28,16 @@ func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
 // use applies u to each CID of a record.
 func (c *change) use(content Content, u records.Use) {
 	for _, text := range []string{content.Cid, content.Imported} {
-		if text != "" {
-			var err error
-			u.Cid, err = api.DecodeCid(text)
-			c.uses, c.err = append(c.uses, u), errors.Join(c.err, err)
+		if text == "" {
+			continue
 		}
+		id, err := api.DecodeCid(text)
+		if err != nil {
+			c.err = errors.Join(c.err, err)
+			continue
+		}
+		u.Cid = id
+		c.uses = append(c.uses, u)
 	}
 }
 
@@ -54,12 +59,14 @@ func (b *Bucket) transact(ctx context.Context, store storing,
 	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
 		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 			c := &change{Bucket: b}
-			err := decide(ctx, c)
-			return c.uses, c.ops, errors.Join(err, c.err)
+			if err := decide(ctx, c); err != nil {
+				return nil, nil, err
+			}
+			return c.uses, c.ops, c.err
 		})
 }
 
-// commit is like exchange, but the bucket must still exist afterwards. decide sees the bucket's
+// commit is like transact, but the bucket must still exist afterwards. decide sees the bucket's
 // latest settings.
 func (b *Bucket) commit(ctx context.Context, store storing,
 	decide func(context.Context, *change) error) error {
@@ -68,11 +75,14 @@ func (b *Bucket) commit(ctx context.Context, store storing,
 		if c.Bucket, err = b.reload(ctx); err != nil {
 			return err
 		}
-		err = decide(ctx, c)
-		if noted = c.Site.On; noted && len(c.ops) > 0 {
+		if err := decide(ctx, c); err != nil {
+			return err
+		}
+		noted = c.Site.On
+		if noted && len(c.ops) > 0 {
 			c.add(b.note(siteNotes))
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return err
@@ -96,17 +106,23 @@ func (b *Bucket) sweep(ctx context.Context) error {
 	for from := b.keyPrefix(""); ; {
 		var page []pinset.Value
 		err := b.transact(ctx, nil, func(ctx context.Context, c *change) (err error) {
-			page, err = b.s.o.State.ValuesBetween(ctx, from, b.keyPrefix(last), batch)
-			found, faults := all.Read(page)
+			page, err = b.s.o.State.ValuesBetween(ctx, from, b.keyPrefix(endOfPrefix), batch)
+			if err != nil {
+				return err
+			}
+			found, err := all.Read(page)
+			if err != nil {
+				return err
+			}
 			for _, r := range found {
 				c.release(r.Value)
 				c.add(pinset.DelValueOp(r.ID).IfRevision(r.Revision))
 			}
-			return errors.Join(err, faults)
+			return nil
 		})
 		if err != nil || len(page) < batch {
 			return err
 		}
-		from = page[len(page)-1].Key + first
+		from = page[len(page)-1].Key + nextKey
 	}
 }

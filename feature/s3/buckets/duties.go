@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -19,8 +20,9 @@ const (
 )
 
 const (
-	// quiet is how long writes must pause before a note is due, so that one sync makes one version.
-	quiet = 2 * time.Second
+	// quietPeriod is how long writes must pause before a note is due, so that one sync makes one
+	// version.
+	quietPeriod = 2 * time.Second
 	// maxDelay is when a note becomes due even if writes never pause.
 	maxDelay = 5 * time.Minute
 	// The backoff after errNoRoom is minBackoff, plus backoffFactor times the attempt's duration.
@@ -46,50 +48,72 @@ func (s *Store) Duties() []duty.Duty {
 
 // onNotes returns the duty that calls work for each due note of a kind, and then deletes the note.
 func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) error) duty.Duty {
-	type sighting struct {
-		revision     uint64
-		first, moved time.Time
+	w := &noteWorker{s: s, kind: kind, work: work}
+	return duty.Duty{Name: name, Every: quietPeriod / 2, Space: space.Bucket, Do: w.round}
+}
+
+// noteWorker works on the notes of one kind.
+type noteWorker struct {
+	s       *Store
+	kind    string
+	work    func(*Bucket, context.Context) error
+	waiting map[string]sighting // by the key of the note
+}
+
+// sighting says when the leader saw a note first, and when it saw its latest revision.
+type sighting struct {
+	revision       uint64
+	first, changed time.Time
+}
+
+func (s sighting) isDue(now time.Time) bool {
+	return now.Sub(s.changed) >= quietPeriod || now.Sub(s.first) >= maxDelay
+}
+
+func (w *noteWorker) round(ctx context.Context) (more bool, err error) {
+	notes, err := w.s.o.State.Values(consensus.WithStale(ctx), w.kind)
+	if err != nil {
+		return false, err
 	}
-	var seen map[string]sighting
-	do := func(ctx context.Context) (more bool, err error) {
-		notes, err := s.o.State.Values(consensus.WithStale(ctx), kind)
-		waiting, now := make(map[string]sighting), time.Now()
-		for _, note := range notes {
-			was, ok := seen[note.Key]
-			if !ok {
-				was.first = now
-			}
-			if was.revision != note.Revision {
-				was.revision, was.moved = note.Revision, now
-			}
-			if now.Sub(was.moved) < quiet && now.Sub(was.first) < maxDelay {
-				waiting[note.Key] = was
-				continue
-			}
-			began := time.Now()
-			b, failed := s.Bucket(ctx, note.Key[len(kind):])
-			if failed == nil {
-				failed = work(b, ctx)
-			}
-			if errors.Is(failed, errNoRoom) {
-				backoff := minBackoff + backoffFactor*time.Since(began)
-				waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}
-				continue
-			}
-			if errors.Is(failed, errLater) {
-				continue
-			}
-			if failed == nil || errors.Is(failed, ErrNoBucket) {
-				_, failed = s.o.State.Commit(ctx, pinset.DelValueOp(note.Key).IfRevision(note.Revision))
-			} else {
-				waiting[note.Key] = was
-			}
-			err = errors.Join(err, failed)
+	waiting, now := make(map[string]sighting), time.Now()
+	var failures []error
+	for _, note := range notes {
+		seen, ok := w.waiting[note.Key]
+		if !ok {
+			seen.first = now
 		}
-		seen = waiting
-		return len(notes) > 0, err
+		if seen.revision != note.Revision {
+			seen.revision, seen.changed = note.Revision, now
+		}
+		if !seen.isDue(now) {
+			waiting[note.Key] = seen
+			continue
+		}
+		began := time.Now()
+		switch err := w.finish(ctx, note); {
+		case errors.Is(err, errNoRoom):
+			backoff := minBackoff + backoffFactor*time.Since(began)
+			waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}
+		case err != nil && !errors.Is(err, errLater):
+			waiting[note.Key] = seen
+			failures = append(failures, err)
+		}
 	}
-	return duty.Duty{Name: name, Every: quiet / 2, Space: space.Bucket, Do: do}
+	w.waiting = waiting
+	return len(notes) > 0, errors.Join(failures...)
+}
+
+// finish does the work for a note, and deletes the note unless it has changed meanwhile.
+func (w *noteWorker) finish(ctx context.Context, note pinset.Value) error {
+	b, err := w.s.Bucket(ctx, strings.TrimPrefix(note.Key, w.kind))
+	if err == nil {
+		err = w.work(b, ctx)
+	}
+	if err != nil && !errors.Is(err, ErrNoBucket) {
+		return err
+	}
+	_, err = w.s.o.State.Commit(ctx, pinset.DelValueOp(note.Key).IfRevision(note.Revision))
+	return err
 }
 
 // tidy visits each bucket that has records. It applies the rules, retries a refused publication,
@@ -97,26 +121,36 @@ func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) e
 func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 	const all = space.Object + "/"
 	for from := all; ; {
-		next, err := s.o.State.ValuesBetween(ctx, from, all+last, 1)
+		next, err := s.o.State.ValuesBetween(ctx, from, all+endOfPrefix, 1)
 		if err != nil || len(next) == 0 {
 			return false, err
 		}
 		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
 		name, _, _ := strings.Cut(id, "~")
-		left := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
-		b, err := left.reload(ctx)
-		if err == nil && len(b.Rules) > 0 {
-			err = b.ExpireSoon(ctx)
-		}
-		if err == nil && b.Site.Problem != "" {
-			_, err = s.o.State.Commit(ctx, b.note(siteNotes))
-		}
-		if errors.Is(err, ErrNoBucket) {
-			err = left.sweep(consensus.WithMaintenance(ctx))
-		}
-		if err != nil {
+		b := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
+		if err := b.tidy(ctx); err != nil {
 			return false, err
 		}
-		from = left.keyPrefix(last)
+		from = b.keyPrefix(endOfPrefix)
 	}
+}
+
+// tidy needs only the name and the ID of the bucket, which may have been removed.
+func (b *Bucket) tidy(ctx context.Context) error {
+	now, err := b.reload(ctx)
+	if errors.Is(err, ErrNoBucket) {
+		return b.sweep(consensus.WithMaintenance(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	if len(now.Rules) > 0 {
+		if err := now.ExpireSoon(ctx); err != nil {
+			return err
+		}
+	}
+	if now.Site.Problem == "" {
+		return nil
+	}
+	return records.Commit(ctx, b.s.o.State, b.note(siteNotes))
 }

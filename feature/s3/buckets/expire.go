@@ -74,36 +74,56 @@ func (b *Bucket) expire(ctx context.Context) error {
 		return nil
 	}
 	ctx, now := consensus.WithMaintenance(ctx), b.s.o.Pins.Now()
+	if err := b.expireObjects(ctx, now); err != nil {
+		return err
+	}
+	return b.expireUploads(ctx, now)
+}
+
+func (b *Bucket) expireObjects(ctx context.Context, now time.Time) error {
 	var due []*Deletion
 	for head, err := range b.heads(ctx, "") {
-		if err == nil {
-			due, err = b.appendExpired(ctx, due, head, now)
-		}
-		if err == nil && len(due) >= batch {
-			due, err = nil, b.deleteExpired(ctx, due)
-		}
 		if err != nil {
 			return err
 		}
+		if due, err = b.appendExpired(ctx, due, head, now); err != nil {
+			return err
+		}
+		if len(due) < batch {
+			continue
+		}
+		if err := b.deleteExpired(ctx, due); err != nil {
+			return err
+		}
+		due = nil
 	}
+	return b.deleteExpired(ctx, due)
+}
+
+func (b *Bucket) expireUploads(ctx context.Context, now time.Time) error {
 	uploads, err := b.Uploads(ctx)
+	if err != nil {
+		return err
+	}
+	var failures []error
 	for _, u := range uploads {
-		if slices.ContainsFunc(b.Rules, func(r Rule) bool {
+		aborts := func(r Rule) bool {
 			return strings.HasPrefix(u.Key, r.Prefix) && elapsed(r.UploadDays, u.Began, now)
-		}) {
-			err = errors.Join(err, b.Abort(ctx, u))
+		}
+		if slices.ContainsFunc(b.Rules, aborts) {
+			failures = append(failures, b.Abort(ctx, u))
 		}
 	}
-	return errors.Join(err, b.deleteExpired(ctx, due))
+	return errors.Join(failures...)
 }
 
 func (b *Bucket) deleteExpired(ctx context.Context, due []*Deletion) error {
 	now, err := b.reload(ctx)
-	if err == nil && !reflect.DeepEqual(now.Rules, b.Rules) {
-		err = consensus.ErrConflict
-	}
 	if err != nil {
 		return err
+	}
+	if !reflect.DeepEqual(now.Rules, b.Rules) {
+		return consensus.ErrConflict
 	}
 	return b.Delete(ctx, due...)
 }

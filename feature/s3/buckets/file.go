@@ -58,17 +58,28 @@ func (t *tree) add(ctx context.Context, level int, p piece) error {
 // close creates the parent node for the pieces of a level.
 func (t *tree) close(ctx context.Context, level int) error {
 	file, node := unixfs.NewFSNode(unixfs.TFile), new(merkledag.ProtoNode)
-	errs, below := node.SetCidBuilder(merkledag.V1CidPrefix()), uint64(0)
+	if err := node.SetCidBuilder(merkledag.V1CidPrefix()); err != nil {
+		return err
+	}
+	var below uint64
 	for _, p := range t.levels[level] {
 		file.AddBlockSize(uint64(p.size))
-		errs = errors.Join(errs, node.AddRawLink("", &ipld.Link{Cid: p.cid, Size: p.dagSize}))
+		if err := node.AddRawLink("", &ipld.Link{Cid: p.cid, Size: p.dagSize}); err != nil {
+			return err
+		}
 		below += p.dagSize
 	}
 	data, err := file.GetBytes()
+	if err != nil {
+		return err
+	}
 	node.SetData(data)
+	if err := t.batch.Add(ctx, node); err != nil {
+		return err
+	}
 	t.levels[level] = t.levels[level][:0]
 	parent := piece{node.Cid(), int64(file.FileSize()), below + uint64(len(node.RawData()))}
-	return errors.Join(errs, err, t.batch.Add(ctx, node), t.add(ctx, level+1, parent))
+	return t.add(ctx, level+1, parent)
 }
 
 func (t *tree) addLeaf(ctx context.Context, data []byte) error {
@@ -79,18 +90,23 @@ func (t *tree) addLeaf(ctx context.Context, data []byte) error {
 	return t.add(ctx, 0, piece{leaf.Cid(), int64(len(data)), uint64(len(data))})
 }
 
-func (t *tree) finish(ctx context.Context) (_ Content, err error) {
+func (t *tree) finish(ctx context.Context) (Content, error) {
 	if len(t.levels) == 0 {
-		err = t.addLeaf(ctx, []byte{})
-	}
-	for level := 0; err == nil; level++ {
-		if top := t.levels[level]; level == len(t.levels)-1 && len(top) == 1 {
-			return Content{Cid: top[0].cid.String(), Size: top[0].size, DAGSize: top[0].dagSize},
-				t.batch.Commit()
+		if err := t.addLeaf(ctx, []byte{}); err != nil {
+			return Content{}, err
 		}
-		err = t.close(ctx, level)
 	}
-	return Content{}, err
+	level := 0
+	for ; level < len(t.levels)-1 || len(t.levels[level]) > 1; level++ {
+		if err := t.close(ctx, level); err != nil {
+			return Content{}, err
+		}
+	}
+	if err := t.batch.Commit(); err != nil {
+		return Content{}, err
+	}
+	root := t.levels[level][0]
+	return Content{Cid: root.cid.String(), Size: root.size, DAGSize: root.dagSize}, nil
 }
 
 // stickyReader remembers the first error of a reader. The chunker drops an error that comes with
@@ -136,8 +152,11 @@ func FromReader(r io.Reader) Source {
 			return Content{}, fmt.Errorf("read the upload: %w", in.err)
 		}
 		c, err := t.finish(ctx)
+		if err != nil {
+			return Content{}, err
+		}
 		c.ETag = hex.EncodeToString(sum.Sum(nil))
-		return c, err
+		return c, nil
 	}
 }
 

@@ -2,7 +2,6 @@ package buckets
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,14 +48,19 @@ func (f *folders) Add(ctx context.Context, n ipld.Node) error {
 func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
 	n := len(f.open) - 1
 	node, err := f.open[n].GetNode()
-	if err == nil {
-		err = f.Add(ctx, node)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil && n > 0 {
-		err = f.open[n-1].AddChild(ctx, f.path[n], node)
+	if err := f.Add(ctx, node); err != nil {
+		return nil, err
+	}
+	if n > 0 {
+		if err := f.open[n-1].AddChild(ctx, f.path[n], node); err != nil {
+			return nil, err
+		}
 	}
 	f.path, f.open = f.path[:n], f.open[:n]
-	return node, err
+	return node, nil
 }
 
 // enter makes path the current folder, storing and creating folders as needed.
@@ -78,18 +82,40 @@ func (f *folders) enter(ctx context.Context, path ...string) error {
 
 // put adds an object, unless its key is not a valid path. A key ending in a slash is only a folder.
 func (f *folders) put(ctx context.Context, o Object) error {
-	if slices.ContainsFunc(strings.Split(strings.TrimSuffix(o.Key, "/"), "/"), func(name string) bool {
-		return name == "" || name == "." || name == ".."
-	}) {
+	invalid := func(name string) bool { return name == "" || name == "." || name == ".." }
+	if slices.ContainsFunc(strings.Split(strings.TrimSuffix(o.Key, "/"), "/"), invalid) {
 		return nil
 	}
 	path := strings.Split("/"+o.Key, "/")
 	name := path[len(path)-1]
+	if err := f.enter(ctx, path[:len(path)-1]...); err != nil {
+		return err
+	}
+	if name == "" {
+		return nil
+	}
 	c, err := cid.Decode(o.Cid)
-	if err = errors.Join(err, f.enter(ctx, path[:len(path)-1]...)); err != nil || name == "" {
+	if err != nil {
 		return err
 	}
 	return f.open[len(f.open)-1].AddChild(ctx, name, entry{piece: piece{c, o.Size, o.DAGSize}})
+}
+
+func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission) error {
+	for o, err := range b.Current(ctx) {
+		if err != nil {
+			return err
+		}
+		if may != nil {
+			if err := may(Act{Action: GetObject, Key: o.Key}); err != nil {
+				return err
+			}
+		}
+		if err := f.put(ctx, o); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // asFolder returns the step that stores the current objects as a folder. It reads no content.
@@ -97,16 +123,8 @@ func (f *folders) put(ctx context.Context, o Object) error {
 func (b *Bucket) asFolder(root *api.Cid, may Permission) storing {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{DAGService: to}
-		for o, err := range b.Current(ctx) {
-			if err == nil && may != nil {
-				err = may(Act{Action: GetObject, Key: o.Key})
-			}
-			if err == nil {
-				err = f.put(ctx, o)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
-			}
+		if err := f.putAll(ctx, b, may); err != nil {
+			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
 		}
 		if err := f.enter(ctx, ""); err != nil {
 			return nil, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"iter"
 	"strings"
 	"unicode/utf8"
@@ -27,8 +26,8 @@ const (
 
 // Suffixes for building range bounds. Keys are UTF-8.
 const (
-	first = "\x00" // makes the smallest key after another
-	last  = "\xff" // makes a bound after all keys with a prefix
+	nextKey     = "\x00" // makes the smallest key after another
+	endOfPrefix = "\xff" // makes a bound after all keys with a prefix
 )
 
 func checkKey(key string) error {
@@ -46,11 +45,11 @@ func digest(text string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// behind returns the prefix of the range that a link leads to.
-func (b *Bucket) behind(link string) string { return b.keyPrefix("l/" + digest(link) + "/") }
+// rangeOfLink returns the prefix of the range that a link leads to.
+func (b *Bucket) rangeOfLink(link string) string { return b.keyPrefix("l/" + digest(link) + "/") }
 
-// place returns the key of an object's record, and the links that lead there.
-func (b *Bucket) place(key string) (at string, links []string) {
+// recordKey returns the key of an object's record, and the links that lead there.
+func (b *Bucket) recordKey(key string) (at string, links []string) {
 	at = b.keyPrefix("o/")
 	for len(key) >= stemBytes {
 		n := stemBytes
@@ -58,14 +57,14 @@ func (b *Bucket) place(key string) (at string, links []string) {
 			n++
 		}
 		links = append(links, at+key[:n])
-		at, key = b.behind(at+key[:n]), key[n:]
+		at, key = b.rangeOfLink(at+key[:n]), key[n:]
 	}
 	return at + key, links
 }
 
 // setHead stores the latest version of a key, if its record is still at the given revision.
 func (c *change) setHead(o Object, revision uint64) {
-	at, links := c.place(o.Key)
+	at, links := c.recordKey(o.Key)
 	for _, link := range links {
 		c.add(records.NewTable[struct{}](c.s.o.State, "").Put(link, struct{}{}))
 	}
@@ -74,14 +73,15 @@ func (c *change) setHead(o Object, revision uint64) {
 
 // deleteHead deletes the last version of a key, and the links that lead only there.
 func (c *change) deleteHead(ctx context.Context, o Object) error {
-	at, links := c.place(o.Key)
+	at, links := c.recordKey(o.Key)
 	c.add(pinset.DelValueOp(at).IfRevision(o.revision))
 	for i := len(links) - 1; i >= 0; i-- {
 		link, err := c.objects().Get(ctx, links[i]) // read first: any new key behind it changes it
 		if err != nil {
 			return err
 		}
-		rest, err := c.s.o.State.ValuesBetween(ctx, c.behind(link.ID), c.behind(link.ID)+last, 2)
+		rest, err := c.s.o.State.ValuesBetween(ctx, c.rangeOfLink(link.ID),
+			c.rangeOfLink(link.ID)+endOfPrefix, 2)
 		if err != nil || len(rest) != 1 {
 			return err
 		}
@@ -97,20 +97,25 @@ func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object,
 		ctx, objects := consensus.WithStale(ctx), b.objects()
 		for from, size := from, 1; ; size = min(2*size, 128) {
 			values, err := b.s.o.State.ValuesBetween(ctx, from, to, size)
-			found, faults := objects.Read(values)
-			if err = errors.Join(err, faults); err != nil {
+			if err != nil {
+				yield(Object{}, err)
+				return
+			}
+			found, err := objects.Read(values)
+			if err != nil {
 				yield(Object{}, err)
 				return
 			}
 			for _, r := range found {
-				if r.Value.at, r.Value.revision = r.ID, r.Revision; !yield(r.Value, nil) {
+				r.Value.at, r.Value.revision = r.ID, r.Revision
+				if !yield(r.Value, nil) {
 					return
 				}
 			}
 			if len(values) < size {
 				return
 			}
-			from = values[size-1].Key + first
+			from = values[size-1].Key + nextKey
 		}
 	}
 }
@@ -123,7 +128,7 @@ func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error
 // walk is heads for one range, whose keys begin with stems. from is relative to them.
 func (b *Bucket) walk(ctx context.Context, prefix, stems, from string,
 	yield func(Object, error) bool) (more bool) {
-	for o, err := range b.between(ctx, prefix+from[:min(len(from), stemBytes)], prefix+last) {
+	for o, err := range b.between(ctx, prefix+from[:min(len(from), stemBytes)], prefix+endOfPrefix) {
 		if err != nil {
 			yield(o, err)
 			return false
@@ -133,9 +138,9 @@ func (b *Bucket) walk(ctx context.Context, prefix, stems, from string,
 			o.Key, o.Latest = stems+rest, true
 			more = yield(o, nil)
 		case strings.HasPrefix(from, rest):
-			more = b.walk(ctx, b.behind(o.at), stems+rest, from[len(rest):], yield)
+			more = b.walk(ctx, b.rangeOfLink(o.at), stems+rest, from[len(rest):], yield)
 		default:
-			more = rest < from || b.walk(ctx, b.behind(o.at), stems+rest, "", yield)
+			more = rest < from || b.walk(ctx, b.rangeOfLink(o.at), stems+rest, "", yield)
 		}
 		if !more {
 			return false

@@ -40,12 +40,12 @@ func (q Query) FolderOf(key string) string {
 // start returns the smallest key that the page may have.
 func (q Query) start() string {
 	if folder := q.FolderOf(q.After); folder != "" {
-		return folder + last
+		return folder + endOfPrefix
 	}
 	if q.AfterVersion != "" {
 		return max(q.Prefix, q.After)
 	}
-	return max(q.Prefix, q.After+first)
+	return max(q.Prefix, q.After+nextKey)
 }
 
 // List returns a page. A folder costs one seek, however many objects it has.
@@ -54,14 +54,21 @@ func (b *Bucket) List(ctx context.Context, q Query) (p Page, err error) {
 		objects := b.selected(ctx, q, from)
 		from = ""
 		for o, err := range objects {
-			if p.More = len(p.Objects)+len(p.Folders) == q.Limit; p.More || err != nil {
-				return p, err
+			if err != nil {
+				return Page{}, err
+			}
+			if len(p.Objects)+len(p.Folders) == q.Limit {
+				p.More = true
+				return p, nil
 			}
 			if folder := q.FolderOf(o.Key); folder != "" {
-				p.Folders, p.Last, p.LastVersion, from = append(p.Folders, folder), folder, "", folder+last
+				p.Folders = append(p.Folders, folder)
+				p.Last, p.LastVersion = folder, ""
+				from = folder + endOfPrefix
 				break
 			}
-			p.Objects, p.Last, p.LastVersion = append(p.Objects, o), o.Key, o.Version()
+			p.Objects = append(p.Objects, o)
+			p.Last, p.LastVersion = o.Key, o.Version()
 		}
 	}
 	return p, nil

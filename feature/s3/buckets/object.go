@@ -110,8 +110,11 @@ func (b *Bucket) earlierAt(key string, stamp int64) string {
 
 func (b *Bucket) read(ctx context.Context, key, at string) (Object, error) {
 	r, err := b.objects().Get(consensus.WithStale(ctx), at)
+	if err != nil {
+		return Object{}, err
+	}
 	r.Value.Key, r.Value.at, r.Value.revision = key, at, r.Revision
-	return r.Value, err
+	return r.Value, nil
 }
 
 // head returns the latest version of a key. Its revision guards all versions.
@@ -119,10 +122,13 @@ func (b *Bucket) head(ctx context.Context, key string) (Object, error) {
 	if err := checkKey(key); err != nil {
 		return Object{}, err
 	}
-	at, _ := b.place(key)
+	at, _ := b.recordKey(key)
 	o, err := b.read(ctx, key, at)
+	if err != nil {
+		return Object{}, err
+	}
 	o.Latest = true
-	return o, err
+	return o, nil
 }
 
 // earlier yields the versions of a key before a stamp, latest first, but never the head.
@@ -132,7 +138,8 @@ func (b *Bucket) earlier(ctx context.Context, key string, before int64) iter.Seq
 			return
 		}
 		for o, err := range b.between(ctx, b.earlierAt(key, before-1), b.earlierAt(key, 0)) {
-			if o.Key = key; !yield(o, err) {
+			o.Key = key
+			if !yield(o, err) {
 				return
 			}
 		}
@@ -151,7 +158,8 @@ func (b *Bucket) find(ctx context.Context, key, id string) (head, o Object, err 
 		return head, o, ErrBadID
 	}
 	for seen := uint64(0); ; seen = head.revision {
-		switch head, err = b.head(ctx, key); {
+		head, err = b.head(ctx, key)
+		switch {
 		case err != nil:
 			return head, Object{}, err
 		case head.revision == 0:

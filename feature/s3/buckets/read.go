@@ -89,10 +89,10 @@ func (r *reader) next() (leaf piece, from, to int64, err error) {
 			return p, from, to, nil
 		}
 		node, err := r.get(p.cid)
-		var file *unixfs.FSNode
-		if err == nil {
-			file, err = unixfs.ExtractFSNode(node)
+		if err != nil {
+			return p, 0, 0, errUnread(p.cid, err)
 		}
+		file, err := unixfs.ExtractFSNode(node)
 		if err != nil {
 			return p, 0, 0, errUnread(p.cid, err)
 		}
@@ -146,7 +146,8 @@ func (r *reader) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	n := copy(p, r.ready[0])
-	if r.ready[0] = r.ready[0][n:]; len(r.ready[0]) == 0 {
+	r.ready[0] = r.ready[0][n:]
+	if len(r.ready[0]) == 0 {
 		r.ready = r.ready[1:]
 	}
 	return n, nil
@@ -156,7 +157,9 @@ func (r *reader) Read(p []byte) (int, error) {
 func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
 	for err = r.fill(); err == nil; err = r.fill() {
 		n, err := w.Write(r.ready[0])
-		if written, r.ready = written+int64(n), r.ready[1:]; err != nil {
+		written += int64(n)
+		r.ready = r.ready[1:]
+		if err != nil {
 			return written, err
 		}
 	}
@@ -167,4 +170,7 @@ func (r *reader) WriteTo(w io.Writer) (written int64, err error) {
 }
 
 // Close implements io.Closer.
-func (r *reader) Close() error { r.end(); return nil }
+func (r *reader) Close() error {
+	r.end()
+	return nil
+}

@@ -38,7 +38,7 @@ func (s *Store) Roots(ctx context.Context, f func(pins.Root) error) error {
 func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
 	root := pins.Root{Account: b.Account, Owner: consensus.ForBucket + b.ID,
 		Name: "s3://" + b.Name + "/"}
-	for o, err := range b.between(ctx, b.keyPrefix(""), b.keyPrefix(last)) {
+	for o, err := range b.between(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix)) {
 		if err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
 // its claims until it is empty.
 func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
 	b := Bucket{Settings: Settings{ID: strings.TrimPrefix(c.Owner, consensus.ForBucket)}}
-	some, err := s.o.State.ValuesBetween(ctx, b.keyPrefix(""), b.keyPrefix(last), 1)
+	some, err := s.o.State.ValuesBetween(ctx, b.keyPrefix(""), b.keyPrefix(endOfPrefix), 1)
 	if err != nil {
 		return fmt.Errorf("look for the objects with %s: %w", c.Pin.Cid, err)
 	}

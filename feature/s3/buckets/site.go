@@ -70,7 +70,10 @@ func inUse(name wire.Name) error {
 }
 
 func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
-	return b.Change(ctx, func(s *Settings) error { edit(&s.Site); return nil })
+	return b.Change(ctx, func(s *Settings) error {
+		edit(&s.Site)
+		return nil
+	})
 }
 
 // publish makes a name show the objects. It refuses a name that is not the bucket's and shows other
@@ -128,39 +131,54 @@ func isLost(err error) bool {
 		fault.Status(err) == http.StatusForbidden)
 }
 
-// permanent reports whether err is a refusal that a retry does not change.
-func permanent(err error) bool {
-	return err != nil && fault.Status(err) < http.StatusInternalServerError
-}
-
 // republish makes the name show the current objects. It records a refusal for the bucket's owner.
 func (b *Bucket) republish(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
 	ctx = consensus.WithActor(ctx, consensus.ByCluster) // one version has the writes of many
-	name, err := b.Website(ctx)
-	var problem string
-	var later error
-	switch {
-	case isLost(err):
-		problem, err = `its name was removed, or handed over to another account; "aws s3 website" `+
-			"publishes the bucket again", nil
-	case name.Gone != nil:
-		problem, later = `its name was taken down; "underlay names up" brings it back`, errLater
-	case err == nil:
-		_, err = b.publish(ctx, name)
-		if _, full := errors.AsType[*consensus.QuotaError](err); full {
-			problem, err, later = fmt.Sprintf(`%s; each kept version of the website counts, so run `+
-				`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), nil, errNoRoom
-		} else if err != nil && fault.Status(err) == http.StatusInsufficientStorage {
-			problem, err, later = err.Error(), nil, errNoRoom
-		} else if permanent(err) {
-			problem, err = err.Error(), nil
+	refused, err := b.updateName(ctx)
+	if err != nil {
+		return err
+	}
+	if refused.problem != b.Site.Problem {
+		if err := b.setSite(ctx, func(s *Site) { s.Problem = refused.problem }); err != nil {
+			return err
 		}
 	}
-	if err == nil && problem != b.Site.Problem {
-		err = b.setSite(ctx, func(s *Site) { s.Problem = problem })
+	return refused.retry
+}
+
+// siteRefusal says why a name does not show the current objects. It is zero if it does.
+type siteRefusal struct {
+	problem string // for the bucket's owner
+	retry   error  // errLater or errNoRoom; nil: a retry does not help
+}
+
+// updateName publishes the current objects under the bucket's name.
+func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
+	name, err := b.Website(ctx)
+	switch {
+	case isLost(err):
+		return siteRefusal{problem: "its name was removed, or handed over to another account; " +
+			`"aws s3 website" publishes the bucket again`}, nil
+	case err != nil:
+		return siteRefusal{}, err
+	case name.Gone != nil:
+		return siteRefusal{`its name was taken down; "underlay names up" brings it back`, errLater}, nil
 	}
-	return cmp.Or(err, later)
+	_, err = b.publish(ctx, name)
+	_, overQuota := errors.AsType[*consensus.QuotaError](err)
+	switch {
+	case err == nil:
+		return siteRefusal{}, nil
+	case overQuota:
+		return siteRefusal{fmt.Sprintf("%s; each kept version of the website counts, so run "+
+			`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), errNoRoom}, nil
+	case fault.Status(err) == http.StatusInsufficientStorage:
+		return siteRefusal{err.Error(), errNoRoom}, nil
+	case fault.Status(err) < http.StatusInternalServerError:
+		return siteRefusal{problem: err.Error()}, nil
+	}
+	return siteRefusal{}, err
 }

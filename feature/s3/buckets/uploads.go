@@ -59,18 +59,24 @@ func numbered(n int32) string { return fmt.Sprintf("%05d", n) }
 // valuesOf returns all values of a table that this peer has applied.
 func valuesOf[T any](ctx context.Context, t records.Table[T]) (values []T, err error) {
 	all, err := t.All(consensus.WithStale(ctx))
+	if err != nil {
+		return nil, err
+	}
 	for _, r := range all {
 		values = append(values, r.Value)
 	}
-	return values, err
+	return values, nil
 }
 
 // Begin starts an upload of o. by names the client.
 func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error) {
-	u := Upload{uuid.NewString(), o.Key, by, b.s.o.Pins.Now().UTC(), o}
+	if err := checkKey(o.Key); err != nil {
+		return Upload{}, err
+	}
+	u := Upload{ID: uuid.NewString(), Key: o.Key, By: by, Began: b.s.o.Pins.Now().UTC(), Object: o}
 	return u, b.commit(consensus.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
 		c.add(b.uploads().Put(u.ID, u))
-		return checkKey(o.Key)
+		return nil
 	})
 }
 
@@ -91,34 +97,43 @@ func (b *Bucket) upload(ctx context.Context, key, id string) (records.Record[Upl
 // Uploads returns the unfinished uploads, by key and time.
 func (b *Bucket) Uploads(ctx context.Context) ([]Upload, error) {
 	all, err := valuesOf(ctx, b.uploads())
+	if err != nil {
+		return nil, err
+	}
 	slices.SortStableFunc(all, func(x, y Upload) int {
 		return cmp.Or(cmp.Compare(x.Key, y.Key), x.Began.Compare(y.Began))
 	})
-	return all, err
+	return all, nil
 }
 
 // Parts returns the parts of an upload by number, or ErrNoUpload if it has ended.
 func (b *Bucket) Parts(ctx context.Context, u Upload) ([]Part, error) {
 	parts, err := valuesOf(ctx, b.parts(u.ID))
-	if err == nil {
-		_, err = b.upload(ctx, u.Key, u.ID)
+	if err != nil {
+		return nil, err
 	}
-	return parts, err
+	if _, err := b.upload(ctx, u.Key, u.ID); err != nil {
+		return nil, err
+	}
+	return parts, nil
 }
 
 // Extents returns the parts that make up an object; none for a single-part upload.
 func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error) {
 	pages, err := valuesOf(ctx, b.layouts(o.Upload))
+	if err != nil {
+		return nil, err
+	}
 	for _, page := range pages {
 		all = append(all, page.Extents...)
 	}
-	return all, err
+	return all, nil
 }
 
 // PutPart stores a part, replacing any with the same number. It is as durable as an object.
 func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
 	p := Part{Number: number, Modified: b.s.o.Pins.Now().UTC()}
-	store := b.storing(from, &p.Content, false)
+	store := b.storeStep(from, &p.Content, false)
 	ctx = b.onObject(ctx, "upload a part of", u.Key)
 	err := b.commit(ctx, store, func(ctx context.Context, c *change) error {
 		guard, err := b.upload(ctx, u.Key, u.ID)
@@ -126,34 +141,43 @@ func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Sourc
 			return err
 		}
 		old, err := b.parts(u.ID).Get(ctx, numbered(number))
+		if err != nil {
+			return err
+		}
 		c.release(old.Value.Content)
 		c.claim(p.Content, u.Key)
 		c.add(b.parts(u.ID).Put(old.ID, p))
 		c.add(b.uploads().Set(guard))
-		return err
+		return nil
 	})
 	return p, err
 }
 
-// end deletes an upload and releases its parts.
-func (c *change) end(ctx context.Context, u Upload) error {
+// endUpload deletes an upload and releases its parts.
+func (c *change) endUpload(ctx context.Context, u Upload) error {
 	guard, err := c.upload(ctx, u.Key, u.ID)
 	if err != nil {
 		return err
 	}
 	c.add(c.uploads().Delete(guard))
 	parts, err := c.parts(u.ID).All(ctx)
+	if err != nil {
+		return err
+	}
 	for _, p := range parts {
 		c.release(p.Value.Content)
 		c.add(c.parts(u.ID).Delete(p))
 	}
-	return err
+	return nil
 }
 
 // Abort ends an upload without an object.
 func (b *Bucket) Abort(ctx context.Context, u Upload) error {
 	ctx = b.onObject(ctx, "abort an upload of", u.Key)
-	return b.transact(ctx, nil, func(ctx context.Context, c *change) error { return c.end(ctx, u) })
+	return b.transact(ctx, nil, func(ctx context.Context,
+		c *change) error {
+		return c.endUpload(ctx, u)
+	})
 }
 
 // Complete ends an upload, and stores some of its parts as u.Object, with that object's ETag and
@@ -167,14 +191,17 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	}
 	joined := func(ctx context.Context, to ipld.DAGService) (Content, error) {
 		c, err := b.join(ctx, to, files)
+		if err != nil {
+			return Content{}, err
+		}
 		c.ETag, c.Checksum = o.ETag, o.Checksum
-		return c, err
+		return c, nil
 	}
 	return b.put(ctx, o, joined, when, func(ctx context.Context, c *change) error {
 		for i := 0; i < len(extents); i += batch {
 			c.add(b.layouts(u.ID).Put(numbered(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
 		}
-		return c.end(ctx, u)
+		return c.endUpload(ctx, u)
 	})
 }
 
@@ -183,10 +210,13 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 // done.
 func (b *Bucket) Completed(ctx context.Context, key, upload string) (Object, error) {
 	o, err := b.head(ctx, key)
-	if err != nil || o.Upload != upload || upload == "" {
-		return o, cmp.Or(err, error(ErrNoUpload))
+	if err != nil {
+		return Object{}, err
 	}
-	return o, b.transact(ctx, b.storing(Same(o.Content), new(Content), o.Imported != ""),
+	if o.Upload != upload || upload == "" {
+		return Object{}, ErrNoUpload
+	}
+	return o, b.transact(ctx, b.storeStep(Same(o.Content), new(Content), o.Imported != ""),
 		func(context.Context, *change) error { return nil })
 }
 
@@ -198,7 +228,8 @@ const maxRecut = 1 << 30
 func (b *Bucket) join(ctx context.Context, to ipld.DAGService, files []Content) (Content, error) {
 	size, aligned := int64(0), true
 	for _, file := range files {
-		size, aligned = size+file.Size, aligned && size%leafBytes == 0
+		aligned = aligned && size%leafBytes == 0
+		size += file.Size
 	}
 	r, err := b.newReader(ctx, 0, size, files...)
 	if err != nil {
@@ -211,10 +242,10 @@ func (b *Bucket) join(ctx context.Context, to ipld.DAGService, files []Content) 
 	t := &tree{batch: ipld.NewBatch(ctx, to)}
 	for r.left > 0 {
 		leaf, _, _, err := r.next()
-		if err == nil {
-			err = t.add(ctx, 0, leaf)
-		}
 		if err != nil {
+			return Content{}, err
+		}
+		if err := t.add(ctx, 0, leaf); err != nil {
 			return Content{}, err
 		}
 	}

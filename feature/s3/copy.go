@@ -1,0 +1,119 @@
+package s3
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/backend"
+	"github.com/versity/versitygw/s3err"
+	"github.com/versity/versitygw/s3response"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+// copySource returns the version that a copy reads, and its bucket.
+func (c *call) copySource(source, owner *string,
+	when backend.PreConditions) (b *buckets.Bucket, o buckets.Object, err error) {
+	// Split before decoding, because a decoded key may contain the separator.
+	path, version, versioned := strings.Cut(text(source), versionQuery)
+	if versioned && version == "" { // the library has authorized another key
+		return nil, o, buckets.ErrBadID
+	}
+	path, err = url.QueryUnescape(path)
+	if err != nil {
+		return nil, o, err
+	}
+	name, key, _ := strings.Cut(path, "/")
+	if b, err = c.bucket(name); err != nil {
+		return nil, o, err
+	}
+	if version != "" { // the library has taken the version for a part of the key
+		err := c.mayOnVersion(b, key, version, auth.GetObjectVersionAction, auth.PermissionRead)
+		if err != nil {
+			return nil, o, err
+		}
+	}
+	o, err = b.Get(c.ctx, key, version)
+	switch {
+	case err != nil:
+		return b, o, err
+	case text(owner) != "" && text(owner) != principal(b.Account):
+		return b, o, s3err.GetAPIError(s3err.ErrAccessDenied)
+	case o.IsMarker() && version != "":
+		return b, o, refusal(http.StatusBadRequest, "InvalidRequest", "The source is a delete marker.")
+	case o.IsMarker():
+		return b, o, buckets.ErrNoKey
+	}
+	c.setHeader("x-amz-copy-source-version-id", cmp.Or(version, o.ID))
+	if err = checkRead(o, when); errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) {
+		err = s3err.GetAPIError(s3err.ErrPreconditionFailed) // clients treat 304 as success
+	}
+	return b, o, err
+}
+
+// copyOfRange returns a source that copies a range of stored content.
+func copyOfRange(b *buckets.Bucket, c buckets.Content, from, length int64,
+	checksum string) buckets.Source {
+	return func(ctx context.Context, to ipld.DAGService) (buckets.Content, error) {
+		r, err := b.Open(ctx, c, from, length)
+		if err != nil {
+			return c, err
+		}
+		defer r.Close()
+		return checksummed{Reader: r}.source(checksum, length)(ctx, to)
+	}
+}
+
+// CopyObject reads the content only for a new kind of checksum.
+func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
+	out s3response.CopyObjectOutput, err error) {
+	err = onBucket(ctx, *in.Bucket, func(c *call, b *buckets.Bucket) error {
+		home, was, err := c.copySource(in.CopySource, in.ExpectedSourceBucketOwner, backend.PreConditions{
+			IfMatch: in.CopySourceIfMatch, IfNoneMatch: in.CopySourceIfNoneMatch,
+			IfModSince: in.CopySourceIfModifiedSince, IfUnmodeSince: in.CopySourceIfUnmodifiedSince})
+		if err != nil {
+			return err
+		}
+		o, err := objectFields{in.Key, in.ContentType, in.ContentEncoding, in.ContentDisposition,
+			in.ContentLanguage, in.CacheControl, in.Expires, in.WebsiteRedirectLocation, in.Tagging,
+			in.Metadata, in.ObjectLockMode, in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus,
+		}.object(b)
+		if err != nil {
+			return err
+		}
+		if err := c.checkACL(b, o.Key); err != nil {
+			return err
+		}
+		if in.MetadataDirective != types.MetadataDirectiveReplace {
+			if home == b && was.Key == o.Key && !strings.Contains(*in.CopySource, versionQuery) {
+				return s3err.GetAPIError(s3err.ErrInvalidCopyDest)
+			}
+			delete(was.Headers, redirectHeader)
+			maps.DeleteFunc(o.Headers, func(name, _ string) bool { return name != redirectHeader })
+			maps.Copy(o.Headers, was.Headers)
+			o.Type, o.Meta = was.Type, was.Meta
+		}
+		if in.TaggingDirective != types.TaggingDirectiveReplace {
+			o.Tags = was.Tags
+		}
+		from := buckets.Same(was.Content)
+		if sum := string(in.ChecksumAlgorithm); sum != "" && sum != was.Checksum.Algorithm {
+			from = copyOfRange(home, was.Content, 0, was.Size, sum)
+		}
+		if o, err = c.put(b, o, from); err != nil {
+			return err
+		}
+		out.CopyObjectResult = withChecksum(&s3response.CopyObjectResult{ETag: etag(o.Content),
+			LastModified: new(o.Modified()), ChecksumType: typeOf(o.Checksum)}, o.Checksum)
+		return nil
+	})
+	return out, err
+}

@@ -1,0 +1,87 @@
+package s3
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/versity/versitygw/auth"
+	"github.com/versity/versitygw/s3err"
+
+	"github.com/underlay/underlay/feature/s3/buckets"
+)
+
+// PutObjectLockConfiguration stores no time with the default retention. If it did, the library
+// would count from the settings change instead of from each version's write.
+func (store) PutObjectLockConfiguration(ctx context.Context, name string, document []byte) error {
+	known := schema{"": "ObjectLockEnabled Rule", "Rule": "DefaultRetention",
+		"DefaultRetention": "Mode Days Years"}
+	if err := known.check(callOf(ctx).fast.Request.Body()); err != nil {
+		return err
+	}
+	return changeSettings(ctx, name, func(s *buckets.Settings) error {
+		if s.Versioning != buckets.Enabled {
+			return s3err.GetAPIError(s3err.ErrObjectLockConfigurationNotAllowed)
+		}
+		var lock auth.BucketLockConfig
+		if err := json.Unmarshal(document, &lock); err != nil {
+			return err
+		}
+		lock.CreatedAt, s.Retain = nil, buckets.Retain{}
+		if r := lock.DefaultRetention; r != nil {
+			s.Retain = buckets.Retain{Mode: string(r.Mode), Years: int(aws.ToInt32(r.Years)),
+				Days: int(aws.ToInt32(r.Days))}
+		}
+		stored, err := json.Marshal(lock)
+		if err != nil {
+			return err
+		}
+		s.Documents[docLock] = string(stored)
+		return nil
+	})
+}
+
+func (store) GetObjectLockConfiguration(ctx context.Context, name string) ([]byte, error) {
+	return getDocument(ctx, name, docLock, s3err.ErrObjectLockConfigurationNotFound)
+}
+
+func (store) PutObjectRetention(ctx context.Context, name, key, version string,
+	document []byte) error {
+	r, err := auth.ParseObjectLockRetentionOutput(document)
+	if err != nil {
+		return err
+	}
+	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) {
+		o.Lock.Mode, o.Lock.Until = string(r.Mode), aws.ToTime(r.RetainUntilDate)
+	})
+}
+
+func (store) GetObjectRetention(ctx context.Context, name, key, version string) ([]byte, error) {
+	o, err := versionWith(ctx, name, key, version, lockOfVersion)
+	if err != nil {
+		return nil, err
+	}
+	if o.Lock.Mode == "" {
+		return nil, s3err.GetAPIError(s3err.ErrNoSuchObjectLockConfiguration)
+	}
+	return json.Marshal(types.ObjectLockRetention{Mode: types.ObjectLockRetentionMode(o.Lock.Mode),
+		RetainUntilDate: &o.Lock.Until})
+}
+
+func (store) PutObjectLegalHold(ctx context.Context, name, key, version string, on bool) error {
+	return editVersion(ctx, name, key, version, lockOfVersion, func(o *buckets.Object) {
+		o.Lock.Legal = string(auth.ParseObjectLegalHoldOutput(&on).Status)
+	})
+}
+
+func (store) GetObjectLegalHold(ctx context.Context, name, key, version string) (*bool, error) {
+	o, err := versionWith(ctx, name, key, version, lockOfVersion)
+	if err != nil {
+		return nil, err
+	}
+	if o.Lock.Legal == "" {
+		return nil, s3err.GetAPIError(s3err.ErrNoSuchObjectLockConfiguration)
+	}
+	return new(o.Lock.Held()), nil
+}
