@@ -33,8 +33,7 @@ func (s *Sites) Change(ctx context.Context, address string,
 	if err := s.admit(ctx, c.of, r); err != nil {
 		return wire.Name{}, err
 	}
-	v, err := r.version(c.of.Site) // refuses before content is fetched
-	if err != nil {
+	if _, err := r.version(c.of.Site); err != nil { // refuses before content is fetched
 		return wire.Name{}, err
 	}
 	if content, err := api.DecodeCid(r.Cid); err == nil {
@@ -43,31 +42,43 @@ func (s *Sites) Change(ctx context.Context, address string,
 	c.request = r.NameRequest
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
-		if n.Plain && (r.Cid != "" || r.configures()) {
-			if err := s.adopt(ctx, n, r.Label); err != nil {
-				return err
-			}
-		}
-		if v, err = r.version(*n); err != nil {
-			return err
-		}
-		if r.Return != "" && n.Plain {
-			if err := s.checkAvailable(ctx, v); err != nil {
-				return err
-			}
-		}
-		r.at, r.by = s.now(), consensus.ActorOf(ctx)
-		r.apply(n, v)
-		if warnings = s.inspect(ctx, v); v.Cid != "" && !v.Preview {
-			n.Warnings = warnings
-		}
-		return nil
+		warnings, err = s.edit(ctx, n, r)
+		return err
 	}
 	after, err := s.commit(ctx, c)
-	if v.Preview {
+	if err != nil {
+		return wire.Name{}, err
+	}
+	if r.Preview {
 		after.Warnings = warnings
 	}
-	return s.publicName(after), err
+	return s.publicName(after), nil
+}
+
+// edit applies a request to a name, and returns the mistakes in the version that it adds.
+func (s *Sites) edit(ctx context.Context, n *keys.Site, r request) ([]keys.SiteWarning, error) {
+	if n.Plain && (r.Cid != "" || r.configures()) {
+		if err := s.adopt(ctx, n, r.Label); err != nil {
+			return nil, err
+		}
+	}
+	v, err := r.version(*n)
+	if err != nil {
+		return nil, err
+	}
+	if r.Return != "" && n.Plain {
+		if err := s.checkAvailable(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+	r.at = s.now()
+	r.by = consensus.ActorOf(ctx)
+	r.apply(n, v)
+	warnings := s.inspect(ctx, v)
+	if v.Cid != "" && !v.Preview {
+		n.Warnings = warnings
+	}
+	return warnings, nil
 }
 
 // Remove deletes a name with its versions and addresses. Its key stays, so that no other account
@@ -93,17 +104,19 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	if err != nil {
 		return err
 	}
-	c := change{of: n, record: ops}
-	if c.account = n.Account; len(ops) > 1 { // the extra ops make the caller the owner
+	c := change{of: n, account: n.Account, record: ops}
+	if len(ops) > 1 { // the extra ops make the caller the owner
 		c.account = consensus.OwnerOf(ctx).Name
 	}
 	v := versionAt(to)
 	v.At, v.By = s.now(), consensus.ActorOf(ctx)
 	c.edit = func(ctx context.Context, n *keys.Site) error {
-		if to.String() != target(*n) {
-			if addVersion(n, v); !n.Plain {
-				n.Warnings = s.inspect(ctx, v)
-			}
+		if to.String() == target(*n) {
+			return nil
+		}
+		addVersion(n, v)
+		if !n.Plain {
+			n.Warnings = s.inspect(ctx, v)
 		}
 		return nil
 	}
@@ -112,35 +125,38 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 }
 
 // begin finds the name for a change, and checks that the owner of ctx may change it.
-func (s *Sites) begin(ctx context.Context, address string, create bool) (c change, err error) {
-	if c.of, err = s.find(ctx, address); err != nil {
-		return c, err
+func (s *Sites) begin(ctx context.Context, address string, create bool) (change, error) {
+	n, err := s.find(ctx, address)
+	if err != nil {
+		return change{}, err
 	}
-	n := &c.of
-	if create && !n.exists() && n.key.Private == nil {
+	newKey := create && !n.exists() && n.key.Private == nil
+	if newKey {
 		if err := checkLabel(address); err != nil {
-			return c, err
+			return change{}, err
 		}
 		if n.key, err = keys.Generate(address); err != nil {
-			return c, err
+			return change{}, err
 		}
-		n.Label, n.Account, c.newKey = address, consensus.OwnerOf(ctx).Name, true
+		n.Label = address
+		n.Account = consensus.OwnerOf(ctx).Name
 	}
-	switch c.account = n.Account; {
+	switch {
 	case !create && !(n.exists() && n.may(ctx, consensus.See)):
-		return c, notFound(address)
+		return change{}, notFound(address)
 	case !n.may(ctx, consensus.See):
-		return c, taken(address)
+		return change{}, taken(address)
 	case !n.may(ctx, consensus.Change):
-		return c, forbidden("%s belongs to %s; choose another name, or ask to have it handed over",
-			address, cmp.Or(n.Account, operator))
+		return change{}, forbidden("%s belongs to %s; choose another name, or ask to have it "+
+			"handed over", address, cmp.Or(n.Account, operator))
 	}
-	return c, nil
+	return change{of: n, account: n.Account, newKey: newKey}, nil
 }
 
 // admit refuses the parts of a request that need more than the right to change the name.
 func (s *Sites) admit(ctx context.Context, n name, r request) error {
-	switch who := consensus.OwnerOf(ctx); {
+	who := consensus.OwnerOf(ctx)
+	switch {
 	case who.Publishes != "" && (r.configures() || r.Account != "" || r.Gone != nil):
 		return forbidden("this token may only publish versions of %s", who.Publishes)
 	case who.Apart && r.Account != "":
@@ -166,7 +182,9 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 // adopt gives a plain name a readable address, and lets it pin its versions. It forgets earlier
 // versions whose content is gone.
 func (s *Sites) adopt(ctx context.Context, n *keys.Site, wanted string) error {
-	if n.Plain, n.Label = false, cmp.Or(wanted, n.Label); n.Label == n.IPNS {
+	n.Plain = false
+	n.Label = cmp.Or(wanted, n.Label)
+	if n.Label == n.IPNS {
 		n.Label = parse.Label(fmt.Sprintf("%.50s %s", parse.Label(n.Title), n.IPNS[len(n.IPNS)-6:]))
 	}
 	var kept []keys.SiteVersion

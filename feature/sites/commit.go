@@ -15,9 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -50,23 +48,16 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 	if err != nil {
 		return keys.Site{}, err
 	}
-	var st step
-	var tried bool
-	decide := func(ctx context.Context) (_ []records.Use, _ []pinset.Op, err error) {
-		if tried && c.record != nil { // only the caller can make a newer record
+	var st *step // the last attempt
+	decide := func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
+		if st != nil && c.record != nil { // only the caller can make a newer record
 			return nil, nil, consensus.ErrConflict
 		}
-		if st, err = s.attempt(ctx, c, owner.Name); err != nil {
+		next, err := s.attempt(ctx, c, owner.Name)
+		if err != nil {
 			return nil, nil, err
 		}
-		for _, part := range []func(context.Context, *step) error{
-			s.moveAddresses, s.storeKey, s.store, s.updateRecord, s.deny, s.logChange,
-		} {
-			if err := part(ctx, &st); err != nil {
-				return nil, nil, err
-			}
-		}
-		tried = true
+		st = next
 		return st.uses(), st.ops, nil
 	}
 	claimant := consensus.ForName + c.of.key.Name.String()
@@ -85,91 +76,119 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 
 // ownerAfter returns the account that owns a name after a change, and pays for its versions.
 func (s *Sites) ownerAfter(ctx context.Context, c change) (consensus.Owner, error) {
-	switch who, named := consensus.OwnerOf(ctx), cmp.Or(c.request.Account, c.account); named {
+	who := consensus.OwnerOf(ctx)
+	account := cmp.Or(c.request.Account, c.account)
+	switch account {
 	case who.Name:
 		return who, nil
 	case "":
 		return consensus.Owner{}, nil
-	default:
-		owner, err := s.o.Account(consensus.WithStale(ctx), s.o.State, named)
-		removed := httperr.Status(err) == http.StatusBadRequest
-		if removed && c.request.Account == "" {
-			return consensus.Owner{Name: named}, nil
-		}
-		return owner, err
 	}
+	owner, err := s.o.Account(consensus.WithStale(ctx), s.o.State, account)
+	removed := httperr.Status(err) == http.StatusBadRequest
+	if removed && c.request.Account == "" {
+		return consensus.Owner{Name: account}, nil
+	}
+	return owner, err
 }
 
-// attempt applies a change to the name as it is now.
-func (s *Sites) attempt(ctx context.Context, c change, owner string) (st step, err error) {
-	st.change = c
-	if st.before, err = s.load(ctx, c.of.key); err != nil {
-		return st, err
+// attempt applies a change to the name as it is now, and collects the operations that commit it.
+func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, error) {
+	before, err := s.load(ctx, c.of.key)
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case c.record != nil: // its own conditions decide
-	case c.of.exists() && !st.before.exists():
-		return st, notFound(c.of.Label)
-	case !c.newKey && st.before.Account != c.of.Account:
-		return st, conflict("%s has just been handed over; try again", c.of.Label)
-	case consensus.OwnerOf(ctx).Publishes != "" && st.before.Gone != nil:
-		return st, forbidden("%s was taken down; its owner can bring it back", c.of.Label)
+	if err := c.checkStillAllowed(ctx, before); err != nil {
+		return nil, err
 	}
-	st.after = clone(st.before.Site)
+	st := &step{change: c, before: before, after: clone(before.Site)}
 	st.after.Account = owner
 	if err := c.edit(ctx, &st.after); err != nil {
-		return st, err
+		return nil, err
 	}
 	if len(st.after.Former) > maxFormer {
-		return st, conflict("%s has %d earlier labels, which is the limit; choose one of them",
+		return nil, conflict("%s has %d earlier labels, which is the limit; choose one of them",
 			c.of.Label, maxFormer)
 	}
 	trim(&st.after, s.now())
+	if err := s.fit(&st.after); err != nil {
+		return nil, err
+	}
+	for _, part := range []func(context.Context, *step) error{
+		s.updateAddresses, s.storeKey, s.store, s.updateRecord, s.deny, s.logChange,
+	} {
+		if err := part(ctx, st); err != nil {
+			return nil, err
+		}
+	}
 	return st, nil
+}
+
+// checkStillAllowed refuses a change that the name, as it is now, no longer allows.
+func (c change) checkStillAllowed(ctx context.Context, now name) error {
+	switch {
+	case c.record != nil: // its own conditions decide
+	case c.of.exists() && !now.exists():
+		return notFound(c.of.Label)
+	case !c.newKey && now.Account != c.of.Account:
+		return conflict("%s has just been handed over; try again", c.of.Label)
+	case consensus.OwnerOf(ctx).Publishes != "" && now.Gone != nil:
+		return forbidden("%s was taken down; its owner can bring it back", c.of.Label)
+	}
+	return nil
+}
+
+// fit drops the oldest versions of a name until its record fits in one replicated value. That takes
+// very long paths or file names.
+func (s *Sites) fit(n *keys.Site) error {
+	for last := len(n.Versions) - 1; last > 0 && n.Versions[last] != n.Current(); last-- {
+		data, err := s.published.Codec.Encode(*n)
+		if err != nil {
+			return fmt.Errorf("encode the name %s: %w", n.Label, err)
+		}
+		if len(data) <= pinset.MaxValueBytes {
+			break
+		}
+		n.Versions = n.Versions[:last]
+	}
+	return nil
 }
 
 // storeKey stores a new key, and a new owner.
 func (s *Sites) storeKey(ctx context.Context, st *step) error {
 	key := st.of.key
-	if !st.newKey {
-		if st.request.Account == "" {
-			return nil
+	switch {
+	case st.newKey:
+		other, err := s.o.Keys.ByName(ctx, key.Called)
+		if err != nil {
+			return err
 		}
+		if other.Private != nil {
+			return conflict("somebody else has just created %s; look at it, then publish again",
+				key.Called)
+		}
+		st.add(s.o.Keys.SetOwner(key.Name, st.after.Account), s.o.Keys.Add(key))
+	case st.request.Account != "":
 		ops, err := s.o.Keys.HandOver(ctx, key, st.before.Account, st.after.Account)
 		if err != nil {
 			return err
 		}
 		st.add(ops...)
-		return nil
 	}
-	st.add(s.o.Keys.SetOwner(key.Name, st.after.Account))
-	if other, err := s.o.Keys.ByName(ctx, key.Called); err != nil || other.Private != nil {
-		return cmp.Or(err, conflict("somebody else has just created %s; look at it, then "+
-			"publish again", key.Called))
-	}
-	st.add(s.o.Keys.Add(key))
 	return nil
 }
 
 // store stores or deletes the name itself. Its revision orders concurrent changes.
 func (s *Sites) store(_ context.Context, st *step) error {
-	next := st.before.stored
-	if len(st.after.Versions) == 0 {
-		if next.Revision != 0 {
-			st.add(s.published.Delete(next))
-		}
-		return nil
+	record := st.before.stored
+	switch {
+	case len(st.after.Versions) > 0:
+		record.Value = st.after
+		st.add(s.published.Set(record))
+	case record.Revision != 0:
+		st.add(s.published.Delete(record))
 	}
-	for {
-		next.Value = st.after
-		op, last := s.published.Set(next), len(st.after.Versions)-1
-		if len(op.Value.Data) <= pinset.MaxValueBytes || last == 0 ||
-			st.after.Versions[last] == st.after.Current() {
-			st.add(op)
-			return nil
-		}
-		st.after.Versions = st.after.Versions[:last] // very long paths or file names
-	}
+	return nil
 }
 
 // updateRecord makes the IPNS record follow the current version.
@@ -189,9 +208,12 @@ func (s *Sites) updateRecord(ctx context.Context, st *step) error {
 		return fmt.Errorf("read a version of %s: %w", st.of.Label, err)
 	}
 	op, err := s.o.IPNS.Next(ctx, st.of.key, to)
+	if err != nil {
+		return err
+	}
 	st.signed = op.Value.Data
 	st.add(op)
-	return err
+	return nil
 }
 
 // unchanged reports whether the step leaves the name as it is.
@@ -214,69 +236,4 @@ func (st *step) uses() (uses []records.Use) {
 		}
 	}
 	return uses
-}
-
-// contentOf returns the content that a name pins.
-func contentOf(n keys.Site) map[api.Cid]bool {
-	all := make(map[api.Cid]bool)
-	for _, v := range n.Versions {
-		if c, err := api.DecodeCid(v.Cid); err == nil && !n.Plain {
-			all[c] = true
-		}
-	}
-	return all
-}
-
-// moveAddresses updates the address table so that exactly the name's addresses point to it.
-func (s *Sites) moveAddresses(ctx context.Context, st *step) error {
-	had, has := addressesOf(st.before.stored.Value), addressesOf(st.after)
-	for _, address := range slices.Concat(had, has) {
-		at, err := s.addresses.Get(ctx, address)
-		if err != nil {
-			return err
-		}
-		switch {
-		case !slices.Contains(has, address) && at.Value.Name == st.after.IPNS:
-			st.add(s.addresses.Delete(at))
-		case slices.Contains(had, address), at.Value.Name == st.after.IPNS:
-		case at.Revision != 0:
-			return taken(address)
-		default:
-			if err := s.checkFree(ctx, st, address); err != nil {
-				return err
-			}
-			at.Value = ipns.Address{Name: st.after.IPNS}
-			st.add(s.addresses.Set(at))
-		}
-	}
-	return nil
-}
-
-// checkFree refuses a new address that another account uses without a record: as the name of a key,
-// or as a domain's www counterpart.
-func (s *Sites) checkFree(ctx context.Context, st *step, address string) error {
-	used := address
-	if slices.Contains(st.after.Hosts, address) {
-		used = domains.WWWCounterpart(address)
-	}
-	other, err := s.find(consensus.WithOwner(ctx, consensus.Owner{}), used)
-	if err == nil && other.IPNS != "" && other.IPNS != st.after.IPNS &&
-		(!other.may(ctx, consensus.Change) || used == address && other.exists()) {
-		return taken(address)
-	}
-	return err
-}
-
-// addressesOf returns the labels and host names that lead to a name.
-func addressesOf(n keys.Site) []string {
-	if n.Plain || len(n.Versions) == 0 {
-		return nil
-	}
-	all := slices.Concat(n.Hosts, n.Former, []string{n.Label})
-	for _, v := range n.Versions {
-		if v.Label != "" {
-			all = append(all, v.Label)
-		}
-	}
-	return unique(all)
 }

@@ -7,5 +7,6 @@
 //
 // Not promised: that other networks forget content that was taken down.
 //
-// Start reading at [Sites.Change], then commit.go. Package ipns resolves the addresses.
+// Start reading at [Sites.Change], then apply.go and commit.go. public.go converts the stored
+// records to the types of the API. Package ipns resolves the addresses.
 package sites

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// batch bounds the values that one run of a duty deletes.
+// batch bounds the values that one log entry deletes.
 const batch = 500
 
 // Duties returns the leader's work for names.
@@ -26,27 +26,49 @@ func (s *Sites) tidy(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	var ops []pinset.Op
-	var failed error
+	var failures []error // one name must not hold up the others
 	for _, n := range all {
-		left := n.Site
-		switch trim(&left, s.now()); {
-		case !n.exists() && n.stored.Revision != 0:
-			ops = append(ops, s.published.Delete(n.stored))
-		case len(left.Versions) < len(n.Versions),
-			n.stored.Revision != 0 && n.Current() != n.stored.Value.Current():
-			_, err := s.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account,
-				edit: func(context.Context, *keys.Site) error { return nil }})
-			failed = errors.Join(failed, err)
+		failures = append(failures, s.tidyName(ctx, n))
+	}
+	failures = append(failures, s.trimHistory(ctx))
+	return false, errors.Join(failures...)
+}
+
+// tidyName makes the record of a name match the name.
+func (s *Sites) tidyName(ctx context.Context, n name) error {
+	if n.stored.Revision == 0 {
+		return nil
+	}
+	if !n.exists() {
+		_, err := s.o.State.Commit(ctx, s.published.Delete(n.stored)) // a changed record stays
+		return err
+	}
+	kept := n.Site
+	trim(&kept, s.now())
+	expired := len(kept.Versions) < len(n.Versions)
+	unrecorded := n.Current() != n.stored.Value.Current() // from a member of an earlier release
+	if !expired && !unrecorded {
+		return nil
+	}
+	noEdit := func(context.Context, *keys.Site) error { return nil }
+	_, err := s.commit(consensus.WithMaintenance(ctx), change{of: n, account: n.Account, edit: noEdit})
+	return err
+}
+
+// trimHistory removes all but the latest entries of the history.
+func (s *Sites) trimHistory(ctx context.Context) error {
+	entries, err := s.o.State.Values(consensus.WithStale(ctx), s.history.Prefix)
+	if err != nil {
+		return err
+	}
+	var deletes []pinset.Op
+	for _, v := range entries[min(len(entries), keptChanges):] {
+		deletes = append(deletes, pinset.DelValueOp(v.Key))
+	}
+	for some := range slices.Chunk(deletes, batch) {
+		if _, err := s.o.State.Commit(ctx, some...); err != nil {
+			return err
 		}
 	}
-	history, err := s.o.State.Values(consensus.WithStale(ctx), s.history.Prefix)
-	for _, v := range history[min(len(history), keptChanges):] {
-		ops = append(ops, pinset.DelValueOp(v.Key))
-	}
-	for some := range slices.Chunk(ops, batch) {
-		_, err := s.o.State.Commit(ctx, some...)
-		failed = errors.Join(failed, err)
-	}
-	return false, errors.Join(failed, err)
+	return nil
 }

@@ -32,7 +32,7 @@ func (s *Sites) Reserves(host string) bool {
 		return false
 	}
 	own, err := url.Parse(s.o.Hosts.Gateway)
-	return err == nil && host != own.Hostname()
+	return err == nil && !strings.EqualFold(host, own.Hostname())
 }
 
 // Wrap implements gateway.Sites.

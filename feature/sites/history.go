@@ -1,17 +1,14 @@
 package sites
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // keptChanges is the length of the history of all names together.
@@ -48,25 +45,33 @@ type undo struct {
 // covers all names that the owner of ctx may see.
 func (s *Sites) History(ctx context.Context, address string,
 	limit int) ([]wire.NameChange, error) {
-	var only wire.Name
-	var err error
+	var only string // an IPNS name
 	if address != "" {
-		if only, err = s.Get(ctx, address); err != nil {
+		n, err := s.Get(ctx, address)
+		if err != nil {
 			return nil, err
 		}
+		only = n.IPNS
 	}
 	values, err := s.o.State.Values(ctx, s.history.Prefix)
 	if err != nil {
 		return nil, fmt.Errorf("read the history of names: %w", err)
 	}
-	who, changes := consensus.OwnerOf(ctx), []wire.NameChange{}
+	who := consensus.OwnerOf(ctx)
+	changes := []wire.NameChange{}
 	for _, v := range values {
-		if len(changes) >= limit || !strings.HasSuffix(v.Key, only.IPNS) {
+		if len(changes) >= limit {
+			break
+		}
+		if !strings.HasSuffix(v.Key, only) {
 			continue
 		}
-		c, err := s.history.Codec.Decode(v.Data)
-		if err == nil && (address != "" || who.May(consensus.See, consensus.AKey, c.Account)) {
-			changes = append(changes, publicChange(c))
+		e, err := s.history.Codec.Decode(v.Data)
+		if err != nil { // an entry of a later release
+			continue
+		}
+		if only != "" || who.May(consensus.See, consensus.AKey, e.Account) {
+			changes = append(changes, publicChange(e))
 		}
 	}
 	return changes, nil
@@ -91,44 +96,4 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 		st.add(s.queuePurge(id, st))
 	}
 	return nil
-}
-
-// describe names the main effect of a step. The expiry of old versions does not count.
-func (st *step) describe() historyEntry {
-	was, is := st.before.Site, st.after
-	c := historyEntry{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
-	from, to := was.Current(), is.Current()
-	switch {
-	case len(is.Versions) == 0:
-		c.Did = wire.DidRemove
-	case is.Gone != nil && (was.Gone == nil || st.request.Content):
-		c.Did, c.Undo = wire.DidTakeDown, &undo{Gone: new(false)}
-	case st.request.Preview:
-		c.Did, c.Cid = wire.DidPreview, st.request.Cid
-	case from.Target() != to.Target() && (from.Target() == "" || was.Gone != nil):
-		c.Did, c.Cid, c.Undo = wire.DidPublish, to.Cid, &undo{Gone: new(true), Over: to.Cid}
-	case from.Target() != to.Target():
-		if c.Did, c.Cid = wire.DidReplace, to.Cid; st.request.Return != "" &&
-			!slices.ContainsFunc(was.Versions, func(v keys.SiteVersion) bool {
-				return v.Preview && v.Cid == to.Cid
-			}) {
-			c.Did = wire.DidReturn
-		}
-		c.Undo = &undo{Return: cmp.Or(from.Path, from.Cid), Over: to.Cid}
-	case was.Gone != nil && is.Gone == nil:
-		c.Did, c.Undo = wire.DidRestore, &undo{Gone: new(true), Content: from.Denied}
-	case was.Account != is.Account:
-		c.Did = wire.DidHandOver
-		c.Undo = &undo{Account: cmp.Or(was.Account, consensus.ByCluster)}
-	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
-		c.Did, c.Was, c.Undo = wire.DidRename, was.Called(), &undo{Title: was.Called()}
-		if !was.Plain {
-			c.Undo.Label = was.Label
-		}
-	case !slices.Equal(was.Hosts, is.Hosts):
-		c.Did, c.Undo = wire.DidSet, &undo{Hosts: new(append([]string{}, was.Hosts...))}
-	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
-		c.Did = wire.DidSet // no undo: expired versions cannot be restored
-	}
-	return c
 }

@@ -36,20 +36,26 @@ func (s *Sites) checkAvailable(ctx context.Context, v keys.SiteVersion) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
 	defer cancel()
 	pinned, err := s.pinned(ctx, v)
-	if err != nil || pinned || s.root(ctx, v) != nil {
+	if err != nil {
 		return err
+	}
+	if pinned || s.root(ctx, v) != nil {
+		return nil
 	}
 	return conflict("the cluster no longer has %s; add that version again", v.Cid)
 }
 
 // root returns the first block of a version, or nil.
 func (s *Sites) root(ctx context.Context, v keys.SiteVersion) ipld.Node {
-	if c, err := cid.Decode(v.Cid); err == nil {
-		if node, err := s.o.DAG.Get(ctx, c); err == nil {
-			return node
-		}
+	c, err := cid.Decode(v.Cid)
+	if err != nil {
+		return nil
 	}
-	return nil
+	node, err := s.o.DAG.Get(ctx, c)
+	if err != nil {
+		return nil
+	}
+	return node
 }
 
 // inspect returns the mistakes in the rule files of a website. Other content has none.
@@ -65,19 +71,27 @@ func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) (warnings []key
 		if err != nil {
 			continue
 		}
-		var text []byte
-		reader, err := unixfs.NewDagReader(ctx, node, s.o.DAG)
-		if err == nil {
-			text, err = io.ReadAll(io.LimitReader(reader, website.MaxSize+1))
-		}
-		mistakes := website.Check(file, text)
-		if err != nil {
-			mistakes = []website.Mistake{{Reason: "cannot be read: " + err.Error()}}
-		}
+		mistakes := s.mistakesIn(ctx, file, node)
 		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
 			warnings = append(warnings, keys.SiteWarning{File: file, Line: m.Line,
 				Text: fmt.Sprintf("%.200s", m.Reason)})
 		}
 	}
 	return warnings
+}
+
+// mistakesIn returns the mistakes in one rule file.
+func (s *Sites) mistakesIn(ctx context.Context, file string, node ipld.Node) []website.Mistake {
+	unreadable := func(err error) []website.Mistake {
+		return []website.Mistake{{Reason: "cannot be read: " + err.Error()}}
+	}
+	reader, err := unixfs.NewDagReader(ctx, node, s.o.DAG)
+	if err != nil {
+		return unreadable(err)
+	}
+	text, err := io.ReadAll(io.LimitReader(reader, website.MaxSize+1))
+	if err != nil {
+		return unreadable(err)
+	}
+	return website.Check(file, text)
 }

@@ -1,7 +1,6 @@
 package sites
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -27,5 +26,3 @@ func (s *Sites) queuePurge(id string, st *step) pinset.Op {
 	}
 	return cdn.QueueName(id, paths, hosts)
 }
-
-func unique(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }

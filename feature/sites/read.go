@@ -9,16 +9,12 @@ import (
 	"sync"
 
 	"github.com/ipfs/boxo/ipns"
-	"github.com/ipfs/boxo/path"
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
-
-// emptyFolder is the target of the IPNS record of a name that was taken down or removed.
-const emptyFolder = "/ipfs/bafyaabakaieac"
 
 // name is a name as this peer has applied it.
 type name struct {
@@ -47,16 +43,20 @@ func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
 	all, err := s.all(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range all {
 		if n.exists() && n.may(ctx, consensus.See) {
 			list = append(list, s.publicName(n.Site))
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Name) int { return strings.Compare(a.Label, b.Label) })
-	return list, err
+	return list, nil
 }
 
-// all loads the names of all keys, and the names that have lost their key.
+// all loads the names of all keys, and the names that have lost their key. It logs unreadable names
+// and leaves them out, so callers must not conclude that a name is absent.
 func (s *Sites) all(ctx context.Context) (all []name, err error) {
 	known, err := s.o.Keys.All(ctx)
 	if err != nil {
@@ -73,23 +73,27 @@ func (s *Sites) all(ctx context.Context) (all []name, err error) {
 		}
 	}
 	for _, key := range known {
-		if n, err := s.load(ctx, key); err == nil {
-			all = append(all, n)
-		} else if ctx.Err() == nil {
+		n, err := s.load(ctx, key)
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case err != nil:
 			s.o.Logger.Error("a published name is unreadable", "name", key.Name, "error", err)
+		default:
+			all = append(all, n)
 		}
 	}
-	return all, ctx.Err()
+	return all, nil
 }
 
 // Get returns the name at an address.
 func (s *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
 	n, err := s.find(ctx, address)
-	if err == nil && !(n.exists() && n.may(ctx, consensus.See)) {
-		err = notFound(address)
-	}
 	if err != nil {
 		return wire.Name{}, err
+	}
+	if !n.exists() || !n.may(ctx, consensus.See) {
+		return wire.Name{}, notFound(address)
 	}
 	return s.publicName(n.Site), nil
 }
@@ -97,13 +101,16 @@ func (s *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
 // Domains checks the custom domains of a name, which takes a few seconds at most.
 func (s *Sites) Domains(ctx context.Context, address string) ([]wire.Domain, error) {
 	n, err := s.Get(ctx, address)
+	if err != nil {
+		return nil, err
+	}
 	checked := make([]wire.Domain, len(n.Hosts))
 	var checks sync.WaitGroup
 	for i, host := range n.Hosts {
 		checks.Go(func() { checked[i] = s.o.Domains.Check(ctx, host, n.IPNS) })
 	}
 	checks.Wait()
-	return checked, err
+	return checked, nil
 }
 
 // find returns the name at an address, or the one published with the key called address, including
@@ -144,24 +151,26 @@ func (s *Sites) byID(ctx context.Context, id ipns.Name) (name, error) {
 }
 
 // load returns the name of a key, from this peer's applied state.
-func (s *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
-	ctx, n.key = consensus.WithStale(ctx), key
+func (s *Sites) load(ctx context.Context, key keys.Key) (name, error) {
+	ctx = consensus.WithStale(ctx)
 	// Read the record first, so that it is newer than the name only if it was written on its own.
 	leads, revision, err := s.o.IPNS.Target(ctx, key.Name)
 	if err != nil {
-		return n, err
+		return name{}, err
 	}
-	if n.stored, err = s.published.Get(ctx, key.Name.String()); err != nil {
-		return n, err
+	stored, err := s.published.Get(ctx, key.Name.String())
+	if err != nil {
+		return name{}, err
 	}
-	n.Site = clone(n.stored.Value)
-	n.IPNS, n.Plain = n.stored.ID, n.Plain || n.stored.Revision == 0
 	owner, err := s.o.Keys.Owner(ctx, key.Name)
 	if err != nil {
-		return n, err
+		return name{}, err
 	}
+	n := name{Site: clone(stored.Value), key: key, stored: stored}
+	n.IPNS = stored.ID
 	n.Account = owner.Value
-	if revision > n.stored.Revision && n.Gone == nil && leads.String() != target(n.Site) {
+	n.Plain = n.Plain || stored.Revision == 0
+	if revision > stored.Revision && n.Gone == nil && leads.String() != target(n.Site) {
 		addVersion(&n.Site, versionAt(leads))
 	}
 	if !n.Plain {
@@ -170,34 +179,29 @@ func (s *Sites) load(ctx context.Context, key keys.Key) (n name, err error) {
 	if key.Private == nil {
 		n.Versions = nil // as in kubo, the name ends with its key
 	}
+	n.Label, n.Title, err = s.plainLabel(ctx, key)
+	if err != nil {
+		return name{}, err
+	}
+	return n, nil
+}
+
+// plainLabel returns the label and title of a plain name. The label is the name of its key, if that
+// is valid and free.
+func (s *Sites) plainLabel(ctx context.Context, key keys.Key) (label, title string, err error) {
 	called := key.LocalName(ctx)
 	other, err := s.addresses.Get(ctx, called)
-	if n.Label, n.Title = called, ""; other.Revision != 0 || checkLabel(called) != nil {
-		n.Label, n.Title = n.IPNS, called
+	if err != nil {
+		return "", "", err
 	}
-	return n, err
-}
-
-// versionAt returns the version for the target of an IPNS record.
-func versionAt(to path.Path) (v keys.SiteVersion) {
-	if !to.Mutable() {
-		v.Cid = to.Segments()[1]
+	if other.Revision != 0 || checkLabel(called) != nil {
+		return key.Name.String(), called, nil
 	}
-	if to.String() != v.Target() {
-		v.Path = to.String()
-	}
-	return v
-}
-
-// target returns the required target of a name's IPNS record.
-func target(n keys.Site) string {
-	if n.Gone != nil {
-		return emptyFolder
-	}
-	return cmp.Or(n.Current().Target(), emptyFolder)
+	return called, "", nil
 }
 
 func clone(n keys.Site) keys.Site {
-	n.Versions, n.Former = slices.Clone(n.Versions), slices.Clone(n.Former)
+	n.Versions = slices.Clone(n.Versions)
+	n.Former = slices.Clone(n.Former)
 	return n
 }
