@@ -1,41 +1,81 @@
 package sites
 
 import (
+	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-func TestTrim(t *testing.T) {
-	const day = 24 * time.Hour
-	now := time.Now()
-	versions := []keys.SiteVersion{{Cid: "p", At: now.Add(-day), Preview: true},
-		{Cid: "c", At: now.Add(-2 * day)}, {Cid: "b", At: now.Add(-100 * day)}, {Cid: "a"}}
-	for name, c := range map[string]struct {
-		terms keys.Site
-		want  string
+// Two forms of one CID.
+const (
+	cidV0 = "QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPBdG"
+	cidV1 = "bafybeie5nqv6kd3qnfjupgvz34woh3oksc3iau6abmyajn7qvtf6dz5tp4"
+)
+
+// Each refusal names the wrong field or value.
+func TestInvalidRequests(t *testing.T) {
+	for _, c := range []struct {
+		body wire.NameRequest
+		says string
 	}{
-		"the defaults":                        {keys.Site{}, "pcba"},
-		"a preview displaces no version":      {keys.Site{Keep: 2}, "pcb"},
-		"a version ages from its replacement": {keys.Site{KeepFor: 7 * day}, "pcb"},
-		"the current version stays":           {keys.Site{KeepFor: time.Hour}, "c"},
+		{wire.NameRequest{Over: cidV1}, "no change"},
+		{wire.NameRequest{Title: "  "}, "no change"},
+		{wire.NameRequest{File: "a.pdf"}, "cid: is missing"},
+		{wire.NameRequest{Return: cidV1, Preview: true}, "cid: is missing"},
+		{wire.NameRequest{Uploaded: true}, "cid: is missing"},
+		{wire.NameRequest{Cid: cidV1[:20]}, "cid:"},
+		{wire.NameRequest{Cid: cidV1, Return: cidV0}, "cid and return"},
+		{wire.NameRequest{Gone: new(false), Content: true}, "content:"},
+		{wire.NameRequest{Keep: new(-1)}, "keep:"},
+		{wire.NameRequest{KeepFor: new("-1h")}, "keep_for:"},
+		{wire.NameRequest{KeepFor: new("6M")}, "keep_for:"},
+		{wire.NameRequest{KeepFor: new("")}, "keep_for:"},
+		{wire.NameRequest{Cid: cidV1, File: `a\b`}, "file:"},
+		{wire.NameRequest{Cid: cidV1, File: "a\x00"}, "file:"},
+		{wire.NameRequest{Title: strings.Repeat("a", 256)}, "title:"},
+		{wire.NameRequest{Title: "\xff"}, "title:"},
+		{wire.NameRequest{Label: "Price list"}, "such as price-list"},
+		{wire.NameRequest{Label: "--"}, "not a label"},
+		{wire.NameRequest{Label: "bafkqaaa"}, "is a CID"},
+		{wire.NameRequest{Hosts: &[]string{"a.test", "a b"}}, `"a b" is not a host`},
+		{wire.NameRequest{Hosts: new(slices.Repeat([]string{"a.test"}, 21))}, "hosts:"},
 	} {
-		n, got := c.terms, ""
-		n.Versions = versions
-		trim(&n, now)
-		for _, v := range n.Versions {
-			got += v.Cid
-		}
-		if got != c.want {
-			t.Errorf("%s: kept %s, want %s", name, got, c.want)
+		_, err := parseRequest(c.body)
+		if httperr.Status(err) != http.StatusBadRequest || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%+v: %v, want status 400 with %q", c.body, err, c.says)
 		}
 	}
 }
 
-func TestTrimKeepsTheOnlyPreview(t *testing.T) {
-	n := keys.Site{KeepFor: time.Second, Versions: []keys.SiteVersion{{At: time.Now(), Preview: true}}}
-	if trim(&n, time.Now().Add(time.Hour)); len(n.Versions) != 1 {
-		t.Error("the name has lost its last version, which removes it with its domains")
+func TestRequestIsMadeCanonical(t *testing.T) {
+	r, err := parseRequest(wire.NameRequest{Cid: " /ipfs/" + cidV1, Title: " Prices ",
+		KeepFor: new("90d"), Hosts: &[]string{"https://Shop.test/", "Bücher.test", "shop.test"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var n keys.Site
+	v, err := r.version(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.apply(&n, v)
+	if n.Current().Cid != cidV1 || n.Title != "Prices" || n.KeepFor != 90*24*time.Hour ||
+		!slices.Equal(n.Hosts, []string{"shop.test", "xn--bcher-kva.test"}) {
+		t.Errorf("the name is %+v", n)
+	}
+}
+
+// Over and Return accept every form of a CID.
+func TestFormsOfACID(t *testing.T) {
+	n := keys.Site{Versions: []keys.SiteVersion{{Cid: cidV1, File: "a.pdf"}}}
+	v, err := request{NameRequest: wire.NameRequest{Over: cidV0, Return: cidV0}}.version(n)
+	if err != nil || v != n.Current() {
+		t.Errorf("the version is %+v, %v", v, err)
 	}
 }

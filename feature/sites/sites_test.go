@@ -50,7 +50,7 @@ func startPublisher(t *testing.T) publisher {
 		"alice": {Name: "alice", Confined: true, MaxPins: 3},
 		"bob":   {Name: "bob", Confined: true, MaxPins: 2},
 	}
-	o := sites.Options{Logger: slog.New(slog.DiscardHandler),
+	o := sites.Options{HasCDN: true, Logger: slog.New(slog.DiscardHandler),
 		Hosts: domains.Settings{Gateway: "https://gateway.test", Sites: "sites.test"}}
 	o.Account = func(_ context.Context, _ records.State, id string) (consensus.Owner, error) {
 		if id == unreadableAccount {

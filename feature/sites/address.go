@@ -1,0 +1,75 @@
+package sites
+
+import (
+	"context"
+	"slices"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/peer/shared/ipns"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// This file keeps the table of addresses in step with the names.
+
+// addressesOf returns the labels and host names that lead to a name.
+func addressesOf(n keys.Site) []string {
+	if n.Plain || len(n.Versions) == 0 {
+		return nil
+	}
+	all := slices.Concat(n.Hosts, n.Former, []string{n.Label})
+	for _, v := range n.Versions {
+		if v.Label != "" {
+			all = append(all, v.Label)
+		}
+	}
+	return unique(all)
+}
+
+func unique(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
+
+// updateAddresses changes the table so that exactly the name's addresses lead to it.
+func (s *Sites) updateAddresses(ctx context.Context, st *step) error {
+	had, has := addressesOf(st.before.stored.Value), addressesOf(st.after)
+	for _, address := range slices.Concat(had, has) {
+		at, err := s.addresses.Get(ctx, address)
+		if err != nil {
+			return err
+		}
+		ours := at.Value.Name == st.after.IPNS
+		switch {
+		case ours && !slices.Contains(has, address):
+			st.add(s.addresses.Delete(at))
+		case ours, slices.Contains(had, address):
+		case at.Revision != 0:
+			return taken(address)
+		default:
+			if err := s.checkFree(ctx, st, address); err != nil {
+				return err
+			}
+			at.Value = ipns.Address{Name: st.after.IPNS}
+			st.add(s.addresses.Set(at))
+		}
+	}
+	return nil
+}
+
+// checkFree refuses a new address that another account uses without a record: as the name of a key,
+// or as a domain's www counterpart.
+func (s *Sites) checkFree(ctx context.Context, st *step, address string) error {
+	used := address
+	if slices.Contains(st.after.Hosts, address) {
+		used = domains.WWWCounterpart(address)
+	}
+	other, err := s.find(consensus.AsOperator(ctx), used)
+	if err != nil {
+		return err
+	}
+	if other.IPNS == "" || other.IPNS == st.after.IPNS {
+		return nil
+	}
+	if !other.may(ctx, consensus.Change) || used == address && other.exists() {
+		return taken(address)
+	}
+	return nil
+}

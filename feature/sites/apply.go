@@ -1,0 +1,120 @@
+package sites
+
+import (
+	"cmp"
+	"slices"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// This file applies a valid request to a name.
+
+// configures reports whether the request changes a name's label, title, hosts or retention.
+func (r request) configures() bool {
+	return r.Label != "" || r.Title != "" || r.Hosts != nil || r.Keep != nil || r.KeepFor != nil
+}
+
+// version returns the version that the request adds to a name, or the zero version. It fails if the
+// request does not fit the name's versions.
+func (r request) version(n keys.Site) (keys.SiteVersion, error) {
+	current := n.Current()
+	if r.Over != "" && !sameCID(r.Over, cmp.Or(current.Cid, current.Path, wire.OverNothing)) {
+		return keys.SiteVersion{}, changed(n)
+	}
+	if slices.ContainsFunc(n.Versions, r.takesLabelOf) {
+		return keys.SiteVersion{}, taken(r.Label)
+	}
+	if r.Return == "" {
+		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview}, nil
+	}
+	old, err := r.returnsTo(n)
+	if err != nil {
+		return keys.SiteVersion{}, err
+	}
+	return keys.SiteVersion{Cid: old.Cid, Path: old.Path, File: old.File}, nil
+}
+
+// takesLabelOf reports whether the request gives the name the label of a preview.
+func (r request) takesLabelOf(v keys.SiteVersion) bool { return v.Preview && v.Label == r.Label }
+
+// returnsTo returns the kept version that Return names.
+func (r request) returnsTo(n keys.Site) (keys.SiteVersion, error) {
+	if r.Return == wire.ReturnPrevious {
+		v, ok := previousVersion(n)
+		if !ok {
+			return v, invalid("%s has no earlier version; \"underlay names log\" lists them", n.Label)
+		}
+		return v, nil
+	}
+	v, ok := findVersion(n, r.Return)
+	if !ok {
+		return v, invalid("%s has no such version; \"underlay names log\" lists them", n.Label)
+	}
+	return v, nil
+}
+
+// apply makes the request's changes. v is the result of version.
+func (r request) apply(n *keys.Site, v keys.SiteVersion) {
+	if r.Return == wire.ReturnPrevious {
+		n.Versions[slices.Index(n.Versions, n.Current())].Undone = true
+	}
+	v.At = r.at
+	v.By = r.by
+	switch {
+	case v.Preview:
+		addPreview(n, v)
+	case v.Target() != "":
+		addVersion(n, v)
+	}
+	r.configure(n)
+	switch {
+	case r.Gone == nil:
+	case *r.Gone:
+		r.takeDown(n)
+	default:
+		bringBack(n)
+	}
+}
+
+// configure changes the label, title, hosts and retention.
+func (r request) configure(n *keys.Site) {
+	if r.Label != "" && r.Label != n.Label {
+		n.Former = slices.DeleteFunc(n.Former, func(former string) bool { return former == r.Label })
+		n.Former = append(n.Former, n.Label)
+		n.Label = r.Label
+	}
+	n.Title = cmp.Or(r.Title, n.Title)
+	if n.Title == n.Label {
+		n.Title = ""
+	}
+	if r.Hosts != nil {
+		n.Hosts = *r.Hosts
+	}
+	if r.Keep != nil {
+		n.Keep = *r.Keep
+	}
+	if r.KeepFor != nil {
+		n.KeepFor = r.keepFor
+	}
+}
+
+// takeDown takes a name down, and denies its versions if the request asks for that.
+func (r request) takeDown(n *keys.Site) {
+	if n.Gone == nil {
+		n.Gone = &keys.SiteTakedown{At: r.at, By: r.by}
+	}
+	for i, v := range n.Versions {
+		if r.Content && v.Cid != "" {
+			n.Versions[i].Denied = true
+		}
+	}
+}
+
+// bringBack ends a takedown, and allows all versions again.
+func bringBack(n *keys.Site) {
+	n.Gone = nil
+	for i := range n.Versions {
+		n.Versions[i].Denied = false
+	}
+}

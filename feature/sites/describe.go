@@ -1,0 +1,92 @@
+package sites
+
+import (
+	"cmp"
+	"slices"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// describe returns the history entry for the main effect of a step. Did is empty if the step has
+// none; the expiry of old versions does not count. The entry has an undo only if that request
+// restores the earlier state.
+func (st *step) describe() historyEntry {
+	was, is := st.before.Site, st.after
+	e := historyEntry{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
+	switch {
+	case len(is.Versions) == 0:
+		e.Did = wire.DidRemove
+	case is.Gone != nil && was.Gone == nil:
+		e.Did = wire.DidTakeDown
+		e.Undo = &undo{Gone: new(false)}
+	case is.Gone != nil && st.request.Content:
+		e.Did = wire.DidTakeDown // allowing the content again would also bring the name back
+	case st.request.Preview:
+		e.Did = wire.DidPreview
+		e.Cid = st.request.Cid
+	case was.Current().Target() != is.Current().Target():
+		st.describeVersion(&e)
+	case was.Gone != nil && is.Gone == nil:
+		e.Did = wire.DidRestore
+		e.Undo = &undo{Gone: new(true), Content: was.Current().Denied}
+	case st.request.Gone != nil && hasDenied(was) && !hasDenied(is):
+		e.Did = wire.DidRestore // denying the content again would also take the name down
+	default:
+		st.describeSettings(&e)
+	}
+	return e
+}
+
+func hasDenied(n keys.Site) bool {
+	return slices.ContainsFunc(n.Versions, func(v keys.SiteVersion) bool { return v.Denied })
+}
+
+// describeVersion describes a step that has changed the current version.
+func (st *step) describeVersion(e *historyEntry) {
+	was, is := st.before.Site, st.after
+	from, to := was.Current(), is.Current()
+	e.Cid = to.Cid
+	over := cmp.Or(to.Cid, to.Path)
+	if from.Target() == "" || was.Gone != nil {
+		e.Did = wire.DidPublish
+		e.Undo = &undo{Gone: new(true), Over: over}
+		return
+	}
+	wasPreview := slices.ContainsFunc(was.Versions, func(v keys.SiteVersion) bool {
+		return v.Preview && v.Cid == to.Cid
+	})
+	e.Did = wire.DidReplace
+	if st.request.Return != "" && !wasPreview {
+		e.Did = wire.DidReturn
+	}
+	isKept := slices.ContainsFunc(is.Versions, func(v keys.SiteVersion) bool {
+		return v.Target() == from.Target()
+	})
+	if isKept {
+		e.Undo = &undo{Return: cmp.Or(from.Path, from.Cid), Over: over}
+	}
+}
+
+// describeSettings describes a step that shows visitors the same content as before.
+func (st *step) describeSettings(e *historyEntry) {
+	was, is := st.before.Site, st.after
+	switch {
+	case was.Account != is.Account:
+		e.Did = wire.DidHandOver
+		e.Undo = &undo{Account: cmp.Or(was.Account, consensus.ByCluster)}
+	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
+		e.Did = wire.DidRename
+		e.Was = was.Called()
+		e.Undo = &undo{Title: was.Called()}
+		if !was.Plain {
+			e.Undo.Label = was.Label
+		}
+	case !slices.Equal(was.Hosts, is.Hosts):
+		e.Did = wire.DidSet
+		e.Undo = &undo{Hosts: new(append([]string{}, was.Hosts...))} // null would change nothing
+	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
+		e.Did = wire.DidSet // expired versions cannot be restored
+	}
+}

@@ -1,0 +1,137 @@
+package sites_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/parse"
+)
+
+// shown describes a name as its visitors and its owner see it, apart from earlier versions.
+func (p publisher) shown(address string) string {
+	p.t.Helper()
+	n := p.get(address)
+	return fmt.Sprintf("%s %q of %q at %v: %s, gone %v, denied %v", n.Label, n.Title, n.Account,
+		n.Hosts, n.Current().Target(), n.Gone != nil, n.Current().Denied)
+}
+
+func (p publisher) history(address string, limit int) []wire.NameChange {
+	p.t.Helper()
+	changes, err := p.sites.History(p.admin, address, limit)
+	p.check(err)
+	return changes
+}
+
+// Each change has one entry in the history. Its undo restores the name, or it has none.
+func TestEachChangeAndItsUndo(t *testing.T) {
+	shared := startPublisher(t)
+	type request = wire.NameRequest
+	second, third := shared.content("second"), shared.content("third")
+	down, up := request{Gone: new(true)}, request{Gone: new(false)}
+	deny := request{Gone: new(true), Content: true}
+	preview, oneDomain := request{Cid: third, Preview: true}, request{Hosts: &[]string{"b.test"}}
+	const undone, final = false, true
+	for name, c := range map[string]struct {
+		requests []request // after the first version
+		did      string    // of the last request
+		final    bool
+	}{
+		"a new version":    {[]request{{Cid: second}}, wire.DidReplace, undone},
+		"the only version": {[]request{{Keep: new(1)}, {Cid: second}}, wire.DidReplace, final},
+		"a rollback":       {[]request{{Cid: second}, {Return: "previous"}}, wire.DidReturn, undone},
+		"a preview":        {[]request{preview}, wire.DidPreview, final},
+		"it goes live":     {[]request{preview, {Return: third}}, wire.DidReplace, undone},
+		"a new label":      {[]request{{Label: "renamed"}}, wire.DidRename, undone},
+		"a first title":    {[]request{{Title: "Prices"}}, wire.DidRename, undone},
+		"a first domain":   {[]request{{Hosts: &[]string{"a.test"}}}, wire.DidSet, undone},
+		"no more domains":  {[]request{oneDomain, {Hosts: &[]string{}}}, wire.DidSet, undone},
+		"fewer versions":   {[]request{{Keep: new(2)}}, wire.DidSet, final},
+		"a shorter time":   {[]request{{KeepFor: new("1d")}}, wire.DidSet, final},
+		"a new owner":      {[]request{{Account: "alice"}}, wire.DidHandOver, undone},
+		"a takedown":       {[]request{down}, wire.DidTakeDown, undone},
+		"a denial":         {[]request{deny}, wire.DidTakeDown, undone},
+		"a later denial":   {[]request{down, deny}, wire.DidTakeDown, final},
+		"bringing it back": {[]request{deny, up}, wire.DidRestore, undone},
+		"a denial ends":    {[]request{deny, {Cid: second}, up}, wire.DidRestore, final},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := shared.in(t)
+			id := p.change(p.admin, parse.Label(name), request{Cid: p.content(name)}).IPNS
+			var was string
+			for _, r := range c.requests {
+				was = p.shown(id)
+				p.change(p.admin, id, r)
+			}
+			changes := p.history(id, 100)
+			last := changes[0]
+			if len(changes) != len(c.requests)+1 || last.Did != c.did || (last.Undo == nil) != c.final {
+				t.Fatalf("%d entries, and the last is %q with the undo %+v", len(changes), last.Did, last.Undo)
+			}
+			if c.final {
+				return
+			}
+			p.change(p.admin, id, *last.Undo)
+			if is := p.shown(id); is != was {
+				t.Errorf("the undo has left\n%s, want\n%s", is, was)
+			}
+		})
+	}
+}
+
+// An undo does not replace a version that somebody has published since.
+func TestLateUndo(t *testing.T) {
+	p := startPublisher(t)
+	for _, text := range []string{"first", "second"} {
+		p.change(p.admin, "site", wire.NameRequest{Cid: p.content(text)})
+	}
+	p.publishWithKubo("site", "/ipns/elsewhere.test")
+	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("last")})
+	for _, earlier := range p.history("site", 4)[1:] {
+		p.refuses(p.admin, 409, "site", *earlier.Undo)
+	}
+	p.leads(p.content("last"), "site")
+}
+
+// publishWithKubo is "ipfs name publish" with the key of a name.
+func (p publisher) publishWithKubo(label, to string) {
+	p.t.Helper()
+	key, err := p.SharedKeys().ByName(p.admin, label)
+	p.check(err)
+	p.check(p.Node().Namesys.Publish(p.admin, key.Private, p.path(to)))
+}
+
+// A folder and a path below it are different versions.
+func TestUndoOfAPathBelowTheVersion(t *testing.T) {
+	p := startPublisher(t)
+	root := p.content("root")
+	p.change(p.admin, "site", wire.NameRequest{Cid: root})
+	p.publishWithKubo("site", "/ipfs/"+root+"/leaf")
+	p.undo(" replaced site")
+	p.leads(root, "site")
+}
+
+func TestHistoryOfOneNameAndOfAll(t *testing.T) {
+	p := startPublisher(t)
+	content := wire.NameRequest{Cid: p.content("first")}
+	p.change(p.alice, "site", content)
+	p.change(p.bob, "blog", content)
+	p.change(p.alice, "site", content) // changes nothing
+	p.change(p.admin, "site", wire.NameRequest{Title: "Shop"})
+	p.check(p.sites.Remove(p.bob, "blog"))
+	expect := func(address string, limit int, want ...string) {
+		t.Helper()
+		var got []string
+		for _, c := range p.history(address, limit) {
+			got = append(got, c.By+" "+c.Did+" "+c.Title)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the history of %q is %q, want %q", address, got, want)
+		}
+	}
+	expect("", 9, "bob removed blog", " renamed Shop", "bob published blog", "alice published site")
+	expect("", 1, "bob removed blog")
+	expect("site", 9, " renamed Shop", "alice published site")
+	expect("site", 1, " renamed Shop")
+}
