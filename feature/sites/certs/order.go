@@ -62,6 +62,9 @@ func (c *Certs) readableHosts(ctx context.Context) ([]records.Record[record], er
 // orderDue starts the orders that are due. It does not wait, so that a slow one delays no other.
 func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
 	all, err := c.readableHosts(ctx)
+	if err != nil {
+		return false, err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range all {
@@ -81,18 +84,21 @@ func (c *Certs) orderDue(ctx context.Context) (more bool, err error) {
 			delete(c.ordering, r.ID)
 		})
 	}
-	return false, err
+	return false, nil
 }
 
 // FailedRenewals returns the certificates whose renewal has failed or is overdue.
 func (c *Certs) FailedRenewals(ctx context.Context) (late []wire.Certificate, err error) {
 	all, err := c.readableHosts(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, r := range all {
 		if v := r.Value; v.PEM != "" && (v.Failures > 0 || c.o.Now().Sub(v.Due) > orderLimit) {
 			late = append(late, wire.Certificate{Use: wire.CertGateway, Name: r.ID, End: v.End})
 		}
 	}
-	return late, err
+	return late, nil
 }
 
 // order gets or renews the certificate of a host, and records the result.
@@ -111,7 +117,8 @@ func (c *Certs) order(ctx context.Context, host string) error {
 	issued, err := c.issue(ctx, host)
 	if err != nil {
 		r.Value.Due = c.o.Now().Add(syncs.Backoff(firstRetry, lastRetry, 2*r.Value.Failures))
-		r.Value.Failures, r.Value.Error = r.Value.Failures+1, fmt.Sprintf("%.1000s", err)
+		r.Value.Failures++
+		r.Value.Error = fmt.Sprintf("%.1000s", err)
 		return errors.Join(err, records.Commit(ctx, c.o.State, c.hosts.Set(r)))
 	}
 	c.o.Logger.Info("got a certificate", "host", host, "until", issued.End)

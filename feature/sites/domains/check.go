@@ -59,7 +59,8 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 		return errors.New("the cluster does not know its public address; set gateway.public_url")
 	}
 	zone, server, zoneErr := c.zoneOf(ctx, host)
-	if c.suggest(zone == host || strings.Count(host, ".") == 1); err != nil {
+	c.suggest(zone == host || strings.Count(host, ".") == 1) // even if the gateway has no route
+	if err != nil {
 		return err
 	}
 	seen, err := c.routeOf(ctx, "", host)
@@ -89,7 +90,8 @@ func (c *check) suggest(top bool) {
 			wire.DNSRecord{Name: c.result.Host, Type: kind, Value: value})
 	}
 	gateway := c.gateway.Hostname()
-	switch _, noIP := netip.ParseAddr(gateway); {
+	_, noIP := netip.ParseAddr(gateway)
+	switch {
 	case noIP != nil && !top:
 		add("CNAME", gateway+".")
 	case len(c.want.addrs) == 0:
@@ -126,7 +128,8 @@ func (c *check) checkGateway(ctx context.Context, seen route) {
 	c.report(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
 		"the operator to check the gateway's address and firewall.", c.probeOrigin())
 	for _, ip := range seen.addrs[:min(len(seen.addrs), maxProbes)] {
-		switch got := c.probe(ctx, ip); {
+		got := c.probe(ctx, ip)
+		switch {
 		case got.ours:
 			c.report(wire.DomainWorks, "%s works.", host)
 			return
@@ -155,7 +158,8 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 		wrong("", nil)
 	}
 	for _, ip := range others[:min(len(others), maxProbes)] {
-		switch got := c.probe(ctx, ip); {
+		got := c.probe(ctx, ip)
+		switch {
 		case got.ours:
 			c.report(wire.DomainWorks, "%s works, through %s.", host, ip)
 		case got.proxy:

@@ -193,7 +193,8 @@ func (d *Domains) Wrap(next http.Handler) http.Handler {
 			return
 		}
 		host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
-		switch n, ok, err := d.o.NameAt(r.Context(), host); {
+		n, ok, err := d.o.NameAt(r.Context(), host)
+		switch {
 		case err != nil:
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		case ok && r.URL.Path == probePath:

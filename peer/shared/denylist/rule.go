@@ -99,7 +99,8 @@ func canonical(text string) (string, error) {
 	if hash, ok := strings.CutPrefix(text, "//"); ok {
 		return canonicalHash(hash)
 	}
-	if text = strings.TrimSpace(text); !strings.HasPrefix(text, "/") {
+	text = strings.TrimSpace(text)
+	if !strings.HasPrefix(text, "/") {
 		if p, err := parse.Path(text); err == nil {
 			text = p.String()
 		}

@@ -101,13 +101,16 @@ func (n *Service) shownAt(ctx context.Context, name ipns.Name,
 		if known.Value, err = all.Codec.Decode(value.Data); err != nil {
 			return shown, false, err
 		}
-		known.Revision, known.Value.IPNS = value.Revision, id
+		known.Revision = value.Revision
+		known.Value.IPNS = id
 		n.decoded.Add(id, known)
 	}
 	shown, label := known.Value, n.label(address)
 	i := slices.IndexFunc(shown.Versions, func(v keys.SiteVersion) bool { return v.Label == label })
 	if i >= 0 {
-		shown.Label, shown.Hosts, shown.Versions = label, nil, []keys.SiteVersion{shown.Versions[i]}
+		shown.Label = label
+		shown.Hosts = nil
+		shown.Versions = []keys.SiteVersion{shown.Versions[i]}
 		shown.Versions[0].Preview = false
 	}
 	return shown, i >= 0, nil

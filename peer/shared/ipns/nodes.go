@@ -39,8 +39,11 @@ func (n *Service) publishedSelf(ctx context.Context) (ipns.Name, bool) {
 // key with the same ID takes precedence, and a tenant's self has no aliases.
 func (n *Service) MeansSelf(ctx context.Context, key string) bool {
 	name, err := ipns.NameFromString(key)
-	if who := consensus.OwnerOf(ctx); err != nil || who.Apart && who.Name != "" ||
-		!n.isNode(ctx, name) {
+	if err != nil {
+		return false
+	}
+	who := consensus.OwnerOf(ctx)
+	if who.Apart && who.Name != "" || !n.isNode(ctx, name) {
 		return false
 	}
 	all, err := n.o.Keys.All(ctx)

@@ -31,9 +31,11 @@ const unknownNameTimeout = 2 * time.Second
 // find returns the valid record of a name, or nil. ours reports whether the cluster has published
 // it. The result includes every change acknowledged before the call, unless ctx is stale.
 func (n *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
-	if err := n.catchUp(ctx, name); ctx.Err() != nil {
+	err = n.catchUp(ctx, name)
+	if ctx.Err() != nil {
 		return nil, false, ctx.Err()
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, false, n.o.Note(ctx, httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("read record of a name: %w", err)))
 	}

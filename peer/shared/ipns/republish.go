@@ -43,8 +43,8 @@ func (n *Service) republish(ctx context.Context) error {
 				return errors.Join(errs...)
 			}
 			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, place))
-			if key := keys[name].Private; err == nil && key != nil && place == published {
-				err = n.renew(ctx, key, value)
+			if err == nil && place == published && keys[name].Private != nil {
+				err = n.renew(ctx, keys[name].Private, value)
 			} else {
 				err = n.release(ctx, value)
 			}

@@ -78,7 +78,8 @@ func (r *router) SearchValue(ctx context.Context, key string,
 			if !r.supersedes(key, next, rec) {
 				continue
 			}
-			if rec = next; syncs.Send(ctx, out, rec) != nil {
+			rec = next
+			if syncs.Send(ctx, out, rec) != nil {
 				return
 			}
 		}

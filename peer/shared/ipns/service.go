@@ -24,7 +24,7 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// Options configure Names. All are required.
+// Options configure the Service. All are required.
 type Options struct {
 	Node   *core.IpfsNode   // of this peer; New does not change it
 	Values records.State    // contains the records

@@ -33,7 +33,8 @@ func (s *system) Resolve(ctx context.Context, p path.Path,
 	defer cancel()
 	err = namesys.ErrResolveFailed
 	for found := range s.ResolveAsync(ctx, p, options...) {
-		result, err = namesys.Result{Path: found.Path, TTL: found.TTL, LastMod: found.LastMod}, found.Err
+		result = namesys.Result{Path: found.Path, TTL: found.TTL, LastMod: found.LastMod}
+		err = found.Err
 		if err != nil {
 			break
 		}
@@ -140,9 +141,12 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 		return result, false
 	default: // a preview, or the record has expired while the cluster was off
 		base, err := path.NewPath(shown.Current().Target())
-		if result.Err, result.TTL = errUnpublished, siteTTL; err == nil {
+		if err != nil {
+			result.Err = errUnpublished
+		} else {
 			result.Path, result.Err = join(base, p)
 		}
+		result.TTL = siteTTL
 	}
 	result.LastMod = time.Now() // as kubo does for a new record
 	return result, true
@@ -166,7 +170,10 @@ func target(raw []byte, p path.Path, now time.Time) (path.Path, time.Duration, e
 		ttl = min(ttl, end.Sub(now))
 	}
 	joined, err := join(base, p)
-	return joined, max(ttl, 0), err
+	if err != nil {
+		return nil, 0, err
+	}
+	return joined, max(ttl, 0), nil
 }
 
 // join replaces the name in p with base.

@@ -25,7 +25,10 @@ type Key struct {
 
 func keyOf(called string, private crypto.PrivKey) (Key, error) {
 	id, err := peer.IDFromPrivateKey(private)
-	return Key{called, ipns.NameFromPeer(id), private}, err
+	if err != nil {
+		return Key{}, err
+	}
+	return Key{called, ipns.NameFromPeer(id), private}, nil
 }
 
 // Generate returns a new key, which is not stored yet.

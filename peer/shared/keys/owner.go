@@ -3,7 +3,6 @@ package keys
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -90,8 +89,14 @@ func (k *Keys) own(ctx context.Context, name ipns.Name) pinset.Op {
 // record.
 func (k *Keys) mayChange(ctx context.Context, key Key) (forget []pinset.Op, err error) {
 	owner, err := k.Owner(ctx, key.Name)
+	if err != nil {
+		return nil, err
+	}
+	if err := check(ctx, owner.Value); err != nil {
+		return nil, err
+	}
 	if owner.Revision > 0 {
 		forget = append(forget, k.owners.Delete(owner))
 	}
-	return forget, errors.Join(err, check(ctx, owner.Value))
+	return forget, nil
 }

@@ -48,9 +48,11 @@ func (r *renaming) Put(name string, _ crypto.PrivKey) error {
 	if name == "" {
 		return errNoName
 	}
-	if has, err := r.Has(name); err != nil {
+	has, err := r.Has(name)
+	if err != nil {
 		return err
-	} else if has && r.overwrites != name {
+	}
+	if has && r.overwrites != name {
 		return keystore.ErrKeyExists
 	}
 	r.to = name
