@@ -21,30 +21,30 @@ import (
 // look for them there.
 type namedRepo struct {
 	repo.Repo
-	names *Service
+	service *Service
 }
 
 // Datastore implements repo.Repo.
 func (r namedRepo) Datastore() repo.Datastore {
-	return &store{ipfs.Wrapped{Datastore: r.Repo.Datastore()}, r.names}
+	return &store{ipfs.Wrapped{Datastore: r.Repo.Datastore()}, r.service}
 }
 
 // store keeps the records of names in the cluster, and everything else in the node's datastore.
 type store struct {
 	ipfs.Wrapped
-	names *Service
+	service *Service
 }
 
 // Get implements datastore.Read.
 func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if name, ok := publisherName(key); ok {
-		return dataOf(s.names.applied(ctx, published+name.String()))
+		return dataOf(s.service.applied(ctx, published+name.String()))
 	}
 	name, ok := routedName(key)
 	if !ok {
 		return s.Datastore.Get(ctx, key)
 	}
-	rec, _, err := s.names.find(ctx, name)
+	rec, _, err := s.service.find(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -58,14 +58,14 @@ func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	if name, ok := publisherName(key); ok {
 		// Offline publishers record no owner, so a plain name without one stays open to them.
-		_, pins, err := s.names.At(ctx, name.String())
+		_, pins, err := s.service.At(ctx, name.String())
 		if err != nil {
-			return s.names.o.Note(ctx, err)
+			return s.service.o.Note(ctx, err)
 		}
-		if _, err := s.names.o.Keys.MayPublish(ctx, name, pins); err != nil {
-			return s.names.o.Note(ctx, err)
+		if _, err := s.service.o.Keys.MayPublish(ctx, name, pins); err != nil {
+			return s.service.o.Note(ctx, err)
 		}
-		return s.names.replace(ctx, published, name, value)
+		return s.service.replace(ctx, published, name, value)
 	}
 	name, ok := routedName(key)
 	if !ok {
@@ -75,7 +75,7 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	if err := proto.Unmarshal(value, rec); err != nil {
 		return err
 	}
-	return s.names.put(ctx, name, rec.GetValue())
+	return s.service.put(ctx, name, rec.GetValue())
 }
 
 // dataOf converts the result of Service.applied to a datastore result.

@@ -41,7 +41,7 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 		}
 		// The routing also finds records that others have published with the same key.
 		publisher := namesys.NewIPNSPublisher(s.readingRouter(),
-			&slot{names: s.Service, name: name, old: old, claim: claim})
+			&slot{service: s.Service, name: name, old: old, claim: claim})
 		err = publisher.Publish(ctx, key, value, options...)
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
@@ -53,7 +53,7 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 // and writes the next one. A write succeeds only if the record has not changed since the read.
 type slot struct {
 	datastore.Datastore // nil: the publisher calls no other method
-	names               *Service
+	service             *Service
 	name                ipns.Name
 	old                 pinset.Value // from this peer's applied state
 	claim               []pinset.Op  // records the owner of the name, with its first record
@@ -64,7 +64,7 @@ func (s *slot) Get(context.Context, datastore.Key) ([]byte, error) { return data
 
 // Put implements datastore.Write.
 func (s *slot) Put(ctx context.Context, _ datastore.Key, rec []byte) error {
-	return s.names.publish(ctx, s.name, rec, s.old.Revision, s.claim...)
+	return s.service.publish(ctx, s.name, rec, s.old.Revision, s.claim...)
 }
 
 // Sync implements datastore.Datastore. A committed record is already on a majority of disks.

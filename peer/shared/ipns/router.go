@@ -16,7 +16,7 @@ import (
 // router is the node's routing together with the cluster's records.
 type router struct {
 	irouting.ProvideManyRouter
-	names    *Service
+	service  *Service
 	readOnly bool // new records go only to the network
 }
 
@@ -37,7 +37,7 @@ func (r *router) GetValue(ctx context.Context, key string, o ...routing.Option) 
 	if !ok {
 		return r.ProvideManyRouter.GetValue(ctx, key, o...)
 	}
-	rec, ours, err := r.names.find(ctx, name)
+	rec, ours, err := r.service.find(ctx, name)
 	if err != nil || ours {
 		return rec, err
 	}
@@ -55,7 +55,7 @@ func (r *router) SearchValue(ctx context.Context, key string,
 	if !ok {
 		return r.ProvideManyRouter.SearchValue(ctx, key, o...)
 	}
-	rec, ours, err := r.names.find(ctx, name)
+	rec, ours, err := r.service.find(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -89,15 +89,15 @@ func (r *router) SearchValue(ctx context.Context, key string,
 
 // supersedes reports whether a record is better than an old one.
 func (r *router) supersedes(key string, rec, old []byte) bool {
-	best, err := r.names.node.RecordValidator.Select(key, [][]byte{old, rec})
+	best, err := r.service.node.RecordValidator.Select(key, [][]byte{old, rec})
 	return err == nil && best == 1 && !bytes.Equal(rec, old)
 }
 
 // PutValue implements routing.ValueStore. The cluster stores a valid record if it is the newest.
 // The network gets it in any case, and its error is returned.
 func (r *router) PutValue(ctx context.Context, key string, rec []byte, o ...routing.Option) error {
-	if name, ok := nameOf(key); ok && !r.readOnly && r.names.validate(name, rec) == nil {
-		if err := r.names.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
+	if name, ok := nameOf(key); ok && !r.readOnly && r.service.validate(name, rec) == nil {
+		if err := r.service.put(ctx, name, rec); err != nil && !errors.Is(err, errOlder) {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func New(o Options) (*Service, error) {
 		override(&n.lifetime, "Ipns.RecordLifetime", conf.Ipns.RecordLifetime)); err != nil {
 		return nil, err
 	}
-	n.node.Routing = &router{ProvideManyRouter: o.Node.Routing, names: n}
+	n.node.Routing = &router{ProvideManyRouter: o.Node.Routing, service: n}
 	n.node.Repo = namedRepo{o.Node.Repo, n}
 	wider, err := widerNames(conf, n.node)
 	if err != nil {
