@@ -41,6 +41,7 @@ func (p publisher) hasAddresses(want ...string) {
 
 // A former label stays with its name, but a removed domain is free for others.
 func TestAddressesFollowTheName(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
 	p.change(p.alice, "a", wire.NameRequest{Cid: first, Hosts: &[]string{"shop.test"}})
@@ -62,6 +63,7 @@ func TestAddressesFollowTheName(t *testing.T) {
 }
 
 func TestLimitOfFormerLabels(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("first")})
 	for i := range 50 {
@@ -73,6 +75,7 @@ func TestLimitOfFormerLabels(t *testing.T) {
 
 // A preview has an address until it goes live or is displaced.
 func TestPreviews(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	live, draft := p.content("live"), p.content("draft")
 	preview := func(content string) wire.Version {
@@ -102,6 +105,7 @@ func TestPreviews(t *testing.T) {
 
 // A name that outgrows its record drops the oldest versions, with their pins and addresses.
 func TestNameOutgrowsItsRecord(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	owner := consensus.WithOwner(p.admin, consensus.Owner{Name: "dora", MaxPins: 100})
 	n := p.change(owner, "site", wire.NameRequest{Cid: p.content("a"), Preview: true, Keep: new(100)})
@@ -120,6 +124,7 @@ func TestNameOutgrowsItsRecord(t *testing.T) {
 
 // A token for one name follows it through a rename, and can do nothing but publish.
 func TestTokenForOneName(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
 	p.change(p.alice, "site", wire.NameRequest{Cid: first})
@@ -140,6 +145,7 @@ func TestTokenForOneName(t *testing.T) {
 }
 
 func TestGatewayFindsNames(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
 	p.change(p.admin, "prices", wire.NameRequest{Cid: first, File: "old.pdf", Title: "Prices",

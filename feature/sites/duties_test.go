@@ -26,6 +26,7 @@ func (p publisher) tidy() {
 
 // A member of an earlier release writes only the IPNS record. The leader then pins that version.
 func TestTidyPinsVersionsOfEarlierReleases(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	second := p.content("second")
 	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("first")})
@@ -41,6 +42,7 @@ func TestTidyPinsVersionsOfEarlierReleases(t *testing.T) {
 }
 
 func TestTidyRemovesPlainNamesWithoutAKey(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	keys, _, err := p.Keys(p.admin, false)
 	p.check(err)
@@ -60,6 +62,7 @@ func TestTidyRemovesPlainNamesWithoutAKey(t *testing.T) {
 }
 
 func TestTidyKeepsTheLatestHistory(t *testing.T) {
+	t.Parallel()
 	const kept = 10_000
 	p := startPublisher(t)
 	var older []pinset.Op
@@ -98,6 +101,7 @@ func (p publisher) purged() purge {
 
 // A change purges the addresses that the name has, and those that it has just lost.
 func TestChangesPurgeTheCDN(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	content := wire.NameRequest{Cid: p.content("first"), Hosts: &[]string{"shop.test"}}
 	id, err := ipns.NameFromString(p.change(p.admin, "a", content).IPNS)

@@ -26,6 +26,7 @@ func (p publisher) history(address string, limit int) []wire.NameChange {
 
 // Each change has one entry in the history. Its undo restores the name, or it has none.
 func TestEachChangeAndItsUndo(t *testing.T) {
+	t.Parallel()
 	shared := startPublisher(t)
 	type request = wire.NameRequest
 	second, third := shared.content("second"), shared.content("third")
@@ -82,6 +83,7 @@ func TestEachChangeAndItsUndo(t *testing.T) {
 
 // An undo does not replace a version that somebody has published since.
 func TestLateUndo(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	for _, text := range []string{"first", "second"} {
 		p.change(p.admin, "site", wire.NameRequest{Cid: p.content(text)})
@@ -104,6 +106,7 @@ func (p publisher) publishWithKubo(label, to string) {
 
 // A folder and a path below it are different versions.
 func TestUndoOfAPathBelowTheVersion(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	root := p.content("root")
 	p.change(p.admin, "site", wire.NameRequest{Cid: root})
@@ -113,6 +116,7 @@ func TestUndoOfAPathBelowTheVersion(t *testing.T) {
 }
 
 func TestHistoryOfOneNameAndOfAll(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	content := wire.NameRequest{Cid: p.content("first")}
 	p.change(p.alice, "site", content)

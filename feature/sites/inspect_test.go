@@ -37,6 +37,7 @@ func (p publisher) warnsOf(n wire.Name, want ...string) {
 }
 
 func TestMistakesInRuleFiles(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	publish := func(name string, entry ipld.Node) wire.Name {
 		return p.change(p.admin, "site", wire.NameRequest{Cid: p.folder(name, entry)})
@@ -53,6 +54,7 @@ func TestMistakesInRuleFiles(t *testing.T) {
 
 // A name keeps the warnings of its current version. Those of a preview are only in the response.
 func TestWarningsFollowTheCurrentVersion(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	wrong := p.folder("_redirects", file("/alone\n"))
 	draft := p.folder("_headers", file("/*\n  no colon\n"))

@@ -53,6 +53,7 @@ func (q quotaRig) update(ctx context.Context, from, to api.Cid) error {
 
 // An account with a direct pin pays for the whole DAG once it claims that, also if others do.
 func TestDeeperClaimCounts(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	for name, deepen := range map[string]func(quotaRig, context.Context) error{
 		"pin": func(q quotaRig, ctx context.Context) error {
@@ -85,6 +86,7 @@ func TestDeeperClaimCounts(t *testing.T) {
 
 // A quota of one byte refuses no change that removes or shrinks something.
 func TestQuotaAllowsShrinking(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	for name, shrink := range map[string]func(quotaRig) error{
 		"unpin a version from before the quota": func(q quotaRig) error {

@@ -55,7 +55,7 @@ func TestInvalidRequests(t *testing.T) {
 
 func TestRequestIsMadeCanonical(t *testing.T) {
 	r, err := parseRequest(wire.NameRequest{Cid: " /ipfs/" + cidV1, Title: " Prices ",
-		KeepFor: new("90d"), Hosts: &[]string{"https://Shop.test/", "Bücher.test", "shop.test"}})
+		KeepFor: new("90d"), Hosts: &[]string{"shop.test", "Bücher.test", "https://Shop.test/"}})
 	if err != nil {
 		t.Fatal(err)
 	}

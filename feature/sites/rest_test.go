@@ -11,6 +11,7 @@ import (
 )
 
 func TestRoutes(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	mux := http.NewServeMux()
 	for _, route := range p.sites.Feature().Routes {
@@ -61,6 +62,7 @@ func TestRoutes(t *testing.T) {
 
 // The gateway tells a domain check which name it serves, and passes on other requests.
 func TestGatewayAnswersDomainChecks(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	n := p.change(p.admin, "site",
 		wire.NameRequest{Cid: p.content("a"), Hosts: &[]string{"shop.test"}})

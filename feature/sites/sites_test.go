@@ -139,6 +139,7 @@ func (p publisher) undo(want string) {
 }
 
 func TestNameChangesAndTheirUndo(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	first, second, third := p.content("first"), p.content("second"), p.content("third")
 	n := p.change(p.alice, "price-list", wire.NameRequest{Cid: first, Title: "Price list",
@@ -182,6 +183,7 @@ func TestNameChangesAndTheirUndo(t *testing.T) {
 }
 
 func TestNameRefusals(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
 	p.change(p.alice, "site", wire.NameRequest{Cid: first, Hosts: &[]string{"shop.test"}})
@@ -216,6 +218,7 @@ func TestNameRefusals(t *testing.T) {
 }
 
 func TestNameHasOneOfConcurrentPublishers(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	over := wire.OverNothing
 	for _, round := range []string{"create", "replace"} {
@@ -240,6 +243,7 @@ func TestNameHasOneOfConcurrentPublishers(t *testing.T) {
 }
 
 func TestNameCountsForItsOwner(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("1")})
 	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("2")})
@@ -266,6 +270,7 @@ func TestNameCountsForItsOwner(t *testing.T) {
 
 // Content stays denied until the last name that took it down has brought it back.
 func TestNameDeniesItsContent(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	wrong, right := p.content("wrong"), p.content("right")
 	denied := func(want int) {
@@ -288,6 +293,7 @@ func TestNameDeniesItsContent(t *testing.T) {
 }
 
 func TestNameOfKubosCommands(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	first, second, third := p.content("first"), p.content("second"), p.content("third")
 	keys, _, err := p.Keys(p.alice, false)
@@ -324,6 +330,7 @@ func TestNameOfKubosCommands(t *testing.T) {
 }
 
 func TestNameOfATenantsKey(t *testing.T) {
+	t.Parallel()
 	p := startPublisher(t)
 	for _, account := range []string{"alice", "bob"} {
 		ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: account, Confined: true, Apart: true})

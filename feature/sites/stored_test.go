@@ -72,6 +72,7 @@ func TestStoredHistory(t *testing.T) {
 	const at = `"at":"2026-03-01T10:00:00.123Z",`
 	s := newSites(parts{})
 	for _, fields := range []string{
+		`"did":"previewed","title":"a","ipns":"k51","cid":"bafya","credential":"token 1"}`,
 		`"did":"removed","title":"Prices","ipns":"k51"}`,
 		`"by":"bob","did":"replaced","title":"Prices","ipns":"k51","account":"alice","cid":"bafyb",` +
 			`"undo":{"over":"bafyb","return":"bafya"}}`,

@@ -25,6 +25,7 @@ func (p publisher) spoil(key string) (restore func()) {
 
 // An unreadable record never counts as a missing one.
 func TestUnreadableIsNotAbsent(t *testing.T) {
+	t.Parallel()
 	shared := startPublisher(t)
 	for name, test := range map[string]func(publisher){
 		"a name that denies content": unreadableNameKeepsItsDenial,
