@@ -33,11 +33,13 @@ func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
 	near, all := blockservice.New(store, o.Held), n.Blocks // blocks from near count as cached
-	records, names := routing.ValueStore(n.Routing), n.Namesys
+	records := routing.ValueStore(n.Routing)
+	names := n.Namesys
 	if cfg.Gateway.NoFetch {
 		near = blockservice.New(store, offline.Exchange(store))
 		records = offlineroute.NewOfflineRouter(n.Repo.Datastore(), n.RecordValidator)
-		if names, err = localNames(n, cfg, records); err != nil {
+		names, err = localNames(n, cfg, records)
+		if err != nil {
 			return c, err
 		}
 		names = o.NamesOver(names)
@@ -45,7 +47,8 @@ func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	if cfg.Gateway.NoFetch || o.HeldOnly {
 		all = near
 	}
-	c.Blocks, c.ForBlocks = allowedBlocks(all, o.Policy), o.ForBlocks
+	c.Blocks = allowedBlocks(all, o.Policy)
+	c.ForBlocks = o.ForBlocks
 	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: c.Blocks.Blockstore().Get,
 		Memory: o.CacheBytes, Timeout: o.Limits.RetrievalTimeout,
 		Generation: func() uint64 { return o.Policy.Generation() + o.Removals() }}) // both only grow
@@ -57,7 +60,8 @@ func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 		return c, fmt.Errorf("make gateway backend: %w", err)
 	}
 	c.Backend = limits.Backend(backend, c.Blocks, o.Limits.MaxPathDepth)
-	if c.Near, err = boxo.NewBlocksBackend(allowedBlocks(near, o.Policy), opts...); err != nil {
+	c.Near, err = boxo.NewBlocksBackend(allowedBlocks(near, o.Policy), opts...)
+	if err != nil {
 		return c, fmt.Errorf("make gateway backend of cached blocks: %w", err)
 	}
 	return c, nil

@@ -170,7 +170,10 @@ func (g *Gateway) Replace(o Options) (use func(), err error) {
 // separately. The caller runs its Serve as long as the gateway's.
 func (g *Gateway) Secure(l net.Listener, conf *tls.Config) *httpserver.Server {
 	o := g.serving
-	o.Name, o.TLS, o.ClearHTTP2, o.Tunnels = "gateway over TLS", conf, false, false
+	o.Name = "gateway over TLS"
+	o.TLS = conf
+	o.ClearHTTP2 = false
+	o.Tunnels = false
 	return httpserver.New(l, o)
 }
 
@@ -187,7 +190,8 @@ func (g *Gateway) Drain() { g.ready.draining.Store(true) }
 // are asked to retry elsewhere. Serve then aborts the rest and returns nil. It may be called once.
 // An error means that the listener failed, or that an aborted handler did not return.
 func (g *Gateway) Serve(ctx context.Context) error {
-	log, grace := g.serving.Logger, g.serving.Grace
+	log := g.serving.Logger
+	grace := g.serving.Grace
 	log.Info("gateway serving", "address", g.Addr().String())
 	defer g.stop()
 	defer context.AfterFunc(ctx, func() {

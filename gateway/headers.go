@@ -50,7 +50,8 @@ func headers(configured map[string][]string) step {
 				h.Set("Allow", "GET, HEAD, OPTIONS")
 				h.Set("Access-Control-Max-Age", "86400")
 			}
-			if maps.Copy(h, all); r.Method != http.MethodOptions {
+			maps.Copy(h, all)
+			if r.Method != http.MethodOptions {
 				next.ServeHTTP(w, r)
 			} else if asked := r.Header.Get("Access-Control-Request-Headers"); asked != "" {
 				// No header grants a request extra privileges here.

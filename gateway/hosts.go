@@ -121,7 +121,8 @@ func isAddress(host string) bool {
 // content.
 func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {
 	host, known := ctx.Value(boxo.GatewayHostnameKey).(string)
-	if o.Subdomain = ctx.Value(boxo.SubdomainHostnameKey) != nil; o.Subdomain ||
+	o.Subdomain = ctx.Value(boxo.SubdomainHostnameKey) != nil
+	if o.Subdomain ||
 		ctx.Value(boxo.DNSLinkHostnameKey) != nil {
 		o.Own = host
 	}

@@ -115,7 +115,9 @@ func (l locator) locate(next http.Handler) http.Handler {
 				http.StatusMovedPermanently)
 			return
 		}
-		ctx, origin, served := r.Context(), content.Origin{Own: r.Host}, true
+		ctx := r.Context()
+		origin := content.Origin{Own: r.Host}
+		served := true
 		if address != "" {
 			ctx = context.WithValue(ctx, boxo.OriginalPathKey, r.URL.Path)
 			r.URL.Path = "/ipns/" + address + r.URL.Path
@@ -123,7 +125,8 @@ func (l locator) locate(next http.Handler) http.Handler {
 			t := &translation{ResponseWriter: w, query: r.URL.RawQuery}
 			r.URL.RawQuery = ""
 			byBoxo.ServeHTTP(t, r)
-			if r.URL.RawQuery = t.query; t.passed == nil {
+			r.URL.RawQuery = t.query
+			if t.passed == nil {
 				return
 			}
 			ctx = t.passed
@@ -250,7 +253,8 @@ func protocolLinks(next http.Handler) http.Handler {
 			http.Error(w, "uri query parameter scheme must be ipfs or ipns", http.StatusBadRequest)
 			return
 		}
-		if link.RawQuery = strings.ReplaceAll(link.RawQuery, " ", "%20"); link.RawQuery != "" {
+		link.RawQuery = strings.ReplaceAll(link.RawQuery, " ", "%20")
+		if link.RawQuery != "" {
 			link.Path = cmp.Or(link.Path, "/")
 		}
 		to := url.URL{Path: "/" + link.Scheme + "/" + link.Host + link.Path, RawQuery: link.RawQuery,

@@ -42,7 +42,8 @@ func (g *Gateway) newHandler(o Options) (http.Handler, *hot.Cache, error) {
 	}
 	hosts := newHostRules(cfg.Gateway, o.Hosts)
 	names := newLocator(o, c.Backend, hosts, others)
-	files, limit := content.New(c), g.limits(o)
+	files := content.New(c)
+	limit := g.limits(o)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
 	return through(http.HandlerFunc(serve),

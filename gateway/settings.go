@@ -18,8 +18,10 @@ func contentOptions(o Options, cfg *config.Config) (content.Options, error) {
 		return c, err
 	}
 	gw := cfg.Gateway
-	c.Policy, c.Published = o.Policy, o.Sites.At
-	c.Entries, c.Fixed = o.Limits.MaxDirectoryEntries, canonical(gw.HTTPHeaders)
+	c.Policy = o.Policy
+	c.Published = o.Sites.At
+	c.Entries = o.Limits.MaxDirectoryEntries
+	c.Fixed = canonical(gw.HTTPHeaders)
 	c.Config = boxo.Config{
 		DeserializedResponses: true, // each host decides, see content.Origin
 		DisableHTMLErrors:     true, // package pages has better ones

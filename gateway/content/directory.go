@@ -40,7 +40,8 @@ func (v *visit) page(p place, kind string, build func(http.Header) ([]byte, erro
 	}
 	var body []byte
 	if v.r.Method == http.MethodGet {
-		if body, err = build(h); err != nil {
+		body, err = build(h)
+		if err != nil {
 			return err
 		}
 		h.Set("Content-Length", strconv.Itoa(len(body)))
@@ -61,7 +62,8 @@ func (v *visit) list(dir place) error {
 			return nil, fmt.Errorf("list directory %s: %w", dir.cid(), err)
 		}
 		if complete := v.describe(l.Entries); !complete || l.Sample { // a retry may do better
-			if h.Del("Etag"); !v.path.Mutable() {
+			h.Del("Etag")
+			if !v.path.Mutable() {
 				v.caching = "public, max-age=60"
 			}
 		}
@@ -82,7 +84,8 @@ func (v *visit) firstEntries(dir place, l *pages.Listing) error {
 	defer enough.Stop()
 	last, seen := "", 0 // entries after last are not on this page
 	err := v.eachEntry(ctx, dir.Node, func(link ipld.Link) error {
-		if seen++; seen == most+1 {
+		seen++
+		if seen == most+1 {
 			enough.Reset(extraTime)
 		}
 		if link.Name <= l.After || last != "" && link.Name > last {
@@ -100,7 +103,8 @@ func (v *visit) firstEntries(dir place, l *pages.Listing) error {
 		return v.hold(link.Name)
 	})
 	trim()
-	if l.Sample = errors.Is(err, errTooMany) || err != nil && ctx.Err() != nil; l.Sample {
+	l.Sample = errors.Is(err, errTooMany) || err != nil && ctx.Err() != nil
+	if l.Sample {
 		return v.ctx.Err()
 	}
 	return err
@@ -115,14 +119,16 @@ func (v *visit) describe(entries []pages.Entry) bool {
 	for _, typed := range []bool{false, true} { // likely directories come first
 		for i := range entries {
 			e := &entries[i]
-			if e.Type = typeByName(e.Name); (e.Type != "") != typed ||
+			e.Type = typeByName(e.Name)
+			if (e.Type != "") != typed ||
 				e.CID.Type() != cid.DagProtobuf || ctx.Err() != nil {
 				continue
 			}
 			reading.Go(func() error {
 				return request.Run(ctx, func() error {
 					n, err := v.o.Cache.Node(ctx, e.CID, false)
-					if e.Folder = err == nil && n.Kind == hot.Directory; err == nil && n.Kind == hot.File {
+					e.Folder = err == nil && n.Kind == hot.Directory
+					if err == nil && n.Kind == hot.File {
 						e.Size = uint64(n.Size)
 					}
 					return err

@@ -23,9 +23,11 @@ func (v *visit) serveFile(p place, h http.Header) error {
 		return err
 	}
 	asked := v.query.Get("filename")
-	name, saved := v.file, cmp.Or(asked, v.file)
+	name := v.file
+	saved := cmp.Or(asked, v.file)
 	if all := append(v.root[2:len(v.root):len(v.root)], p.below...); len(all) > 0 {
-		name, saved = all[len(all)-1], asked
+		name = all[len(all)-1]
+		saved = asked
 	}
 	if asked != "" && (!v.isOfWebsite(p) || isPassive(typeByName(asked))) {
 		name = asked
@@ -170,14 +172,17 @@ func (v *visit) read(a *hot.Answer, p part, local bool, to func([]byte) error) e
 func (v *visit) sendParts(a *hot.Answer, parts []part) {
 	var frames strings.Builder // the body without the content; writes to it cannot fail
 	body := multipart.NewWriter(&frames)
-	ends, length := []int{0}, int64(0)
+	ends := []int{0}
+	length := int64(0)
 	for _, p := range parts {
 		_, _ = body.CreatePart(textproto.MIMEHeader{"Content-Range": {p.contentRange(a.Size)},
 			"Content-Type": a.Header["Content-Type"]})
-		ends, length = append(ends, frames.Len()), length+p.length
+		ends = append(ends, frames.Len())
+		length += p.length
 	}
 	_ = body.Close()
-	h, text := v.setHeader(a.Header), []byte(frames.String())
+	h := v.setHeader(a.Header)
+	text := []byte(frames.String())
 	h.Set("Content-Type", "multipart/byteranges; boundary="+body.Boundary())
 	h.Set("Content-Length", strconv.FormatInt(length+int64(len(text)), 10))
 	v.w.WriteHeader(http.StatusPartialContent)

@@ -87,7 +87,8 @@ func (f *formatted) Header() http.Header { return f.header }
 
 // WriteHeader implements http.ResponseWriter.
 func (f *formatted) WriteHeader(status int) {
-	v, h := f.v, f.header
+	v := f.v
+	h := f.header
 	if f.begun {
 		if status == http.StatusInternalServerError { // boxo has recovered from a panic
 			h.Set("X-Stream-Error", "the handler failed")
@@ -98,7 +99,8 @@ func (f *formatted) WriteHeader(status int) {
 	if status == http.StatusOK {
 		f.complete()
 		var done bool
-		if done, f.err = v.conditions(h); done {
+		done, f.err = v.conditions(h)
+		if done {
 			return
 		}
 		if size, ok := number(h.Get("Content-Length")); ok && size <= largestBlock &&
@@ -120,7 +122,8 @@ const largestBlock = 4 << 20
 
 // complete gives a successful response the same kind of header as a file has.
 func (f *formatted) complete() {
-	v, h := f.v, f.header
+	v := f.v
+	h := f.header
 	if tag := h.Get("Etag"); !strings.HasSuffix(tag, `"`) { // an IPNS record's Etag is unquoted
 		h.Set("Etag", `"`+tag+`"`)
 	}
@@ -140,7 +143,8 @@ func (f *formatted) complete() {
 
 // Write implements io.Writer. Its error keeps boxo from building an unused archive.
 func (f *formatted) Write(b []byte) (int, error) {
-	if f.WriteHeader(http.StatusOK); f.body == nil {
+	f.WriteHeader(http.StatusOK)
+	if f.body == nil {
 		return 0, http.ErrBodyNotAllowed
 	}
 	return f.body.Write(b)

@@ -169,7 +169,8 @@ func (v *visit) canonical() (to string, status int) {
 
 // check parses the request, and refuses it if it can do so without a lookup.
 func (v *visit) check() (err error) {
-	if v.path, err = path.NewPath(v.r.URL.Path); err != nil {
+	v.path, err = path.NewPath(v.r.URL.Path)
+	if err != nil {
 		return refuse(http.StatusBadRequest, "%w", err)
 	}
 	if slices.Contains(strings.Split(v.r.URL.Path, "/"), "..") { // it was encoded
@@ -217,7 +218,9 @@ func (v *visit) resolve() error {
 		return err
 	}
 	all := target.Segments()
-	v.target, v.root, v.caching = target, all[:max(2, len(all)-len(v.below))], forEver
+	v.target = target
+	v.root = all[:max(2, len(all)-len(v.below))]
+	v.caching = forEver
 	if !v.path.Mutable() {
 		return nil
 	}
@@ -232,7 +235,9 @@ func (v *visit) resolve() error {
 	}
 	if published {
 		v.aliases = append(v.aliases, n.Addresses...)
-		v.title, v.file, v.caching = n.Title, n.Files[all[1]], untilChanged
+		v.title = n.Title
+		v.file = n.Files[all[1]]
+		v.caching = untilChanged
 		if n.Preview {
 			v.w.Header().Set("X-Robots-Tag", "noindex")
 		}

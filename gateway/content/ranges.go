@@ -45,7 +45,8 @@ func parseRanges(header string, size int64) (parts []part, ok bool) {
 	}
 	left := size
 	for element := range strings.SplitSeq(list, ",") {
-		if element = strings.TrimSpace(element); element == "" {
+		element = strings.TrimSpace(element)
+		if element == "" {
 			continue
 		}
 		from, to, isRange := strings.Cut(element, "-")
@@ -59,9 +60,11 @@ func parseRanges(header string, size int64) (parts []part, ok bool) {
 		case !hasFirst || !hasLast || last < first:
 			return nil, false
 		}
-		if ok = true; first < size {
+		ok = true
+		if first < size {
 			parts = append(parts, part{first, min(last, size-1) - first + 1})
-			if left -= parts[len(parts)-1].length; left < 0 {
+			left -= parts[len(parts)-1].length
+			if left < 0 {
 				return nil, false
 			}
 		}

@@ -31,9 +31,11 @@ func (v *visit) site() error {
 		if err = v.readHeaders(); err != nil {
 			return err
 		}
-		if rule, to, err = v.rule(true); err != nil {
+		rule, to, err = v.rule(true)
+		if err != nil {
 			return err
-		} else if to != "" {
+		}
+		if to != "" {
 			return v.follow(rule, to)
 		}
 	}
@@ -47,9 +49,11 @@ func (v *visit) site() error {
 		v.o.Pages.ContentRobots(v.w, v.r)
 		return nil
 	}
-	if rule, to, err = v.rule(false); err != nil {
+	rule, to, err = v.rule(false)
+	if err != nil {
 		return err
-	} else if to != "" {
+	}
+	if to != "" {
 		return v.follow(rule, to)
 	}
 	if v.isPublished() {

@@ -69,7 +69,8 @@ func (v *visit) typeOf(p place, name string) (kind string, certain bool, err err
 	if p.Kind == hot.Symlink {
 		return "inode/symlink", true, nil
 	}
-	if kind = typeByName(name); kind != "" && !isText(kind) {
+	kind = typeByName(name)
+	if kind != "" && !isText(kind) {
 		return kind, true, nil
 	}
 	ctx := v.ctx
@@ -83,7 +84,8 @@ func (v *visit) typeOf(p place, name string) (kind string, certain bool, err err
 	var start []byte
 	err = v.o.Cache.Read(ctx, hot.Part{Root: p.cid(), Size: p.Size, Length: min(p.Size, mostSniffed)},
 		func(piece []byte) error {
-			if start = append(start, piece...); len(start) >= leastSniffed {
+			start = append(start, piece...)
+			if len(start) >= leastSniffed {
 				return io.EOF
 			}
 			return nil

@@ -85,7 +85,8 @@ func (v *visit) parse() error {
 		kind = strings.TrimSpace(kind)
 		for _, f := range formats {
 			if kind == f[1] && (v.format == "" || v.format == f[0]) && !isExcluded(element) {
-				v.format, v.accept = f[0], element
+				v.format = f[0]
+				v.accept = element
 				return nil
 			}
 		}

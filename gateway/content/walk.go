@@ -84,10 +84,12 @@ func (v *visit) walk(below []string) (place, error) {
 		if errors.Is(err, errNoLink) {
 			above := v.address(below[:max(0, len(below)-len(names)+i)])
 			return p, pages.Missing(fmt.Errorf("%w named %q under %s", err, name, p.cid()), name, above)
-		} else if err != nil {
+		}
+		if err != nil {
 			return p, err
 		}
-		if p.inside = next == p.cid(); !p.inside {
+		p.inside = next == p.cid()
+		if !p.inside {
 			within = nil
 		}
 		p.roots = append(p.roots, next)
@@ -111,7 +113,8 @@ func (v *visit) step(from cid.Cid, within []string) (cid.Cid, error) {
 		link, err = n.Links.GetNodeLink(within[0])
 	default:
 		var shard *hamt.Shard
-		if shard, err = hamt.NewHamtFromDag(v.dag, n.Links); err == nil {
+		shard, err = hamt.NewHamtFromDag(v.dag, n.Links)
+		if err == nil {
 			link, err = shard.Find(v.ctx, within[0])
 		}
 	}
@@ -173,7 +176,8 @@ func (v *visit) eachEntry(ctx context.Context, dir *hot.Node, f func(ipld.Link) 
 	var shards []cid.Cid
 	for links, seen := dir.Links.Links(), 0; ; {
 		for _, l := range links {
-			if seen++; seen > max(mostLinks, 2*v.o.Entries) {
+			seen++
+			if seen > max(mostLinks, 2*v.o.Entries) {
 				return errTooMany
 			}
 			if prefix > 0 && len(l.Name) <= prefix {
@@ -193,7 +197,8 @@ func (v *visit) eachEntry(ctx context.Context, dir *hot.Node, f func(ipld.Link) 
 			}
 			links = append(links, found.Node.Links()...)
 		}
-		if shards = shards[:rest]; ctx.Err() != nil {
+		shards = shards[:rest]
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}

@@ -42,7 +42,8 @@ func (v *visit) zip(dir place) error {
 	if done, err := v.conditions(h); done {
 		return err
 	}
-	if v.setHeader(h); v.r.Method == http.MethodHead {
+	v.setHeader(h)
+	if v.r.Method == http.MethodHead {
 		return nil
 	}
 	if err := v.reserve(packerMemory); err != nil {
@@ -73,7 +74,8 @@ func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix str
 	}
 	return v.eachEntry(v.ctx, dir, func(l ipld.Link) error {
 		limits.Yield(v.ctx)
-		name, below := prefix+safeName(l.Name), append(slices.Clip(below), l.Name)
+		name := prefix + safeName(l.Name)
+		below := append(slices.Clip(below), l.Name)
 		if v.held > zipMemory || strings.Count(name, "/") > zipDepth {
 			return refuse(http.StatusGone, "the directory is too large for a ZIP file; use ?format=tar")
 		}

@@ -30,7 +30,8 @@ func (l layer) read(h http.Header) claim {
 	if !isHost(c.host) {
 		c.host = ""
 	}
-	if c.proto = strings.ToLower(c.proto); c.proto != "http" && c.proto != "https" {
+	c.proto = strings.ToLower(c.proto)
+	if c.proto != "http" && c.proto != "https" {
 		c.proto = ""
 	}
 	return c

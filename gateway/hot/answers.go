@@ -50,7 +50,8 @@ func (c *Cache) Keep(k Key, a *Answer, generation uint64) {
 		return
 	}
 	// These are substrings of the request line, which would otherwise stay in memory uncounted.
-	k.Path, k.Filename = strings.Clone(k.Path), strings.Clone(k.Filename)
+	k.Path = strings.Clone(k.Path)
+	k.Filename = strings.Clone(k.Filename)
 	k.Download = strings.Clone(k.Download)
 	c.answers.Set(k, a)
 	if c.o.Generation() != generation { // as in load

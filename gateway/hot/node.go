@@ -51,7 +51,8 @@ type child struct {
 
 // decode decodes a block.
 func decode(b blocks.Block) *Node {
-	raw, other := b.RawData(), &Node{weight: nodeOverhead}
+	raw := b.RawData()
+	other := &Node{weight: nodeOverhead}
 	if b.Cid().Type() == cid.Raw {
 		return &Node{Kind: File, data: raw, Size: int64(len(raw)),
 			weight: uint32(len(raw) + nodeOverhead)}

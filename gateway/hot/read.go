@@ -23,7 +23,8 @@ func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 	s := c.open(ctx, p)
 	defer s.close()
 	if p.Local {
-		s.get, s.now = c.nodeWithTimeout, c.local
+		s.get = c.nodeWithTimeout
+		s.now = c.local
 	}
 	for left := p.Length; left > 0; s.now = s.get {
 		piece, err := s.next()
@@ -56,7 +57,9 @@ func (c *Cache) inOneNode(p Part) ([]byte, bool) {
 		if last.from > p.From {
 			return nil, false
 		}
-		p.Root, p.Size, p.From = last.cid, last.to-last.from, p.From-last.from
+		p.Root = last.cid
+		p.Size = last.to - last.from
+		p.From -= last.from
 	}
 }
 
@@ -95,7 +98,8 @@ func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) 
 			defer c.loading.Delete(id)
 			n, err := c.load(ctx, id, keep, c.o.Fetch)
 			if ctx.Err() == nil { // otherwise the others try for themselves
-				mine.node, mine.err = n, err
+				mine.node = n
+				mine.err = err
 			}
 			return n, err
 		}

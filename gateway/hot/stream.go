@@ -99,7 +99,8 @@ func (s *stream) next() ([]byte, error) {
 		if n.Size != p.to-p.from {
 			return nil, errSizes
 		}
-		if s.queue = s.queue[1:]; len(n.children) > 0 {
+		s.queue = s.queue[1:]
+		if len(n.children) > 0 {
 			first := sort.Search(len(n.children), func(i int) bool {
 				return p.from+n.children[i].end > s.at
 			})

@@ -44,7 +44,8 @@ func newCAR(ctx context.Context, from *backend, head io.ReadCloser, root cid.Cid
 	c := &car{ctx: ctx, from: from, nodes: merkledag.NewDAGService(from.blocks).Session(ctx),
 		head: head, in: bufio.NewReader(head), root: root}
 	if !duplicates {
-		c.seen, c.seeds = make(map[[2]uint64]struct{}), [2]maphash.Seed{maphash.MakeSeed(),
+		c.seen = make(map[[2]uint64]struct{})
+		c.seeds = [2]maphash.Seed{maphash.MakeSeed(),
 			maphash.MakeSeed()}
 	}
 	return c
@@ -56,7 +57,8 @@ func (c *car) Read(p []byte) (int, error) {
 		if c.err != nil {
 			return 0, c.err
 		}
-		if c.err = c.next(); c.err != nil && !errors.Is(c.err, io.EOF) {
+		c.err = c.next()
+		if c.err != nil && !errors.Is(c.err, io.EOF) {
 			Abort(c.ctx, http.StatusBadGateway, c.err)
 		}
 	}

@@ -102,7 +102,8 @@ func (j *job) Write(b []byte) (int, error) {
 		defer j.timer.Reset(j.work.RetrievalTimeout)
 	}
 	defer j.slot.touch()
-	if j.size += int64(len(b)); !j.begun.Load() && j.size <= mostHeld {
+	j.size += int64(len(b))
+	if !j.begun.Load() && j.size <= mostHeld {
 		j.held = append(j.held, b...)
 		return len(b), nil
 	}

@@ -95,7 +95,8 @@ func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error
 		s.clients = make(map[netip.Addr]*holder)
 	}
 	// The request that gave way may have had the client's last slot.
-	if mine.of = s.clients[client]; mine.of == nil {
+	mine.of = s.clients[client]
+	if mine.of == nil {
 		mine.of = new(holder)
 		s.clients[client] = mine.of
 	}
@@ -120,9 +121,11 @@ func (s *slots) victim(share int) *slot {
 	if greedy != nil {
 		return greedy
 	}
-	patience, pause := s.patience, time.Duration(0)
+	patience := s.patience
+	pause := time.Duration(0)
 	if share > s.most/len(s.clients) {
-		patience, pause = overShareFactor*patience, overSharePause
+		patience = overShareFactor * patience
+		pause = overSharePause
 	}
 	stuck := s.longest(now.Add(-patience), func(*slot) int { return 1 })
 	if stuck == nil {
@@ -135,13 +138,17 @@ func (s *slots) victim(share int) *slot {
 // longest returns the longest-stalled slot among the slots with the greatest weight. Its last
 // progress must be no later than before. Slots with weight 0 do not count.
 func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
-	oldest, heaviest := before.UnixNano(), 0
+	oldest := before.UnixNano()
+	heaviest := 0
 	for e := s.taken.Front(); e != nil; e = e.Next() {
 		one := e.Value.(*slot)
-		at, weight := one.progress.Load(), weigh(one)
+		at := one.progress.Load()
+		weight := weigh(one)
 		if at <= before.UnixNano() && weight > 0 && (weight > heaviest || weight == heaviest &&
 			at < oldest) {
-			found, oldest, heaviest = one, at, weight
+			found = one
+			oldest = at
+			heaviest = weight
 		}
 	}
 	return found
@@ -161,7 +168,8 @@ func (s *slots) release(one *slot) {
 func (s *slots) remove(one *slot) {
 	s.taken.Remove(one.place)
 	one.place = nil
-	if one.of.places--; one.of.places == 0 {
+	one.of.places--
+	if one.of.places == 0 {
 		delete(s.clients, one.client)
 	}
 }

@@ -73,7 +73,8 @@ func (t *tally) enter(key netip.Addr, now time.Time) (*visitor, *refusal) {
 func (t *tally) leave(v *visitor) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if v.running--; v.running == 0 {
+	v.running--
+	if v.running == 0 {
 		v.idle = t.idle.PushBack(v)
 		t.trim()
 	}

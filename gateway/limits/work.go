@@ -72,7 +72,8 @@ func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	j := &job{ResponseWriter: w, work: k, ctx: ctx, end: end}
 	j.since.Store(time.Now().UnixNano())
-	if j.slot = k.takeSlot(r, j); j.slot == nil {
+	j.slot = k.takeSlot(r, j)
+	if j.slot == nil {
 		k.refuse(w, k.full)
 		return
 	}

@@ -50,7 +50,8 @@ func Explain(w http.ResponseWriter, cause *Cause) {
 // WriteHeader implements http.ResponseWriter.
 func (h *holdErrors) WriteHeader(status int) {
 	if !h.begun && status >= 400 && plain(h.Header()) {
-		h.begun, h.status = true, status
+		h.begun = true
+		h.status = status
 	}
 	if h.status != 0 {
 		return
@@ -95,7 +96,9 @@ func isFailure(r *http.Request, status int) bool {
 
 // writeError writes an error.
 func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErrors) {
-	h, status, message := w.Header(), held.status, strings.TrimSpace(held.message.String())
+	h := w.Header()
+	status := held.status
+	message := strings.TrimSpace(held.message.String())
 	if wait := retryAfter(status); wait != "" && h.Get("Retry-After") == "" {
 		h.Set("Retry-After", wait)
 	}
@@ -103,7 +106,8 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 	if held.cause != nil && held.cause.status == status {
 		shown = held.cause.problem
 	} else if isFailure(r, status) {
-		if shown.RequestID = request.ID(r.Context()); shown.RequestID == "" {
+		shown.RequestID = request.ID(r.Context())
+		if shown.RequestID == "" {
 			shown.RequestID = rand.Text()[:12]
 		}
 		p.Logger.Error("gateway failed", "request", shown.RequestID, "status", status, "method", r.Method,
@@ -115,7 +119,8 @@ func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErr
 		h.Del(name)
 	}
 	h.Set("Cache-Control", "no-store")
-	shown.Status, shown.Detail = status, message
+	shown.Status = status
+	shown.Detail = message
 	if !slices.Contains(h["Vary"], "Accept") {
 		h.Add("Vary", "Accept")
 	}

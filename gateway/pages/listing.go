@@ -74,11 +74,13 @@ func (p *Pages) List(ctx context.Context, l Listing) ([]byte, error) {
 		Breadcrumbs: assets.Breadcrumbs(l.Path, l.Website)}
 	for _, name := range l.Below {
 		data.Above = append(data.Above, assets.Breadcrumb{Name: data.Heading, Path: data.At})
-		data.Heading, data.At = name, data.At+name+"/"
+		data.Heading = name
+		data.At = data.At + name + "/"
 	}
 	total := uint64(0)
 	for _, e := range l.Entries {
-		total, data.Last = total+e.Size, e.Name
+		total += e.Size
+		data.Last = e.Name
 	}
 	if !l.More && !l.Sample && l.After == "" {
 		data.Summary = human.Plural(len(l.Entries), "item") + ", " + size(total)
@@ -137,7 +139,8 @@ func size(n uint64) string {
 	if n < 1000 {
 		return fmt.Sprintf("%d B", n)
 	}
-	value, unit := float64(n), 0
+	value := float64(n)
+	unit := 0
 	for value >= 999.5 && unit < len(units)-1 {
 		value /= 1000
 		unit++

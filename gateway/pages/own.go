@@ -24,7 +24,8 @@ func (p *Pages) ownPages() (map[string]http.Handler, error) {
 	robots := []byte(defaultRobots)
 	if p.Robots != "" {
 		var err error
-		if robots, err = textfile.Read(p.Robots); err != nil {
+		robots, err = textfile.Read(p.Robots)
+		if err != nil {
 			return nil, fmt.Errorf("read robots.txt: %w", err)
 		}
 	}

@@ -62,7 +62,8 @@ func New(o Options) (*Pages, error) {
 		fmt.Fprint(sum, p.policy, p.templates.Lookup(name).Tree.Root)
 	}
 	p.edition = string(sum.Sum(nil))
-	if p.own, err = p.ownPages(); err != nil {
+	p.own, err = p.ownPages()
+	if err != nil {
 		return nil, err
 	}
 	return p, nil

@@ -50,16 +50,19 @@ func decode(block blocks.Block) *assets.ParsedNode {
 
 // Preview returns the page for a block of DAG-CBOR or DAG-JSON.
 func (p *Pages) Preview(ctx context.Context, at Place, block blocks.Block) ([]byte, error) {
-	node, codec := decode(block), multicodec.Code(at.CID.Type()).String()
+	node := decode(block)
+	codec := multicodec.Code(at.CID.Type()).String()
 	data := previewData{Style: p.style, Path: at.Path, CID: at.CID.String(), Codec: codec,
 		Decoded: node != nil}
 	if node != nil {
-		left, gateway := MostEntries, at.Gateway()+"/ipfs/"
+		left := MostEntries
+		gateway := at.Gateway() + "/ipfs/"
 		if at.Website {
 			gateway = "https://cid.ipfs.tech/#"
 		}
 		root := fieldOf("", node, gateway, &left)
-		if data.Fields = root.Fields; len(root.Fields) == 0 {
+		data.Fields = root.Fields
+		if len(root.Fields) == 0 {
 			data.Fields = []field{root}
 		}
 		data.More = left == 0

@@ -49,7 +49,8 @@ func has(name string, data []byte) bool {
 		if !bytes.HasPrefix(data, part[:n]) {
 			return false
 		}
-		if data = data[n:]; err != nil {
+		data = data[n:]
+		if err != nil {
 			return errors.Is(err, io.EOF) && len(data) == 0
 		}
 	}
@@ -66,7 +67,8 @@ func readFile(name, path string) (l *list, data []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if data, err = readAll(f, info.Size(), maxListBytes); err == nil {
+	data, err = readAll(f, info.Size(), maxListBytes)
+	if err == nil {
 		l, err = readList(name, data)
 	}
 	return l, data, err

@@ -82,11 +82,13 @@ func (d *directory) scan(first bool) (changed bool) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	if d.failures.Note(err); err != nil {
+	d.failures.Note(err)
+	if err != nil {
 		return false
 	}
 	d.warnOfOthers(entries)
-	known, result := d.files, new(scanResult)
+	known := d.files
+	result := new(scanResult)
 	d.files = make(map[string]*file)
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != fileSuffix || e.IsDir() {
@@ -123,7 +125,8 @@ func (d *directory) warnOfOthers(entries []fs.DirEntry) {
 		if ext := filepath.Ext(name); ext == fileSuffix || ext == ".tmp" || name[0] == '.' || e.IsDir() {
 			continue
 		}
-		if ignored = append(ignored, name); !slices.Contains(d.ignored, name) {
+		ignored = append(ignored, name)
+		if !slices.Contains(d.ignored, name) {
 			d.log.Warn("a file is not in force as a denylist; its name must end in "+fileSuffix, "file",
 				filepath.Join(d.path, name))
 		}

@@ -39,7 +39,9 @@ func isSHA256(sum [sumBytes]byte) bool {
 
 // decodeBase32 fills raw from unpadded lower-case text.
 func decodeBase32(raw, text []byte) bool {
-	bits, held, n := uint32(0), 0, 0
+	bits := uint32(0)
+	held := 0
+	n := 0
 	for _, c := range text {
 		switch {
 		case c >= 'a' && c <= 'z':
@@ -49,7 +51,8 @@ func decodeBase32(raw, text []byte) bool {
 		default:
 			return false
 		}
-		if held += 5; held >= 8 {
+		held += 5
+		if held >= 8 {
 			held -= 8
 			raw[n] = byte(bits >> held)
 			n++
@@ -70,7 +73,8 @@ func decodeBase58(sum *[sumBytes]byte, text []byte) bool {
 		rest := uint64(digit)
 		for i, word := range words {
 			rest += uint64(word) * 58
-			words[i], rest = uint32(rest), rest>>32
+			words[i] = uint32(rest)
+			rest >>= 32
 		}
 	}
 	for i := range sum {

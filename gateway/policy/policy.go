@@ -78,8 +78,10 @@ func (p *Policy) Replace(o Options) {
 
 // take reads the sources and puts their rules into force.
 func (p *Policy) take(o Options) {
-	o.Logger, o.Client = p.log, cmp.Or(o.Client, newClient())
-	o.Status, o.Interval = cmp.Or(o.Status, http.StatusGone), cmp.Or(o.Interval, defaultInterval)
+	o.Logger = p.log
+	o.Client = cmp.Or(o.Client, newClient())
+	o.Status = cmp.Or(o.Status, http.StatusGone)
+	o.Interval = cmp.Or(o.Interval, defaultInterval)
 	var dirs []*directory
 	for _, path := range o.Dirs {
 		d := newDirectory(path, o)
@@ -93,7 +95,9 @@ func (p *Policy) take(o Options) {
 		fetched = append(fetched, s)
 	}
 	p.mu.Lock()
-	p.dirs, p.fetched, p.status = dirs, fetched, o.Status
+	p.dirs = dirs
+	p.fetched = fetched
+	p.status = o.Status
 	p.mu.Unlock()
 	p.renew()
 }

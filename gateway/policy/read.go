@@ -71,7 +71,9 @@ func readList(name string, data []byte) (*list, error) {
 // read splits the text into headers and rules. A concatenation of several lists has several
 // headers.
 func (r *reader) read(data []byte) {
-	number, place, end := 0, 0, headerEnd(data)
+	number := 0
+	place := 0
+	end := headerEnd(data)
 	for raw := range bytes.SplitSeq(data, []byte("\n")) {
 		number++
 		begin := place
@@ -87,7 +89,8 @@ func (r *reader) read(data []byte) {
 			r.above = append(append(r.above, raw...), '\n')
 			continue
 		}
-		r.above, r.start = r.above[:0], number
+		r.above = r.above[:0]
+		r.start = number
 	}
 	r.noHeader()
 }
@@ -146,7 +149,8 @@ func (r *reader) noHeader() {
 	number := r.start
 	for line := range bytes.SplitSeq(r.above, []byte("\n")) {
 		number++
-		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && line[0] != '#' {
 			r.fault(number, "the line is not a rule")
 		}
 	}
@@ -161,7 +165,8 @@ func (r *reader) header() {
 	if r.fields(r.above) == nil {
 		return
 	}
-	number, first := r.start, r.start
+	number := r.start
+	first := r.start
 	var field []byte
 	check := func() {
 		if err := r.fields(field); err != nil {
@@ -172,7 +177,8 @@ func (r *reader) header() {
 		// An indented line belongs to the field above.
 		if len(line) > 0 && bytes.IndexByte([]byte(" \t\r\n#"), line[0]) < 0 {
 			check()
-			field, first = nil, number
+			field = nil
+			first = number
 		}
 		field = append(field, line...)
 		number++
@@ -199,7 +205,8 @@ func (r *reader) fields(text []byte) error {
 }
 
 func (l *list) fault(line int, why string) {
-	if l.faults++; len(l.faulty) < maxFaulty {
+	l.faults++
+	if len(l.faulty) < maxFaulty {
 		l.faulty = append(l.faulty, fault{line, why})
 	}
 }
@@ -208,7 +215,8 @@ func (l *list) fault(line int, why string) {
 func headerEnd(data []byte) int {
 	number := 0
 	for line := range bytes.SplitSeq(data[:min(len(data), maxHeaderBytes)], []byte("\n")) {
-		if number++; isSeparator(line) {
+		number++
+		if isSeparator(line) {
 			return number
 		}
 	}

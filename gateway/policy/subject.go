@@ -56,7 +56,8 @@ func newSubject(p path.Path) (s *subject, ok bool) {
 		return nil, false
 	}
 	s = &subject{namespace: segments[0], below: segments[2:]}
-	if s.cid, s.root, ok = rootOf(s.namespace, segments[1]); !ok {
+	s.cid, s.root, ok = rootOf(s.namespace, segments[1])
+	if !ok {
 		return nil, false
 	}
 	return s, true

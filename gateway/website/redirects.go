@@ -26,7 +26,8 @@ type Redirect struct {
 func ParseRedirects(text []byte) (rules []Redirect, mistakes []Mistake) {
 	mistakes = eachLine(RedirectsFile, text, func(n int, line string) error {
 		rule, err := parseRedirect(strings.Fields(line))
-		if rule.Line = n; err == nil {
+		rule.Line = n
+		if err == nil {
 			rules = append(rules, rule)
 		}
 		return err
@@ -41,10 +42,12 @@ func parseRedirect(fields []string) (r Redirect, err error) {
 	if len(fields) < 2 || len(fields) > 3 {
 		return r, errors.New("write a path, a target and an optional status, such as /old /new 301")
 	}
-	if r.from, err = parsePattern(fields[0]); err != nil {
+	r.from, err = parsePattern(fields[0])
+	if err != nil {
 		return r, err
 	}
-	r.to, r.Status = fields[1], http.StatusMovedPermanently
+	r.to = fields[1]
+	r.Status = http.StatusMovedPermanently
 	to, err := url.Parse(r.to)
 	if err != nil || r.to[0] != '/' &&
 		!slices.Contains([]string{"http", "https", "ipfs", "ipns"}, to.Scheme) {

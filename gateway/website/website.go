@@ -56,7 +56,8 @@ func eachLine(file string, text []byte, parse func(n int, line string) error) (a
 		return []Mistake{{file, 0, fmt.Sprintf("%s file size cannot exceed %d bytes", file[1:], MaxSize)}}
 	}
 	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if err := parse(i+1, line); err != nil {
@@ -94,7 +95,8 @@ func (p pattern) match(path string) (values [][2]string, ok bool) {
 			return append(values, [2]string{":splat", splat}), more && begins && ends
 		}
 		var got string
-		if got, path, more = strings.Cut(path, "/"); len(want) > 1 && want[0] == ':' && got != "" {
+		got, path, more = strings.Cut(path, "/")
+		if len(want) > 1 && want[0] == ':' && got != "" {
 			values = append(values, [2]string{want, got})
 		} else if got != want {
 			return nil, false
