@@ -159,7 +159,8 @@ func (f *fileReader) pairs(n *yaml.Node, prefix string) []pair {
 // setting reads the value of one setting. After a fault the setting keeps its value.
 func (f *fileReader) setting(s Setting, n *yaml.Node) {
 	target := s.value()
-	before, value := len(f.faults), reflect.Zero(target.Type())
+	before := len(f.faults)
+	value := reflect.Zero(target.Type())
 	switch kind := target.Kind(); {
 	case isNull(n) && (kind == reflect.Slice || kind == reflect.Map):
 		return

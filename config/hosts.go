@@ -53,7 +53,8 @@ func (f *fileReader) host(n *yaml.Node, path string) (h Host) {
 // checkHosts reports invalid names and kinds, and combinations that would have no effect.
 func checkHosts(fs *faults, setting string, hosts map[string]Host) {
 	for _, name := range sortedKeys(hosts) {
-		h, path := hosts[name], setting+"."+shownHost(name)
+		h := hosts[name]
+		path := setting + "." + shownHost(name)
 		if problem := hostNameProblem(name); problem != "" {
 			fs.add(path, "%s", problem)
 			continue

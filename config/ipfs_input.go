@@ -197,6 +197,8 @@ func splitPath(key string) []string {
 		if !known {
 			return append(path, strings.Split(rest, ".")...)
 		}
-		path, rest, t = append(path, name), after, sf.Type
+		path = append(path, name)
+		rest = after
+		t = sf.Type
 	}
 }

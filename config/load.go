@@ -195,7 +195,8 @@ func (c *Config) expandPaths(getenv func(string) (string, bool)) {
 // other sources, so parsing the command line never fails because of an invalid value.
 func BindFlags(fs *pflag.FlagSet) {
 	for _, s := range Settings() {
-		v, usage := &flagValue{def: s.Default, kind: "string"}, s.Doc
+		v := &flagValue{def: s.Default, kind: "string"}
+		usage := s.Doc
 		switch s.field.(type) {
 		case *time.Duration:
 			v.kind = "duration"
@@ -210,9 +211,11 @@ func BindFlags(fs *pflag.FlagSet) {
 		case *Secret, *weburl.URL:
 			v.hidden = true
 		case *[]weburl.URL:
-			v.kind, v.hidden = "a,b,...", true
+			v.kind = "a,b,..."
+			v.hidden = true
 		case *KuboSettings:
-			v.kind, v.hidden = "name=value", true
+			v.kind = "name=value"
+			v.hidden = true
 			usage = "Kubo's own settings, repeatable, for example Pubsub.Enabled=true; the value is JSON, " +
 				"else text."
 		}

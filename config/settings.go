@@ -101,14 +101,16 @@ func (c Config) WriteYAML(w io.Writer) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	sections := make(map[string]*yaml.Node)
 	for _, s := range c.table() {
-		into, key := root, s.Path
+		into := root
+		key := s.Path
 		for name, rest, ok := strings.Cut(key, "."); ok; name, rest, ok = strings.Cut(key, ".") {
 			section := strings.TrimSuffix(s.Path, "."+rest)
 			if sections[section] == nil {
 				sections[section] = &yaml.Node{Kind: yaml.MappingNode}
 				appendPair(into, name, sectionDoc(section), sections[section])
 			}
-			into, key = sections[section], rest
+			into = sections[section]
+			key = rest
 		}
 		value, err := s.node()
 		if err != nil {

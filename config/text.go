@@ -77,7 +77,8 @@ func (s Setting) isSize() bool {
 func splitList[T ~string](text string) []T {
 	var list []T
 	for part := range strings.SplitSeq(text, ",") {
-		if part = strings.TrimSpace(part); part != "" {
+		part = strings.TrimSpace(part)
+		if part != "" {
 			list = append(list, T(part))
 		}
 	}

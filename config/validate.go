@@ -26,7 +26,9 @@ func (c Config) check() faults {
 }
 
 func (c Config) checkCombinations(fs *faults) {
-	g, api, cluster := c.Gateway, c.API, c.Cluster
+	g := c.Gateway
+	api := c.API
+	cluster := c.Cluster
 	searches := slices.ContainsFunc(cluster.Peers,
 		func(place string) bool { return discover.KindOf(place) != "" })
 	for _, rule := range []struct {
