@@ -88,7 +88,8 @@ func (c *Client) build(ctx context.Context, r *request) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.URL.RawQuery, req.Header = r.query.Encode(), r.header
+	req.URL.RawQuery = r.query.Encode()
+	req.Header = r.header
 	switch {
 	case c.o.Token != "":
 		req.Header.Set("Authorization", "Bearer "+c.o.Token)
@@ -105,7 +106,8 @@ func (c *Client) build(ctx context.Context, r *request) (*http.Request, error) {
 			return nil, err
 		}
 		req.Header.Set("Content-Type", "application/json")
-		req.Body, req.ContentLength = io.NopCloser(bytes.NewReader(raw)), int64(len(raw))
+		req.Body = io.NopCloser(bytes.NewReader(raw))
+		req.ContentLength = int64(len(raw))
 	}
 	return req, nil
 }
@@ -114,7 +116,8 @@ func (c *Client) build(ctx context.Context, r *request) (*http.Request, error) {
 // even while source waits for input. The copying goroutine exits after source's next read.
 func upload(req *http.Request, source io.Reader) {
 	out, in := io.Pipe()
-	req.Body, req.ContentLength = out, -1
+	req.Body = out
+	req.ContentLength = -1
 	context.AfterFunc(req.Context(), func() { in.CloseWithError(req.Context().Err()) })
 	go func() {
 		_, err := io.Copy(in, source)

@@ -117,12 +117,14 @@ func (t TLS) config() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
 		var err error
-		if c.RootCAs, _, err = tlsfiles.ReadAuthorities(t.CA); err != nil {
+		c.RootCAs, _, err = tlsfiles.ReadAuthorities(t.CA)
+		if err != nil {
 			return nil, fmt.Errorf("read the certificate authorities: %w", err)
 		}
 	}
 	if t.CA == "" && t.Own != "" {
-		c.InsecureSkipVerify, c.VerifyConnection = true, t.isOwn
+		c.InsecureSkipVerify = true
+		c.VerifyConnection = t.isOwn
 	}
 	if t.Cert != "" || t.Key != "" {
 		pair, err := tlsfiles.LoadPair(t.Cert, t.Key)

@@ -130,7 +130,8 @@ func (c *Client) readEvents(body io.Reader, f func(Event, []byte) error) error {
 			if err := c.event(kind, bytes.TrimSpace(data), f); err != nil {
 				return err
 			}
-			data, kind = data[:0], ""
+			data = data[:0]
+			kind = ""
 		case string(field) == "event":
 			kind = string(value)
 		case string(field) == "data":
