@@ -162,10 +162,12 @@ func faultOf(status int, answer []byte) *Fault {
 	}
 	f := &Fault{Status: status, Code: "Unknown", Message: string(answer[:min(len(answer), 1<<10)])}
 	if json.Unmarshal(answer, &refusal) == nil && refusal.Type != "" {
-		f.Code, f.Message = refusal.Type[strings.LastIndexByte(refusal.Type, '#')+1:], refusal.Message
+		f.Code = refusal.Type[strings.LastIndexByte(refusal.Type, '#')+1:]
+		f.Message = refusal.Message
 	} else if xml.Unmarshal(answer, &refusal) == nil {
 		for _, one := range append(refusal.EC2, refusal.Others...) {
-			f.Code, f.Message = cmp.Or(one.Code, f.Code), one.Message
+			f.Code = cmp.Or(one.Code, f.Code)
+			f.Message = one.Message
 		}
 	}
 	return f

@@ -111,7 +111,8 @@ func (c *Cloud) instances(ctx context.Context,
 			Next      string     `xml:"nextToken"`
 		}
 		err = c.query(ctx, "ec2", ec2Version, "DescribeInstances", ask, &page)
-		if all = append(all, page.Instances...); err != nil || page.Next == "" {
+		all = append(all, page.Instances...)
+		if err != nil || page.Next == "" {
 			return all, err
 		}
 		ask.Set("NextToken", page.Next)

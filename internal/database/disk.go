@@ -101,7 +101,8 @@ func (d *diskStorage) catchUp() bool {
 		}
 		d.queued = d.queued[1:]
 	}
-	d.queued, d.held = nil, 0
+	d.queued = nil
+	d.held = 0
 	clear(d.tables) // open ones keep their copies
 	d.log.log.Info("disk has room again; all changes are saved")
 	return true

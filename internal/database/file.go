@@ -43,7 +43,8 @@ func (f *file) Write(b []byte) (int, error) {
 func (f *file) hold(b []byte) {
 	d := f.disk
 	if d.tables[f.name] != f {
-		d.tables[f.name], f.content = f, make([]byte, f.size)
+		d.tables[f.name] = f
+		f.content = make([]byte, f.size)
 		if f.size > 0 {
 			if _, err := f.ReadAt(f.content, 0); err != nil {
 				d.log.Fatalf("read %s: %v", f.name, err)

@@ -200,7 +200,8 @@ func readAddrs(path string) ([]string, error) {
 	var addrs []string
 	for line := range strings.Lines(string(textfile.Plain(raw))) {
 		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		if _, _, splitErr := net.SplitHostPort(line); splitErr != nil {

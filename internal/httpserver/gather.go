@@ -101,7 +101,8 @@ func (c *conn) release() error {
 
 // releaseLocked sends the held bytes, if there are any, and the rest in the same system call.
 func (c *conn) releaseLocked(rest []byte) (err error) {
-	c.gathering, c.fields = false, c.fields[:0]
+	c.gathering = false
+	c.fields = c.fields[:0]
 	if c.buffer == nil {
 		return nil
 	}
@@ -111,7 +112,8 @@ func (c *conn) releaseLocked(rest []byte) (err error) {
 		_, err = (&net.Buffers{c.buffer[:c.held], rest}).WriteTo(c.tcpConn)
 	}
 	c.buffers.Put(c.buffer)
-	c.buffer, c.held = nil, 0
+	c.buffer = nil
+	c.held = 0
 	return err
 }
 
@@ -149,7 +151,8 @@ func (c *conn) hold(p []byte) (held bool, err error) {
 		status := bytes.IndexByte(p, '\n') + 1
 		c.held += copy(c.buffer[c.held:], p[:status])
 		c.held += copy(c.buffer[c.held:], c.fields)
-		p, c.fields = p[status:], c.fields[:0]
+		p = p[status:]
+		c.fields = c.fields[:0]
 	}
 	if c.held+len(p) > gatherLimit {
 		return true, c.releaseLocked(p)

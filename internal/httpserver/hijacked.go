@@ -53,7 +53,8 @@ func (t *hijacked) take(w http.ResponseWriter, read, answer string) {
 		w.WriteHeader(http.StatusHTTPVersionNotSupported)
 		return
 	}
-	conn.Conn, conn.in = inner, io.MultiReader(strings.NewReader(read), buffered.Reader)
+	conn.Conn = inner
+	conn.in = io.MultiReader(strings.NewReader(read), buffered.Reader)
 	if _, err := io.WriteString(inner, answer); err != nil {
 		_ = conn.Close() // the client has gone
 		return
@@ -63,7 +64,8 @@ func (t *hijacked) take(w http.ResponseWriter, read, answer string) {
 
 // serve answers the requests on the connection until it is closed.
 func (t *hijacked) serve(conn *resumed, http2 bool) {
-	server, l := t.configure(), &single{conn: make(chan net.Conn, 1), closed: make(chan struct{}),
+	server := t.configure()
+	l := &single{conn: make(chan net.Conn, 1), closed: make(chan struct{}),
 		addr: conn.LocalAddr()}
 	l.conn <- conn
 	gone := make(chan struct{})

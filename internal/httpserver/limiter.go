@@ -90,7 +90,8 @@ func (l *limiter) admit(c *conn) (surplus *conn) {
 		longest.stopWaiting()
 		surplus = longest.conn
 	}
-	if l.open++; key.IsValid() {
+	l.open++
+	if key.IsValid() {
 		l.by[key]++
 	}
 	c.seat = &seat{limiter: l, conn: c, key: key}
@@ -116,7 +117,8 @@ func (s *seat) leave() {
 	s.stopWaiting()
 	s.limiter.open--
 	if s.key.IsValid() {
-		if s.limiter.by[s.key]--; s.limiter.by[s.key] == 0 {
+		s.limiter.by[s.key]--
+		if s.limiter.by[s.key] == 0 {
 			delete(s.limiter.by, s.key)
 		}
 	}
@@ -127,7 +129,8 @@ func (s *seat) leave() {
 func (s *seat) run(d int) {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
-	if s.running += d; s.running > 0 {
+	s.running += d
+	if s.running > 0 {
 		s.stopWaiting()
 	} else if !s.closed && s.place == nil {
 		s.place = s.limiter.waiting.PushBack(s)

@@ -18,7 +18,8 @@ const (
 // readRest reads the rest of a refused request. Most clients read the response only after they have
 // sent everything, and lose it if the server closes the connection earlier.
 func readRest(from io.Reader, setDeadline func(time.Time) error) {
-	part, end := make([]byte, 32<<10), time.Now().Add(restTime)
+	part := make([]byte, 32<<10)
+	end := time.Now().Add(restTime)
 	for left := restBytes; left > 0 && time.Now().Before(end); {
 		if setDeadline(time.Now().Add(restPause)) != nil {
 			return

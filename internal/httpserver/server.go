@@ -82,7 +82,8 @@ type Server struct {
 func New(l net.Listener, o Options) *Server {
 	s := &Server{name: o.Name, listener: listener{l}, conns: newConnections(), grace: o.Grace,
 		log: o.Logger, idle: make(chan struct{}, 1)}
-	if s.accepts = newLimiter(s.listener, o.Connections); o.TLS != nil {
+	s.accepts = newLimiter(s.listener, o.Connections)
+	if o.TLS != nil {
 		s.accepts = tls.NewListener(s.accepts, o.TLS)
 	}
 	s.base, s.cut = context.WithCancel(context.Background())

@@ -13,9 +13,11 @@ func Size(bytes uint64) string {
 	if bytes < step {
 		return fmt.Sprintf("%d B", bytes)
 	}
-	value, unit := float64(bytes)/step, 0
+	value := float64(bytes) / step
+	unit := 0
 	for value >= step && unit < 4 {
-		value, unit = value/step, unit+1
+		value /= step
+		unit++
 	}
 	return fmt.Sprintf("%.1f %ciB", value, "KMGTP"[unit])
 }
@@ -23,7 +25,8 @@ func Size(bytes uint64) string {
 // Span formats a duration in its largest unit.
 func Span(d time.Duration) string {
 	const day = 24 * time.Hour
-	switch d = d.Abs(); {
+	d = d.Abs()
+	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%ds", int(d.Seconds()))
 	case d < time.Hour:

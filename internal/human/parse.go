@@ -26,7 +26,8 @@ func ParseSize(s string) (uint64, error) {
 	if parts == nil {
 		return 0, errSize
 	}
-	unit, step := uint64(1), uint64(1000)
+	unit := uint64(1)
+	step := uint64(1000)
 	if parts[3] != "" {
 		step = 1024
 	}
@@ -37,7 +38,8 @@ func ParseSize(s string) (uint64, error) {
 		return n * unit, nil
 	}
 	value, err := strconv.ParseFloat(parts[1], 64)
-	if value *= float64(unit); err != nil || value >= math.MaxInt64 {
+	value *= float64(unit)
+	if err != nil || value >= math.MaxInt64 {
 		return 0, errSize
 	}
 	return uint64(value), nil
@@ -68,7 +70,8 @@ func ParseDuration(s string) (time.Duration, error) {
 		if err != nil || d > (math.MaxInt64-sum)/times {
 			return 0, errDuration
 		}
-		sum, rest = sum+d*times, rest[len(part[0]):]
+		sum += d * times
+		rest = rest[len(part[0]):]
 	}
 	if negative {
 		return -sum, nil

@@ -9,11 +9,13 @@ import (
 
 // Closest returns the candidate that is most similar to name, or "" if none is similar.
 func Closest(name string, candidates []string) string {
-	best, bestDistance := "", len(name)/3+1
+	best := ""
+	bestDistance := len(name)/3 + 1
 	for _, c := range candidates {
 		d := distance(plain(name), plain(c))
 		if d < bestDistance || (best == "" && d == bestDistance) {
-			best, bestDistance = c, d
+			best = c
+			bestDistance = d
 		}
 	}
 	return best

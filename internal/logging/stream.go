@@ -36,7 +36,8 @@ func New(o Options) *Stream {
 	s := &Stream{recent: &recent{most: o.Keep}, followers: make(map[*follower]struct{})}
 	w := io.MultiWriter(s.recent, o.Writer)
 	all := &slog.HandlerOptions{Level: slog.Level(-128)} // handler has already checked the level
-	if s.out = slog.NewTextHandler(w, all); o.JSON {
+	s.out = slog.NewTextHandler(w, all)
+	if o.JSON {
 		s.out = slog.NewJSONHandler(w, all)
 	}
 	return s
@@ -114,13 +115,15 @@ func (s *Stream) memberNames(r slog.Record) (names []slog.Attr) {
 		if kind := a.Value.Kind(); kind != slog.KindString && kind != slog.KindAny {
 			return true
 		}
-		text, suffix := a.Value.String(), "_name"
+		text := a.Value.String()
+		suffix := "_name"
 		i := strings.Index(text, idPrefix)
 		switch {
 		case i < 0 || len(text) < i+idLength:
 			return true
 		case a.Key == "error":
-			text, suffix = text[i:i+idLength], "_peer_name"
+			text = text[i : i+idLength]
+			suffix = "_peer_name"
 		}
 		if name, ok := s.names.Load(text); ok {
 			names = append(names, slog.Any(a.Key+suffix, name))

@@ -36,7 +36,8 @@ func (c *Throttle) Note(err error) {
 	cause := strings.Map(withoutDigits, err.Error())
 	if cause != c.cause || time.Since(c.logged) >= interval {
 		c.Logger.Warn(c.Fails, "error", err)
-		c.cause, c.logged = cause, time.Now()
+		c.cause = cause
+		c.logged = time.Now()
 	}
 }
 

@@ -69,7 +69,8 @@ func (r Rule) Resolve(ctx context.Context, resolver Resolver,
 		if len(next) > maxAddresses {
 			return nil, fmt.Errorf("%s leads to more than %d addresses", addr, maxAddresses)
 		}
-		if found = next; !slices.ContainsFunc(found, named) {
+		found = next
+		if !slices.ContainsFunc(found, named) {
 			break
 		}
 	}
@@ -95,7 +96,8 @@ func named(a ma.Multiaddr) bool {
 // keepServerName keeps the name in the address of a secure websocket, because the certificate must
 // contain it.
 func keepServerName(a ma.Multiaddr) ma.Multiaddr {
-	at, id := a, ma.Multiaddr(nil)
+	at := a
+	id := ma.Multiaddr(nil)
 	if _, last := ma.SplitLast(a); last != nil && last.Protocol().Code == ma.P_P2P {
 		at, id = a[:len(a)-1], a[len(a)-1:]
 	}

@@ -36,7 +36,8 @@ func (r *Recording) Header() http.Header {
 // WriteHeader implements http.ResponseWriter.
 func (r *Recording) WriteHeader(status int) {
 	if r.Status == 0 {
-		r.Status, r.atStart = status, r.header.Clone()
+		r.Status = status
+		r.atStart = r.header.Clone()
 	}
 }
 

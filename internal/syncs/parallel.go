@@ -9,7 +9,8 @@ import (
 // Parallel calls f for all items concurrently and returns the results in order. If a call panics,
 // Parallel panics in the caller's goroutine, where the request's server can recover.
 func Parallel[In, T any](items []In, f func(In) T) []T {
-	results, panics := make([]T, len(items)), make(chan string, len(items))
+	results := make([]T, len(items))
+	panics := make(chan string, len(items))
 	var running sync.WaitGroup
 	for i, item := range items {
 		running.Go(func() {

@@ -49,7 +49,8 @@ func Decode(data []byte) ([]byte, error) {
 	}
 	number := 0
 	for line := range bytes.Lines(text) {
-		if number++; !utf8.Valid(line) {
+		number++
+		if !utf8.Valid(line) {
 			break
 		}
 	}
@@ -104,7 +105,8 @@ func (s *splitter) split(data []byte, atEnd bool) (int, []byte, error) {
 	}
 	after := data[end:]
 	if len(data) == 0 || !atEnd && (len(after) == 0 || string(after) == "\r") { // "\n" may follow
-		if s.seen = end; end > MaxBytes {
+		s.seen = end
+		if end > MaxBytes {
 			return 0, nil, &LineError{s.number, fmt.Sprintf("is longer than %d MiB", MaxBytes>>20)}
 		}
 		return 0, nil, nil
@@ -112,7 +114,8 @@ func (s *splitter) split(data []byte, atEnd bool) (int, []byte, error) {
 	if !utf8.Valid(data[:end]) {
 		return 0, nil, &LineError{s.number, notUTF8}
 	}
-	s.number, s.seen = s.number+1, 0
+	s.number++
+	s.seen = 0
 	next := min(end+1, len(data))
 	if bytes.HasPrefix(after, []byte("\r\n")) {
 		next++

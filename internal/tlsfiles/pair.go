@@ -53,12 +53,14 @@ func ReadAuthorities(name string) (pool *x509.CertPool, last time.Time, err erro
 	if err != nil {
 		return nil, last, err
 	}
-	raw, pool = tidy(raw), x509.NewCertPool()
+	raw = tidy(raw)
+	pool = x509.NewCertPool()
 	left := bytes.Count(raw, []byte("-----BEGIN "))
 	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
 		left--
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			if pool.AddCert(cert); cert.NotAfter.After(last) {
+			pool.AddCert(cert)
+			if cert.NotAfter.After(last) {
 				last = cert.NotAfter
 			}
 		}
@@ -80,7 +82,8 @@ func pairFault(cert, key []byte, err error) error {
 	_, rest := pem.Decode(cert)
 	for {
 		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
+		block, rest = pem.Decode(rest)
+		if block == nil {
 			return err
 		}
 		if _, other := tls.X509KeyPair(pem.EncodeToMemory(block), key); other == nil {

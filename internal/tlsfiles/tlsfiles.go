@@ -145,7 +145,8 @@ func (f Files) read() (*content, error) {
 	}
 	if f.ClientCA != "" {
 		var last time.Time
-		if c.config.ClientCAs, last, err = ReadAuthorities(f.ClientCA); err != nil {
+		c.config.ClientCAs, last, err = ReadAuthorities(f.ClientCA)
+		if err != nil {
 			return nil, fmt.Errorf("read authorities of clients: %w", err)
 		}
 		c.expiry = append(c.expiry, wire.Certificate{Use: wire.CertClientCA, Name: f.ClientCA, End: last})
