@@ -23,7 +23,8 @@ import (
 type tokens struct{ admin, metrics config.Secret }
 
 func readTokens(conf config.Config) (t tokens, err error) {
-	if t.admin, err = conf.API.ReadAdminToken(); err != nil {
+	t.admin, err = conf.API.ReadAdminToken()
+	if err != nil {
 		return t, err
 	}
 	if t.admin == "" && conf.API.RequireToken { // createAdmin may have created one
@@ -70,11 +71,13 @@ func ownTokenFile(conf config.Config) string {
 
 // readSecrets reads the tokens, the certificate and the cluster's secret.
 func (d *daemon) readSecrets() (err error) {
-	if d.tokens, err = readTokens(d.conf); err != nil {
+	d.tokens, err = readTokens(d.conf)
+	if err != nil {
 		return err
 	}
 	if d.conf.API.TLSCert != "" {
-		if d.certs, err = certificates(d.conf.API).Open(d.logger); err != nil {
+		d.certs, err = certificates(d.conf.API).Open(d.logger)
+		if err != nil {
 			return err
 		}
 	}
@@ -99,7 +102,8 @@ func (e environment) checkAccess(conf config.Config) (faults error) {
 	check(conf.Gateway.ReadACMERoots())
 	if conf.API.TLSCert != "" && conf.API.TLSKey != "" {
 		files, err := certificates(conf.API).Open(slog.New(slog.DiscardHandler))
-		if check(files, err); err == nil && time.Now().After(files.Certificates()[0].End) {
+		check(files, err)
+		if err == nil && time.Now().After(files.Certificates()[0].End) {
 			e.warn(conf.API.TLSCert + " has expired; clients will refuse it")
 		}
 	}
@@ -124,7 +128,8 @@ func oidcOptions(conf config.OIDC) (o accounts.OIDC, err error) {
 	}
 	o.ClientSecret = string(secret)
 	for group, scopes := range conf.Groups {
-		if o.Groups[group], err = access.ParseScopes(strings.Fields(scopes)); err != nil {
+		o.Groups[group], err = access.ParseScopes(strings.Fields(scopes))
+		if err != nil {
 			return o, fmt.Errorf("access.oidc.groups: %s: %w", group, err)
 		}
 	}

@@ -25,7 +25,8 @@ func nodeSettings(c config.Config, node *kuboconfig.Config) error {
 	// Clients use the first address, and a multiaddr cannot have a path.
 	if public, err := url.Parse(gatewayLinks(c.Gateway).URL); err == nil && public.Host != "" &&
 		len(public.Path) <= 1 {
-		secure, port := public.Scheme == "https", "80"
+		secure := public.Scheme == "https"
+		port := "80"
 		if secure {
 			port = "443"
 		}
@@ -45,7 +46,8 @@ func multiaddrOf(address string, secure bool) string {
 	} else if err == nil {
 		text = "/ip6/" + ip.WithZone("").String()
 	}
-	if text += "/tcp/" + port; secure {
+	text += "/tcp/" + port
+	if secure {
 		text += "/https"
 	}
 	return text

@@ -98,7 +98,8 @@ func (d *daemon) greet(ctx context.Context) error {
 // greeting describes the peer, with its addresses and some commands to try. notReady is why the
 // peer is not ready, or nil.
 func (d *daemon) greeting(notReady error) string {
-	conf, listeners := d.conf, d.listeners
+	conf := d.conf
+	listeners := d.listeners
 	api := apiScheme(conf) + reachable(listeners.api.Addr())
 	network := "private, not connected to the public IPFS network"
 	if conf.PublicNetwork {

@@ -63,7 +63,8 @@ func (d *daemon) readiness(ending context.Context) func() error {
 // openCoreAPIs creates the parts of the private APIs that features build on.
 func (d *daemon) openCoreAPIs() (err error) {
 	p := d.peer
-	if d.rpc, err = rpc.New(d.rpcOptions()); err != nil {
+	d.rpc, err = rpc.New(d.rpcOptions())
+	if err != nil {
 		return err
 	}
 	d.copies = overview.NewCounter(p.API(), d.log(logging.API))
@@ -113,7 +114,8 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 }
 
 func (d *daemon) rpcOptions() rpc.Options {
-	c, p := d.conf, d.peer
+	c := d.conf
+	p := d.peer
 	o := rpc.Options{
 		ForReads: blocks.ForReader,
 		Node:     p.Node(),

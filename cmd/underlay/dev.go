@@ -70,7 +70,8 @@ func (c *devCluster) run(ctx context.Context) (err error) {
 	temporary := c.dir == ""
 	keep := false
 	if temporary {
-		if c.dir, err = os.MkdirTemp("", "underlay-dev-"); err != nil {
+		c.dir, err = os.MkdirTemp("", "underlay-dev-")
+		if err != nil {
 			return fmt.Errorf("make temporary directory: %w", err)
 		}
 		defer func() {
@@ -79,7 +80,8 @@ func (c *devCluster) run(ctx context.Context) (err error) {
 			}
 		}()
 	}
-	if c.dir, err = filepath.Abs(c.dir); err != nil {
+	c.dir, err = filepath.Abs(c.dir)
+	if err != nil {
 		return fmt.Errorf("find directory: %w", err)
 	}
 	if err := c.prepare(); err != nil {
@@ -94,7 +96,8 @@ func (c *devCluster) run(ctx context.Context) (err error) {
 		stopHint = "Ctrl-C stops all peers and deletes their data. With --dir the data stays."
 	}
 	err = errors.Join(c.supervise(ctx, stopHint), c.stop(), c.removeFile())
-	if keep = temporary && c.ready && askToKeep(c.env); keep {
+	keep = temporary && c.ready && askToKeep(c.env)
+	if keep {
 		c.env.printf("To continue, run:\n  underlay dev --dir %s\nThe system may clear that directory "+
 			"at its next start; move it to keep it longer.\n", c.dir)
 	}
@@ -157,7 +160,9 @@ func (c *devCluster) start() error {
 		return fmt.Errorf("find the program file: %w", err)
 	}
 	ctx, terminate := context.WithCancel(context.Background())
-	c.began, c.ended, c.terminate = time.Now(), make(chan *devPeer, c.size), terminate
+	c.began = time.Now()
+	c.ended = make(chan *devPeer, c.size)
+	c.terminate = terminate
 	for i, p := range c.peers {
 		if err := p.start(ctx, exe, devStopTimeout+c.drain, c.ended); err != nil {
 			c.peers = c.peers[:i]
@@ -278,7 +283,8 @@ func (c *devCluster) watch(ctx context.Context) error {
 func (c *devCluster) stop() (err error) {
 	c.terminate()
 	for _, p := range c.peers {
-		if <-p.ended; p.killed {
+		<-p.ended
+		if p.killed {
 			err = errors.Join(err, fmt.Errorf("%s did not stop within %s and was killed; its log is %s",
 				p.Name, p.cmd.WaitDelay, p.logFile()))
 		}

@@ -52,15 +52,23 @@ const portStep = 100
 // newDevPeer returns peer n, counted from 0. Without a base port the first one has the default
 // ports. Its private APIs use scheme.
 func newDevPeer(dir string, n, base int, scheme string) *devPeer {
-	name, shift := "peer"+strconv.Itoa(n+1), base+n*portStep
-	gateway, private, swarm := shift, shift, shift
+	name := "peer" + strconv.Itoa(n+1)
+	shift := base + n*portStep
+	gateway := shift
+	private := shift
+	swarm := shift
 	if base == 0 {
-		gateway, private, swarm = 8000+shift, 9000+shift, 4000+shift
+		gateway = 8000 + shift
+		private = 9000 + shift
+		swarm = 4000 + shift
 	}
 	p := &devPeer{Name: name, dir: filepath.Join(dir, name), gateway: gateway + 80, swarm: swarm + 1,
 		rest: private + 94, api: private + 95, cluster: private + 96, psa: private + 97, s3: private + 98}
-	p.Gateway, p.API = "http://"+loopback(p.gateway), scheme+loopback(p.api)
-	p.REST, p.PSA, p.S3 = scheme+loopback(p.rest), scheme+loopback(p.psa), scheme+loopback(p.s3)
+	p.Gateway = "http://" + loopback(p.gateway)
+	p.API = scheme + loopback(p.api)
+	p.REST = scheme + loopback(p.rest)
+	p.PSA = scheme + loopback(p.psa)
+	p.S3 = scheme + loopback(p.s3)
 	return p
 }
 
@@ -235,7 +243,8 @@ func (c *devCluster) checkPorts() error {
 				err = listener.Close()
 			}
 			if err != nil {
-				ports, reason = append(ports, strconv.Itoa(port)), err
+				ports = append(ports, strconv.Itoa(port))
+				reason = err
 			}
 		}
 	}

@@ -42,7 +42,8 @@ func (p *devPeer) start(ctx context.Context, exe string, timeout time.Duration,
 	if err := p.cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", p.Name, err)
 	}
-	p.PID, p.ended = p.cmd.Process.Pid, make(chan struct{})
+	p.PID = p.cmd.Process.Pid
+	p.ended = make(chan struct{})
 	go func() {
 		defer close(p.ended)
 		_ = p.cmd.Wait() // ProcessState has the result

@@ -57,9 +57,12 @@ func (e *expiry) Serve(ctx context.Context) error {
 			if time.Since(logged[c]) < expiryReminder {
 				continue
 			}
-			level, text := slog.LevelWarn, "a certificate expires soon; renew it"
-			if logged[c] = time.Now(); time.Now().After(c.End) {
-				level, text = slog.LevelError, "a certificate has expired; renew it"
+			level := slog.LevelWarn
+			text := "a certificate expires soon; renew it"
+			logged[c] = time.Now()
+			if time.Now().After(c.End) {
+				level = slog.LevelError
+				text = "a certificate has expired; renew it"
 			}
 			e.logger.Log(ctx, level, text, "use", c.Use, "name", c.Name, "until", c.End)
 		}

@@ -63,7 +63,8 @@ func (n *notifier) Serve(ctx, ending context.Context) error {
 			return nil
 		default:
 			n.status(status)
-			state, wait = systemd.SdNotifyWatchdog, n.interval
+			state = systemd.SdNotifyWatchdog
+			wait = n.interval
 		}
 		if !syncs.Sleep(ctx, wait) {
 			// A peer that switches clusters will serve again; systemd would kill it after STOPPING.

@@ -69,7 +69,8 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		logs: logs, tracer: tracer, hangups: hangups}
 	ctx, pr.stop = context.WithCancel(ctx)
 	defer pr.stop()
-	if pr.watch, err = openNoticeWatcher(ctx, conf, logger); err != nil {
+	pr.watch, err = openNoticeWatcher(ctx, conf, logger)
+	if err != nil {
 		return fmt.Errorf("watch for the end of the machine: %w", err)
 	}
 	return pr.serveUntilDone(ctx, conf.ShutdownTimeout)

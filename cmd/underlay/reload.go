@@ -116,7 +116,8 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 	// A new handler has an empty cache, so the old one stays unless its settings or files may differ.
 	if g := now.Gateway; !reflect.DeepEqual(was.Gateway, g) || g.LandingPage+g.RobotsFile != "" {
 		var failure error
-		if useGateway, failure = d.gateway.Replace(d.gatewayOptions(now)); failure != nil {
+		useGateway, failure = d.gateway.Replace(d.gatewayOptions(now))
+		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("gateway: %w", failure))
 		}
 	}
@@ -138,7 +139,8 @@ func (d *daemon) prepareAccess(now config.Config) (use func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	terms, useCerts := accessTerms(now, tokens), func() {}
+	terms := accessTerms(now, tokens)
+	useCerts := func() {}
 	if d.guard.LocksOut(terms) {
 		return nil, errNoCredentials(now)
 	}

@@ -63,7 +63,8 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	if err := d.readSecrets(); err != nil {
 		return cli.UsageError{Err: err}
 	}
-	if d.listeners, err = listen(d.conf); err != nil {
+	d.listeners, err = listen(d.conf)
+	if err != nil {
 		return err
 	}
 	defer joinClose(&err, "listeners", d.listeners)
@@ -91,10 +92,12 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return err
 	}
 	d.watchMetrics(ctx)
-	if d.runFile = d.writeRunFile(); d.runFile != nil {
+	d.runFile = d.writeRunFile()
+	if d.runFile != nil {
 		defer joinClose(&err, "run file", d.runFile)
 	}
-	inside, clients := d.tasks(ending), append(d.connect(servers), gatewayServes)
+	inside := d.tasks(ending)
+	clients := append(d.connect(servers), gatewayServes)
 	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
 		"data", d.conf.DataDir, "gateway", d.conf.Gateway.Listen, "api", d.conf.API.Listen,
 		"rest", d.conf.API.RESTListen, "psa", d.conf.PSA.Listen, "s3", d.conf.S3.Listen)
@@ -103,7 +106,8 @@ func (pr *process) serve(ctx context.Context) (err error) {
 
 // openServices opens the features, the gateway and the private APIs on the open peer.
 func (d *daemon) openServices(ctx context.Context) (err error) {
-	if d.node, err = d.peer.Node().Repo.Config(); err != nil {
+	d.node, err = d.peer.Node().Repo.Config()
+	if err != nil {
 		return fmt.Errorf("read the node's settings: %w", err)
 	}
 	if err := d.openCoreAPIs(); err != nil {
@@ -209,7 +213,8 @@ func listen(conf config.Config) (set *listenerSet, err error) {
 		if l.addr == "" {
 			continue
 		}
-		if *l.to, err = httpserver.Listen(l.addr); err != nil {
+		*l.to, err = httpserver.Listen(l.addr)
+		if err != nil {
 			return nil, errors.Join(fmt.Errorf("%s: %w", l.setting, err), set.Close())
 		}
 	}

@@ -45,7 +45,8 @@ func addCommand(g *globals) *cobra.Command {
 			"  tar c directory | underlay add -q -",
 	}
 	flags := cmd.Flags()
-	o.flags, o.pin = flags, pinFlags(g, cmd)
+	o.flags = flags
+	o.pin = pinFlags(g, cmd)
 	flags.BoolVarP(&o.recursive, "recursive", "r", true, "add directories with their contents")
 	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include hidden files in directories")
 	flags.BoolVarP(&o.wrap, "wrap", "w", false, "wrap everything in a directory, which keeps the "+
@@ -161,7 +162,8 @@ func (o *addOptions) isRoot(name string) bool {
 }
 
 func (s *session) added(added api.AddedOutput, root bool) error {
-	cid, short := added.Cid.String(), ""
+	cid := added.Cid.String()
+	short := ""
 	if root {
 		short = cid
 	}
@@ -210,7 +212,8 @@ func (o *addOptions) open(args []string,
 		if err != nil {
 			return nil, 0, UsageError{err}
 		}
-		entries, total = append(entries, entry), total+bytes
+		entries = append(entries, entry)
+		total += bytes
 	}
 	if unknown {
 		total = 0
@@ -272,10 +275,12 @@ func (o *addOptions) measure(path string) (total uint64, err error) {
 
 // meter returns a function that counts uploaded bytes and shows the progress.
 func meter(bar *progress, total uint64) func(n int) {
-	began, sent := time.Now(), uint64(0)
+	began := time.Now()
+	sent := uint64(0)
 	return func(n int) {
 		sent += uint64(n)
-		done, text := sent, human.Size(sent)
+		done := sent
+		text := human.Size(sent)
 		if total > 0 {
 			done = min(sent, total) // sent includes the multipart headers
 			text = human.Size(done) + " of " + human.Size(total)

@@ -127,15 +127,19 @@ func (s *session) backup(ctx context.Context, to string, keep int) error {
 		return fmt.Errorf("name the backup: %w", err)
 	}
 	name := time.Now().UTC().Format(backupTime) + "-" + host + backupSuffix
-	place, dir, save := to, "", s.saveBackup
+	place := to
+	dir := ""
+	save := s.saveBackup
 	switch info, err := os.Stat(to); {
 	case to == "-":
 		_, err := save(ctx, to)
 		return err
 	case strings.HasPrefix(to, "s3://"):
-		place, save = strings.TrimSuffix(to, "/")+"/"+name, s.backupToBucket
+		place = strings.TrimSuffix(to, "/") + "/" + name
+		save = s.backupToBucket
 	case strings.HasSuffix(to, string(filepath.Separator)), err == nil && info.IsDir():
-		place, dir = filepath.Join(to, name), to
+		place = filepath.Join(to, name)
+		dir = to
 	}
 	pins, err := save(ctx, place)
 	if err == nil {
@@ -159,7 +163,8 @@ func (s *session) saveBackup(ctx context.Context, path string) (pins int, err er
 	}
 	err = s.download(state, path, func(r io.Reader) error {
 		summary, err := backup.Read(r, backup.Visitor{})
-		if pins = summary.Pins; err != nil {
+		pins = summary.Pins
+		if err != nil {
 			return fmt.Errorf("receive backup: %w", err)
 		}
 		return nil
@@ -187,7 +192,8 @@ func checkReplaceable(path, kind string, isKind func(io.Reader) bool) error {
 	if path == "-" || err != nil || info.Mode().IsRegular() && info.Size() == 0 {
 		return nil // download reports other errors
 	}
-	if info, err = os.Stat(path); err == nil && info.Mode().IsRegular() {
+	info, err = os.Stat(path)
+	if err == nil && info.Mode().IsRegular() {
 		file, err := os.Open(path)
 		if err != nil {
 			return fmt.Errorf("check the file before replacing it: %w", err)
@@ -225,7 +231,8 @@ func (s *session) backupToBucket(ctx context.Context, url string) (pins int, err
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, latestBackup)
-	if pins, err = s.saveBackup(ctx, file); err != nil {
+	pins, err = s.saveBackup(ctx, file)
+	if err != nil {
 		return 0, err
 	}
 	cloud, err := aws.Open(ctx)

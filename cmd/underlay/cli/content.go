@@ -121,9 +121,11 @@ func lsCommand(g *globals) *cobra.Command {
 func (s *session) entries(entries []client.Entry) {
 	s.columns("NAME", "SIZE", "CID")
 	for _, e := range entries {
-		name, size := e.Name, human.Size(e.Size)
+		name := e.Name
+		size := human.Size(e.Size)
 		if e.Dir {
-			name, size = name+"/", "-"
+			name += "/"
+			size = "-"
 		}
 		s.row(e, e.CID, name, size, e.CID)
 	}

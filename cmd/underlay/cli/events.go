@@ -38,7 +38,8 @@ func eventsCommand(g *globals) *cobra.Command {
 	flags.IntVar(&f.left, "count", 0, "stop after this `number` of events (default: never)")
 	completeFlag(cmd, "type", oneOf("pinned", "unpinned", "status", "membership"))
 	return g.reading(cmd, func(ctx context.Context, s *session, _ []string) error {
-		f.s, f.names = s, make(map[string]string)
+		f.s = s
+		f.names = make(map[string]string)
 		if s.forPeople() {
 			f.accountName = s.accountNames(ctx)
 			ids, _ := members(ctx, s) // on failure IDs are printed instead of names
@@ -91,7 +92,8 @@ func (f *follower) print(e client.Event, raw []byte) error {
 	if err := f.line(e, raw); err != nil || e.Type == client.TypeStart {
 		return err
 	}
-	if f.left--; f.left == 0 {
+	f.left--
+	if f.left == 0 {
 		return errEnough
 	}
 	return nil
@@ -101,7 +103,8 @@ func (f *follower) line(e client.Event, raw []byte) error {
 	if e.Type == client.TypeStart {
 		return f.s.result(json.RawMessage(raw), "", "")
 	}
-	peer, by := cmp.Or(f.names[e.Peer], e.Peer), ""
+	peer := cmp.Or(f.names[e.Peer], e.Peer)
+	by := ""
 	if peer == e.Name { // membership events have the name already
 		peer = ""
 	}

@@ -106,7 +106,8 @@ func checkUsage(cmd *cobra.Command) {
 
 // argumentsOf returns the check for a usage line such as "rollback NAME [CID]" or "rm NAME...".
 func argumentsOf(use string) cobra.PositionalArgs {
-	named, optional := strings.Count(use, " "), strings.Count(use, "[")
+	named := strings.Count(use, " ")
+	optional := strings.Count(use, "[")
 	if strings.Contains(use, "...") {
 		return cobra.MinimumNArgs(named - optional)
 	}

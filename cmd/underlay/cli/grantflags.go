@@ -28,7 +28,8 @@ func scopes() []string { return []string{"read", "pin", "add", "admin"} }
 
 // addGrantFlags adds the flags to cmd, which creates or changes a credential.
 func addGrantFlags(cmd *cobra.Command, change bool) *grantFlags {
-	o, none := &grantFlags{}, ""
+	o := &grantFlags{}
+	none := ""
 	flags := cmd.Flags()
 	flags.StringSliceVar(&o.scopes, "scope", nil, "allow these `scopes`: read, pin, add, admin; "+
 		"repeatable. publish:NAME allows only publishing that name")
@@ -67,14 +68,16 @@ func (o *grantFlags) fields() (r client.GrantRequest, err error) {
 				strings.Join(scopes(), ", "))
 		}
 	}
-	r.Scopes, r.For = o.scopes, o.account
+	r.Scopes = o.scopes
+	r.For = o.account
 	if o.expireIn != 0 {
 		r.ExpireIn = new(o.expireIn.String())
 	}
 	if o.forever {
 		r.Expires = json.RawMessage("null")
 	}
-	if r.MaxPins, err = limit(o.maxPins, parsePins); err == nil {
+	r.MaxPins, err = limit(o.maxPins, parsePins)
+	if err == nil {
 		r.MaxBytes, err = limit(o.maxBytes, parseBytes)
 	}
 	return r, err
@@ -126,7 +129,8 @@ func quotaCells(q client.Quota) (pins, bytes string) {
 	if q.Used == nil {
 		return "-", "-"
 	}
-	pins, bytes = strconv.FormatUint(q.Used.Pins, 10), human.Size(q.Used.Bytes)
+	pins = strconv.FormatUint(q.Used.Pins, 10)
+	bytes = human.Size(q.Used.Bytes)
 	if q.MaxPins > 0 {
 		pins = fmt.Sprintf("%s of %d", pins, q.MaxPins)
 	}

@@ -59,7 +59,8 @@ func (k grants) removeCommand() *cobra.Command {
 			}
 			gone := removal{ID: id, Revoked: true}
 			if k.kind == client.Users {
-				gone.ID, gone.Name = "", id
+				gone.ID = ""
+				gone.Name = id
 			}
 			if err := s.result(gone, "", "revoked "+id); err != nil {
 				return err

@@ -134,8 +134,8 @@ func describeFlags(flags *pflag.FlagSet) string {
 }
 
 func splitFlags(cmd *cobra.Command) (first, others *pflag.FlagSet) {
-	first, others = pflag.NewFlagSet("", pflag.ContinueOnError),
-		pflag.NewFlagSet("", pflag.ContinueOnError)
+	first = pflag.NewFlagSet("", pflag.ContinueOnError)
+	others = pflag.NewFlagSet("", pflag.ContinueOnError)
 	first.SortFlags = false
 	names := strings.Split(cmd.Annotations[mainFlags], ",")
 	for _, name := range names {
@@ -165,7 +165,8 @@ func wrap(text, indent string) string {
 		line := indent
 		for word := range strings.FieldsSeq(paragraph) {
 			if line != indent && utf8.RuneCountInString(line+" "+word) > helpWidth {
-				lines, line = append(lines, line), indent
+				lines = append(lines, line)
+				line = indent
 			}
 			if line != indent {
 				line += " "

@@ -101,7 +101,8 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 	if err != nil && serverAddress.MatchString(args[0]) {
 		return usagef("write the address of a server as a URL, such as http://HOST:PORT")
 	}
-	if r.From = args[0]; err == nil || r.Release || strings.ContainsAny(r.From, "/.") {
+	r.From = args[0]
+	if err == nil || r.Release || strings.ContainsAny(r.From, "/.") {
 		r.From = absolute(r.From) // otherwise it may be a service
 	}
 	if err != nil {
@@ -112,7 +113,8 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 		return nil
 	}
 	if list, err := readList(file); err == nil && !hasRelativePaths(list) {
-		r.From, r.List = "", list
+		r.From = ""
+		r.List = list
 	}
 	return nil
 }
@@ -183,12 +185,14 @@ func followMove(ctx context.Context, s *session, id string) error {
 			s.note("%s is down; the move continues when it is back", printable(m.PeerName))
 		}
 		text := human.Move(m)
-		if s.bar.show(m.State, 0, 0, text); s.json && m.State+text != last {
+		s.bar.show(m.State, 0, 0, text)
+		if s.json && m.State+text != last {
 			if err := s.object(m); err != nil {
 				return err
 			}
 		}
-		last, down = m.State+text, m.PeerDown
+		last = m.State + text
+		down = m.PeerDown
 	}
 }
 

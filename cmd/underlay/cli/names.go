@@ -133,7 +133,8 @@ func namesCheckCommand(g *globals) *cobra.Command {
 		for _, d := range domains {
 			text := "✓ " + d.URL
 			if d.State != wire.DomainWorks {
-				text, failed = "✗ "+printable(d.Text), fmt.Errorf("%s does not work yet", d.Host)
+				text = "✗ " + printable(d.Text)
+				failed = fmt.Errorf("%s does not work yet", d.Host)
 				for _, r := range d.Records {
 					text += fmt.Sprintf("\n    %s.  %s  %s", r.Name, r.Type, r.Value)
 				}

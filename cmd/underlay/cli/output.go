@@ -117,7 +117,8 @@ var errEnough = errors.New("limit reached")
 func upTo[T any](s *session, limit int, show func(T)) func(T) error {
 	return func(item T) error {
 		show(item)
-		if limit--; limit == 0 {
+		limit--
+		if limit == 0 {
 			return errEnough
 		}
 		return s.out.err
@@ -149,7 +150,8 @@ func (t *table) add(cells ...string) {
 	for i := range cells {
 		cells[i] = printable(cells[i])
 	}
-	if t.rows = append(t.rows, cells); t.widths != nil || len(t.rows) > tableSample {
+	t.rows = append(t.rows, cells)
+	if t.widths != nil || len(t.rows) > tableSample {
 		t.flush()
 	}
 }

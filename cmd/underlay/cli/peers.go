@@ -35,10 +35,13 @@ func listPeers(ctx context.Context, s *session, _ []string) error {
 	s.columns("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS")
 	if s.forPeople() {
 		consensus, _ := s.api.Consensus(ctx) // on failure the table shows no leader
-		leader, version = consensus.Leader, versions(ctx, s)
+		leader = consensus.Leader
+		version = versions(ctx, s)
 	}
 	for _, id := range ids {
-		role, state, address := "member", "up", "-"
+		role := "member"
+		state := "up"
+		address := "-"
 		if id.ID.String() == leader {
 			role = "leader"
 		}
@@ -193,7 +196,8 @@ func secretRotateCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if wanted = strings.TrimSpace(string(text)); wanted == "" {
+			wanted = strings.TrimSpace(string(text))
+			if wanted == "" {
 				return usagef("--file: %s is empty", file)
 			}
 		}

@@ -81,7 +81,8 @@ func changeMany(ctx context.Context, s *session, op string, query url.Values, wa
 // returns the invalid entries in faults.
 func writeChanges(w io.Writer, in io.Reader,
 	template change) (faults []client.BulkResult, err error) {
-	buffered, written := bufio.NewWriter(w), 0
+	buffered := bufio.NewWriter(w)
+	written := 0
 	out := json.NewEncoder(buffered)
 	err = pinlist.Read(in, template.PinOptions, func(e pinlist.Entry) error {
 		if e.Err != nil {

@@ -42,7 +42,8 @@ func (p *progress) show(what string, done, total uint64, text string) {
 		line += bar(done, total) + "  "
 	}
 	fmt.Fprintf(p.w, "%s%.*s", clearLine, p.width()-1, line+text) // a longer line would wrap
-	p.shown, p.drawn = true, time.Now()
+	p.shown = true
+	p.drawn = time.Now()
 }
 
 // hide removes the line, so that other output can be printed.

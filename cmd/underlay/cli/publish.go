@@ -77,7 +77,8 @@ func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name s
 	change wire.NameRequest) error {
 	now, err := s.api.Name(ctx, name)
 	if isStatus(err, http.StatusNotFound) && name != parse.Label(name) { // it is a title
-		change.Title, name = cmp.Or(o.title, name), parse.Label(name)
+		change.Title = cmp.Or(o.title, name)
+		name = parse.Label(name)
 		now, err = s.api.Name(ctx, name)
 	}
 	if err != nil && !isStatus(err, http.StatusNotFound) {
@@ -90,8 +91,10 @@ func (o *publishOptions) publishAs(ctx context.Context, s *session, what, name s
 	if !o.replace && !o.preview {
 		change.Over = cmp.Or(now.Current().Cid, now.Current().Path, wire.OverNothing)
 	}
-	if change.Uploaded = change.Cid == ""; change.Uploaded {
-		if change.Cid, err = uploadFor(ctx, s, what, name, o.hidden); err != nil {
+	change.Uploaded = change.Cid == ""
+	if change.Uploaded {
+		change.Cid, err = uploadFor(ctx, s, what, name, o.hidden)
+		if err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,8 @@ func bucketsCommand(g *globals) *cobra.Command {
 			case err != nil:
 				return err
 			default:
-				objects, size = strconv.FormatUint(*b.Objects, 10), human.Size(*b.Bytes)
+				objects = strconv.FormatUint(*b.Objects, 10)
+				size = human.Size(*b.Bytes)
 			}
 			for _, fault := range b.Faults {
 				s.warn("bucket %s: %s", b.Name, printable(fault))
@@ -130,7 +131,8 @@ func s3KeyCommand(g *globals) *cobra.Command {
 		case len(flags.scopes) == 0:
 			flags.scopes = []string{"add", "pin"}
 		}
-		if r.GrantRequest, err = flags.request(strings.Join(args, "")); err != nil {
+		r.GrantRequest, err = flags.request(strings.Join(args, ""))
+		if err != nil {
 			return err
 		}
 		return createS3Key(ctx, s, r)
@@ -143,14 +145,17 @@ func createS3Key(ctx context.Context, s *session, r wire.S3KeyRequest) error {
 	}
 	var owner string // of the bucket
 	missing := r.Bucket != ""
-	if r.Bucket = bucketName(r.Bucket); r.Bucket != "" {
+	r.Bucket = bucketName(r.Bucket)
+	if r.Bucket != "" {
 		all, err := s.api.Buckets(ctx)
 		if err != nil {
 			return err
 		}
 		for _, b := range all {
 			if b.Name == r.Bucket {
-				missing, owner, r.For = false, b.Account, cmp.Or(r.For, b.Account)
+				missing = false
+				owner = b.Account
+				r.For = cmp.Or(r.For, b.Account)
 			}
 		}
 	}

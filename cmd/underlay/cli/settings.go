@@ -70,7 +70,8 @@ func (g *globals) resolve(changes bool) (settings, error) {
 	}
 	s := settings{timeout: g.timeout}
 	if s.timeout == 0 {
-		if s.timeout, err = timeoutOf(g.env.Lookup, file); err != nil {
+		s.timeout, err = timeoutOf(g.env.Lookup, file)
+		if err != nil {
 			return s, err
 		}
 	}
@@ -88,7 +89,8 @@ func (g *globals) resolve(changes bool) (settings, error) {
 		Key:  path(g.tls.Key, envTLSKey, file.TLSKey),
 	}
 	p := runningAt(running, s.client.URL)
-	s.client.TLS.Own, s.gateway = p.CertFile, p.Gateway
+	s.client.TLS.Own = p.CertFile
+	s.gateway = p.Gateway
 	token, auth, err := g.credentials(file, path(g.tokenFile, envTokens, ""), s.client.URL, p)
 	switch user, password, ok := strings.Cut(auth, ":"); {
 	case err != nil:
@@ -98,7 +100,9 @@ func (g *globals) resolve(changes bool) (settings, error) {
 	case auth != "" && (!ok || user == ""):
 		return s, usagef("credentials must have the form user:password")
 	default:
-		s.client.Token, s.client.User, s.client.Password = token, user, password
+		s.client.Token = token
+		s.client.User = user
+		s.client.Password = password
 	}
 	return s, nil
 }
@@ -107,8 +111,11 @@ func (g *globals) resolve(changes bool) (settings, error) {
 // one. running is that peer if it runs on this machine.
 func (g *globals) credentials(file settingsFile, tokenFile, url string,
 	running runfile.Peer) (token, auth string, err error) {
-	if token, auth = g.token, g.auth; token == "" && auth == "" && g.tokenFile == "" {
-		token, auth = variable(g.env.Lookup, envToken), variable(g.env.Lookup, envAuth)
+	token = g.token
+	auth = g.auth
+	if token == "" && auth == "" && g.tokenFile == "" {
+		token = variable(g.env.Lookup, envToken)
+		auth = variable(g.env.Lookup, envAuth)
 	}
 	if token != "" || auth != "" {
 		return token, auth, nil
@@ -133,16 +140,21 @@ func (g *globals) findAPI(s *settings, file settingsFile, running []runfile.Peer
 		{g.api, "--api"}, {variable(g.env.Lookup, envAPI), envAPI}, {file.API, file.path},
 	} {
 		if from.url != "" {
-			s.client.URL, s.source = withScheme(from.url), from.source
+			s.client.URL = withScheme(from.url)
+			s.source = from.source
 			return nil
 		}
 	}
 	if len(running) == 0 {
-		s.client.URL, s.source, s.guessed = standardAPI, "the default", true
+		s.client.URL = standardAPI
+		s.source = "the default"
+		s.guessed = true
 		return nil
 	}
 	first, note, err := clustersOf(running).pick(readChosen(g.env.Lookup), changes)
-	s.client.URL, s.source, s.note = first.API, first.Name+" on this machine", note
+	s.client.URL = first.API
+	s.source = first.Name + " on this machine"
+	s.note = note
 	return err
 }
 
@@ -176,9 +188,11 @@ func variable(lookup func(string) (string, bool), name string) string {
 }
 
 func timeoutOf(lookup func(string) (string, bool), file settingsFile) (time.Duration, error) {
-	text, source := variable(lookup, envTimeout), envTimeout
+	text := variable(lookup, envTimeout)
+	source := envTimeout
 	if text == "" {
-		text, source = file.Timeout, file.path+": timeout"
+		text = file.Timeout
+		source = file.path + ": timeout"
 	}
 	if text == "" {
 		return 0, nil

@@ -145,7 +145,10 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 	if err != nil {
 		return o, err
 	}
-	o.Asked, o.Leader, o.Term, o.Alerts = seen.Asked, seen.Leader, seen.Term, seen.Alerts
+	o.Asked = seen.Asked
+	o.Leader = seen.Leader
+	o.Term = seen.Term
+	o.Alerts = seen.Alerts
 	if o.Leader != "" {
 		all, _ := s.api.Buckets(ctx) // earlier releases have none
 		for _, b := range all {
@@ -172,7 +175,8 @@ func readOverview(ctx context.Context, s *session) (overview, error) {
 		return o, err
 	}
 	// The peer was still counting the copies of the pins, so the alert about them was missing.
-	if seen, err = s.api.Overview(ctx); err != nil {
+	seen, err = s.api.Overview(ctx)
+	if err != nil {
 		return o, err
 	}
 	o.Alerts = seen.Alerts
@@ -184,8 +188,11 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int)}
 	if p.Error == "" {
 		most := p.Disk.Used + p.Disk.Free
-		o.Voter, o.Applied, o.Behind, o.RepoSize, o.StorageMax = &p.Consensus.Voter, &p.Consensus.Applied,
-			&p.Behind, &p.Disk.Used, &most
+		o.Voter = &p.Consensus.Voter
+		o.Applied = &p.Consensus.Applied
+		o.Behind = &p.Behind
+		o.RepoSize = &p.Disk.Used
+		o.StorageMax = &most
 	}
 	return o
 }
@@ -223,7 +230,8 @@ func (o overview) availability() string {
 }
 
 func (o overview) print(s *session) {
-	leader, asked := "none (no quorum)", o.Asked
+	leader := "none (no quorum)"
+	asked := o.Asked
 	for _, p := range o.Peers {
 		if p.Leader {
 			leader = printable(p.Name)
@@ -263,7 +271,9 @@ func (o overview) print(s *session) {
 
 // cells returns the peer's row in the table.
 func (p peerOverview) cells() []string {
-	name, role, state := cmp.Or(p.Name, p.ID), "-", "up"
+	name := cmp.Or(p.Name, p.ID)
+	role := "-"
+	state := "up"
 	switch {
 	case p.Leader:
 		role = "leader"

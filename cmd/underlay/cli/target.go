@@ -25,7 +25,8 @@ func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
 	}
 	root, err := s.pinNamed(ctx, arg)
 	if name, below, ok := strings.Cut(arg, "/"); ok && root == "" && err == nil {
-		if root, err = s.pinNamed(ctx, name); root != "" {
+		root, err = s.pinNamed(ctx, name)
+		if root != "" {
 			root = strings.TrimRight(root+"/"+below, "/")
 		}
 	}
@@ -85,10 +86,12 @@ func (s *session) targets(ctx context.Context, args []string) error {
 		p, err := s.contentPath(ctx, arg)
 		if errors.Is(err, ErrNotFound) {
 			return UsageError{err}
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
-		if args[i] = strings.TrimPrefix(p, "/ipfs/"); strings.Contains(args[i], "/") {
+		args[i] = strings.TrimPrefix(p, "/ipfs/")
+		if strings.Contains(args[i], "/") {
 			args[i] = p
 		}
 	}

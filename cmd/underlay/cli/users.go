@@ -45,7 +45,8 @@ func userAddCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if wanted.Password, err = s.readPassword(file, args[0]); err != nil {
+		wanted.Password, err = s.readPassword(file, args[0])
+		if err != nil {
 			return err
 		}
 		accountName := s.accountNames(ctx)

@@ -98,8 +98,11 @@ func await(ctx context.Context, s *session, what string, cids []string,
 			return nil
 		})
 		unit := "peer"
-		if left = r.unfinished; total > 1 {
-			have, want, unit = total-len(left), total, "pin"
+		left = r.unfinished
+		if total > 1 {
+			have = total - len(left)
+			want = total
+			unit = "pin"
 		}
 		if len(left) > 0 {
 			s.bar.show(what, uint64(have), uint64(want),
@@ -136,7 +139,8 @@ type round struct {
 }
 
 func (r *round) add(info client.PinStatus) {
-	r.unfinished, r.last = append(r.unfinished, info.Cid), info
+	r.unfinished = append(r.unfinished, info.Cid)
+	r.last = info
 	for _, p := range info.Peers {
 		r.Nodes += p.Progress.Nodes
 		r.Bytes += p.Progress.Bytes

@@ -152,7 +152,9 @@ func Ask(name string, h http.Handler, line string, headers ...string) Part {
 		if err != nil {
 			return err
 		}
-		r.RequestURI, r.RemoteAddr, r.Host = url, "127.0.0.1:0", "127.0.0.1"
+		r.RequestURI = url
+		r.RemoteAddr = "127.0.0.1:0"
+		r.Host = "127.0.0.1"
 		for i := 0; i+1 < len(headers); i += 2 {
 			r.Header.Set(headers[i], headers[i+1])
 		}

@@ -43,7 +43,8 @@ type Report struct {
 
 // WriteTo creates all parts in parallel. Then it writes them in order, as a gzipped tar archive.
 func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
-	contents, faults := make([]bytes.Buffer, len(r.Parts)), make([]error, len(r.Parts))
+	contents := make([]bytes.Buffer, len(r.Parts))
+	faults := make([]error, len(r.Parts))
 	var making sync.WaitGroup
 	for i, part := range r.Parts {
 		making.Go(func() {
@@ -55,7 +56,8 @@ func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 	making.Wait()
 	var failed strings.Builder
 	zipped := gzip.NewWriter(w)
-	archive, hide := tar.NewWriter(zipped), r.hider()
+	archive := tar.NewWriter(zipped)
+	hide := r.hider()
 	add := func(name, content string) error {
 		content = hide.Replace(content)
 		err := archive.WriteHeader(&tar.Header{Name: r.Name + "/" + name, Mode: 0o600,
@@ -86,7 +88,8 @@ func (r Report) hider() *strings.Replacer {
 	const shortest = 6
 	var pairs []string
 	for _, s := range r.Secrets {
-		if s = strings.TrimSpace(s); len(s) >= shortest {
+		s = strings.TrimSpace(s)
+		if len(s) >= shortest {
 			pairs = append(pairs, s, "[redacted]")
 		}
 	}
@@ -109,7 +112,8 @@ func Check(r io.Reader) (files int, err error) {
 		if err != nil {
 			return files, fmt.Errorf("read report: %w", err)
 		}
-		files, last = files+1, header.Name
+		files++
+		last = header.Name
 	}
 	if _, err := io.Copy(io.Discard, zipped); err != nil { // the checksum is at the end
 		return files, fmt.Errorf("read report: %w", err)
