@@ -76,7 +76,8 @@ type announced struct {
 // replaceAnnounced removes the pins that other members announce. It adds the files if the node's
 // strategy includes them.
 func replaceAnnounced(kubos announced) (provider.KeyChanFunc, error) {
-	own, keys := kubos.Repo, kubos.Keys
+	own := kubos.Repo
+	keys := kubos.Keys
 	if keys == nil {
 		return nil, nil
 	}

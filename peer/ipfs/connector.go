@@ -48,7 +48,8 @@ func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
 	if err != nil {
 		return api.IPFSRepoStat{}, err
 	}
-	used, room := size.RepoSize, uint64(volume.Free)
+	used := size.RepoSize
+	room := uint64(volume.Free)
 	if store := c.pins.store; store != nil {
 		free, err := store.Room()
 		if err != nil {
@@ -79,7 +80,8 @@ func (c *Connector) Collect(ctx context.Context,
 func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
 	p, err := kubopath.NewPath(path)
 	if err != nil {
-		if p, err = kubopath.NewPath("/ipfs/" + path); err != nil {
+		p, err = kubopath.NewPath("/ipfs/" + path)
+		if err != nil {
 			return api.CidUndef, fmt.Errorf("parse path %q: %w", path, err)
 		}
 	}

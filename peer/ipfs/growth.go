@@ -44,7 +44,8 @@ func (g *growth) fullIn(now time.Time, bytes, room int64) time.Duration {
 		return 0
 	}
 	first := g.samples[0]
-	past, grown := now.Sub(first.at), bytes-first.bytes
+	past := now.Sub(first.at)
+	grown := bytes - first.bytes
 	if past < minGrowthWindow || grown <= 0 {
 		return 0
 	}

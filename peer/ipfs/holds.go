@@ -49,7 +49,8 @@ func (h *holds) add(root pin.Pinned) (release func()) {
 	return sync.OnceFunc(func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.roots[root]--; h.roots[root] == 0 {
+		h.roots[root]--
+		if h.roots[root] == 0 {
 			delete(h.roots, root)
 		}
 	})

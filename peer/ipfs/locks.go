@@ -152,7 +152,8 @@ func (l *generationLock) Unlock(ctx context.Context) {
 	l.resume(ctx)
 	l.of.mu.Lock()
 	defer l.of.mu.Unlock()
-	if l.of.held[l.began]--; l.of.held[l.began] == 0 {
+	l.of.held[l.began]--
+	if l.of.held[l.began] == 0 {
 		delete(l.of.held, l.began)
 	}
 	l.pauseLocked(ctx)

@@ -200,10 +200,12 @@ func (p *LocalPins) dial(ctx context.Context, origin ma.Multiaddr) {
 // watchProgress calls watch until it fails or ctx ends.
 func watchProgress(ctx context.Context, progress *merkledag.ProgressTracker,
 	watch func(time.Duration) error) (err error) {
-	seen, since := progress.Value(), time.Now()
+	seen := progress.Value()
+	since := time.Now()
 	for err == nil && syncs.Sleep(ctx, watchEvery) {
 		if now := progress.Value(); now != seen {
-			seen, since = now, time.Now()
+			seen = now
+			since = time.Now()
 		}
 		err = watch(time.Since(since))
 	}

@@ -47,7 +47,8 @@ type repairs struct {
 // repair forgets it unless a pin needs it. An add may have left it, for example. The delay between
 // attempts grows until new damage is found.
 func (k *Keeper) repair(ctx context.Context) error {
-	last, missing := &k.repairs, k.store.Stats().Missing
+	last := &k.repairs
+	missing := k.store.Stats().Missing
 	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
 		return nil
 	}

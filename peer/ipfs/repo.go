@@ -37,7 +37,8 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	if conf.Datastore.StorageMax, err = volumeSize(dir); err != nil {
+	conf.Datastore.StorageMax, err = volumeSize(dir)
+	if err != nil {
 		return nil, err
 	}
 	tree, err := o.Arrange(conf)

@@ -47,7 +47,9 @@ type ages struct {
 // earlier.
 func (a *ages) note(now time.Time, generation uint32) uint32 {
 	if now.Sub(a.since) >= keepFor {
-		a.old, a.young, a.since = a.young, generation, now
+		a.old = a.young
+		a.young = generation
+		a.since = now
 	}
 	return a.old
 }
@@ -84,7 +86,8 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 		k.log.Info("removed unreferenced blocks", "freed", freed, "wanted", short, "took",
 			time.Since(began))
 	}
-	if k.emptySearch = now; freed >= short/2 {
+	k.emptySearch = now
+	if freed >= short/2 {
 		k.emptySearch = emptySearch{}
 	}
 	return nil

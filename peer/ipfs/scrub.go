@@ -64,7 +64,8 @@ func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verifica
 	if err != nil {
 		return err
 	}
-	left, since := report(), time.Now()
+	left := report()
+	since := time.Now()
 	if !repair || left == 0 {
 		return nil
 	}
@@ -74,7 +75,8 @@ func (k *Keeper) Verify(ctx context.Context, repair bool, progress func(Verifica
 			return ctx.Err()
 		}
 		if now := report(); now < left {
-			left, since = now, time.Now()
+			left = now
+			since = time.Now()
 		}
 	}
 	return nil

@@ -18,7 +18,8 @@ func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.Visit(c) }
 	err = Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		size, links, err := p.block(ctx, c)
-		if bytes += size; pin.MaxDepth == 0 {
+		bytes += size
+		if pin.MaxDepth == 0 {
 			return nil, err
 		}
 		return links, err

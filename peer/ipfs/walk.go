@@ -64,7 +64,8 @@ func Walk(ctx context.Context, root cid.Cid, wanted func(cid.Cid) bool,
 	visit func(cid.Cid) ([]cid.Cid, error)) error {
 	for next := []cid.Cid{root}; len(next) > 0 && ctx.Err() == nil; {
 		c := next[len(next)-1]
-		if next = next[:len(next)-1]; !wanted(c) {
+		next = next[:len(next)-1]
+		if !wanted(c) {
 			continue
 		}
 		links, err := visit(c)

@@ -132,7 +132,8 @@ func (s *Migration) pass(ctx context.Context, pace *rate.Limiter) (migrated int,
 	var some []datastore.Key
 	err = s.from.Each(ctx, func(key datastore.Key, _ int) error {
 		migrated++
-		if some = append(some, key); len(some) < 256 {
+		some = append(some, key)
+		if len(some) < 256 {
 			return nil
 		}
 		err := s.migrateSome(ctx, pace, some)

@@ -185,7 +185,8 @@ func (s *store) Each(ctx context.Context, f func(key datastore.Key, size int) er
 // DiskUsage returns how many bytes the blocks take on the disk.
 func (s *store) DiskUsage(ctx context.Context) (usage uint64, err error) {
 	err = s.use(func() error {
-		if usage, err = s.flat.DiskUsage(ctx); err != nil {
+		usage, err = s.flat.DiskUsage(ctx)
+		if err != nil {
 			return err
 		}
 		usage += s.db.Metrics().DiskSpaceUsage()

@@ -61,7 +61,8 @@ func openAdopted(o Options, to *packs.Store) *Adopted {
 	}
 	for _, dir := range dirs {
 		repo, failed := kuborepo.Open(dir)
-		a.repos[dir], err = repo, errors.Join(err, failed)
+		a.repos[dir] = repo
+		err = errors.Join(err, failed)
 	}
 	a.used.Store(len(dirs) > 0)
 	missing, _ := to.Missing(math.MaxInt) // the repair reports the error

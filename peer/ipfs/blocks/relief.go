@@ -29,7 +29,8 @@ func (r *Relief) Wanted() bool { return r.waiting.Load() > 0 }
 func (r *Relief) Open() (wanted <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.wanted, r.done = make(chan struct{}, 1), make(chan struct{})
+	r.wanted = make(chan struct{}, 1)
+	r.done = make(chan struct{})
 	return r.wanted
 }
 
@@ -54,7 +55,8 @@ func (r *Relief) Close() {
 // await waits for the end of a run that began after the call. It reports whether there was one.
 func (r *Relief) await(ctx context.Context) bool {
 	r.mu.Lock()
-	wanted, done := r.wanted, r.done
+	wanted := r.wanted
+	done := r.done
 	r.mu.Unlock()
 	if done == nil {
 		return false

@@ -95,7 +95,8 @@ func (s *Store) Room() (int64, error) {
 func (s *space) room() (room, total int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.stats, s.spent = s.store.Stats(), 0
+	s.stats = s.store.Stats()
+	s.spent = 0
 	missing, total, err := s.missing(packs.Kept)
 	return s.stats.Cached - missing, total, err
 }
@@ -125,7 +126,9 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 				return fmt.Errorf("%w: %s", ErrFull, s.remedy(bytes))
 			}
 		}
-		s.stats, s.spent, exact = s.store.Stats(), bytes, true
+		s.stats = s.store.Stats()
+		s.spent = bytes
+		exact = true
 	}
 }
 
@@ -166,7 +169,8 @@ func (s *space) missing(class packs.Class) (missing, total int64, err error) {
 	}
 	missing = reserve + s.spent - volume.Free
 	if l.Max > 0 {
-		missing, total = max(missing, s.stats.Used()+s.spent-l.Max), min(total, l.Max)
+		missing = max(missing, s.stats.Used()+s.spent-l.Max)
+		total = min(total, l.Max)
 	}
 	if class == packs.Cached && l.Cache > 0 {
 		missing = max(missing, s.stats.Cached+s.spent-l.Cache)

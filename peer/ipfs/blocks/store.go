@@ -56,7 +56,8 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s.space.store = s.Store
-	if s.older, err = blockfiles.Migrate(o.Repo, s.Store, o.Logger); err != nil {
+	s.older, err = blockfiles.Migrate(o.Repo, s.Store, o.Logger)
+	if err != nil {
 		return nil, errors.Join(err, s.Store.Close())
 	}
 	s.Adopted = openAdopted(o, s.Store)
@@ -117,12 +118,14 @@ func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	older, adopted func(multihash.Multihash) (T, error)) (T, error) {
 	v, err := packed()
 	if errors.Is(err, packs.ErrNotFound) && s.older.Any() {
-		if v, err = older(hash); errors.Is(err, datastore.ErrNotFound) || !s.older.Any() {
+		v, err = older(hash)
+		if errors.Is(err, datastore.ErrNotFound) || !s.older.Any() {
 			v, err = packed()
 		}
 	}
 	if errors.Is(err, packs.ErrNotFound) && s.Adopted.used.Load() {
-		if v, err = adopted(hash); err != nil {
+		v, err = adopted(hash)
+		if err != nil {
 			v, err = packed()
 		}
 	}

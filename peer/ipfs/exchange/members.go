@@ -122,7 +122,8 @@ func (m *members) usable(ctx context.Context, preferred *link) []*link {
 		if !l.usable() {
 			continue
 		}
-		if out = append(out, l); l == preferred {
+		out = append(out, l)
+		if l == preferred {
 			last := len(out) - 1
 			out[0], out[last] = out[last], out[0]
 		}

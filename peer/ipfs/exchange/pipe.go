@@ -51,7 +51,8 @@ func (p *pipe) end(err error) {
 	}
 	p.err = err
 	open := append(p.sent, p.fresh...)
-	p.sent, p.fresh = nil, nil
+	p.sent = nil
+	p.fresh = nil
 	p.mu.Unlock()
 	close(p.ended)
 	_ = p.stream.Reset() // the stream is not used again
@@ -95,8 +96,10 @@ func (p *pipe) write() {
 func (p *pipe) take() (batch []question, offers []blocks.Block, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	batch, offers = p.fresh, p.offers
-	p.fresh, p.offers = nil, nil
+	batch = p.fresh
+	offers = p.offers
+	p.fresh = nil
+	p.offers = nil
 	idle := len(p.sent) == 0
 	p.sent = append(p.sent, batch...)
 	err = p.stream.SetWriteDeadline(time.Now().Add(stallTimeout))
@@ -154,7 +157,8 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 		p.mu.Unlock()
 		return p.err
 	}
-	if p.sent = p.sent[1:]; len(p.sent) > 0 {
+	p.sent = p.sent[1:]
+	if len(p.sent) > 0 {
 		due = time.Now().Add(stallTimeout)
 	}
 	err = p.stream.SetReadDeadline(due)

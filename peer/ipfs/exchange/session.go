@@ -226,7 +226,8 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 func dropLate(silent map[*link]int64) {
 	for l, before := range silent {
 		received := l.received.Load()
-		if silent[l] = received; received == before {
+		silent[l] = received
+		if received == before {
 			l.lateAt.Store(received + 1)
 			delete(silent, l)
 		}

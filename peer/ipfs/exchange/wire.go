@@ -67,7 +67,8 @@ func readRequest(r *bufio.Reader) (request, error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return request{}, err
 	}
-	kind, length := head[0], int(head[1])
+	kind := head[0]
+	length := int(head[1])
 	if kind < kindGet || kind > kindOffer || length == 0 || length > maxCID {
 		return request{}, fmt.Errorf("%w: request of kind %d with a CID of %d bytes", errMalformed,
 			kind, length)

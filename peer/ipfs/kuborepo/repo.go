@@ -71,13 +71,15 @@ func (r *Repo) open() error {
 		return err
 	}
 	blocks := all
-	r.root, r.prefix = all, blockstore.BlockPrefix
+	r.root = all
+	r.prefix = blockstore.BlockPrefix
 	for _, m := range all.Mounts {
 		switch m.Mountpoint {
 		case "/":
 			r.root = m
 		case "/blocks":
-			blocks, r.prefix = m, datastore.NewKey("/")
+			blocks = m
+			r.prefix = datastore.NewKey("/")
 		default:
 			return fmt.Errorf("a datastore at %s is not supported", m.Mountpoint)
 		}

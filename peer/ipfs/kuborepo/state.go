@@ -107,7 +107,8 @@ type Key struct {
 // Keys returns all keys. The first is the node's identity, called self.
 func (s *State) Keys() ([]Key, error) {
 	self, err := s.repo.Identity.DecodePrivateKey("")
-	all, dir := []Key{{"self", self, err}}, s.repo.path("keystore")
+	all := []Key{{"self", self, err}}
+	dir := s.repo.path("keystore")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // the library would create it
 		return all, nil
 	}

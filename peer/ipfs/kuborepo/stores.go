@@ -45,7 +45,9 @@ func (r *Repo) openDatabase(s spec) (db database, err error) {
 			pebbleds.WithPebbleOpts(&pebble.Options{ReadOnly: true, FS: sharedLocks{vfs.Default}}))
 	case "badgerds":
 		o := badgerds.DefaultOptions
-		o.ReadOnly, o.Truncate, o.GcInterval = true, false, 0
+		o.ReadOnly = true
+		o.Truncate = false
+		o.GcInterval = 0
 		db, err = badgerds.NewDatastore(dir, &o)
 	default:
 		return nil, fmt.Errorf("the datastore %q is not supported; adopt the output of \"ipfs pin ls "+

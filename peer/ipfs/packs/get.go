@@ -171,7 +171,8 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 		if err != nil {
 			return err
 		}
-		if moved = !now.sameCopy(at); moved || now.damaged {
+		moved = !now.sameCopy(at)
+		if moved || now.damaged {
 			return nil
 		}
 		p := s.packs[at.pack]

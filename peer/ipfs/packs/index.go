@@ -195,7 +195,8 @@ func (s *Store) indexPack(db *pebble.DB, p *pack) error {
 	if err != nil {
 		return err
 	}
-	p.end, p.synced = info.Size(), info.Size()
+	p.end = info.Size()
+	p.synced = info.Size()
 	for chunk := range slices.Chunk(blocks, 4096) {
 		b := db.NewBatch()
 		for _, f := range chunk {

@@ -39,14 +39,16 @@ func decodeList(b []byte) (blocks []found, covers int64, err error) {
 	if len(b) < len(listMagic)+listTrailer || string(b[:len(listMagic)]) != listMagic {
 		return nil, 0, errList
 	}
-	body, sum := b[:len(b)-4], binary.BigEndian.Uint32(b[len(b)-4:])
+	body := b[:len(b)-4]
+	sum := binary.BigEndian.Uint32(b[len(b)-4:])
 	if checksum(body) != sum {
 		return nil, 0, errList
 	}
 	covers = int64(binary.BigEndian.Uint64(body[len(body)-8:]))
 	for rest := body[len(listMagic) : len(body)-8]; len(rest) > 0; {
 		var f found
-		if f, rest, err = decodeItem(rest); err != nil {
+		f, rest, err = decodeItem(rest)
+		if err != nil {
 			return nil, 0, err
 		}
 		blocks = append(blocks, f)
@@ -64,9 +66,11 @@ func decodeItem(b []byte) (f found, rest []byte, err error) {
 	if n <= 0 || len(b)-n < 12 {
 		return f, nil, errList
 	}
-	f.at.codec, b = codec, b[n:]
-	f.at.offset, f.at.length, f.at.sum = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]),
-		binary.BigEndian.Uint32(b[8:])
+	f.at.codec = codec
+	b = b[n:]
+	f.at.offset = binary.BigEndian.Uint32(b)
+	f.at.length = binary.BigEndian.Uint32(b[4:])
+	f.at.sum = binary.BigEndian.Uint32(b[8:])
 	return f, b[12:], nil
 }
 
@@ -78,7 +82,8 @@ func (s *Store) contents(p *pack) ([]found, error) {
 	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
 	if err == nil {
 		if listed, upTo, err := decodeList(raw); err == nil {
-			blocks, covers = listed, upTo
+			blocks = listed
+			covers = upTo
 		}
 	}
 	file, err := os.Open(s.path(p.number, p.class))
@@ -96,7 +101,8 @@ func (s *Store) contents(p *pack) ([]found, error) {
 	}
 	blocks = append(blocks, unlisted...)
 	for i := range blocks {
-		blocks[i].at.pack, blocks[i].at.class = p.number, p.class
+		blocks[i].at.pack = p.number
+		blocks[i].at.class = p.class
 	}
 	return blocks, nil
 }

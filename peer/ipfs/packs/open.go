@@ -216,7 +216,8 @@ func (s *Store) recover(p *pack, blocks []found) error {
 	b := s.index.db.NewBatch()
 	defer b.Close()
 	for _, f := range blocks {
-		f.at.pack, f.at.class = p.number, p.class
+		f.at.pack = p.number
+		f.at.class = p.class
 		known, err := lookUp(s.index.db, f.hash)
 		switch {
 		case errors.Is(err, ErrNotFound):

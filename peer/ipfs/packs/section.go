@@ -43,9 +43,11 @@ func (p zeroFilling) ReadAt(b []byte, at int64) (n int, err error) {
 		read, err := p.ReaderAt.ReadAt(part, at+int64(n))
 		if errors.Is(err, syscall.EIO) {
 			clear(part)
-			read, err = len(part), nil
+			read = len(part)
+			err = nil
 		}
-		if n += read; err != nil {
+		n += read
+		if err != nil {
 			return n, err
 		}
 	}
@@ -98,7 +100,8 @@ func scanSections(r io.ReaderAt, from, end int64) (blocks []found, last int64, e
 		block, next, err := readSection(r, at, end)
 		if err == nil {
 			blocks = append(blocks, block)
-			last, at = next, next
+			last = next
+			at = next
 			continue
 		}
 		if next > 0 { // the length may be right although the content is wrong
@@ -107,7 +110,8 @@ func scanSections(r io.ReaderAt, from, end int64) (blocks []found, last int64, e
 				continue
 			}
 		}
-		if at, err = nextSection(r, at+1, end); err != nil {
+		at, err = nextSection(r, at+1, end)
+		if err != nil {
 			return blocks, last, err
 		}
 	}

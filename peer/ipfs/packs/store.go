@@ -106,7 +106,8 @@ func Open(o Options) (*Store, error) {
 // Close waits for running calls, syncs the store and closes it. It may be called twice.
 func (s *Store) Close() error {
 	s.access.Lock()
-	closed, x := s.closed, s.index
+	closed := s.closed
+	x := s.index
 	s.closed = true
 	s.access.Unlock()
 	if closed {

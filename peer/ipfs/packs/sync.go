@@ -22,7 +22,8 @@ func (s *Store) Sync() error {
 	}
 	runtime.Gosched() // so that blocks of runnable goroutines share this sync
 	s.mu.Lock()
-	upTo, fresh := s.written, s.fresh
+	upTo := s.written
+	fresh := s.fresh
 	ends := make(map[*pack]int64, len(s.dirty))
 	for p := range s.dirty {
 		ends[p] = p.end
