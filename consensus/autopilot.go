@@ -146,7 +146,8 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for i, id := range ids {
 		if answers[i] != nil {
-			stats[id], d.lastSeen[id] = answers[i], d.asked
+			stats[id] = answers[i]
+			d.lastSeen[id] = d.asked
 		}
 	}
 	return stats

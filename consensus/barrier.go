@@ -135,7 +135,8 @@ func (c *Consensus) readIndexAsLeader() indexReply {
 		c.barrierTerm.Store(term)
 		c.guard.announce()
 	}
-	index, since := c.machine.Applied(), c.guard.acks.nextSeq()
+	index := c.machine.Applied()
+	since := c.guard.acks.nextSeq()
 	for {
 		if err := c.raft.VerifyLeader().Error(); err != nil {
 			return indexReply{Code: codeNotLeader}

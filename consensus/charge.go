@@ -36,7 +36,8 @@ func (b *bill) results(errs []error) []error {
 
 // charge charges the pins among the operations to the payer of ctx, if it has a quota.
 func (c *Consensus) charge(ctx context.Context, atomic bool, ops []pinset.Op) (*bill, error) {
-	b, payer := &bill{ops: slices.Clone(ops)}, PayerOf(ctx)
+	b := &bill{ops: slices.Clone(ops)}
+	payer := PayerOf(ctx)
 	changes := make(map[int]pinChange)
 	frees := false
 	for i, op := range ops {
@@ -131,10 +132,12 @@ type pinChange struct {
 func (c *Consensus) changeOf(ctx context.Context, op pinset.Op, account string) (pinChange, error) {
 	change := pinChange{op: op, account: account}
 	var err error
-	if change.old, err = c.machine.Entry(ctx, op.Pin.Cid); err != nil || !change.old.Pin.Defined() {
+	change.old, err = c.machine.Entry(ctx, op.Pin.Cid)
+	if err != nil || !change.old.Pin.Defined() {
 		return change, err
 	}
-	if change.counted, err = c.machine.Counted(op.Pin.Cid); err != nil {
+	change.counted, err = c.machine.Counted(op.Pin.Cid)
+	if err != nil {
 		return change, err
 	}
 	for _, counted := range change.counted {

@@ -105,7 +105,8 @@ func (g *campaign) due(c *Consensus, leader peer.ID) bool {
 		now.Before(start.Add(time.Duration(rank)*electionStep)) {
 		return false
 	}
-	g.lastRun, g.term = now, c.raft.CurrentTerm()
+	g.lastRun = now
+	g.term = c.raft.CurrentTerm()
 	return true
 }
 

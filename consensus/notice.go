@@ -40,7 +40,8 @@ func (n *notices) reached(id raft.ServerID, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.followers[id]; f != nil {
-		if f.lost = !ok; f.lost {
+		f.lost = !ok
+		if f.lost {
 			f.notice.LeaderCommitIndex = 0
 		}
 	}
@@ -52,7 +53,8 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	if last := len(req.Entries) - 1; last >= 0 {
 		req.PrevLogEntry, req.PrevLogTerm = req.Entries[last].Index, req.Entries[last].Term
 	}
-	req.Entries, req.LeaderCommitIndex = nil, min(req.LeaderCommitIndex, req.PrevLogEntry)
+	req.Entries = nil
+	req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.followers[id] = &follower{target: target, notice: req}
@@ -69,7 +71,8 @@ func (g *guard) announce() {
 	defer n.mu.Unlock()
 	// The term is read last. If it still matches a follower's term, the commit index refers to the
 	// same log as that follower's entries.
-	commit, term := g.raft.CommitIndex(), g.raft.CurrentTerm()
+	commit := g.raft.CommitIndex()
+	term := g.raft.CurrentTerm()
 	for id, f := range n.followers {
 		known := min(commit, f.notice.PrevLogEntry)
 		if f.lost || f.notice.Term != term || known <= f.notice.LeaderCommitIndex {

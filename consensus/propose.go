@@ -91,18 +91,22 @@ func (c *Consensus) pause(ctx context.Context, changed <-chan struct{}) error {
 func (c *Consensus) appendTraced(from peer.ID, entry []byte, w tracedStep) proposeReply {
 	began := time.Now()
 	r := c.appendAsLeader(entry)
-	took, err := time.Since(began), codeError(r.Code)
+	took := time.Since(began)
+	err := codeError(r.Code)
 	if len(w.spans) > 0 {
 		w.end(err, attribute.Int64("raft.index", int64(r.Index))) // far below the maximum
 	}
-	level, message := slog.LevelDebug, "entry applied"
+	level := slog.LevelDebug
+	message := "entry applied"
 	switch {
 	case r.Code == codeUnknown || r.Code == codeForgotten:
-		level, message = slog.LevelWarn, "lost an entry"
+		level = slog.LevelWarn
+		message = "lost an entry"
 	case err != nil:
 		message = "entry not taken" // the proposer retries or reports it
 	case took > slowEntry:
-		level, message = slog.LevelWarn, "entry applied late"
+		level = slog.LevelWarn
+		message = "entry applied late"
 	}
 	if ctx := context.Background(); c.log.Enabled(ctx, level) {
 		attrs := append(w.of.logAttrs(), slog.String("proposer", from.String()),

@@ -61,7 +61,8 @@ func (rs requests) begin(name string) tracedStep {
 		if w.spans == nil {
 			w = tracedStep{slices.Clone(rs), make([]request.Span, 0, len(rs))}
 		}
-		w.of[i], w.spans = ctx, append(w.spans, span)
+		w.of[i] = ctx
+		w.spans = append(w.spans, span)
 	}
 	return w
 }
@@ -71,7 +72,8 @@ func receive(packed []string, tracer trace.Tracer, name string) tracedStep {
 	w := tracedStep{of: make(requests, len(packed))}
 	for i, p := range packed {
 		ctx, span := request.Receive(context.Background(), p, tracer, name)
-		if w.of[i] = ctx; span.SpanContext().IsValid() {
+		w.of[i] = ctx
+		if span.SpanContext().IsValid() {
 			w.spans = append(w.spans, span)
 		}
 	}

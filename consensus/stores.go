@@ -66,23 +66,28 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	if err := on.renew(filepath.Join(o.Dir, stateDir), o.Logger); err != nil {
 		return s, err
 	}
-	if s.incomplete, err = isIncomplete(on, o.Dir); err != nil {
+	s.incomplete, err = isIncomplete(on, o.Dir)
+	if err != nil {
 		return s, err
 	}
-	if s.machine, err = pinset.Open(pinset.Options{
+	s.machine, err = pinset.Open(pinset.Options{
 		FS: on.fs, Dir: filepath.Join(o.Dir, stateDir), Scratch: filepath.Join(o.Dir, restoreDir),
 		CacheBytes: o.CacheBytes,
 		Logger:     o.Logger, Fatal: o.Fatal, Done: closing,
-	}); err != nil {
+	})
+	if err != nil {
 		return s, err
 	}
-	if s.log, err = on.openLog(o, room); err != nil {
+	s.log, err = on.openLog(o, room)
+	if err != nil {
 		return s, err
 	}
-	if s.terms, err = newTerms(s.log); err != nil {
+	s.terms, err = newTerms(s.log)
+	if err != nil {
 		return s, err
 	}
-	if s.snapshots, err = on.openSnapshots(o); err != nil {
+	s.snapshots, err = on.openSnapshots(o)
+	if err != nil {
 		return s, err
 	}
 	if err := s.verifyChecksums(o.Dir); err != nil {
@@ -199,7 +204,8 @@ func (s *stores) checkConsistent(dir string) error {
 	if err != nil {
 		return err
 	}
-	logPath, statePath := filepath.Join(dir, logDir), filepath.Join(dir, stateDir)
+	logPath := filepath.Join(dir, logDir)
+	statePath := filepath.Join(dir, stateDir)
 	if first > snapshot+1 {
 		return fmt.Errorf("%w: the log in %s begins with entry %d, the snapshot in %s ends at %d",
 			ErrCorrupt, logPath, first, filepath.Join(dir, snapshotDir), snapshot)

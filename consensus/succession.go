@@ -139,7 +139,8 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 	ctx, cancel := context.WithTimeout(s.d.c.ctx, goneTimeout)
 	defer cancel()
 	now := time.Now()
-	answers, waiting := make(map[peer.ID]goneAnswer), make(map[peer.ID]string)
+	answers := make(map[peer.ID]goneAnswer)
+	waiting := make(map[peer.ID]string)
 	all := s.candidates(state)
 	for _, old := range all {
 		heirs := slices.DeleteFunc(slices.Clone(all), func(m candidate) bool {

@@ -46,8 +46,10 @@ func (d *dirtySet) add(cids []api.Cid) {
 		if d.all {
 			break
 		}
-		if d.set[c] = struct{}{}; len(d.set) > maxDirty {
-			d.all, d.set = true, make(map[api.Cid]struct{})
+		d.set[c] = struct{}{}
+		if len(d.set) > maxDirty {
+			d.all = true
+			d.set = make(map[api.Cid]struct{})
 		}
 	}
 	d.mu.Unlock()
@@ -56,7 +58,8 @@ func (d *dirtySet) add(cids []api.Cid) {
 
 func (d *dirtySet) addAll() {
 	d.mu.Lock()
-	d.all, d.set = true, make(map[api.Cid]struct{})
+	d.all = true
+	d.set = make(map[api.Cid]struct{})
 	d.mu.Unlock()
 	syncs.Notify(d.wake)
 }
@@ -69,7 +72,8 @@ func (d *dirtySet) take() (Changes, bool) {
 		return Changes{}, false
 	}
 	ch := Changes{All: d.all, CIDs: slices.Collect(maps.Keys(d.set))}
-	d.all, d.set = false, make(map[api.Cid]struct{})
+	d.all = false
+	d.set = make(map[api.Cid]struct{})
 	return ch, true
 }
 

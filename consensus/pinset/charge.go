@@ -19,7 +19,8 @@ func (a *application) charge(op *Op, s *slot) (byte, error) {
 	}
 	fresh := s.value == nil
 	if !fresh {
-		if fresh, err = becomesRecursive(s.value, op.Pin); err != nil {
+		fresh, err = becomesRecursive(s.value, op.Pin)
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -74,9 +75,11 @@ func (a *application) admit(want *Charge, before Counted, known bool) (byte, err
 		return 0, err
 	}
 	account.MaxPins, account.MaxBytes = want.MaxPins, want.MaxBytes
-	after, pins := account, uint64(1)
+	after := account
+	pins := uint64(1)
 	if before.Account != "" {
-		after.Bytes, pins = after.Bytes-before.Bytes, 0
+		after.Bytes -= before.Bytes
+		pins = 0
 	}
 	if code := after.checkLimits(pins, want.counted(known).Bytes, known); code != resultOK {
 		return code, nil
@@ -109,7 +112,8 @@ func (a *application) settle(op *Op, s *slot) (byte, error) {
 		_, err := a.remove(new(UnpinOp(op.Pin.Cid)), s)
 		return resultOverBytes, err
 	}
-	held[open].Bytes, held[open].Settled = op.Bytes, true
+	held[open].Bytes = op.Bytes
+	held[open].Settled = true
 	return resultOK, a.countFor(op.Pin.Cid, held...)
 }
 
@@ -136,7 +140,8 @@ func (a *application) countFor(c api.Cid, next ...Counted) error {
 	for _, now := range next {
 		account, known := sums[now.Account]
 		if !known {
-			if account, err = a.account(now.Account); err != nil {
+			account, err = a.account(now.Account)
+			if err != nil {
 				return err
 			}
 		}

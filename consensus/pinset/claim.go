@@ -54,9 +54,10 @@ func (e Entry) As(owner string, now time.Time) api.Pin {
 	if !own.Defined() || own.ExpiredAt(now) {
 		return e.Pin
 	}
-	if own.Allocations = e.Pin.Allocations; e.Pin.IsPinEverywhere() {
-		own.ReplicationFactorMin, own.ReplicationFactorMax = e.Pin.ReplicationFactorMin,
-			e.Pin.ReplicationFactorMax
+	own.Allocations = e.Pin.Allocations
+	if e.Pin.IsPinEverywhere() {
+		own.ReplicationFactorMin = e.Pin.ReplicationFactorMin
+		own.ReplicationFactorMax = e.Pin.ReplicationFactorMax
 	}
 	return own
 }
@@ -91,7 +92,8 @@ func (e Entry) withClaims(claims []Claim) Entry {
 	e.recount = e.recount || shared && (slices.ContainsFunc(e.Claims, counted) ||
 		slices.ContainsFunc(claims, counted))
 	holders := e.Pin.Allocations
-	e.Claims, e.Pin = claims, api.Pin{}
+	e.Claims = claims
+	e.Pin = api.Pin{}
 	for _, c := range claims {
 		e.Pin = Strictest(e.Pin, c.Pin)
 	}
@@ -135,11 +137,13 @@ func (e Entry) Counting(counted []Counted) []Op {
 // charge. They belong in one atomic call, in this order.
 func (o Op) Recharging(account string) (drop, add Op) {
 	o.recount = true
-	drop, add = o, o
+	drop = o
+	add = o
 	add.hasCondition = false // drop changes the revision
 	// The account keeps a claim that does not count, or it would see an event that unpins.
 	kept := Claim{Owner: account}
-	drop.charge, drop.claims = nil, nil
+	drop.charge = nil
+	drop.claims = nil
 	for _, c := range o.claims {
 		if c.payer() == account {
 			kept.Pin = Strictest(kept.Pin, c.Pin)
@@ -163,7 +167,8 @@ func Strictest(a, b api.Pin) api.Pin {
 		return a
 	}
 	if a.Mode != api.PinModeRecursive && b.Mode == api.PinModeRecursive {
-		a.Mode, a.MaxDepth = b.Mode, b.MaxDepth
+		a.Mode = b.Mode
+		a.MaxDepth = b.MaxDepth
 	}
 	if !a.ExpireAt.IsZero() && (b.ExpireAt.IsZero() || b.ExpireAt.After(a.ExpireAt)) {
 		a.ExpireAt = b.ExpireAt
@@ -220,7 +225,8 @@ func (s *Store) Entry(_ context.Context, c api.Cid) (Entry, error) {
 		}
 		e.Claims = []Claim{{Pin: e.Pin}}
 		if len(counted) > 0 {
-			e.Claims[0].Owner, e.Claims[0].Account = counted[0].Account, counted[0].Account
+			e.Claims[0].Owner = counted[0].Account
+			e.Claims[0].Account = counted[0].Account
 		}
 	}
 	return e, nil
@@ -296,7 +302,8 @@ func decodeClaims(pin []byte) ([]Claim, error) {
 
 func decodeClaim(b []byte) (c Claim, err error) {
 	r := reader{buf: b}
-	c.Owner, c.Account = string(r.bytes()), string(r.bytes())
+	c.Owner = string(r.bytes())
+	c.Account = string(r.bytes())
 	if r.err != nil {
 		return c, fmt.Errorf("claim: %w", r.err)
 	}

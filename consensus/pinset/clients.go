@@ -116,7 +116,8 @@ func (t *clientTable) evict(b *pebble.Batch) error {
 	oldest := ^uint64(0)
 	for id, c := range t.clients {
 		if c.last < oldest {
-			victim, oldest = id, c.last
+			victim = id
+			oldest = c.last
 		}
 	}
 	for seq := range t.clients[victim].window {
@@ -136,7 +137,9 @@ func (t *clientTable) latest() (id ClientID, seq, index uint64) {
 		}
 		for s, o := range c.window {
 			if o.index == c.last {
-				id, seq, index = of, s, c.last
+				id = of
+				seq = s
+				index = c.last
 			}
 		}
 	}

@@ -157,7 +157,8 @@ func decodeEntry(data []byte) (entry, error) {
 }
 
 func decodeCall(r *reader) (entryCall, error) {
-	flags, count := r.take(1), r.count(2)
+	flags := r.take(1)
+	count := r.count(2)
 	if r.err == nil && (flags[0] > flagAtomic || count == 0) {
 		r.fail("call of %d operations with flags %x", count, flags[0])
 	}
@@ -189,7 +190,8 @@ func decodeHead(r *reader) (op Op, err error) {
 		return op, r.err
 	}
 	op.Kind = OpKind(kind[0] &^ (conditional | charged | recounted))
-	if op.recount = kind[0]&recounted != 0; op.recount && op.Kind != OpPin {
+	op.recount = kind[0]&recounted != 0
+	if op.recount && op.Kind != OpPin {
 		return op, fmt.Errorf("%w: accounts of an operation of kind %d", ErrCorrupt, op.Kind)
 	}
 	op.hasCondition = kind[0]&conditional != 0
@@ -209,12 +211,14 @@ func (op *Op) decode(payload []byte) (err error) {
 	switch op.Kind {
 	case OpPin:
 		op.encoded = payload
-		if op.Pin, err = decodePin(payload); err == nil {
+		op.Pin, err = decodePin(payload)
+		if err == nil {
 			op.claims, err = decodeClaims(payload)
 		}
 		return err
 	case OpUnpin:
-		if op.Pin.Cid, err = api.CastCid(payload); err != nil {
+		op.Pin.Cid, err = api.CastCid(payload)
+		if err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
 		return nil
@@ -225,7 +229,8 @@ func (op *Op) decode(payload []byte) (err error) {
 		if err := r.end(); err != nil {
 			return fmt.Errorf("size: %w", err)
 		}
-		if op.Pin.Cid, err = api.CastCid(raw); err != nil {
+		op.Pin.Cid, err = api.CastCid(raw)
+		if err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
 		return nil

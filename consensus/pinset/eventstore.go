@@ -66,7 +66,8 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 	kind := r.take(1)
 	e.Time = time.UnixMicro(int64(min(r.uvarint(), math.MaxInt64))).UTC() // bounded
 	raw := r.bytes()
-	e.Name, e.By = string(r.bytes()), string(r.bytes())
+	e.Name = string(r.bytes())
+	e.By = string(r.bytes())
 	if len(r.buf) > 0 {
 		e.Source = string(r.bytes())
 	}
@@ -82,7 +83,8 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 		err = fmt.Errorf("%w: key of %d bytes", ErrCorrupt, len(key))
 	}
 	if err == nil {
-		e.Kind, e.At = OpKind(kind[0]), Position{binary.BigEndian.Uint64(key[1:]),
+		e.Kind = OpKind(kind[0])
+		e.At = Position{binary.BigEndian.Uint64(key[1:]),
 			binary.BigEndian.Uint64(key[9:])}
 		e.Cid, err = api.CastCid(raw)
 	}
@@ -99,12 +101,14 @@ func (a *application) storeEvents(events []Event) error {
 			return err
 		}
 	}
-	if a.kept += uint64(len(events)); a.kept <= minEvents+eventSlack {
+	a.kept += uint64(len(events))
+	if a.kept <= minEvents+eventSlack {
 		return nil
 	}
 	var last []byte
 	if err := a.walk(keysOf(keyEvent), func(it *pebble.Iterator) (bool, error) {
-		last, a.kept = append(last[:0], it.Key()...), a.kept-1
+		last = append(last[:0], it.Key()...)
+		a.kept--
 		return a.kept > minEvents, nil
 	}); err != nil || last == nil {
 		return err

@@ -21,7 +21,8 @@ const maxTermBytes = 512
 // appendText appends a text without its terminator, so that it is a prefix of all longer texts.
 func appendText(b []byte, s string) []byte {
 	for _, c := range []byte(s[:min(len(s), maxTermBytes)]) {
-		if b = append(b, c); c == 0 {
+		b = append(b, c)
+		if c == 0 {
 			b = append(b, 0xff)
 		}
 	}
@@ -51,7 +52,8 @@ func indexKeys(p api.Pin) [][]byte {
 
 // indexedCid returns the bytes of the CID in an index key.
 func indexedCid(key []byte) ([]byte, error) {
-	terms, rest := 1, key[1:]
+	terms := 1
+	rest := key[1:]
 	switch key[0] {
 	case keyDate:
 		if len(rest) < timeBytes {

@@ -91,10 +91,12 @@ func (m *Machine) load() error {
 	if err != nil {
 		return err
 	}
-	if m.count, err = m.number(metaCount); err != nil {
+	m.count, err = m.number(metaCount)
+	if err != nil {
 		return err
 	}
-	m.clients, m.kept = newClientTable(), 0
+	m.clients = newClientTable()
+	m.kept = 0
 	if err := m.walk(keysOf(keyOutcome), func(it *pebble.Iterator) (bool, error) {
 		return true, m.clients.load(it.Key(), it.Value())
 	}); err != nil {

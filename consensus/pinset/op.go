@@ -105,7 +105,8 @@ func FailedOp(err error) Op { return Op{Kind: OpSetValue, failure: err} }
 // it is applied. 0 means absent. Otherwise its result is ErrConflict. Member records have no
 // revisions.
 func (o Op) IfRevision(n uint64) Op {
-	o.hasCondition, o.revision = true, n
+	o.hasCondition = true
+	o.revision = n
 	return o
 }
 

@@ -29,7 +29,8 @@ func encodePin(p api.Pin, claims []Claim) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: encode pin %s: %w", ErrInvalid, p.Cid, err)
 	}
-	if proto, err = appendClaims(proto, claims); err != nil {
+	proto, err = appendClaims(proto, claims)
+	if err != nil {
 		return nil, err
 	}
 	b := make([]byte, 0, len(proto)+8)
@@ -74,7 +75,9 @@ func decodePin(b []byte) (api.Pin, error) {
 	var p api.Pin
 	r := reader{buf: b}
 	proto := r.bytes()
-	typ, mode, count := r.uvarint(), r.uvarint(), r.count(1)
+	typ := r.uvarint()
+	mode := r.uvarint()
+	count := r.count(1)
 	var users []peer.ID
 	for range count {
 		id, err := peer.IDFromBytes(r.bytes())

@@ -58,7 +58,8 @@ func decodeCharge(b []byte, kind OpKind) (*Charge, error) {
 	r := reader{buf: b}
 	c := Charge{Account: string(r.bytes()), MaxPins: r.uvarint(), MaxBytes: r.uvarint()}
 	if n := r.uvarint(); n > 0 {
-		c.Bytes, c.Known = n-1, true
+		c.Bytes = n - 1
+		c.Known = true
 	}
 	if err := r.end(); err != nil {
 		return nil, fmt.Errorf("charge: %w", err)
@@ -144,7 +145,8 @@ func decodeCounted(b []byte) (all []Counted, err error) {
 	for len(r.buf) > 0 {
 		c := Counted{Account: string(r.bytes())}
 		if n := r.uvarint(); n > 0 {
-			c.Bytes, c.Settled = n-1, true
+			c.Bytes = n - 1
+			c.Settled = true
 		}
 		all = append(all, c)
 	}

@@ -56,7 +56,8 @@ func UnpackResults(packed []byte, want int) ([]error, error) {
 	}
 	errs := make([]error, want)
 	for len(r.buf) > 0 {
-		i, code := r.uvarint(), r.take(1)
+		i := r.uvarint()
+		code := r.take(1)
 		if r.err != nil {
 			break
 		}

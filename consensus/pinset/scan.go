@@ -163,7 +163,8 @@ func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
 	clone := func(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
 		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: bounds})
 	}
-	if c.pins, err = clone(keysOf(keyPin)); err != nil || c.as == nil {
+	c.pins, err = clone(keysOf(keyPin))
+	if err != nil || c.as == nil {
 		return err
 	}
 	own := claimsOf(c.as.Owner)

@@ -43,7 +43,8 @@ func (a *application) slot(key []byte) (*slot, error) {
 	}
 	s := &slot{key: key, before: v, version: version{value: v}}
 	if v != nil && (key[0] == keyPin || key[0] == keyValue) {
-		if s.revision, _, err = splitStored(v); err != nil {
+		s.revision, _, err = splitStored(v)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -164,9 +165,11 @@ func difference(a, b [][]byte) (onlyA, onlyB [][]byte) {
 	for len(a) > 0 && len(b) > 0 {
 		switch bytes.Compare(a[0], b[0]) {
 		case -1:
-			onlyA, a = append(onlyA, a[0]), a[1:]
+			onlyA = append(onlyA, a[0])
+			a = a[1:]
 		case 1:
-			onlyB, b = append(onlyB, b[0]), b[1:]
+			onlyB = append(onlyB, b[0])
+			b = b[1:]
 		default:
 			a, b = a[1:], b[1:]
 		}

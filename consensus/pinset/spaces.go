@@ -36,7 +36,8 @@ func (s *spaces) changed(index uint64, keys []string) {
 func (s *spaces) changedAll(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all, s.last = index, make(map[string]uint64)
+	s.all = index
+	s.last = make(map[string]uint64)
 	s.updated.Wake()
 }
 
@@ -47,7 +48,8 @@ func (m *Machine) NextValues(ctx context.Context, space string, seen uint64) (ui
 	s := m.spaces
 	for {
 		s.mu.Lock()
-		now, grew := max(s.last[space], s.all), s.updated.Next()
+		now := max(s.last[space], s.all)
+		grew := s.updated.Next()
 		s.mu.Unlock()
 		if now > seen {
 			return now, nil

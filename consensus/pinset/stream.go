@@ -106,16 +106,19 @@ func (s *streamReader) next() (key, value []byte, err error) {
 	if n > maxKeyLen {
 		return nil, nil, fmt.Errorf("%w: key of %d bytes", ErrCorrupt, n)
 	}
-	if s.key, err = s.read(s.key[:0], n); err != nil {
+	s.key, err = s.read(s.key[:0], n)
+	if err != nil {
 		return nil, nil, err
 	}
-	if n, err = s.uvarint(); err != nil {
+	n, err = s.uvarint()
+	if err != nil {
 		return nil, nil, err
 	}
 	if n > maxValueLen {
 		return nil, nil, fmt.Errorf("%w: value of %d bytes", ErrCorrupt, n)
 	}
-	if s.value, err = s.read(s.value[:0], n); err != nil {
+	s.value, err = s.read(s.value[:0], n)
+	if err != nil {
 		return nil, nil, err
 	}
 	s.count++
@@ -132,7 +135,8 @@ func (s *streamReader) finish() error {
 		return fmt.Errorf("%w: the end counts %d records, read %d", ErrCorrupt, n, s.count)
 	}
 	want := s.sum.Sum64()
-	if tail, err = s.read(nil, 8); err != nil {
+	tail, err = s.read(nil, 8)
+	if err != nil {
 		return err
 	}
 	if got := binary.BigEndian.Uint64(tail); got != want {
@@ -173,7 +177,8 @@ func (s *streamReader) uvarint() (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if b = append(b, c); c < 0x80 {
+		b = append(b, c)
+		if c < 0x80 {
 			break
 		}
 	}

@@ -54,7 +54,8 @@ func (t *tables) add(key, value []byte) error {
 	if err := t.w.Set(key, value); err != nil {
 		return fmt.Errorf("write table: %w", err)
 	}
-	if t.size += len(key) + len(value); t.size >= restoreFileBytes {
+	t.size += len(key) + len(value)
+	if t.size >= restoreFileBytes {
 		return t.finish()
 	}
 	return nil

@@ -79,7 +79,8 @@ func readFrame(r io.Reader, magic string, content any) (size int64, err error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return 0, fmt.Errorf("%w: header: %w", ErrCorrupt, err)
 	}
-	version, n := b[4], binary.BigEndian.Uint32(b[5:])
+	version := b[4]
+	n := binary.BigEndian.Uint32(b[5:])
 	if string(b[:4]) != magic || n > maxFrame {
 		return 0, fmt.Errorf("%w: header %x", ErrCorrupt, b)
 	}

@@ -74,10 +74,12 @@ func OpenLog(o Options) (*Log, error) {
 	}
 	l := &Log{opts: o, meta: newMeta(o.Dir)}
 	var err error
-	if l.wal, err = l.open(); err != nil {
+	l.wal, err = l.open()
+	if err != nil {
 		return nil, disk.CorruptionOf(err)
 	}
-	if l.mark, err = openMark(filepath.Join(o.Dir, markName)); err != nil {
+	l.mark, err = openMark(filepath.Join(o.Dir, markName))
+	if err != nil {
 		return nil, errors.Join(err, l.wal.Close())
 	}
 	last, err := l.wal.LastIndex()
@@ -374,7 +376,8 @@ func unseal(index uint64, e *raft.Log) error {
 		return errors.New("no checksum")
 	}
 	want := binary.BigEndian.Uint32(e.Extensions[n:])
-	if e.Extensions = e.Extensions[:n:n]; n == 0 {
+	e.Extensions = e.Extensions[:n:n]
+	if n == 0 {
 		e.Extensions = nil
 	}
 	if got := checksum(e); got != want || e.Index != index {

@@ -30,7 +30,8 @@ func openMark(path string) (*mark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open end of raft log: %w", err)
 	}
-	m, b := &mark{file: f}, make([]byte, markLen)
+	m := &mark{file: f}
+	b := make([]byte, markLen)
 	if n, _ := f.ReadAt(b, 0); n == markLen && crc32c(b[:8]) == binary.BigEndian.Uint32(b[8:]) {
 		m.at.Store(binary.BigEndian.Uint64(b))
 	}

@@ -75,7 +75,8 @@ func (m *meta) Load(string) (types.PersistentState, error) {
 	case err != nil:
 		return types.PersistentState{}, fmt.Errorf("read %s: %w", m.path, err)
 	default:
-		if m.content, err = decodeMeta(data); err != nil {
+		m.content, err = decodeMeta(data)
+		if err != nil {
 			return types.PersistentState{}, fmt.Errorf("read %s: %w", m.path, err)
 		}
 	}

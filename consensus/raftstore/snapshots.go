@@ -158,7 +158,8 @@ func (r *snapReader) Read(b []byte) (int, error) {
 		return n, err
 	}
 	// Some readers know the size and never read to EOF, so the last chunk must report any damage.
-	if r.end = r.verify(); !errors.Is(r.end, io.EOF) {
+	r.end = r.verify()
+	if !errors.Is(r.end, io.EOF) {
 		return n, r.end
 	}
 	return n, nil
@@ -189,7 +190,8 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64,
 	}
 	k := &sink{store: s, id: fmt.Sprintf("%d-%d-%d", term, index, time.Now().UnixNano()),
 		sum: newSum()}
-	if k.file, err = os.Create(filepath.Join(s.dir, k.id+tempSuffix)); err != nil {
+	k.file, err = os.Create(filepath.Join(s.dir, k.id+tempSuffix))
+	if err != nil {
 		return nil, fmt.Errorf("create snapshot: %w", err)
 	}
 	k.buf = bufio.NewWriterSize(k.file, 64<<10)

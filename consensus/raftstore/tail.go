@@ -27,7 +27,8 @@ func (l *Log) unsealTail() error {
 		return err
 	}
 	last := len(state.Segments) - 1
-	tail, files := state.Segments[last], l.files()
+	tail := state.Segments[last]
+	files := l.files()
 	from, err := files.RecoverTail(tail)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // raft-wal creates it
@@ -47,7 +48,8 @@ func (l *Log) unsealTail() error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", segment.FileName(tail), err)
 	}
-	tail.ID, tail.BaseIndex = state.NextSegmentID, tail.MinIndex
+	tail.ID = state.NextSegmentID
+	tail.BaseIndex = tail.MinIndex
 	indexBytes := 4 * len(entries) // a torn seal may lack them
 	tail.SizeLimit = uint32(stat.Size()) + uint32(indexBytes) + copySlack
 	if err := writeSegment(files, tail, entries); err != nil {

@@ -124,7 +124,8 @@ func (t Table[T]) decodeEach(values []pinset.Value, report func(Unreadable)) []R
 }
 
 func (t Table[T]) decode(v pinset.Value) (r Record[T], err error) {
-	r.ID, r.Revision = strings.TrimPrefix(v.Key, t.Prefix), v.Revision
+	r.ID = strings.TrimPrefix(v.Key, t.Prefix)
+	r.Revision = v.Revision
 	data := v.Data
 	if t.Sealer != nil {
 		data, err = t.Sealer.Open(v.Key, data)
