@@ -60,7 +60,8 @@ func Handler(p Parts) http.Handler {
 	mux.Handle("/metrics/", p.Metrics)
 	mux.HandleFunc("/debug/metrics/prometheus", func(w http.ResponseWriter, r *http.Request) {
 		r = r.Clone(r.Context()) // kubo's path
-		r.URL.Path, r.URL.RawPath = "/metrics", ""
+		r.URL.Path = "/metrics"
+		r.URL.RawPath = ""
 		p.Metrics.ServeHTTP(w, r)
 	})
 	mux.Handle("/", p.REST)

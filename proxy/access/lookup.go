@@ -96,7 +96,8 @@ func (t *Table) Row(r *http.Request) (row Row, known bool) {
 		return unlisted(), false
 	}
 	if command, ok := strings.CutPrefix(p, CommandPath); ok {
-		if command, known = t.command(command); !known {
+		command, known = t.command(command)
+		if !known {
 			return unlisted(), false
 		}
 		row = t.commands[variant(command, r)]
@@ -108,7 +109,8 @@ func (t *Table) Row(r *http.Request) (row Row, known bool) {
 	}
 	// The path is decoded, as for the router.
 	_, pattern := t.known.Handler(&http.Request{Method: r.Method, URL: &url.URL{Path: p}})
-	if row, known = t.routes[pattern]; !known {
+	row, known = t.routes[pattern]
+	if !known {
 		return unlisted(), false
 	}
 	row.Adds = row.Needs == Add

@@ -44,7 +44,8 @@ func ForbidEmbedding(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 	w.Header().Set("X-Frame-Options", "DENY")
-	site, mode := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Sec-Fetch-Mode")
+	site := r.Header.Get("Sec-Fetch-Site")
+	mode := r.Header.Get("Sec-Fetch-Mode")
 	embeds := mode == "no-cors" || mode == "navigate" && r.Header.Get("Sec-Fetch-Dest") != "document"
 	if embeds && (site == "cross-site" || site == "same-site") {
 		return errors.New("pages of other sites may not embed this API; open the address directly")

@@ -104,7 +104,8 @@ func NotAllowed(w http.ResponseWriter, r *http.Request, allowed []string) error 
 
 // Log logs the error of a request, and returns its status. Only server errors are warnings.
 func Log(logger *slog.Logger, message string, r *http.Request, err error) (status int) {
-	status, level := Status(err), slog.LevelDebug
+	status = Status(err)
+	level := slog.LevelDebug
 	if status >= http.StatusInternalServerError && r.Context().Err() == nil {
 		level = slog.LevelWarn
 	}

@@ -39,7 +39,8 @@ func Address(peers link.Members, named func(*http.Request) string, alone, cluste
 		Transport:     peers.Transport(),
 		FlushInterval: -1, // immediately
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", r.In.Header.Get(Header)
+			r.Out.URL.Scheme = "http"
+			r.Out.URL.Host = r.In.Header.Get(Header)
 			// Pass the query on even if it is invalid, so that the other peer reports the error.
 			r.Out.URL.RawQuery = r.In.URL.RawQuery
 			r.Out.Host = r.In.Host

@@ -68,9 +68,13 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 
 // writeAdded runs store and writes its output, as JSON lines or as one list.
 func writeAdded(ctx context.Context, to io.Writer, store producer[wire.Added], list bool) error {
-	prefix, separator, end := "", "\n", "\n"
+	prefix := ""
+	separator := "\n"
+	end := "\n"
 	if list {
-		prefix, separator, end = "[", ",", "]\n"
+		prefix = "["
+		separator = ","
+		end = "]\n"
 	}
 	out := bufio.NewWriter(to) // Flush returns the first error
 	err := store(ctx, func(o wire.Added) error {
@@ -154,7 +158,8 @@ func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 	if !known {
 		return p, badRequest("parameter hash invalid: %q is not a known hash function", p.HashFun)
 	}
-	prefix.MhType, prefix.MhLength = code, -1
+	prefix.MhType = code
+	prefix.MhLength = -1
 	if _, err := prefix.Sum(nil); err != nil {
 		return p, badRequest("parameter hash invalid: %q in CID version %d: %w", p.HashFun,
 			p.CidVersion, err)

@@ -161,7 +161,8 @@ func (b *bulkBatch) run(ctx context.Context, pinset Cluster) {
 		result := &b.results[b.places[i]]
 		result.Status = http.StatusOK
 		if err != nil {
-			result.Status, result.Error = fault.Status(err), err.Error()
+			result.Status = fault.Status(err)
+			result.Error = err.Error()
 		}
 	}
 }
@@ -175,7 +176,8 @@ func (b *bulkBatch) add(number int, line []byte) {
 		result.Cid = change.Cid.String()
 	}
 	if err != nil {
-		result.Status, result.Error = http.StatusBadRequest, err.Error()
+		result.Status = http.StatusBadRequest
+		result.Error = err.Error()
 		b.results = append(b.results, result)
 		return
 	}
@@ -184,7 +186,8 @@ func (b *bulkBatch) add(number int, line []byte) {
 		op = pinset.PinOp(api.PinWithOpts(change.Cid.Cid, change.PinOptions))
 	}
 	b.cids[change.Cid.Cid] = true
-	b.changes, b.places = append(b.changes, op), append(b.places, len(b.results))
+	b.changes = append(b.changes, op)
+	b.places = append(b.places, len(b.results))
 	b.results = append(b.results, result)
 }
 
@@ -215,7 +218,8 @@ func readBulk(body io.Reader, take func(*bulkBatch) bool) {
 		line, err := in.ReadSlice('\n')
 		switch {
 		case errors.Is(err, io.EOF) || err == nil:
-			if line = bytes.TrimSpace(line); len(line) > 0 {
+			line = bytes.TrimSpace(line)
+			if len(line) > 0 {
 				batch.add(number, line)
 			}
 		case errors.Is(err, bufio.ErrBufferFull):

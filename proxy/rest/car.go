@@ -47,7 +47,8 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 		if err != nil {
 			return fmt.Errorf("look for the blocks below %s: %w", o.Cid, err)
 		}
-		u.roots, added[i].Incomplete = append(u.roots, o.Cid), !whole
+		u.roots = append(u.roots, o.Cid)
+		added[i].Incomplete = !whole
 	}
 	if err := u.pin(ctx); err != nil {
 		return err

@@ -147,7 +147,8 @@ func (a *handlers) rotateSecret(r *http.Request) (any, error) {
 	var wanted []byte
 	if body.Secret != "" {
 		var err error
-		if wanted, err = hex.DecodeString(body.Secret); err != nil || len(wanted) != secretBytes {
+		wanted, err = hex.DecodeString(body.Secret)
+		if err != nil || len(wanted) != secretBytes {
 			return nil, badRequest("secret: must be %d hexadecimal digits", 2*secretBytes)
 		}
 	}

@@ -93,7 +93,8 @@ func writeStream[T any](a *handlers, w http.ResponseWriter, r *http.Request,
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	w.Header().Set("Trailer", fault.StreamError)
-	lines, s := newLineWriter(w), start(ctx, buffer, produce)
+	lines := newLineWriter(w)
+	s := start(ctx, buffer, produce)
 	for item := range s.items {
 		if !lines.write(item, len(s.items) == 0) {
 			cancel()
@@ -142,11 +143,13 @@ func (l *lineWriter) write(v any, flush bool) bool {
 	if l.err != nil {
 		return false
 	}
-	if l.sent++; l.sent == 1 {
+	l.sent++
+	if l.sent == 1 {
 		l.w.Header().Set("Content-Type", "application/json")
 		l.w.WriteHeader(http.StatusOK)
 	}
-	if l.err = l.encode(v); l.err == nil && flush {
+	l.err = l.encode(v)
+	if l.err == nil && flush {
 		http.NewResponseController(l.w).Flush() // unsupported by some writers; the end flushes too
 	}
 	return l.err == nil

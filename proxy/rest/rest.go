@@ -82,7 +82,8 @@ func New(o Options) http.Handler {
 		}
 	}
 	unrouted := a.answer(unrouted(router))
-	router.NotFoundHandler, router.MethodNotAllowedHandler = unrouted, unrouted
+	router.NotFoundHandler = unrouted
+	router.MethodNotAllowedHandler = unrouted
 	return access.WithCORS(o.HTTPHeaders, cors.Options{
 		ExposedHeaders: []string{"Content-Type", "X-Stream-Output", "X-Chunked-Output",
 			"X-Content-Length"},

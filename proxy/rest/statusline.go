@@ -29,7 +29,8 @@ type statusSelf struct {
 
 // line returns the JSON line of a status. It is valid until the next call.
 func (e *statusEncoder) line(s pinstatus.Status) ([]byte, error) {
-	e.b, e.err = e.b[:0], nil
+	e.b = e.b[:0]
+	e.err = nil
 	if s.Cid.Defined() {
 		e.text(`{"cid":`, s.Cid.String())
 	} else {
@@ -99,7 +100,8 @@ func (s statusSelf) fits(info api.PinInfoShort) bool {
 // value appends a prefix and the JSON of v.
 func (e *statusEncoder) value(prefix string, v any) {
 	encoded, err := json.Marshal(v)
-	e.b, e.err = append(append(e.b, prefix...), encoded...), cmp.Or(e.err, err)
+	e.b = append(append(e.b, prefix...), encoded...)
+	e.err = cmp.Or(e.err, err)
 }
 
 // text is a fast path of value for strings.
@@ -117,7 +119,8 @@ func (e *statusEncoder) text(prefix, s string) {
 // time is a fast path of value for times.
 func (e *statusEncoder) time(prefix string, t time.Time) {
 	b, err := t.AppendText(append(append(e.b, prefix...), '"'))
-	if e.err = cmp.Or(e.err, err); err == nil {
+	e.err = cmp.Or(e.err, err)
+	if err == nil {
 		e.b = append(b, '"')
 	}
 }

@@ -67,7 +67,9 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 	}
 	storing, to, stored, release := u.cluster.Uploads(ctx, fetching)
 	defer release()
-	u.blocks, u.stored, u.release = ipld.NewBatch(storing, to), stored, release
+	u.blocks = ipld.NewBatch(storing, to)
+	u.stored = stored
+	u.release = release
 	if u.params.Format == "car" {
 		return u.storeCARs(ctx, dir, emit)
 	}
@@ -98,7 +100,8 @@ func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
 // closes its channel, unless ctx has ended before its start.
 func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
 	take func(api.AddedOutput)) (last api.Cid, err error) {
-	made, done := make(chan api.AddedOutput, buffer), make(chan struct{})
+	made := make(chan api.AddedOutput, buffer)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		err = request.Run(ctx, func() (err error) {
@@ -131,13 +134,15 @@ func (u *uploaded) setRoots(top []api.AddedOutput, last api.Cid) {
 		if _, seen := u.names[o.Cid]; !seen && !u.params.Wrap && o.Cid != last {
 			u.roots = append(u.roots, o.Cid)
 		}
-		if u.names[o.Cid] = cmp.Or(o.Name, u.names[o.Cid]); o.Name != "" {
+		u.names[o.Cid] = cmp.Or(o.Name, u.names[o.Cid])
+		if o.Name != "" {
 			names = append(names, o.Name)
 		}
 	}
 	u.roots = append(u.roots, last)
 	if u.params.Wrap && len(names) > 0 {
-		if u.names[last] = names[0]; len(names) > 1 {
+		u.names[last] = names[0]
+		if len(names) > 1 {
 			u.names[last] += fmt.Sprintf(" and %d more", len(names)-1)
 		}
 	}

@@ -46,7 +46,8 @@ func commandAndArgument(r *http.Request) (command string, argument bool) {
 	var names []string
 	at := corecommands.Root
 	for name := range strings.SplitSeq(strings.TrimPrefix(r.URL.Path, corehttp.APIPath+"/"), "/") {
-		if at = at.Subcommands[name]; at == nil {
+		at = at.Subcommands[name]
+		if at == nil {
 			argument = true
 			break
 		}

@@ -100,7 +100,8 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 // receiving peer never forwards them.
 func routeFiles(files Files, next *member.Addressed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		use, prefix := usesFiles(r), ""
+		use := usesFiles(r)
+		prefix := ""
 		if use != filesUnused && consensus.OwnerOf(r.Context()).Files() != "" {
 			r.Header.Del(member.Header) // see tenantPath
 			prefix = tenantPath
@@ -115,7 +116,8 @@ func routeFiles(files Files, next *member.Addressed) http.Handler {
 			return
 		}
 		r = flushed(r) // a leader of an earlier release would keep the change in memory
-		r.URL.Path, r.URL.RawPath = prefix+r.URL.Path, ""
+		r.URL.Path = prefix + r.URL.Path
+		r.URL.RawPath = ""
 		next.Send(leader, w, r)
 	})
 }

@@ -57,7 +57,8 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		}
 		a.fetchSource(r)
 		root, finish, err := a.files.Begin(r.Context())
-		if refused = err; err != nil {
+		refused = err
+		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
 		}
 		end = finish

@@ -69,9 +69,12 @@ func (c collection) run(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Envi
 // runOn collects garbage on one peer, and calls emit with each of its results.
 func (c collection) runOn(id peer.ID, emit func(corecommands.GcResult)) error {
 	req := c.request.Clone(c.request.Context())
-	req.RequestURI, req.URL.Scheme, req.URL.Host = "", "http", id.String()
+	req.RequestURI = ""
+	req.URL.Scheme = "http"
+	req.URL.Host = id.String()
 	req.Header.Set(member.Header, id.String())
-	req.Body, req.ContentLength = http.NoBody, 0
+	req.Body = http.NoBody
+	req.ContentLength = 0
 	resp, err := c.peers.Transport().RoundTrip(req)
 	if err != nil {
 		return fmt.Errorf("%w: %w", link.ErrUnreachable, err)

@@ -53,7 +53,9 @@ func collectHere(k kubo, o Options, timeout time.Duration) http.Handler {
 		counted, end := o.Collect.Collection(store)
 		atEnd(r.Context(), end)
 		node := ipfs.CopyNode(o.Node)
-		node.Blockstore, node.Pinning, node.FilesRoot = counted, o.Collect.CollectionPinner(), files
+		node.Blockstore = counted
+		node.Pinning = o.Collect.CollectionPinner()
+		node.FilesRoot = files
 		return node, nil
 	}))
 }

@@ -41,7 +41,8 @@ func withKeys(k kubo, nodes nodes, keys Keys, next http.Handler) http.Handler {
 		own := ipfs.CopyNode(node)
 		own.Repo = keyRepo{node.Repo, notingKeystore{store, r.Context()}}
 		own.PrivateKey = self
-		if own.Identity, err = peer.IDFromPrivateKey(self); err != nil {
+		own.Identity, err = peer.IDFromPrivateKey(self)
+		if err != nil {
 			return nil, fmt.Errorf("identify the cluster's own key: %w", err)
 		}
 		return own, nil

@@ -106,7 +106,8 @@ func withLinkCache(next http.Handler) http.Handler {
 
 // answerBelow fails if this peer lacks the first block.
 func (k knownLinks) answerBelow(ctx context.Context, root blockArg) (lines []byte, err error) {
-	seen, size := cid.NewSet(), 0
+	seen := cid.NewSet()
+	size := 0
 	for next := []cid.Cid{root.Cid.Cid}; len(next) > 0 && seen.Len() < linksBlocks &&
 		size < linksBytes; next = next[1:] {
 		if next[0].Type() == cid.Raw || !seen.Visit(next[0]) {

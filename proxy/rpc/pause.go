@@ -98,7 +98,8 @@ func (b pausableStore) GCRequested(ctx context.Context) bool {
 	if a, ok := acksOf(ctx); ok {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		a.adds, a.pauses = true, requested
+		a.adds = true
+		a.pauses = requested
 	}
 	return requested
 }

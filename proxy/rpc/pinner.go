@@ -54,7 +54,8 @@ func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]p
 	}
 	err = p.files.EachProtected(ctx, func(c cid.Cid) error {
 		for _, i := range loose[string(c.Hash())] {
-			all[i].Mode, all[i].Via = pin.Indirect, root
+			all[i].Mode = pin.Indirect
+			all[i].Via = root
 		}
 		return nil
 	})

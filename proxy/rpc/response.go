@@ -130,9 +130,11 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 		a.relay.Close()
 	}
 	late := a.Header().Get(fault.StreamError)
-	status, text := a.acks.refusal(), late
+	status := a.acks.refusal()
+	text := late
 	if unacknowledged != nil {
-		status, text = fault.Status(unacknowledged), unacknowledged.Error()
+		status = fault.Status(unacknowledged)
+		text = unacknowledged.Error()
 	}
 	switch {
 	case a.sent && unacknowledged != nil:

@@ -64,7 +64,8 @@ func New(o Options) (*API, error) {
 		handler *http.Handler
 	}{{nodes.own, &own}, {nodes.cluster, &cluster}, {nodes.members, &members},
 		{nodes.listing, &listing}} {
-		if *on.handler, err = kubo.commands(on.node); err != nil {
+		*on.handler, err = kubo.commands(on.node)
+		if err != nil {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
 		}
 	}
@@ -107,8 +108,10 @@ type nodes struct {
 }
 
 func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
-	pins, reading := newClusterPinner(o.Pinset, o.Node.DAG), newClusterPinner(o.Pinset, links)
-	pins.files, reading.files = o.Files, o.Files
+	pins := newClusterPinner(o.Pinset, o.Node.DAG)
+	reading := newClusterPinner(o.Pinset, links)
+	pins.files = o.Files
+	reading.files = o.Files
 	own := ipfs.CopyNode(o.Node)
 	own.Pinning = pins
 	own.DAG = boundSessions{o.Node.DAG}

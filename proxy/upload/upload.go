@@ -52,7 +52,8 @@ func (b *buffered) Read(p []byte) (int, error) {
 		return b.buffer.Read(p)
 	}
 	n, err := b.ReadCloser.Read(p)
-	if b.read += n; b.read > largeRead {
+	b.read += n
+	if b.read > largeRead {
 		b.buffer = bufio.NewReaderSize(b.ReadCloser, largeRead)
 	}
 	return n, err
