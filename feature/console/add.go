@@ -47,7 +47,8 @@ type addData struct {
 func addPage(c *call) error { return c.showAdd(addData{}) }
 
 func (c *call) showAdd(d addData) error {
-	if d.CanPin = c.can(pinsRoot, access.Pin); c.cluster.Leader == "" {
+	d.CanPin = c.can(pinsRoot, access.Pin)
+	if c.cluster.Leader == "" {
 		d.Halted = noLeader(c.cluster).Error()
 	}
 	return c.show("add", "Add content", d)
@@ -63,7 +64,8 @@ func add(c *call) error {
 	c.failed = c.feedAdder(options, func(o api.AddedOutput) { d.note(c, o) })
 	if c.failed != nil { // the roots before the failure may be pinned
 		c.ctx = consensus.WithStale(c.ctx) // the leader may be gone
-		d.More, d.Roots = 0, slices.DeleteFunc(d.Roots, func(root row) bool {
+		d.More = 0
+		d.Roots = slices.DeleteFunc(d.Roots, func(root row) bool {
 			cid, err := parseCID(root.CID)
 			return err != nil || c.checkEditable(cid) != nil
 		})

@@ -46,7 +46,8 @@ func (c *call) showAdmin(d adminData) error {
 			return err
 		}
 		for _, one := range found {
-			if one.ID = cmp.Or(one.ID, one.Name); one.Parent == "" { // revocation includes children
+			one.ID = cmp.Or(one.ID, one.Name)
+			if one.Parent == "" { // revocation includes children
 				d.Credentials = append(d.Credentials, credential{one, kind})
 			}
 		}
@@ -54,7 +55,8 @@ func (c *call) showAdmin(d adminData) error {
 	slices.SortFunc(d.Credentials, func(a, b credential) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
-	d.Rights, d.Open = rights(), len(d.Credentials) == 0 && c.isAnonymous()
+	d.Rights = rights()
+	d.Open = len(d.Credentials) == 0 && c.isAnonymous()
 	d.Done = noticeOf(c.r)
 	if q := c.r.URL.Query(); q.Get("done") == "user" && slices.ContainsFunc(d.Credentials,
 		func(one credential) bool { return one.Kind == "user" && one.Name == q.Get("name") }) {

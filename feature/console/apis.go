@@ -20,7 +20,8 @@ import (
 func (c *call) callAPI(method, route string, in, out any) (err error) {
 	var body []byte
 	if in != nil {
-		if body, err = json.Marshal(in); err != nil {
+		body, err = json.Marshal(in)
+		if err != nil {
 			return fmt.Errorf("encode the request for %s: %w", route, err)
 		}
 	}

@@ -34,11 +34,13 @@ type asset struct {
 }
 
 func loadAssets() assets {
-	a, zipper := make(assets), gzip.NewWriter(nil)
+	a := make(assets)
+	zipper := gzip.NewWriter(nil)
 	entries, _ := static.ReadDir("static") // embedded files are always readable
 	for _, e := range entries {
 		content, _ := static.ReadFile("static/" + e.Name())
-		sum, ext := sha256.Sum256(content), path.Ext(e.Name())
+		sum := sha256.Sum256(content)
+		ext := path.Ext(e.Name())
 		url := fmt.Sprintf("%s%s.%x%s", assetRoot, strings.TrimSuffix(e.Name(), ext), sum[:6], ext)
 		a[e.Name()] = asset{url, content, zip(zipper, content)}
 	}

@@ -92,11 +92,13 @@ func bucketPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	title, at := b.Name, ""
+	title := b.Name
+	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
 		if name != "" {
 			d.Above = append(d.Above, anchor{Path: bucketPath(b.Name, at), Title: title})
-			title, at = path.Base(name), at+name
+			title = path.Base(name)
+			at += name
 		}
 	}
 	for _, folder := range page.Folders {
@@ -166,9 +168,11 @@ func changeBucket(c *call) error {
 	var do func(context.Context) error
 	switch c.r.FormValue("do") {
 	case "publish":
-		act.Action, do = buckets.PutBucketWebsite, b.Publish
+		act.Action = buckets.PutBucketWebsite
+		do = b.Publish
 	case "unpublish":
-		act.Action, do = buckets.DeleteBucketWebsite, b.Unpublish
+		act.Action = buckets.DeleteBucketWebsite
+		do = b.Unpublish
 	case "delete":
 		act = buckets.Act{Action: buckets.DeleteObject, Key: c.r.FormValue("key")}
 		do = func(ctx context.Context) error {
@@ -177,7 +181,9 @@ func changeBucket(c *call) error {
 			return cmp.Or(err, d.Refused)
 		}
 	case "remove":
-		act.Action, do, next = buckets.DeleteBucket, b.Remove, bucketsRoot
+		act.Action = buckets.DeleteBucket
+		do = b.Remove
+		next = bucketsRoot
 	default:
 		return badRequest("the form names no action")
 	}

@@ -55,7 +55,8 @@ func (c *Console) serve(handle handler) http.HandlerFunc {
 func (action handler) orShow(page handler) handler {
 	return func(c *call) error {
 		err := action(c)
-		if c.failed = err; err != nil && page(c) != nil {
+		c.failed = err
+		if err != nil && page(c) != nil {
 			return err
 		}
 		return nil
@@ -100,7 +101,8 @@ func explain(status int) (title, advice string) {
 // page reads this peer's last known state.
 func withOverview(page handler) handler {
 	return func(c *call) (err error) {
-		if c.cluster, err = c.o.Overview(c.ctx); err != nil {
+		c.cluster, err = c.o.Overview(c.ctx)
+		if err != nil {
 			return err
 		}
 		if c.cluster.Leader == "" {
@@ -115,7 +117,8 @@ func withOverview(page handler) handler {
 func withLeader(handle handler) handler {
 	return func(c *call) (err error) {
 		for begin := time.Now(); ; {
-			if c.cluster, err = c.o.Overview(c.ctx); err != nil {
+			c.cluster, err = c.o.Overview(c.ctx)
+			if err != nil {
 				return err
 			}
 			if c.cluster.Leader != "" {

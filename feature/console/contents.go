@@ -83,7 +83,8 @@ func (s *contentIndex) local(ctx context.Context,
 	for _, c := range cids {
 		about, ok := s.cache.Get(c)
 		if !ok {
-			if about.Bytes, about.Kind, ok = s.describe(ctx, c); ok {
+			about.Bytes, about.Kind, ok = s.describe(ctx, c)
+			if ok {
 				s.cache.Add(c, about)
 			}
 		}

@@ -33,7 +33,8 @@ func describeUnixFS(block blocks.Block) (bytes uint64, kind string, known bool) 
 	if err != nil {
 		return 0, "", false
 	}
-	if bytes, err = root.Size(); err != nil {
+	bytes, err = root.Size()
+	if err != nil {
 		return 0, "", false
 	}
 	node, err := unixfs.ExtractFSNode(root)

@@ -32,7 +32,8 @@ func eventsPage(c *call) error {
 	d := eventsData{Kinds: []string{wire.EventPinned, wire.EventUnpinned, wire.EventStatus,
 		wire.EventMembership}}
 	recent, since := c.o.Events.RecentEvents(recentEvents)
-	d.Recent, d.Since = slices.Clone(recent), since
+	d.Recent = slices.Clone(recent)
+	d.Since = since
 	slices.Reverse(d.Recent)
 	return c.show("events", "Live events", d)
 }

@@ -51,9 +51,11 @@ func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.folders == nil || l.entries > maxListed {
-		l.folders, l.entries = make(map[string][]entry), 0
+		l.folders = make(map[string][]entry)
+		l.entries = 0
 	}
-	l.folders[cid], l.entries = entries, l.entries+len(entries)+1
+	l.folders[cid] = entries
+	l.entries = l.entries + len(entries) + 1
 	return entries, nil
 }
 

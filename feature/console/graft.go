@@ -54,7 +54,8 @@ func graft(ctx context.Context, dag ipld.DAGService, folder ipld.Node, path stri
 	name, rest, deeper := strings.Cut(path, "/")
 	switch {
 	case deeper:
-		if entry, err = dir.Find(ctx, name); err == nil {
+		entry, err = dir.Find(ctx, name)
+		if err == nil {
 			entry, err = graft(ctx, dag, entry, rest, child)
 		}
 	case child.Defined():

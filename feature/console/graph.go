@@ -115,7 +115,8 @@ func newGraphPeer(links link.Answers[wire.Links], i int) graphPeer {
 		}
 	}
 	others := len(links.All) - 1
-	p.Others, p.Nodes = connectionText(others, noPeer), connectionText(others, noNode)
+	p.Others = connectionText(others, noPeer)
+	p.Nodes = connectionText(others, noNode)
 	if beyond := len(a.Value.Swarm) - (others - len(noNode)); beyond > 0 {
 		p.Nodes += fmt.Sprintf("; %d outside the cluster", beyond)
 	}
@@ -163,8 +164,9 @@ func positioned(p graphPeer, i, n int) graphPeer {
 		return point{int(math.Round(graphWidth/2 + radius*math.Cos(angle))),
 			int(math.Round(graphHeight/2 + radius*math.Sin(angle)))}
 	}
-	p.At, p.NodeAt, p.NameAt = on(peerRadius, angle), on(nodeRadius, inner),
-		on(peerRadius+nameDistance, angle)
+	p.At = on(peerRadius, angle)
+	p.NodeAt = on(nodeRadius, inner)
+	p.NameAt = on(peerRadius+nameDistance, angle)
 	p.NameAt.Y += 5 // half the height of a letter
 	switch x := math.Cos(angle); {
 	case x > 0.3:

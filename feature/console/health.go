@@ -147,7 +147,8 @@ func (f *figure) format() {
 	for i, l := range f.Lines {
 		for _, v := range l.Values {
 			if v != nil {
-				known[i], largest = append(known[i], *v), max(largest, *v)
+				known[i] = append(known[i], *v)
+				largest = max(largest, *v)
 			}
 		}
 	}

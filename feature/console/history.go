@@ -45,7 +45,8 @@ type historyDay struct {
 
 // historyPage shows outages, and the changes of names and pins with their authors.
 func historyPage(c *call) error {
-	now, query := c.cluster.At.In(zoneOf(c.r)), c.r.URL.Query()
+	now := c.cluster.At.In(zoneOf(c.r))
+	query := c.r.URL.Query()
 	d := historyData{Periods: periods(now), Zone: now.Format("MST")}
 	d.Shown = d.Periods[max(0, slices.IndexFunc(d.Periods, func(p period) bool {
 		return p.Path == periodPath(query.Get("period"))
@@ -56,7 +57,8 @@ func historyPage(c *call) error {
 	if until, err := strconv.ParseInt(query.Get("until"), 10, 64); err == nil {
 		s.until = time.UnixMicro(until)
 	}
-	if d.Live = s.until.IsZero(); d.Live {
+	d.Live = s.until.IsZero()
+	if d.Live {
 		s.until = now.Add(time.Minute) // the leader's clock may be ahead
 	}
 	changes, err := c.o.Sites.History(c.ctx, "", historyChanges)

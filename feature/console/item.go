@@ -101,7 +101,8 @@ func (c *call) previewOf(at located, shown row, timeout time.Duration) (p previe
 		}
 	case shown.Folder():
 		entries, err := c.list(ctx, at.Hash)
-		if p.Folder = true; err != nil {
+		p.Folder = true
+		if err != nil {
 			p.Fault = "cannot list this folder: " + err.Error()
 		}
 		entries, p.pager = pageOf(c.r, entries, at.place.page(at.path))

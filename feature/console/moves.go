@@ -52,7 +52,8 @@ func (c *call) readMove() (m wire.MoveRequest, err error) {
 	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()
 		raw, _ := io.ReadAll(file) // it is in memory
-		if raw, err = textfile.Decode(raw); err != nil {
+		raw, err = textfile.Decode(raw)
+		if err != nil {
 			return m, badRequest("the file is not a list: %w", err)
 		}
 		m.List = string(raw)

@@ -46,7 +46,8 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	}
 	p := &nameData{Name: n, Changes: c.nameLines(changes, c.o.Pins.Now()),
 		CanManage: c.mayManage(n.Account), CanDeny: c.can(adminRoot, access.Admin)}
-	d.Versioned, d.CanChange = true, p.CanManage && n.Gone == nil
+	d.Versioned = true
+	d.CanChange = p.CanManage && n.Gone == nil
 	if c.r.URL.Query().Has("done") && len(p.Changes) > 0 {
 		d.Done = p.Changes[0]
 	}
@@ -77,7 +78,8 @@ func domainsPage(c *call, pl place) error {
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
 func changeName(c *call, pl place) error {
-	do, value := c.form.Get("do"), c.field("value")
+	do := c.form.Get("do")
+	value := c.field("value")
 	req, err := nameRequest(*pl.name, do, value, c.form)
 	if err == nil && do == "undo" {
 		err = c.checkLatest(pl, value)
@@ -121,13 +123,16 @@ func nameRequest(n wire.Name, do, value string, form url.Values) (req wire.NameR
 	switch do {
 	case "delete":
 	case "down", "deny", "up":
-		req.Gone, req.Content = new(do != "up"), do == "deny"
+		req.Gone = new(do != "up")
+		req.Content = do == "deny"
 	case "rename":
-		if req.Title = value; value == "" {
+		req.Title = value
+		if value == "" {
 			err = badRequest("the name is empty")
 		}
 	case "return":
-		req.Return, req.Over = value, form.Get("over")
+		req.Return = value
+		req.Over = form.Get("over")
 	case "hand-over":
 		req.Account = value
 	case "add-domain", "remove-domain":
@@ -136,12 +141,15 @@ func nameRequest(n wire.Name, do, value string, form url.Values) (req wire.NameR
 		}
 		value = strings.ToLower(value)
 		hosts := slices.DeleteFunc(slices.Clone(n.Hosts), func(h string) bool { return h == value })
-		if req.Hosts = &hosts; do == "add-domain" {
+		req.Hosts = &hosts
+		if do == "add-domain" {
 			hosts = append(hosts, value)
 		}
 	case "keep":
 		keep, err := strconv.Atoi(cmp.Or(value, "0"))
-		if req.Keep, req.KeepFor = &keep, new("0"); err != nil {
+		req.Keep = &keep
+		req.KeepFor = new("0")
+		if err != nil {
 			return req, badRequest("%q is not a number of versions", value)
 		}
 		if days := form.Get("days"); days != "" && days != "0" {

@@ -37,10 +37,12 @@ func (c *call) addNames(d *pinsData) error {
 		return nil
 	}
 	c.sortNames(all, d.Sort)
-	if d.Top = !d.Searches(); d.Text != "" {
+	d.Top = !d.Searches()
+	if d.Text != "" {
 		folders, allKnown := c.foldersToSearch(all, d.hidden)
 		found, complete := c.findFiles(c.ctx, folders, d.Text)
-		if d.Files = c.rows(found...); !allKnown || !complete {
+		d.Files = c.rows(found...)
+		if !allKnown || !complete {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}
@@ -60,7 +62,8 @@ func (c *call) tops(names []wire.Name) (tops []located) {
 	for _, n := range names {
 		top := located{place: c.namePlace(n), path: "/"}
 		if v := n.Current(); v.Path == "" {
-			top.Name, top.Hash = v.File, v.Cid
+			top.Name = v.File
+			top.Hash = v.Cid
 		}
 		tops = append(tops, top)
 	}
@@ -97,7 +100,8 @@ func (c *call) sortNames(names []wire.Name, sort string) {
 		if sort == byName {
 			return cmp.Compare(strings.ToLower(a.Called()), strings.ToLower(b.Called()))
 		}
-		v, w := a.Current(), b.Current()
+		v := a.Current()
+		w := b.Current()
 		return cmp.Or(cmp.Compare(known[w.Cid].Bytes, known[v.Cid].Bytes), w.At.Compare(v.At))
 	})
 }

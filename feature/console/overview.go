@@ -62,7 +62,8 @@ func barOf(used, all uint64) bar {
 func overviewPage(c *call) error {
 	d := overviewData{Actions: make(map[string][]action)}
 	for _, p := range c.cluster.Peers {
-		d.Used, d.Free = d.Used+p.Disk.Used, d.Free+p.Disk.Free
+		d.Used += p.Disk.Used
+		d.Free += p.Disk.Free
 	}
 	for _, a := range actions() {
 		for _, kind := range a.alerts {

@@ -108,13 +108,17 @@ func shrink(file []byte, side int) ([]byte, error) {
 // average returns the colour of a pixel in the small image. Transparent parts become white.
 func average(whole image.Image, small image.Rectangle, x, y int) color.Color {
 	const white = 0xffff
-	from, wide, high := whole.Bounds(), small.Dx()*samples, small.Dy()*samples
+	from := whole.Bounds()
+	wide := small.Dx() * samples
+	high := small.Dy() * samples
 	var red, green, blue uint32
 	for i := range samples {
 		for j := range samples {
 			r, g, b, a := whole.At(from.Min.X+(x*samples+i)*from.Dx()/wide,
 				from.Min.Y+(y*samples+j)*from.Dy()/high).RGBA()
-			red, green, blue = red+r+white-a, green+g+white-a, blue+b+white-a
+			red = red + r + white - a
+			green = green + g + white - a
+			blue = blue + b + white - a
 		}
 	}
 	const n = samples * samples

@@ -107,12 +107,14 @@ func pinPage(c *call, pin pinned) error {
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)
 	if c.r.Header.Get("HX-Request") == "" { // live updates need none of this
-		d.ReadOnly, d.Removable = c.checkEditable(pin.Cid), c.mayRemove(pin.Cid)
+		d.ReadOnly = c.checkEditable(pin.Cid)
+		d.Removable = c.mayRemove(pin.Cid)
 		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
 		if at := c.pinTop(d.Title(), pin.Cid); !d.Stuck {
 			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more
 		}
-		if d.Names, err = c.namesOf(pin.Cid); err != nil {
+		d.Names, err = c.namesOf(pin.Cid)
+		if err != nil {
 			return err
 		}
 	}
@@ -122,7 +124,8 @@ func pinPage(c *call, pin pinned) error {
 // addStatus adds the state of the pin on all peers. size is the size of its content.
 func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	summary := s.Summary()
-	d.State, d.Stuck = pinStateOf(summary), !summary.Sharded && summary.Held() == 0
+	d.State = pinStateOf(summary)
+	d.Stuck = !summary.Sharded && summary.Held() == 0
 	for _, id := range api.PeersToStrings(d.Allocations) {
 		d.Holders = append(d.Holders, cmp.Or(s.PeerMap[id].PeerName, id))
 	}

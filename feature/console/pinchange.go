@@ -50,13 +50,15 @@ func changeOf(pin api.Pin, form url.Values) pinChange {
 	f := pinChange{Name: form.Get("name"), Expires: field("expires"), Copies: field("copies"),
 		Labels: make(map[string]string), Preferred: form["peer"]}
 	for i, key := range form["key"] {
-		if key = strings.TrimSpace(key); key != "" && i < len(form["value"]) {
+		key = strings.TrimSpace(key)
+		if key != "" && i < len(form["value"]) {
 			f.Labels[key] = form["value"][i]
 		}
 	}
 	// The form of earlier releases has two numbers of copies, and no labels.
 	if !form.Has("copies") {
-		if f.Copies = field("min"); f.Copies != field("max") {
+		f.Copies = field("min")
+		if f.Copies != field("max") {
 			f.Copies += "-" + field("max")
 		}
 	}
@@ -78,8 +80,12 @@ func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error
 		q.Set("meta-"+key, value)
 	}
 	wanted, err := rest.ParsePinOptions(q, now)
-	o.Name, o.ReplicationFactorMin, o.ReplicationFactorMax = wanted.Name, low, high
-	o.UserAllocations, o.ExpireAt, o.PinUpdate = wanted.UserAllocations, wanted.ExpireAt, api.CidUndef
+	o.Name = wanted.Name
+	o.ReplicationFactorMin = low
+	o.ReplicationFactorMax = high
+	o.UserAllocations = wanted.UserAllocations
+	o.ExpireAt = wanted.ExpireAt
+	o.PinUpdate = api.CidUndef
 	o.Metadata = wanted.Metadata
 	return o, err
 }
@@ -128,7 +134,8 @@ func unpin(c *call, pin pinned) error {
 
 // removePin removes a pin unless it has changed, and returns the ID that undoes the removal.
 func (c *call) removePin(pin pinned, title string) (undo string, err error) {
-	if undo, err = c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: title, Pins: 1}); err != nil {
+	undo, err = c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: title, Pins: 1})
+	if err != nil {
 		return "", err
 	}
 	return undo, c.explainRefusal(pin.Cid, c.o.Pins.Remove(c.ctx, undo, pin.Cid, pin.Revision))
@@ -165,7 +172,8 @@ func parseCopies(value string) (low, high int, err error) {
 	}
 	first, second, span := strings.Cut(value, "-")
 	if first == "" || !span { // negative, or one number
-		first, second = value, value
+		first = value
+		second = value
 	}
 	low, err = strconv.Atoi(first)
 	if err == nil {

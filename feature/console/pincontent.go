@@ -60,7 +60,8 @@ func replacePin(c *call, old pinned) error {
 // optionsLike returns options for an add that creates a pin like an existing one.
 func optionsLike(pin api.Pin) (url.Values, error) {
 	o := pin.PinOptions
-	o.PinUpdate, o.Origins = api.CidUndef, nil
+	o.PinUpdate = api.CidUndef
+	o.Origins = nil
 	query, err := o.ToQuery()
 	if err != nil {
 		return nil, fmt.Errorf("copy the options of %s: %w", pin.Cid, err)
@@ -100,7 +101,8 @@ func uploadMissing(c *call, pin pinned) error {
 // storeMissing stores an upload that must have this CID: a file, a folder, or a CAR containing it.
 func (c *call) storeMissing(wanted api.Cid) error {
 	name := c.upload.first
-	if c.upload.onTop = onlyOne(); strings.HasSuffix(name, ".car") {
+	c.upload.onTop = onlyOne()
+	if strings.HasSuffix(name, ".car") {
 		return c.feedCommand("dag/import", url.Values{"pin-roots": {"false"}}, nil)
 	}
 	options := formatOf(wanted)

@@ -71,11 +71,13 @@ func (c *call) listPins(s pinSearch) (pinList, error) {
 // indexedPage returns a page of a search in the order of an index.
 func (c *call) indexedPage(s pinSearch, q pins.Query, filter pinFilter) (l pinList, err error) {
 	if len(q.Meta) == 0 && q.NamePrefix == "" && filter.unfinished == 0 {
-		q.ByName, q.ByDate = s.Sort == byName, s.Sort != byName
+		q.ByName = s.Sort == byName
+		q.ByDate = s.Sort != byName
 	}
 	backward := s.Before != ""
 	q.Backward = backward != q.ByDate // the index by date has the oldest pins first
-	q.After, q.Limit = cmp.Or(s.Before, s.After), pageSize
+	q.After = cmp.Or(s.Before, s.After)
+	q.Limit = pageSize
 	q.Stop = func(scanned int) bool { return scanned >= maxScanned }
 	from := c.source(filter.unfinished, &q, &l.Notes)
 	span, err := pins.EachMatch(c.ctx, from, q, func(ctx context.Context,
@@ -109,7 +111,9 @@ func (c *call) indexedPage(s pinSearch, q pins.Query, filter pinFilter) (l pinLi
 func (c *call) sortedPage(s pinSearch, q pins.Query,
 	from int) (l pinList, complete bool, err error) {
 	q.ByDate = c.cluster.Pins > maxScannable || !s.Searches()
-	q.Backward, q.Limit, q.Stop = q.ByDate, maxSorted, stopAfter(scanTimeout)
+	q.Backward = q.ByDate
+	q.Limit = maxSorted
+	q.Stop = stopAfter(scanTimeout)
 	found, span, err := pins.CollectMatches(c.ctx, c.o.Pins, q)
 	if err != nil {
 		return l, false, err
@@ -120,7 +124,8 @@ func (c *call) sortedPage(s pinSearch, q pins.Query,
 			count(uint64(span.Scanned))))
 	}
 	c.sortPins(c.ctx, found, s.Sort)
-	l.Found, from = len(found), min(from, len(found))
+	l.Found = len(found)
+	from = min(from, len(found))
 	if from > pageSize {
 		l.Earlier = s.at(strconv.Itoa(from-pageSize), "")
 	} else if from > 0 {

@@ -78,7 +78,8 @@ func pinsPage(c *call) error {
 			return c.seeOther(pin.Path())
 		}
 		if fault.Status(err) == http.StatusNotFound {
-			c.status, d.Missing = http.StatusNotFound, named.String()
+			c.status = http.StatusNotFound
+			d.Missing = named.String()
 		}
 	}
 	return c.showPins(d)
@@ -95,7 +96,8 @@ func (c *call) showPins(d pinsData) (err error) {
 	}
 	// Only the first page of the unfiltered list shows projects and removals. They do not reload.
 	if d.Top && c.r.Header.Get("HX-Request") == "" {
-		if d.Projects, err = c.listProjects(c.ctx); err == nil && d.CanPin {
+		d.Projects, err = c.listProjects(c.ctx)
+		if err == nil && d.CanPin {
 			d.Removed, err = c.o.Pins.Removals(consensus.WithStale(c.ctx), removalsShown)
 		}
 		if err != nil {
@@ -114,7 +116,8 @@ func (c *call) addResults(d *pinsData) error {
 	}
 	l, err := c.listPins(d.pinSearch)
 	if err != nil && fault.Status(err) == http.StatusBadRequest {
-		d.Fault, c.status = err.Error(), http.StatusBadRequest
+		d.Fault = err.Error()
+		c.status = http.StatusBadRequest
 	} else if err != nil {
 		return err
 	}
@@ -122,7 +125,8 @@ func (c *call) addResults(d *pinsData) error {
 	d.pinList = l
 	tops := make([]located, len(d.Rows))
 	for i, p := range d.Rows {
-		tops[i], p.Owner = c.pinTop(p.Pin.Name, p.Pin.Cid), c.ownersOf(p.Pin.Cid)
+		tops[i] = c.pinTop(p.Pin.Name, p.Pin.Cid)
+		p.Owner = c.ownersOf(p.Pin.Cid)
 	}
 	for i, shown := range c.rows(tops...) {
 		d.Rows[i].row = shown

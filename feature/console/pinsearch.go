@@ -65,7 +65,8 @@ func readSearch(q url.Values) pinSearch {
 		Meta: strings.TrimSpace(q.Get("meta")), After: q.Get("after"), Before: q.Get("before"),
 	}
 	if s.Text == "" {
-		s.Text, s.CID = s.CID, ""
+		s.Text = s.CID
+		s.CID = ""
 	}
 	return s
 }

@@ -53,7 +53,8 @@ func changeSelected(c *call) error {
 			}
 		}
 	}
-	if c.failed = err; err != nil {
+	c.failed = err
+	if err != nil {
 		return c.showPins(pinsData{pinSearch: s.search,
 			Done: notice{Text: err.Error(), Undo: result.Get("undo"), Bad: true}})
 	}
@@ -67,7 +68,8 @@ func changeSelected(c *call) error {
 // selected returns the pins that the form selects.
 func (c *call) selected() (s selection, err error) {
 	search, err := url.ParseQuery(strings.TrimPrefix(c.form.Get("search"), pinsRoot+"?"))
-	if s.search = readSearch(search); err != nil {
+	s.search = readSearch(search)
+	if err != nil {
 		return s, badRequest("the form has an invalid search: %w", err)
 	}
 	if c.form.Has("all") {
@@ -130,7 +132,8 @@ func (c *call) allPins(s pinSearch) (cids []api.Cid, err error) {
 	}
 	from := c.source(filter.unfinished, &q, new([]string))
 	_, err = pins.EachMatch(c.ctx, from, q, pins.Unchanged, func(pin api.Pin) error {
-		if cids = append(cids, pin.Cid); len(cids) > maxSelected {
+		cids = append(cids, pin.Cid)
+		if len(cids) > maxSelected {
 			return badRequest("these are more than %d pins; select fewer", maxSelected)
 		}
 		return nil
@@ -162,7 +165,8 @@ func optionsChange(form url.Values, now time.Time) (func(*api.PinOptions), error
 	switch form.Get("do") {
 	case "label":
 		key, value, _ := strings.Cut(form.Get("label"), "=")
-		if key = strings.TrimSpace(key); key == "" {
+		key = strings.TrimSpace(key)
+		if key == "" {
 			return nil, badRequest("a label has the form key=value")
 		}
 		return setLabel(key, strings.TrimSpace(value)), nil
@@ -185,7 +189,8 @@ func setLabel(key, value string) func(*api.PinOptions) {
 	return func(o *api.PinOptions) {
 		labels := make(map[string]string)
 		maps.Copy(labels, o.Metadata)
-		if labels[key] = value; value == "" {
+		labels[key] = value
+		if value == "" {
 			delete(labels, key)
 		}
 		o.Metadata = labels

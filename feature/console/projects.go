@@ -71,7 +71,8 @@ func (c *Console) listProjects(ctx context.Context) (projects, error) {
 	}
 	found, err := c.sumProjects(ctx)
 	if err == nil {
-		l.last, l.until = found, time.Now().Add(projectsCached*time.Since(begin))
+		l.last = found
+		l.until = time.Now().Add(projectsCached * time.Since(begin))
 	}
 	return found, err
 }
@@ -87,10 +88,12 @@ func (c *Console) sumProjects(ctx context.Context) (p projects, err error) {
 			p.All = append(p.All, projectData{Name: name, Page: pinSearch{Project: name}.url()})
 		}
 		p.All[len(p.All)-1].Pins++
-		cids, of = append(cids, pin.Cid), append(of, len(p.All)-1)
+		cids = append(cids, pin.Cid)
+		of = append(of, len(p.All)-1)
 		return nil
 	})
-	if p.More = span.Next != ""; err != nil {
+	p.More = span.Next != ""
+	if err != nil {
 		return p, err
 	}
 	for begin := 0; begin < len(cids); begin += sizesChunk {

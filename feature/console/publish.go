@@ -41,10 +41,12 @@ func (c *call) addWhole(options url.Values) (wire.NameRequest, error) {
 	req := wire.NameRequest{Title: top, Uploaded: true}
 	var tops []string
 	options.Set("wrap-with-directory", strconv.FormatBool(form.several))
-	if form.onTop = onlyOne(); form.several {
+	form.onTop = onlyOne()
+	if form.several {
 		form.onTop = func(top string) error { tops = append(tops, top); return nil }
 	} else if c.isOneFile() {
-		req.File, req.Title = top, titleOf(top)
+		req.File = top
+		req.Title = titleOf(top)
 	}
 	err := c.feedAdder(options, func(o api.AddedOutput) {
 		req.Cid = o.Cid.String() // the root comes last
@@ -82,7 +84,8 @@ func publishUpload(c *call) error {
 func publishPin(c *call, pin pinned) error {
 	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
 	if c.describe(c.ctx, req.Cid)[req.Cid].Kind == "file" {
-		req.File, req.Title = path.Base(req.Title), titleOf(req.Title)
+		req.File = path.Base(req.Title)
+		req.Title = titleOf(req.Title)
 	}
 	return c.createName(req)
 }
@@ -123,7 +126,9 @@ func (c *call) replaceName(n wire.Name) error {
 	if err != nil {
 		return err
 	}
-	req.Title, req.Over, req.Preview = "", c.form.Get("over"), c.form.Has("preview")
+	req.Title = ""
+	req.Over = c.form.Get("over")
+	req.Preview = c.form.Has("preview")
 	after, err := c.o.Sites.Change(c.ctx, n.IPNS, req)
 	if err == nil && !req.Preview && after.Current() == n.Current() {
 		return sameContent()

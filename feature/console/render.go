@@ -136,7 +136,8 @@ func (c *call) show(name, title string, data any) error {
 		Version: c.o.Version}
 	if name != "signin" {
 		tenant := consensus.OwnerOf(c.ctx).Apart // the other pages show all accounts' resources
-		v.Path, v.CanAdd = section(c.r.URL.Path), !tenant && c.can(Root+"add", access.Add)
+		v.Path = section(c.r.URL.Path)
+		v.CanAdd = !tenant && c.can(Root+"add", access.Add)
 		v.User = accounts.IdentityOf(c.ctx)
 		v.Nav = slices.DeleteFunc(navigation(), func(l anchor) bool {
 			return tenant && l.Path != bucketsRoot ||

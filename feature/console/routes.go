@@ -23,9 +23,11 @@ func (c *Console) route(method, path string, handle handler) access.Route {
 
 // pageRoutes lists the pages and their actions. rows has the scopes that they need.
 func (c *Console) pageRoutes() []access.Route {
-	pin, admin := withOverview(withPin(pinPage)), withLeader(adminPage)
+	pin := withOverview(withPin(pinPage))
+	admin := withLeader(adminPage)
 	unpinning := withOverview(withPin(unpinPage))
-	accountList, moves := withLeader(accountsPage), withLeader(movesPage)
+	accountList := withLeader(accountsPage)
+	moves := withLeader(movesPage)
 	return slices.Concat(c.placeRoutes(), c.bucketRoutes(), []access.Route{
 		c.route("GET", Root+"{$}", withOverview(overviewPage)),
 		c.route("POST", Root+"retry", retryAll),
@@ -76,7 +78,8 @@ func (c *Console) pageRoutes() []access.Route {
 
 // placeRoutes lists the routes of names and of the tree of `ipfs files`.
 func (c *Console) placeRoutes() []access.Route {
-	name, item := namePath("{name}"), withOverview(withPlace(itemPage))
+	name := namePath("{name}")
+	item := withOverview(withPlace(itemPage))
 	routes := []access.Route{
 		c.route("GET", filesRoot, withLeader(withPlace(itemPage))),
 		c.route("POST", namesRoot, withUpload(publishUpload)),

@@ -41,25 +41,30 @@ func (c *Console) describe(ctx context.Context, texts ...string) map[string]Cont
 
 // rows describes entries. Links to the entries of a name always point to its current version.
 func (c *call) rows(all ...located) []row {
-	known, rows := c.describe(c.ctx, hashes(all)...), make([]row, len(all))
+	known := c.describe(c.ctx, hashes(all)...)
+	rows := make([]row, len(all))
 	for i, at := range all {
-		about, file := known[at.Hash], at.Hash
+		about := known[at.Hash]
+		file := at.Hash
 		if at.isFolder() && about.Kind != "website" {
 			about.Kind = "folder"
 		}
 		d := row{Name: at.Name, CID: at.Hash}
 		if at.path != "" {
-			d.Name, d.Page = at.place.nameAt(at.path), at.place.page(at.path)
+			d.Name = at.place.nameAt(at.path)
+			d.Page = at.place.page(at.path)
 			d.In = at.place.Title + strings.TrimSuffix(path.Dir(at.path), "/")
 			file = cmp.Or(at.Name, d.Name)
 		}
-		d.Kind, d.Size = kindOf(file, about.Kind), sizeOf(about)
+		d.Kind = kindOf(file, about.Kind)
+		d.Size = sizeOf(about)
 		if hasPicture(file, about) {
 			d.Picture = pinsRoot + "/" + at.Hash + "/picture"
 		}
 		d.Open, d.Download = c.links(at.Hash, file, d.Folder())
 		if n := at.place.name; n != nil {
-			if d.Open = n.Address(c.Gateway()); at.path != "/" {
+			d.Open = n.Address(c.Gateway())
+			if at.path != "/" {
 				d.Open = strings.TrimSuffix(d.Open, "/") + (&url.URL{Path: at.path}).EscapedPath()
 			}
 		}

@@ -65,7 +65,8 @@ func (s *summary) add(e wire.Event) bool {
 	line := s.latest[key]
 	begins := line == nil || line.from.Sub(e.At) > groupWithin
 	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
-	if s.more = full && !e.At.Equal(s.oldest); s.more { // simultaneous events stay on one page
+	s.more = full && !e.At.Equal(s.oldest)
+	if s.more { // simultaneous events stay on one page
 		return false
 	}
 	if begins {
@@ -75,13 +76,18 @@ func (s *summary) add(e wire.Event) bool {
 		}
 		switch {
 		case e.Type == wire.EventUnpinned:
-			line.Icon, line.What = "remove", "unpinned"
+			line.Icon = "remove"
+			line.What = "unpinned"
 		case e.By == consensus.ByCluster:
-			line.Icon, line.What, line.Who = "retry", "moved to other peers", ""
+			line.Icon = "retry"
+			line.What = "moved to other peers"
+			line.Who = ""
 		}
-		s.lines, s.latest[key] = append(s.lines, line), line
+		s.lines = append(s.lines, line)
+		s.latest[key] = line
 	}
-	s.oldest, line.from = e.At, e.At
+	s.oldest = e.At
+	line.from = e.At
 	s.name(line, e)
 	s.seen++
 	return true
@@ -131,7 +137,8 @@ func (s *summary) addChanges(lines []*historyLine) {
 		return l.to.Before(s.from) || !l.to.Before(s.until) || s.more && l.to.Before(s.oldest)
 	})
 	if len(lines) > historyLines {
-		s.more, s.oldest = true, lines[historyLines-1].to
+		s.more = true
+		s.oldest = lines[historyLines-1].to
 	}
 	s.lines = slices.DeleteFunc(append(s.lines, lines...), func(l *historyLine) bool {
 		return len(l.Pins)+l.More == 0 || s.more && l.to.Before(s.oldest)
@@ -156,7 +163,8 @@ func (c *call) nameLines(changes []wire.NameChange, now time.Time) (lines []*his
 			undo, _ := json.Marshal(did.Undo) // never fails
 			line.Undo = string(undo)
 		}
-		lines, seen[did.IPNS] = append(lines, line), true
+		lines = append(lines, line)
+		seen[did.IPNS] = true
 	}
 	return lines
 }

@@ -98,7 +98,8 @@ func (c filesTree) swap(p string) error {
 		return errRoot()
 	}
 	temporary := path.Join(path.Dir(p), ".replacing-"+rand.Text()[:8])
-	name, onTop := "", onlyOne()
+	name := ""
+	onTop := onlyOne()
 	c.upload.onTop = func(top string) error {
 		name = top
 		return onTop(top)
@@ -188,7 +189,9 @@ func (v version) swap(p string) error {
 func (v version) upload(to func(top string) string) error {
 	// With a random folder, the temporary pin cannot collide with a pin of the user.
 	v.c.upload.folder = rand.Text() + "/"
-	options, edits, root := temporaryPin(), make(map[string]string), api.CidUndef
+	options := temporaryPin()
+	edits := make(map[string]string)
+	root := api.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
 	if err := v.c.feedAdder(options, func(o api.AddedOutput) {
@@ -220,7 +223,8 @@ func (v version) publish(edits map[string]string) error {
 	for p, hash := range edits {
 		child, _ := cid.Decode(hash) // undefined if empty
 		var release func()
-		if root, release, err = v.c.o.Pins.Graft(v.c.ctx, root, p, child); err != nil {
+		root, release, err = v.c.o.Pins.Graft(v.c.ctx, root, p, child)
+		if err != nil {
 			return err
 		}
 		defer release()

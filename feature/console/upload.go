@@ -48,7 +48,8 @@ type upload struct {
 func onlyOne() func(string) error {
 	tops := 0
 	return func(string) error {
-		if tops++; tops > 1 {
+		tops++
+		if tops > 1 {
 			return badRequest("choose only one file or one folder")
 		}
 		return nil
@@ -60,7 +61,8 @@ func withUpload(handle handler) handler {
 	return func(c *call) error {
 		_ = http.NewResponseController(c.w).EnableFullDuplex() // HTTP/2 always has it
 		c.r.Body = uploads.Guard(c.w, c.r.Body, uploads.Stall)
-		c.form, c.upload = make(url.Values), &upload{onTop: func(string) error { return nil }}
+		c.form = make(url.Values)
+		c.upload = &upload{onTop: func(string) error { return nil }}
 		if err := c.upload.readFields(c.r, c.form); err != nil {
 			return err
 		}
@@ -70,11 +72,13 @@ func withUpload(handle handler) handler {
 
 // readFields adds the fields of a form to fields. The files must come last.
 func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
-	if u.parts, err = r.MultipartReader(); err != nil {
+	u.parts, err = r.MultipartReader()
+	if err != nil {
 		return fault.With(http.StatusBadRequest, err)
 	}
 	for range maxFields {
-		if u.next, err = u.parts.NextPart(); errors.Is(err, io.EOF) {
+		u.next, err = u.parts.NextPart()
+		if errors.Is(err, io.EOF) {
 			return badRequest("choose a file or a folder first")
 		}
 		if err != nil {
@@ -96,7 +100,8 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 				return badRequest("%s is too long, or not UTF-8", u.next.FormName())
 			}
 			fields.Add(u.next.FormName(), string(value))
-			u.encoded, u.several = fields.Get("encoded") != "", fields.Get("wrap") != ""
+			u.encoded = fields.Get("encoded") != ""
+			u.several = fields.Get("wrap") != ""
 		}
 	}
 	return badRequest("the form has too many fields")
@@ -116,7 +121,8 @@ func (u *upload) nameOf(part *multipart.Part) (name string, isFile bool, err err
 		return "", isFile, nil
 	}
 	if u.encoded {
-		if name, err = url.PathUnescape(name); err != nil {
+		name, err = url.PathUnescape(name)
+		if err != nil {
 			return "", true, unreadable(err)
 		}
 	} else {
@@ -184,7 +190,8 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 			name = ""
 		}
 		if top, _, _ := strings.Cut(name, "/"); name != "" && top != last {
-			last, err = top, u.onTop(top)
+			last = top
+			err = u.onTop(top)
 		}
 		if err == nil && name != "" {
 			err = f(name, part)
@@ -192,9 +199,11 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 		if err != nil {
 			return err
 		}
-		if part, err = u.parts.NextPart(); errors.Is(err, io.EOF) {
+		part, err = u.parts.NextPart()
+		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return unreadable(err)
 		}
 	}
