@@ -49,7 +49,8 @@ func (d *draft) on(c api.Cid) (*cidDraft, error) {
 	}
 	on := &cidDraft{Entry: entry, before: entry.Pin, held: slices.ContainsFunc(entry.Claims,
 		isRequest)}
-	if on.earlier, err = d.readEarlier(c); err != nil {
+	on.earlier, err = d.readEarlier(c)
+	if err != nil {
 		return nil, err
 	}
 	d.cids = append(d.cids, on)

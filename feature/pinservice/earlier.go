@@ -37,10 +37,12 @@ func decodeEarlier(v pinset.Value) (earlierCounts, error) {
 		return earlierCounts{}, fmt.Errorf("decode %s: version of %x is unknown to this program",
 			v.Key, v.Data)
 	}
-	b, made := v.Data[1:], uint64(0)
+	b := v.Data[1:]
+	made := uint64(0)
 	for range 2 {
 		n := 0
-		if made, n = binary.Uvarint(b); n <= 0 {
+		made, n = binary.Uvarint(b)
+		if n <= 0 {
 			return earlierCounts{}, fmt.Errorf("decode %s: %w: %w", v.Key, consensus.ErrCorrupt, errShort)
 		}
 		b = b[n:]

@@ -41,7 +41,8 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 	}
 	newest = cut(newest, q.limit)
 	for i, r := range newest {
-		if newest[i], err = r.whole(); err != nil {
+		newest[i], err = r.whole()
+		if err != nil {
 			return PinResults{}, err
 		}
 	}
@@ -101,7 +102,8 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 	decode := func(values []pinset.Value) (err error) {
 		page := make([]record, len(values))
 		for i, v := range values {
-			if page[i], err = decodeRecord(v); err != nil {
+			page[i], err = decodeRecord(v)
+			if err != nil {
 				return err
 			}
 		}
@@ -114,7 +116,8 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 	var values []pinset.Value
 	for _, c := range q.cids {
 		prefix := indexKeys(c)
-		first, end := prefix+from[len(recordSpace):], prefix+to[len(recordSpace):]
+		first := prefix + from[len(recordSpace):]
+		end := prefix + to[len(recordSpace):]
 		err := eachValue(ctx, s.state, first, end, each(func(v pinset.Value) error {
 			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if just deleted
 			values = append(values, found...)

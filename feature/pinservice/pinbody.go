@@ -61,7 +61,8 @@ func readPin(r *http.Request) (Pin, error) {
 	if n := utf8.RuneCountInString(pin.Name); n > maxName {
 		return pin, badField("name", "%d characters, at most %d", n, maxName)
 	}
-	if pin.Origins, err = parseOrigins(body.Origins); err != nil {
+	pin.Origins, err = parseOrigins(body.Origins)
+	if err != nil {
 		return pin, err
 	}
 	pin.Meta, err = parseBodyMeta(body.Meta)

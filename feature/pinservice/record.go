@@ -142,7 +142,8 @@ var errShort = errors.New("too short")
 
 func splitRecord(v pinset.Value) (r record, err error) {
 	r.revision = v.Revision
-	if r.id.time, err = parseTimeKey(v.Key[len(recordSpace):]); err != nil {
+	r.id.time, err = parseTimeKey(v.Key[len(recordSpace):])
+	if err != nil {
 		return r, err
 	}
 	b := v.Data
@@ -161,10 +162,12 @@ func splitRecord(v pinset.Value) (r record, err error) {
 		}
 		fields[i], b = b[n:n+int(size)], b[n+int(size):]
 	}
-	if r.pin.Cid, err = api.CastCid(fields[0]); err != nil {
+	r.pin.Cid, err = api.CastCid(fields[0])
+	if err != nil {
 		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, err)
 	}
-	r.pin.Name, r.rest = string(fields[1]), b
+	r.pin.Name = string(fields[1])
+	r.rest = b
 	return r, nil
 }
 
@@ -174,7 +177,9 @@ func (r record) whole() (record, error) {
 	if err := json.Unmarshal(r.rest, &rest); err != nil {
 		return r, fmt.Errorf("decode request %s: %w: %w", r.id, consensus.ErrCorrupt, err)
 	}
-	r.pin.Origins, r.pin.Meta, r.account = rest.Origins, rest.Meta, consensus.Anybody
+	r.pin.Origins = rest.Origins
+	r.pin.Meta = rest.Meta
+	r.account = consensus.Anybody
 	if rest.Account != nil {
 		r.account = *rest.Account
 	}

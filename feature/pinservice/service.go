@@ -114,7 +114,8 @@ func (s *Service) Handler() http.Handler {
 func (s *Service) answer(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
-			status, reason := fault.Log(s.logger, "pinning service request failed", r, err), ""
+			status := fault.Log(s.logger, "pinning service request failed", r, err)
+			reason := ""
 			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
 				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // per the specification
 			}

@@ -64,7 +64,8 @@ func outcomeOf(p pinstatus.Summary) outcome {
 	var most pinstatus.Progress
 	var reasons []string
 	for _, h := range p.Holders {
-		most.Nodes, most.Bytes = max(most.Nodes, h.Nodes), max(most.Bytes, h.Bytes)
+		most.Nodes = max(most.Nodes, h.Nodes)
+		most.Bytes = max(most.Bytes, h.Bytes)
 		if h.Error != "" && !slices.Contains(reasons, h.Error) {
 			reasons = append(reasons, h.Error)
 		}
@@ -244,7 +245,8 @@ func delegates(nodes map[peer.ID][]api.Multiaddr, holders []peer.ID) []api.Multi
 		more := false
 		for _, id := range holders {
 			if round < len(nodes[id]) && len(addrs) < maxDelegates {
-				addrs, more = append(addrs, nodes[id][round]), true
+				addrs = append(addrs, nodes[id][round])
+				more = true
 			}
 		}
 		if !more {
@@ -285,6 +287,7 @@ func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
 	if err = cmp.Or(err, each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))); err != nil {
 		return nil, fmt.Errorf("find requests without a pin: %w", err)
 	}
-	o.seen, o.cids = now, found
+	o.seen = now
+	o.cids = found
 	return found, nil
 }
