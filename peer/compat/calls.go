@@ -91,7 +91,8 @@ func Call[Q, A any](h host.Host, service,
 
 // RecoverAll calls RecoverAllLocal on another member.
 func RecoverAll(ctx context.Context, h host.Host, id peer.ID) (all []api.PinInfo, err error) {
-	nothing, out := make(chan struct{}), make(chan api.PinInfo)
+	nothing := make(chan struct{})
+	out := make(chan api.PinInfo)
 	close(nothing)
 	var calling sync.WaitGroup
 	calling.Go(func() { // Stream closes out

@@ -96,7 +96,8 @@ func (d *Dir) Identity() (*clusterconfig.Identity, error) {
 	case !errors.Is(err, fs.ErrNotExist), !errors.Is(spareErr, fs.ErrNotExist):
 		return nil, fmt.Errorf("read peer identity %s: %w; its copy: %w", d.identityFile(), err, spareErr)
 	}
-	if ident, err = clusterconfig.NewIdentity(); err != nil {
+	ident, err = clusterconfig.NewIdentity()
+	if err != nil {
 		return nil, fmt.Errorf("make peer identity: %w", err)
 	}
 	return ident, errors.Join(writeIdentity(d.identityFile(), ident),

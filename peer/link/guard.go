@@ -76,14 +76,16 @@ type guarded struct {
 }
 
 func (c *guarded) Read(b []byte) (int, error) {
-	if c.begin.Do(c.recognise); c.err != nil {
+	c.begin.Do(c.recognise)
+	if c.err != nil {
 		return 0, c.err
 	}
 	return c.inner.Read(b)
 }
 
 func (c *guarded) Write(b []byte) (int, error) {
-	if c.begin.Do(c.recognise); c.err != nil {
+	c.begin.Do(c.recognise)
+	if c.err != nil {
 		return 0, c.err
 	}
 	return c.inner.Write(b)
@@ -96,7 +98,8 @@ const nonceLen = 24
 // so that the other side also detects the mismatch.
 func (c *guarded) recognise() {
 	head := make([]byte, nonceLen+len(greeting))
-	if _, c.err = io.ReadFull(c.Conn, head); c.err != nil {
+	_, c.err = io.ReadFull(c.Conn, head)
+	if c.err != nil {
 		return
 	}
 	all := *c.secrets.all.Load()
@@ -108,7 +111,8 @@ func (c *guarded) recognise() {
 			_, err = io.ReadFull(conn, first)
 		}
 		if err == nil && string(first) == greeting {
-			secret, c.earlier = s, i > 0
+			secret = s
+			c.earlier = i > 0
 			break
 		}
 	}

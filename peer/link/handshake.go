@@ -76,8 +76,10 @@ type greetedConn struct {
 
 func (c *greetedConn) Read(b []byte) (int, error) {
 	if !c.checked {
-		c.checked, c.unread = true, make([]byte, len(greeting))
-		if _, c.err = io.ReadFull(c.Conn, c.unread); c.err == nil && string(c.unread) != greeting {
+		c.checked = true
+		c.unread = make([]byte, len(greeting))
+		_, c.err = io.ReadFull(c.Conn, c.unread)
+		if c.err == nil && string(c.unread) != greeting {
 			c.err = ErrSecretDiffers
 		}
 	}

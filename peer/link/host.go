@@ -91,7 +91,8 @@ func listenAddrs(hostport string) ([]ma.Multiaddr, error) {
 	}
 	addrs := make([]ma.Multiaddr, len(ips))
 	for i, ip := range ips {
-		if addrs[i], err = manet.FromNetAddr(&net.TCPAddr{IP: ip, Port: tcpAddr.Port}); err != nil {
+		addrs[i], err = manet.FromNetAddr(&net.TCPAddr{IP: ip, Port: tcpAddr.Port})
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -73,7 +73,8 @@ func (p *Membership) addressBook(ctx context.Context) (map[peer.ID]member, error
 	}
 	book := make(map[peer.ID]member, len(stored))
 	for _, r := range stored {
-		if book[r.ID], err = decodeMember(r); err != nil {
+		book[r.ID], err = decodeMember(r)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -164,10 +165,12 @@ func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member
 	for _, id := range ids {
 		m := secrets.Member{Name: id.String(), Connected: p.Connected(id)}
 		if record, ok := book[id]; ok {
-			m.Name, m.Mark = record.Name, record.Secret
+			m.Name = record.Name
+			m.Mark = record.Secret
 		}
 		if id == p.o.Host.ID() {
-			m.Name, m.Mark = p.o.Name, link.Mark(p.o.Secrets.Current())
+			m.Name = p.o.Name
+			m.Mark = link.Mark(p.o.Secrets.Current())
 		}
 		all = append(all, m)
 	}
@@ -275,11 +278,13 @@ func (p *Membership) greetMember(ctx context.Context, other member) contact {
 	defer cancel()
 	a := contact{id: other.ID}
 	if !p.Connected(other.ID) {
-		if a.err = p.connectTo(ctx, peer.AddrInfo{ID: other.ID, Addrs: other.Addrs}); a.err != nil {
+		a.err = p.connectTo(ctx, peer.AddrInfo{ID: other.ID, Addrs: other.Addrs})
+		if a.err != nil {
 			return a
 		}
 	}
-	if a.hello, a.err = p.greet(ctx, other.ID); a.err == nil {
+	a.hello, a.err = p.greet(ctx, other.ID)
+	if a.err == nil {
 		a.greeted = time.Now()
 		p.connectNodes(ctx, a)
 	}

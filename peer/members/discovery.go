@@ -66,7 +66,8 @@ func (p *Membership) discover(ctx context.Context) error {
 func (p *Membership) setAddrs(addrs []string, keeping map[string]context.CancelFunc) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.addrs, p.asked = addrs, true
+	p.addrs = addrs
+	p.asked = true
 	for addr, cancel := range keeping {
 		if !slices.Contains(addrs, addr) {
 			cancel()

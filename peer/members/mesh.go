@@ -49,7 +49,8 @@ func (p *Membership) stayConnected(ctx context.Context, addr string) error {
 				return err
 			}
 			p.logContact(addr, p.contactAt(addr).err, err)
-			if a.err = err; err == nil {
+			a.err = err
+			if err == nil {
 				a.greeted = time.Now()
 			}
 			p.setContact(addr, a)

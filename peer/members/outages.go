@@ -86,7 +86,8 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 	changed := l.stale
 	for i := range l.all {
 		if o := &l.all[i]; o.To.IsZero() && !slices.Contains(away, o.Peer) {
-			o.To, changed = now, true
+			o.To = now
+			changed = true
 		}
 	}
 	for who := range l.since {

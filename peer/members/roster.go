@@ -82,7 +82,8 @@ func (p *Membership) greetingOf(ctx context.Context, id peer.ID) (_ greeting, kn
 func (p *Membership) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
 	for _, id := range p.sortedMembers(ctx) {
 		if s, known := p.greetingOf(ctx, id); known {
-			ids, greetings = append(ids, id), append(greetings, s)
+			ids = append(ids, id)
+			greetings = append(greetings, s)
 		}
 	}
 	return ids, greetings
@@ -187,8 +188,10 @@ func (s greeting) metrics(id peer.ID) []api.Metric {
 		all = append(all, api.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
 	}
 	for i := range all {
-		all[i].Peer, all[i].Valid = id, true
-		all[i].ReceivedAt, all[i].Expire = s.at.UnixNano(), s.expiry().UnixNano()
+		all[i].Peer = id
+		all[i].Valid = true
+		all[i].ReceivedAt = s.at.UnixNano()
+		all[i].Expire = s.expiry().UnixNano()
 	}
 	return all
 }

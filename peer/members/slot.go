@@ -72,7 +72,8 @@ func (m *machine) name(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, machineTimeout)
 	defer cancel()
 	var err error
-	if m.known, err = m.of.Machine(ctx); err != nil && !m.logged && ctx.Err() == nil {
+	m.known, err = m.of.Machine(ctx)
+	if err != nil && !m.logged && ctx.Err() == nil {
 		m.logged = true
 		m.logger.Warn("cannot identify this machine, so a new peer cannot replace this one "+
 			"automatically; retrying", "error", err)

@@ -154,7 +154,8 @@ func addDiskAlerts(p wire.PeerOverview, add func(kind, repair, format string, ar
 // addExpiryAlerts adds the certificates of a peer that expire soon.
 func addExpiryAlerts(p wire.PeerOverview, add func(kind, repair, format string, args ...any)) {
 	for _, c := range p.Expiring {
-		repair, when := "Replace the file; the peer reads it without a restart.", "has expired"
+		repair := "Replace the file; the peer reads it without a restart."
+		when := "has expired"
 		if c.Use == wire.CertGateway {
 			repair = "Its renewal fails; the leader's log has the reason."
 		}

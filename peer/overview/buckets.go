@@ -22,7 +22,8 @@ func (o draft) bucketAlerts() []wire.Alert {
 		return nil
 	}
 	slices.Sort(names)
-	if names = slices.Compact(names); len(names) > bucketsNamed {
+	names = slices.Compact(names)
+	if len(names) > bucketsNamed {
 		names = append(names[:bucketsNamed], "and more")
 	}
 	return []wire.Alert{{Kind: wire.AlertBuckets,

@@ -79,14 +79,18 @@ func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
 	o := draft{Overview: wire.Overview{At: answers.At, Asked: c.peers.ID().String()}}
 	seen := make(map[peer.ID]lastReport) // without former members
 	for _, a := range answers.All {
-		p, last := wire.PeerOverview{}, lastReport{a.Value, answers.At}
+		p := wire.PeerOverview{}
+		last := lastReport{a.Value, answers.At}
 		if a.Err != nil {
-			p.Error, last = a.Err.Error(), c.seen[a.ID]
+			p.Error = a.Err.Error()
+			last = c.seen[a.ID]
 			last.vitals.Name = cmp.Or(a.Name, last.vitals.Name)
 		}
-		p.Vitals, p.Seen = last.vitals, last.at
+		p.Vitals = last.vitals
+		p.Seen = last.at
 		p.ID = a.ID.String()
-		o.Peers, seen[a.ID] = append(o.Peers, p), last
+		o.Peers = append(o.Peers, p)
+		seen[a.ID] = last
 	}
 	c.seen = seen
 	return o
@@ -111,7 +115,8 @@ func (o *draft) complete() {
 		furthest = max(furthest, p.Consensus.Applied)
 		// An isolated peer may report a former leader. The highest term wins.
 		if p.Consensus.Term > o.Term || p.Consensus.Term == o.Term && o.Leader == "" {
-			o.Leader, o.Term = p.Consensus.Leader, p.Consensus.Term
+			o.Leader = p.Consensus.Leader
+			o.Term = p.Consensus.Term
 		}
 		o.Pins = max(o.Pins, p.Pins.Total)
 	}

@@ -154,6 +154,8 @@ func (c *Counter) BelowMinimum() int { return int(c.belowMinimum.Load()) }
 func (c *Counter) save(reach string, found wire.Copies, lifetime time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last, c.counted, c.expires = &found, reach, time.Now().Add(lifetime)
+	c.last = &found
+	c.counted = reach
+	c.expires = time.Now().Add(lifetime)
 	c.done.Wake()
 }

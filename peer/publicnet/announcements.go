@@ -81,7 +81,8 @@ func (f *Monitor) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announc
 			a.Value = &wire.Announcement{Error: a.Err.Error()}
 		}
 		if a.Value != nil {
-			a.Value.Peer, a.Value.PeerName = a.ID.String(), a.Name
+			a.Value.Peer = a.ID.String()
+			a.Value.PeerName = a.Name
 			all = append(all, a.Value)
 		}
 	}
@@ -109,11 +110,14 @@ func (f *Monitor) Overdue() int64 { return f.overdue.Load() }
 
 // Serve reviews the announcements until ctx ends.
 func (f *Monitor) Serve(ctx context.Context) error {
-	late, forgotten := cid.NewSet(), time.Time{}
+	late := cid.NewSet()
+	forgotten := time.Time{}
 	for wait := firstReview; f.watched() && syncs.Sleep(ctx, wait); wait = reviewEvery {
 		var err error
-		if late, err = f.review(ctx, late); err == nil && time.Since(forgotten) > dueAfter {
-			forgotten, err = time.Now(), ipfs.ForgetAnnounced(ctx, f.o.Node, time.Now().Add(-forgetAfter))
+		late, err = f.review(ctx, late)
+		if err == nil && time.Since(forgotten) > dueAfter {
+			forgotten = time.Now()
+			err = ipfs.ForgetAnnounced(ctx, f.o.Node, time.Now().Add(-forgetAfter))
 		}
 		if err != nil && ctx.Err() == nil {
 			f.o.Logger.Warn("cannot review the announcements of pins", "error", err)
@@ -125,13 +129,15 @@ func (f *Monitor) Serve(ctx context.Context) error {
 // review announces the late pins again, and returns them. They include pins added in a burst, and
 // pins that a removed member used to announce.
 func (f *Monitor) review(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
-	late, overdue := cid.NewSet(), int64(0)
+	late = cid.NewSet()
+	overdue := int64(0)
 	err = f.o.Pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
 		at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
 		if err != nil || time.Since(at) < dueAfter || !f.o.Mine(c) {
 			return err
 		}
-		if late.Add(c); before.Has(c) {
+		late.Add(c)
+		if before.Has(c) {
 			overdue++
 		}
 		return f.o.Node.Provider.StartProviding(true, c.Hash())

@@ -59,8 +59,9 @@ func (f *Monitor) Check(ctx context.Context, target string) (wire.Check, error) 
 	}
 	defer h.Close()
 	s := &probe{Monitor: f, target: p}
-	if s.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
-		dht.QueryFilter(dht.PublicQueryFilter), dht.AddressFilter(public)); err != nil {
+	s.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
+		dht.QueryFilter(dht.PublicQueryFilter), dht.AddressFilter(public))
+	if err != nil {
 		return wire.Check{}, err
 	}
 	defer s.dht.Close()

@@ -39,7 +39,8 @@ func Open(file string, self peer.ID, write func(file string, data []byte) error)
 	if err != nil {
 		return nil, fmt.Errorf("read the first members of the cluster: %w", err)
 	}
-	if b.own, err = decode(raw); err != nil {
+	b.own, err = decode(raw)
+	if err != nil {
 		return nil, fmt.Errorf("read the first members of the cluster from %s: %w", file, err)
 	}
 	return b, nil

@@ -30,7 +30,8 @@ func parse(texts []string) (Set, error) {
 	members := make([]peer.ID, len(texts))
 	for i, text := range texts {
 		var err error
-		if members[i], err = peer.Decode(text); err != nil {
+		members[i], err = peer.Decode(text)
+		if err != nil {
 			return nil, fmt.Errorf("member %q: %w", text, err)
 		}
 	}

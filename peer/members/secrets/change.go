@@ -59,7 +59,10 @@ func refused(err error) error { return httperr.With(http.StatusConflict, err) }
 var errSame = refused(errors.New("this is the cluster's secret already"))
 
 // Join connects the secrets with the cluster. Serve must run afterwards.
-func (s *Secrets) Join(state records.State, members Members) { s.state, s.members = state, members }
+func (s *Secrets) Join(state records.State, members Members) {
+	s.state = state
+	s.members = members
+}
 
 func (s *Secrets) table() records.Table[wrapped] {
 	return records.NewTable[wrapped](s.state, ringPrefix)
@@ -149,7 +152,8 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 		waits := err != nil
 		for _, m := range members {
 			if m.Mark != mark {
-				late, waits = append(late, m.Name), waits || m.Connected
+				late = append(late, m.Name)
+				waits = waits || m.Connected
 			}
 		}
 		if !waits || time.Now().After(end) || !syncs.Sleep(ctx, 100*time.Millisecond) {
@@ -194,7 +198,8 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		if err != nil {
 			return nil, err
 		}
-		if stored.Value, err = next.wrap(); err != nil {
+		stored.Value, err = next.wrap()
+		if err != nil {
 			return nil, err
 		}
 		return []pinset.Op{s.table().Set(stored)}, nil

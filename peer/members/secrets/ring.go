@@ -43,14 +43,18 @@ func (r ring) changed(secret []byte) (ring, error) {
 
 // offering returns the ring with a new secret for this peer alone.
 func (r ring) offering(secret []byte) ring {
-	r.Secrets, r.Late, r.Offered = append([][]byte{secret}, r.Secrets...), r.Late+1, true
+	r.Secrets = append([][]byte{secret}, r.Secrets...)
+	r.Late++
+	r.Offered = true
 	return r
 }
 
 // withdrawn returns the ring without an offered secret.
 func (r ring) withdrawn() ring {
 	if r.Offered {
-		r.Secrets, r.Late, r.Offered = r.Secrets[1:], r.Late-1, false
+		r.Secrets = r.Secrets[1:]
+		r.Late--
+		r.Offered = false
 	}
 	return r
 }

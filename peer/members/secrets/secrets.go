@@ -75,7 +75,8 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 			o.Logger.Error("the earlier secrets of this peer cannot be read; it gets them from the cluster",
 				"file", o.File, "error", err)
 		}
-		if r, err = newRing(configured); err != nil {
+		r, err = newRing(configured)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -140,7 +141,8 @@ func (s *Secrets) Seal(key string, plain []byte) []byte {
 // Open decrypts a value. The error matches seal.ErrSealed.
 func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
 	before := s.now.Load()
-	if plain, err = before.open(key, sealed); err == nil || s.state == nil {
+	plain, err = before.open(key, sealed)
+	if err == nil || s.state == nil {
 		return plain, err
 	}
 	// Another member may have sealed it with a data key that this peer is about to adopt.
@@ -152,7 +154,8 @@ func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
 
 func (o *opened) open(key string, sealed []byte) (plain []byte, err error) {
 	for _, sealer := range o.sealers {
-		if plain, err = sealer.Open(key, sealed); err == nil {
+		plain, err = sealer.Open(key, sealed)
+		if err == nil {
 			return plain, nil
 		}
 	}

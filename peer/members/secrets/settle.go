@@ -29,7 +29,8 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 	}
 	now := s.now.Load()
 	if s.settled != stored.Revision {
-		if more, err = s.reseal(ctx, now); err != nil || more {
+		more, err = s.reseal(ctx, now)
+		if err != nil || more {
 			return more, err
 		}
 		s.settled = stored.Revision

@@ -92,7 +92,8 @@ type Source struct {
 
 // Write writes a backup.
 func Write(w io.Writer, s Source) error {
-	out, sum := bufio.NewWriterSize(w, 64<<10), sha256.New()
+	out := bufio.NewWriterSize(w, 64<<10)
+	sum := sha256.New()
 	lines := json.NewEncoder(io.MultiWriter(out, sum))
 	end := footer{Pins: new(0)}
 	err := lines.Encode(header{Version: version, Taken: s.Taken.UTC(), Seal: s.Seal})
@@ -188,7 +189,8 @@ func (r *reader) header(line []byte) error {
 	if h.Version < 1 || h.Version > version {
 		return fmt.Errorf("%w: format %d", ErrVersion, h.Version)
 	}
-	r.summary.Taken, r.summary.Seal = h.Taken, h.Seal
+	r.summary.Taken = h.Taken
+	r.summary.Seal = h.Seal
 	r.add(line)
 	return nil
 }

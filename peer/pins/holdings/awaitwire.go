@@ -45,9 +45,11 @@ func (q awaitQuestion) append(to []byte) []byte {
 
 func readQuestion(r *bufio.Reader) (q awaitQuestion, err error) {
 	f := fields{in: r}
-	q.number, q.Index = f.number("number"), f.number("log index")
+	q.number = f.number("number")
+	q.Index = f.number("log index")
 	q.Timeout = min(time.Duration(min(f.number("timeout"), 1<<31))*time.Millisecond, maxAwait)
-	q.Cid, q.Origin = f.cid(), string(f.bytes("origin", maxOrigin))
+	q.Cid = f.cid()
+	q.Origin = string(f.bytes("origin", maxOrigin))
 	return q, f.err
 }
 
@@ -72,8 +74,10 @@ func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
 	f := fields{in: r}
 	a.number = f.number("number")
 	flags := f.number("flags")
-	a.Held, a.Gone = flags&awaitHeld != 0, flags&awaitGone != 0
+	a.Held = flags&awaitHeld != 0
+	a.Gone = flags&awaitGone != 0
 	a.Surplus = flags&awaitSurplus != 0
-	a.Blocks, a.Error = int(f.number("blocks")&math.MaxInt32), f.errorText()
+	a.Blocks = int(f.number("blocks") & math.MaxInt32)
+	a.Error = f.errorText()
 	return a, f.err
 }

@@ -96,7 +96,8 @@ func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 			pin, err := h.o.Pinset.Local().Get(ctx, page[n])
 			if errors.Is(err, state.ErrNotFound) {
 				return nil
-			} else if err != nil {
+			}
+			if err != nil {
 				return fmt.Errorf("read pin of %s: %w", page[n], err)
 			}
 			status, _ := merge(pin, reports, api.TrackerStatusUndefined)
@@ -104,7 +105,8 @@ func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 			found[first+n].Need = need
 			return nil
 		})
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -123,7 +125,8 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 		} else {
 			member = h.o.LastKnown(ctx, id)
 		}
-		member.Status, member.TS = api.TrackerStatusUnpinned, time.Now()
+		member.Status = api.TrackerStatusUnpinned
+		member.TS = time.Now()
 		info.PeerMap[id.String()] = member
 	}
 	return pinstatus.Status{GlobalPinInfo: info}, err
@@ -217,7 +220,8 @@ type report struct {
 func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
 	key := pin.Cid.KeyString()
 	for r.err == nil && !r.whole && r.ahead.key < key {
-		if r.ahead, r.err = readSurveyRecord(r.in); r.err == nil && r.ahead.kind == surveyFailed {
+		r.ahead, r.err = readSurveyRecord(r.in)
+		if r.err == nil && r.ahead.kind == surveyFailed {
 			r.err = errors.New(r.ahead.Error)
 		}
 		r.whole = r.ahead.kind == surveyEnd
@@ -225,13 +229,18 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 	status = r.self
 	switch calm := reconcile.IdleStatus(pin, r.id); {
 	case r.err != nil && calm != api.TrackerStatusRemote: // remote follows from the pinset alone
-		status.Status, status.TS, status.Error = api.TrackerStatusClusterError, time.Now(), r.err.Error()
+		status.Status = api.TrackerStatusClusterError
+		status.TS = time.Now()
+		status.Error = r.err.Error()
 	case r.err == nil && r.ahead.key == key && r.ahead.kind == surveyDiffers:
-		status.Status, status.TS = r.ahead.Status, r.ahead.TS
-		status.AttemptCount, status.Error = r.ahead.AttemptCount, r.ahead.Error
+		status.Status = r.ahead.Status
+		status.TS = r.ahead.TS
+		status.AttemptCount = r.ahead.AttemptCount
+		status.Error = r.ahead.Error
 		fetched = r.ahead.fetched
 	default:
-		status.Status, status.TS = calm, pin.Timestamp
+		status.Status = calm
+		status.TS = pin.Timestamp
 		if status.TS.IsZero() {
 			status.TS = time.Now()
 		}

@@ -51,7 +51,8 @@ func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey
 	} else {
 		var from surveyReader
 		question := appendText(appendSurvey(nil, s), request.Pack(ctx))
-		if from.Stream, err = h.open(ctx, id, surveyProtocol, question); err != nil {
+		from.Stream, err = h.open(ctx, id, surveyProtocol, question)
+		if err != nil {
 			err = fmt.Errorf("open survey: %w", err)
 		}
 		a.in = bufio.NewReader(from)
@@ -60,7 +61,8 @@ func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey
 		a.self, err = readSelf(a.in)
 	}
 	if err != nil {
-		a.self, a.err = h.o.LastKnown(ctx, id), fmt.Errorf("peer %s: %w", id, err)
+		a.self = h.o.LastKnown(ctx, id)
+		a.err = fmt.Errorf("peer %s: %w", id, err)
 	}
 	return a
 }

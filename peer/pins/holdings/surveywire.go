@@ -105,7 +105,8 @@ func (s surveyRecord) append(to []byte) []byte {
 }
 
 func readSurveyRecord(r *bufio.Reader) (s surveyRecord, err error) {
-	if s.kind, err = r.ReadByte(); err != nil {
+	s.kind, err = r.ReadByte()
+	if err != nil {
 		return s, err
 	}
 	f := fields{in: r}

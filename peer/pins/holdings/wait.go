@@ -147,7 +147,8 @@ func (h *Holdings) holders(ctx context.Context, pin api.Pin) ([]peer.ID, error) 
 // pinset no longer wants the pin there.
 func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, err error) {
 	req := reconcile.AwaitRequest{Cid: r.Pin.Cid, Index: r.Index, Timeout: awaitRound}
-	blocks, since := -1, time.Now()
+	blocks := -1
+	since := time.Now()
 	var failure error
 	for {
 		asked := time.Now()
@@ -165,7 +166,8 @@ func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, 
 			failure = fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
 		}
 		if err == nil && reply.Blocks != blocks {
-			blocks, since = reply.Blocks, time.Now()
+			blocks = reply.Blocks
+			since = time.Now()
 		}
 		// A full holder gets one more round, because its error may be from an earlier attempt.
 		if idle := time.Since(since); idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {

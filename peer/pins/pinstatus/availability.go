@@ -27,12 +27,14 @@ func (s Summary) AddTo(c *wire.Copies) {
 // Availability says which peers are down, and whether all content can be read. c is nil if the
 // copies have not been counted yet.
 func Availability(down []string, pins uint64, c *wire.Copies) string {
-	begin, back := "", "they are"
+	begin := ""
+	back := "they are"
 	switch n := len(down); n {
 	case 0:
 		back = "the holders are"
 	case 1:
-		begin, back = down[0]+" is down. ", "it is"
+		begin = down[0] + " is down. "
+		back = "it is"
 	case 2, 3:
 		begin = strings.Join(down[:n-1], ", ") + " and " + down[n-1] + " are down. "
 	default:

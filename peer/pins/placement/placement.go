@@ -88,7 +88,8 @@ func (p *Placement) Reassign(ctx context.Context, cids []api.Cid,
 					continue
 				}
 				entry.Pin.Allocations = holders(entry.Pin)
-				ops, pins = append(ops, entry.Op()), append(pins, entry.Pin)
+				ops = append(ops, entry.Op())
+				pins = append(pins, entry.Pin)
 			}
 			return ops, nil
 		})

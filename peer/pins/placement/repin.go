@@ -52,7 +52,9 @@ func (p *Placement) repin(ctx context.Context, roll *absences) error {
 	if unplaced > 0 {
 		p.o.Logger.Warn("too few peers have room to replace the lost holders of pins", "pins", unplaced)
 	}
-	roll.due, roll.unplaced, roll.withRoom = time.Now().Add(repinCheck), unplaced, withRoom
+	roll.due = time.Now().Add(repinCheck)
+	roll.unplaced = unplaced
+	roll.withRoom = withRoom
 	return nil
 }
 
@@ -95,7 +97,8 @@ func (r *absences) update(now time.Time, members []peer.ID, connected func(peer.
 	}
 	slices.Sort(present)
 	if !slices.Equal(present, r.present) {
-		r.present, r.due = present, now
+		r.present = present
+		r.due = now
 	}
 	return !now.Before(r.due)
 }

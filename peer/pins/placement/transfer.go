@@ -75,7 +75,8 @@ func (p *Placement) step(ctx context.Context, t transfer,
 	refused := false
 	pins, index, err = p.Reassign(ctx, []api.Cid{t.pin.Cid}, func(pin api.Pin) []peer.ID {
 		next, ok := holders(pin)
-		if refused = !ok; refused {
+		refused = !ok
+		if refused {
 			return pin.Allocations
 		}
 		return next

@@ -40,7 +40,8 @@ func readList(body io.Reader) (cids []cid.Cid, err error) {
 		var n int
 		var c cid.Cid
 		n, c, err = cid.CidFromBytes(list)
-		cids, list = append(cids, c), list[n:]
+		cids = append(cids, c)
+		list = list[n:]
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the list of blocks: %w", err)

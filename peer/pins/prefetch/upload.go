@@ -85,7 +85,8 @@ func Offer(ctx context.Context, root cid.Cid, holders []peer.ID) {
 
 // note announces blocks that were stored. It never waits for another peer.
 func (u *upload) note(fresh []blocks.Block) {
-	size, list := 0, make([]byte, 0, 40*len(fresh))
+	size := 0
+	list := make([]byte, 0, 40*len(fresh))
 	for _, b := range fresh {
 		size += len(b.RawData())
 		list = append(list, b.Cid().Bytes()...)

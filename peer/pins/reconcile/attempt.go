@@ -136,7 +136,8 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 	if here || err != nil {
 		return false, err
 	}
-	progress, began := a.mark(a.cid, api.TrackerStatusPinning), time.Now()
+	progress := a.mark(a.cid, api.TrackerStatusPinning)
+	began := time.Now()
 	select {
 	case a.parked <- struct{}{}:
 	case <-ctx.Done():
@@ -174,7 +175,8 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 
 // fetchRest fetches the missing blocks of a pin.
 func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) error {
-	progress, began := a.mark(a.cid, api.TrackerStatusPinning), time.Now()
+	progress := a.mark(a.cid, api.TrackerStatusPinning)
+	began := time.Now()
 	resume := ipfs.Yield(ctx, a.lock.held)
 	err := a.pins.Fetch(ctx, pin, progress,
 		func(idle time.Duration) error { return a.watch(ctx, idle) })

@@ -29,5 +29,6 @@ func (t *failureLog) add(now time.Time, c cid.Cid, attempt int, wait time.Durati
 	}
 	t.log.Warn("pin or unpin failed; retrying; see the status of the pins for details",
 		"cid", c, "attempt", attempt, "error", err, "other_failures", t.others)
-	t.last, t.others = now, 0
+	t.last = now
+	t.others = 0
 }

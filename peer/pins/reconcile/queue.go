@@ -76,7 +76,8 @@ func (q *queue) signal() { syncs.Notify(q.wake) }
 func (q *queue) awaitRoom(ctx context.Context, limit int) error {
 	for {
 		q.mu.Lock()
-		waiting, room := q.waiting, q.room.Next()
+		waiting := q.waiting
+		room := q.room.Next()
 		q.mu.Unlock()
 		if waiting < limit {
 			return nil

@@ -115,7 +115,9 @@ func (o operation) shown() api.TrackerStatus {
 // begin returns the operation with a new current step.
 func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressTracker) operation {
 	before := o.shown()
-	if o.status, o.progress = status, progress; o.shown() != before {
+	o.status = status
+	o.progress = progress
+	if o.shown() != before {
 		o.since = time.Now()
 	}
 	return o
@@ -231,9 +233,11 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 		syncs.Notify(watcher)
 	}
 	op := r.unsettled.at(c)
-	ended, failed := api.TrackerStatusPinned, api.TrackerStatusPinError
+	ended := api.TrackerStatusPinned
+	failed := api.TrackerStatusPinError
 	if op.status == api.TrackerStatusUnpinning {
-		ended, failed = api.TrackerStatusUnpinned, api.TrackerStatusUnpinError
+		ended = api.TrackerStatusUnpinned
+		failed = api.TrackerStatusUnpinError
 	}
 	now := time.Now()
 	if err == nil {
@@ -270,7 +274,8 @@ func (r *Reconciler) RetryFull() {
 func (r *Reconciler) retry(c cid.Cid) {
 	r.mu.Lock()
 	if op := r.unsettled.at(c); op.failed != 0 {
-		op.failed, op.err = 0, nil
+		op.failed = 0
+		op.err = nil
 		r.unsettled.set(c, op)
 	}
 	r.mu.Unlock()

@@ -47,7 +47,8 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 				return err
 			}
 		}
-		if looked++; looked%scanPage == 0 {
+		looked++
+		if looked%scanPage == 0 {
 			return passed(pin.Cid)
 		}
 		return nil

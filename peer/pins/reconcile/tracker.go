@@ -77,7 +77,9 @@ func IdleStatus(pin api.Pin, id peer.ID) api.TrackerStatus {
 }
 
 func (r *Reconciler) describe(info *api.PinInfo, op operation) {
-	info.Status, info.TS, info.AttemptCount = op.shown(), op.since, op.attempts
+	info.Status = op.shown()
+	info.TS = op.since
+	info.AttemptCount = op.attempts
 	if op.failed != 0 {
 		info.Error = op.failure()
 		return
@@ -102,7 +104,8 @@ func (r *Reconciler) info(pin api.Pin, status api.TrackerStatus, err error) api.
 		Origins: pin.Origins, Created: pin.Timestamp, Metadata: pin.Metadata,
 		PinInfoShort: r.Self(),
 	}
-	info.Status, info.TS = status, pin.Timestamp
+	info.Status = status
+	info.TS = pin.Timestamp
 	if err != nil {
 		info.Error = err.Error()
 	}

@@ -48,7 +48,8 @@ func (r *Reconciler) UnfinishedPins(filter api.TrackerStatus, from api.Cid, back
 		if !op.shown().Match(filter) || start != "" && order(c.KeyString(), start) <= 0 {
 			continue
 		}
-		if first = append(first, c); len(first) == 2*limit {
+		first = append(first, c)
+		if len(first) == 2*limit {
 			cut()
 		}
 	}

@@ -42,8 +42,10 @@ func (d *difference) find(ctx context.Context, base, next cid.Cid) ([]cid.Cid, e
 	if base == next {
 		return nil, nil
 	}
-	d.added, d.fresh = map[cid.Cid][]cid.Cid{next: nil}, []cid.Cid{next}
-	d.removed, d.gone = map[cid.Cid]struct{}{base: {}}, []cid.Cid{base}
+	d.added = map[cid.Cid][]cid.Cid{next: nil}
+	d.fresh = []cid.Cid{next}
+	d.removed = map[cid.Cid]struct{}{base: {}}
+	d.gone = []cid.Cid{base}
 	var order []cid.Cid
 	for len(d.fresh) > 0 {
 		below, err := d.descend(ctx)

@@ -91,7 +91,8 @@ func Open(o Options) (*Files, error) {
 			Codec: records.JSON[treeRecord](0)},
 		wake: make(chan struct{}, 1), late: make(chan struct{}, maxLate),
 		blocks: &store{o.Node.Blockstore, ipfs.LocalDAG(o.Node.Blockstore), members}}
-	if f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore()); err != nil {
+	f.kuboRoot, err = readKuboRoot(o.Node.Repo.Datastore())
+	if err != nil {
 		return nil, fmt.Errorf("read the root of the node's own files: %w", err)
 	}
 	held, err := loadHeld(context.Background(), o.Node.Repo.Datastore())

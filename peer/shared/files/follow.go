@@ -97,7 +97,8 @@ func (s *system) follow(ctx context.Context, now tree) error {
 // room. It reads the missing directories from the members, and stores nothing.
 func (s *system) findPartial(ctx context.Context, before, now tree) error {
 	ctx = blocks.ForVisitor(ctx)
-	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
+	source := s.blocks.members.NewSource()
+	quorum := len(s.opts.Consensus.Voters())/2 + 1
 	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			links, err := s.blocks.links(ctx, c)

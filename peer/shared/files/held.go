@@ -107,7 +107,8 @@ func (h *held) set(ctx context.Context, t tree) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tree, h.partial = t, partial{}
+	h.tree = t
+	h.partial = partial{}
 	old := time.Now().Add(-expectLimit)
 	// Blocks expected for an earlier revision are either in this tree or no longer needed.
 	h.expected = slices.DeleteFunc(h.expected,

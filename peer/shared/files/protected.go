@@ -19,7 +19,8 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 	}
 	err := f.each(func(s *system, now tree) error {
 		trees, blocks, err := s.inUse(now)
-		roots, single = append(roots, trees...), append(single, blocks...)
+		roots = append(roots, trees...)
+		single = append(single, blocks...)
 		partial = partial || s.held.isPartial()
 		return err
 	})
@@ -59,7 +60,8 @@ func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 	if w.commit != nil {
 		roots = append(roots, w.commit.next)
 	}
-	open, joined := w.root, w.joined
+	open := w.root
+	joined := w.joined
 	s.mu.Unlock()
 	// An upload may have added nodes since. Other operations hold the pin lock, and may hold the
 	// lock of a directory while they wait for this collection.

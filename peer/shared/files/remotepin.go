@@ -66,7 +66,8 @@ func RemotePinning(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, e
 }
 
 func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningService) error {
-	policy, last := service.Policies.MFS, p.last[service]
+	policy := service.Policies.MFS
+	last := p.last[service]
 	if !policy.Enable || time.Since(last.failed) < retryAfter {
 		return nil
 	}

@@ -75,12 +75,14 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 // members. unsure reports whether an unresponsive member may have more.
 func (s *system) newBlocks(ctx context.Context, base,
 	next cid.Cid) (found []cid.Cid, unsure bool, err error) {
-	source, quorum := s.blocks.members.NewSource(), len(s.opts.Consensus.Voters())/2+1
+	source := s.blocks.members.NewSource()
+	quorum := len(s.opts.Consensus.Voters())/2 + 1
 	d := &difference{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			return s.blocks.linksAnywhere(ctx, source, quorum, c)
 		}}
-	if found, err = d.find(ctx, base, next); err != nil && !errors.Is(err, errUnsure) {
+	found, err = d.find(ctx, base, next)
+	if err != nil && !errors.Is(err, errUnsure) {
 		return nil, false, fmt.Errorf("find the blocks of the change: %w", err)
 	}
 	return found, err != nil, nil
@@ -135,7 +137,8 @@ func (s *system) list(ctx context.Context, cids []cid.Cid) ([]byte, error) {
 			if err != nil {
 				return nil, fmt.Errorf("read block %s of the change: %w", c, err)
 			}
-			item.inline, item.data = true, block.RawData()
+			item.inline = true
+			item.data = block.RawData()
 		}
 		item.appendTo(&out)
 	}

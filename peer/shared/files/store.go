@@ -79,7 +79,8 @@ func isDirectory(b blocks.Block) bool {
 	node, decoded := b.(*merkledag.ProtoNode)
 	if !decoded {
 		var err error
-		if node, err = merkledag.DecodeProtobuf(b.RawData()); err != nil {
+		node, err = merkledag.DecodeProtobuf(b.RawData())
+		if err != nil {
 			return false
 		}
 	}

@@ -79,14 +79,16 @@ func (l *Local) read(values []pinset.Value) overlay {
 // It is called once, before the peer uses its settings.
 func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
 	var err error
-	if l.layers.base, err = kuboconfig.ToMap(base); err != nil {
+	l.layers.base, err = kuboconfig.ToMap(base)
+	if err != nil {
 		return nil, fmt.Errorf("arrange the configuration of the node: %w", err)
 	}
 	plain, err := l.layers.effective(overlay{})
 	if err != nil {
 		return nil, fmt.Errorf("apply the ipfs settings: %w", err)
 	}
-	if l.tree, err = l.layers.effective(l.over); err != nil {
+	l.tree, err = l.layers.effective(l.over)
+	if err != nil {
 		l.o.Logger.Error(msgConflict, "error", err)
 		l.tree = plain
 	}

@@ -46,7 +46,8 @@ func open(values []pinset.Value, sealer records.Sealer) (over overlay, err error
 }
 
 func openChange(v pinset.Value, sealer records.Sealer) (c Change, err error) {
-	if c.Path, err = parseKey(v.Key); err != nil {
+	c.Path, err = parseKey(v.Key)
+	if err != nil {
 		return c, err
 	}
 	stored, err := table(sealer).Read([]pinset.Value{v})
@@ -54,7 +55,8 @@ func openChange(v pinset.Value, sealer records.Sealer) (c Change, err error) {
 		return c, fmt.Errorf("setting %s: %w", c.Path, err)
 	}
 	value := stored[0].Value.Value
-	if c.Removed = value == nil; c.Removed {
+	c.Removed = value == nil
+	if c.Removed {
 		return c, nil
 	}
 	if err := json.Unmarshal(value, &c.Value); err != nil {

@@ -66,7 +66,8 @@ func try(dir string, before Tree, run func(repo string)) (after Tree, err error)
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	run(dir)
-	if after, err = result(r, file); err != nil {
+	after, err = result(r, file)
+	if err != nil {
 		return nil, err
 	}
 	var kept []Path

@@ -97,7 +97,8 @@ func (s *Settings) refresh(ctx context.Context) error {
 	if err := s.o.Write(tree); err != nil {
 		return fmt.Errorf("apply settings: %w", err)
 	}
-	s.local.over, s.local.tree = over, tree
+	s.local.over = over
+	s.local.tree = tree
 	s.revision.Store(over.revision)
 	return nil
 }
@@ -152,7 +153,8 @@ func (s *Settings) attempt(ctx context.Context,
 	if err := s.refresh(ctx); err != nil {
 		return false, err
 	}
-	before, done := s.local.tree, false
+	before := s.local.tree
+	done := false
 	after, err := try(s.o.Scratch, before, func(repo string) { done = run(repo) })
 	if err != nil || !done {
 		return false, err

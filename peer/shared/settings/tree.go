@@ -90,7 +90,8 @@ func lookup(tree Tree, path Path) (value any, ok bool) {
 	value = tree
 	for _, name := range path {
 		at, isTree := value.(Tree)
-		if value, ok = at[name]; !isTree || !ok {
+		value, ok = at[name]
+		if !isTree || !ok {
 			return nil, false
 		}
 	}
