@@ -32,7 +32,8 @@ import (
 func sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
-	near, all := blockservice.New(store, o.Held), n.Blocks // blocks from near count as cached
+	near := blockservice.New(store, o.Held) // blocks from near count as cached
+	all := n.Blocks
 	records := routing.ValueStore(n.Routing)
 	names := n.Namesys
 	if cfg.Gateway.NoFetch {

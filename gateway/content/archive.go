@@ -51,8 +51,11 @@ func isReversed(from, to, size int64) bool {
 func (b resolved) GetAll(ctx context.Context,
 	p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {
 	md, node, err := b.IPFSBackend.GetAll(ctx, p)
+	if err != nil {
+		return md, nil, err
+	}
 	v := ctx.Value(visitKey{}).(*visit)
-	return md, v.withoutDenied(node, v.below), err
+	return md, v.withoutDenied(node, v.below), nil
 }
 
 // withoutDenied hides the denied paths below a node, which is at the path below the root.

@@ -82,7 +82,8 @@ func (v *visit) firstEntries(dir place, l *pages.Listing) error {
 	defer cancel()
 	enough := time.AfterFunc(time.Hour, cancel)
 	defer enough.Stop()
-	last, seen := "", 0 // entries after last are not on this page
+	last := "" // entries after last are not on this page
+	seen := 0
 	err := v.eachEntry(ctx, dir.Node, func(link ipld.Link) error {
 		seen++
 		if seen == most+1 {
@@ -127,11 +128,14 @@ func (v *visit) describe(entries []pages.Entry) bool {
 			reading.Go(func() error {
 				return request.Run(ctx, func() error {
 					n, err := v.o.Cache.Node(ctx, e.CID, false)
-					e.Folder = err == nil && n.Kind == hot.Directory
-					if err == nil && n.Kind == hot.File {
+					if err != nil {
+						return err
+					}
+					e.Folder = n.Kind == hot.Directory
+					if n.Kind == hot.File {
 						e.Size = uint64(n.Size)
 					}
-					return err
+					return nil
 				})
 			})
 		}

@@ -142,6 +142,9 @@ func (v *visit) rulesFile(name string) (text []byte, err error) {
 // readHeaders reads the website's headers for the requested path.
 func (v *visit) readHeaders() error {
 	text, err := v.rulesFile(website.HeadersFile)
+	if err != nil {
+		return err
+	}
 	rules, _ := website.ParseHeaders(text) // the publisher was warned
 	path := v.sitePath()
 	if v.hasSlash() && len(v.below) > 0 {
@@ -149,25 +152,25 @@ func (v *visit) readHeaders() error {
 	}
 	v.headers = rules.For(path, v.origin.Own == "")
 	maps.DeleteFunc(v.headers, func(name string, _ []string) bool { return v.o.Fixed[name] != nil })
-	return err
+	return nil
 }
 
 // rule returns the first matching rule of _redirects and its target, which is empty if none
 // matches. Published names skip invalid lines. Otherwise the specification requires an error.
 func (v *visit) rule(forced bool) (none website.Redirect, to string, err error) {
 	text, err := v.rulesFile(website.RedirectsFile)
+	if err != nil {
+		return none, "", err
+	}
 	rules, mistakes := website.ParseRedirects(text)
 	if !v.isPublished() {
 		if i := slices.IndexFunc(rules, func(r website.Redirect) bool { return r.Forced }); i >= 0 {
 			mistakes = append(mistakes, website.Mistake{File: website.RedirectsFile,
 				Line: rules[i].Line, Reason: "forced redirects work only under a published name"})
 		}
-		if err == nil && len(mistakes) > 0 {
-			err = pages.WebsiteMistake(fmt.Errorf("could not parse %w", mistakes[0]))
+		if len(mistakes) > 0 {
+			return none, "", pages.WebsiteMistake(fmt.Errorf("could not parse %w", mistakes[0]))
 		}
-	}
-	if err != nil {
-		return none, "", err
 	}
 	for _, r := range rules {
 		if r.Forced != forced || r.Proxies() {

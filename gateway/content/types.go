@@ -122,6 +122,9 @@ func isSVG(start []byte) bool {
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	for {
 		token, err := d.RawToken()
+		if err != nil {
+			return false
+		}
 		switch t := token.(type) {
 		case xml.StartElement:
 			return t.Name.Local == "svg"
@@ -133,9 +136,6 @@ func isSVG(start []byte) bool {
 			if len(bytes.TrimSpace(t)) > 0 {
 				return false
 			}
-		}
-		if err != nil {
-			return false
 		}
 	}
 }

@@ -140,7 +140,10 @@ func (v *visit) field(from cid.Cid, within []string) (*ipld.Link, error) {
 		return nil, err
 	}
 	found, err := v.o.Backend.ResolvePath(v.ctx, p)
-	return &ipld.Link{Cid: found.LastSegment.RootCid()}, err
+	if err != nil {
+		return nil, err
+	}
+	return &ipld.Link{Cid: found.LastSegment.RootCid()}, nil
 }
 
 const (

@@ -79,13 +79,20 @@ func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix str
 		if v.held > zipMemory || strings.Count(name, "/") > zipDepth {
 			return refuse(http.StatusGone, "the directory is too large for a ZIP file; use ?format=tar")
 		}
-		if err := cmp.Or(v.ctx.Err(), v.hold(name)); err != nil || v.allowed(below) != nil {
+		if err := v.ctx.Err(); err != nil {
 			return err
+		}
+		if err := v.hold(name); err != nil {
+			return err
+		}
+		if v.allowed(below) != nil {
+			return nil
 		}
 		n, err := v.o.Cache.Node(v.ctx, l.Cid, false)
 		if _, denied := errors.AsType[*policy.Denied](err); denied {
 			return nil
-		} else if err != nil || n.Kind == hot.Symlink {
+		}
+		if err != nil || n.Kind == hot.Symlink {
 			return err
 		}
 		header := &zip.FileHeader{Name: name, Method: zip.Deflate,
@@ -94,12 +101,16 @@ func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix str
 			header.Name += "/"
 		}
 		w, err := z.CreateHeader(header)
-		switch err = cmp.Or(err, v.checkSize(n.Size)); {
-		case err != nil:
+		if err != nil {
 			return err
-		case n.Kind == hot.Directory:
+		}
+		if err := v.checkSize(n.Size); err != nil {
+			return err
+		}
+		switch n.Kind {
+		case hot.Directory:
 			return v.packAll(z, n, below, header.Name)
-		case n.Kind == hot.Other:
+		case hot.Other:
 			return refuse(http.StatusNotAcceptable, "%s is not a file; use ?format=car", name)
 		}
 		return v.o.Cache.Read(v.ctx, hot.Part{Root: l.Cid, Size: n.Size, Length: n.Size},

@@ -43,10 +43,13 @@ type backend struct {
 func (b *backend) GetAll(ctx context.Context,
 	p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {
 	md, node, err := b.BlocksBackend.GetAll(ctx, p)
-	if dir, ok := node.(files.Directory); ok && err == nil {
+	if err != nil {
+		return md, nil, err
+	}
+	if dir, ok := node.(files.Directory); ok {
 		node = shallow{dir, ctx, b.depth, maxArchivePath}
 	}
-	return md, node, err
+	return md, node, nil
 }
 
 // GetCAR implements boxo.IPFSBackend.

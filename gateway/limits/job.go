@@ -155,7 +155,8 @@ func (j *job) isIncomplete(method string) bool {
 func (j *job) Flush() {
 	if j.ended() == nil {
 		// The next Write reports a client that has gone.
-		_ = errors.Join(j.begin(), http.NewResponseController(j.ResponseWriter).Flush())
+		_ = j.begin()
+		_ = http.NewResponseController(j.ResponseWriter).Flush()
 	}
 }
 

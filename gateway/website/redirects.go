@@ -26,11 +26,12 @@ type Redirect struct {
 func ParseRedirects(text []byte) (rules []Redirect, mistakes []Mistake) {
 	mistakes = eachLine(RedirectsFile, text, func(n int, line string) error {
 		rule, err := parseRedirect(strings.Fields(line))
-		rule.Line = n
-		if err == nil {
-			rules = append(rules, rule)
+		if err != nil {
+			return err
 		}
-		return err
+		rule.Line = n
+		rules = append(rules, rule)
+		return nil
 	})
 	return rules, mistakes
 }
