@@ -173,7 +173,8 @@ func (f *fileReader) setting(s Setting, n *yaml.Node) {
 	case n.Kind == yaml.MappingNode && kind == reflect.Map:
 		value = reflect.ValueOf(entries(f, n, s.Path, shownKey, f.scalar))
 	default: // lists and maps have a text form too
-		if text := f.scalar(n, s.Path); len(f.faults) == before {
+		text := f.scalar(n, s.Path)
+		if len(f.faults) == before {
 			f.setText(s, text, f.at(n))
 		}
 		return

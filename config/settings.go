@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"reflect"
@@ -120,7 +119,10 @@ func (c Config) WriteYAML(w io.Writer) error {
 	}
 	e := yaml.NewEncoder(w)
 	e.SetIndent(2)
-	if err := cmp.Or(e.Encode(root), e.Close()); err != nil {
+	if err := e.Encode(root); err != nil {
+		return fmt.Errorf("write settings: %w", err)
+	}
+	if err := e.Close(); err != nil {
 		return fmt.Errorf("write settings: %w", err)
 	}
 	return nil
