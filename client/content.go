@@ -34,7 +34,10 @@ func rpc(command, arg string) *request {
 // Resolve returns /ipfs/CID for the content at a path.
 func (c *Client) Resolve(ctx context.Context, path string) (string, error) {
 	answer, err := call[struct{ Path string }](ctx, c, rpc("resolve", path))
-	return answer.Path, err
+	if err != nil {
+		return "", err
+	}
+	return answer.Path, nil
 }
 
 // List returns the entries of a directory. The path is a CID, /ipfs/CID/... or /ipns/NAME/...
