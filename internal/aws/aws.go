@@ -146,6 +146,9 @@ func (c *Cloud) Put(ctx context.Context, file, object string) error {
 // objects returns an S3 client. With a custom endpoint the bucket is part of the path.
 func (c *Cloud) objects(ctx context.Context) (*s3.Client, error) {
 	endpoint, err := c.endpoint(ctx, "s3")
+	if err != nil {
+		return nil, err
+	}
 	return s3.New(s3.Options{Region: c.region, Credentials: c.credentials, BaseEndpoint: &endpoint,
-		UsePathStyle: c.at != ""}), err
+		UsePathStyle: c.at != ""}), nil
 }

@@ -127,7 +127,10 @@ func (c *Cloud) endpoint(ctx context.Context, service string) (string, error) {
 		return c.at, nil
 	}
 	domain, err := c.partitionDomain(ctx)
-	return "https://" + service + "." + c.region + "." + domain, err
+	if err != nil {
+		return "", err
+	}
+	return "https://" + service + "." + c.region + "." + domain, nil
 }
 
 // partitionDomain returns the domain of the region's partition, such as amazonaws.eu. With an

@@ -48,13 +48,14 @@ func (c *Cloud) Gone(ctx context.Context, machine string) error {
 	}
 	// Use a filter, because EC2 would refuse a list with unknown IDs.
 	found, err := c.instances(ctx, map[string][]string{"instance-id": {instance, self}})
+	if err != nil {
+		return fmt.Errorf("look up EC2 instance %s: %w", instance, err)
+	}
 	states := make(map[string]string)
 	for _, i := range found {
 		states[i.ID] = i.State
 	}
 	switch state := states[instance]; {
-	case err != nil:
-		return fmt.Errorf("look up EC2 instance %s: %w", instance, err)
 	case states[self] == "":
 		return fmt.Errorf("look up instance %s: EC2's response lacks this machine, %s: the credentials "+
 			"or the region are not its own", instance, self)

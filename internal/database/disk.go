@@ -143,7 +143,10 @@ func (d *diskStorage) Create(name string, use vfs.DiskWriteCategory) (vfs.File, 
 	}
 	if use == compactions {
 		f, err := d.FS.Create(name, use)
-		return compactionFile{f}, pause(err)
+		if err != nil {
+			return nil, pause(err)
+		}
+		return compactionFile{f}, nil
 	}
 	f := &file{disk: d, name: name, table: use == flushes}
 	err := d.do(func() (err error) {
@@ -176,7 +179,10 @@ func (d *diskStorage) Open(name string, options ...vfs.OpenOption) (vfs.File, er
 // OpenDir implements vfs.FS.
 func (d *diskStorage) OpenDir(name string) (vfs.File, error) {
 	f, err := d.FS.OpenDir(name)
-	return &file{File: f, disk: d, name: name}, err
+	if err != nil {
+		return nil, err
+	}
+	return &file{File: f, disk: d, name: name}, nil
 }
 
 // Remove implements vfs.FS. A missing file is not an error.

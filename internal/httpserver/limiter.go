@@ -53,9 +53,12 @@ func newLimiter(l net.Listener, b Bounds) *limiter {
 func (l *limiter) Accept() (net.Conn, error) {
 	for {
 		accepted, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
 		tcp, ok := accepted.(*net.TCPConn)
 		if !ok {
-			return accepted, err
+			return accepted, nil
 		}
 		c := &conn{tcpConn: tcp, buffers: &l.buffers}
 		surplus := l.admit(c)

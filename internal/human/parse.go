@@ -38,8 +38,11 @@ func ParseSize(s string) (uint64, error) {
 		return n * unit, nil
 	}
 	value, err := strconv.ParseFloat(parts[1], 64)
+	if err != nil {
+		return 0, errSize
+	}
 	value *= float64(unit)
-	if err != nil || value >= math.MaxInt64 {
+	if value >= math.MaxInt64 {
 		return 0, errSize
 	}
 	return uint64(value), nil
