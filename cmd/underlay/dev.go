@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -205,7 +204,10 @@ func (c *devCluster) writeFile() error {
 	for _, p := range c.peers {
 		var identity struct{ ID string }
 		raw, err := os.ReadFile(filepath.Join(p.dataDir(), "cluster", "identity.json"))
-		if err := cmp.Or(err, json.Unmarshal(raw, &identity)); err != nil {
+		if err != nil {
+			return fmt.Errorf("read the ID of %s: %w", p.Name, err)
+		}
+		if err := json.Unmarshal(raw, &identity); err != nil {
 			return fmt.Errorf("read the ID of %s: %w", p.Name, err)
 		}
 		p.ID = identity.ID

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -122,7 +121,10 @@ func (c *devCluster) givenSettings() (map[string]any, error) {
 	c.drain = conf.DrainDelay
 	raw, err := textfile.Read(c.config)
 	var doc yaml.Node
-	if err := cmp.Or(err, yaml.Unmarshal(raw, &doc)); err != nil {
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", c.config, err)
+	}
+	if err := yaml.Unmarshal(raw, &doc); err != nil {
 		return nil, fmt.Errorf("read %s: %w", c.config, err)
 	}
 	if len(doc.Content) > 0 { // otherwise the file is empty

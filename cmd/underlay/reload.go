@@ -45,18 +45,24 @@ func (s *settings) secretDiffers(inUse []byte) bool {
 		return false // a pipe cannot be read again
 	}
 	secret, err := cluster.ReadSecret()
+	if err != nil {
+		return true
+	}
 	raw, _ := secret.Bytes() // nil if it is empty
-	return err != nil || secret != "" && !bytes.Equal(raw, inUse)
+	return secret != "" && !bytes.Equal(raw, inUse)
 }
 
 // shown returns the settings for the console.
 func (s *settings) shown() (list []console.Setting, err error) {
 	all, err := s.now.Load().InEffect()
+	if err != nil {
+		return nil, err
+	}
 	for _, one := range all {
 		list = append(list, console.Setting{Path: one.Path, Value: one.Value, Source: one.Source,
 			Doc: one.Doc, Default: one.Source == "default"})
 	}
-	return list, err
+	return list, nil
 }
 
 // Serve reloads the settings at each signal until ctx ends.

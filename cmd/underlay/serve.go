@@ -68,8 +68,10 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return err
 	}
 	defer joinClose(&err, "listeners", d.listeners)
-	err = errors.Join(recordGatewayDefault(d.conf, d.logger), d.tokens.createAdmin(d.conf))
-	if err != nil {
+	if err := recordGatewayDefault(d.conf, d.logger); err != nil {
+		return err
+	}
+	if err := d.tokens.createAdmin(d.conf); err != nil {
 		return err
 	}
 	warnOfOpenSecrets(d.conf, d.logger)

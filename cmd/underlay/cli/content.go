@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -157,9 +156,12 @@ func checkCommand(g *globals) *cobra.Command {
 			}
 			lines = append(lines, outcome+joined(step.Step, step.Node)+": "+printable(step.Text))
 		}
-		if !result.Found {
-			err = errors.New("strangers cannot fetch it from this cluster")
+		if err := s.result(result, "", strings.Join(lines, "\n")); err != nil {
+			return err
 		}
-		return cmp.Or(s.result(result, "", strings.Join(lines, "\n")), err)
+		if !result.Found {
+			return errors.New("strangers cannot fetch it from this cluster")
+		}
+		return nil
 	})
 }

@@ -56,8 +56,11 @@ func (o *grantFlags) request(name string) (r client.GrantRequest, err error) {
 		return r, usagef("--scope is missing; choose from %s", strings.Join(scopes(), ", "))
 	}
 	r, err = o.fields()
+	if err != nil {
+		return r, err
+	}
 	r.Name = name
-	return r, err
+	return r, nil
 }
 
 // fields returns a request with the fields that the flags set.
@@ -92,7 +95,10 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 		return wire.Limit(0), nil
 	}
 	n, err := parse(value)
-	return wire.Limit(n), err
+	if err != nil {
+		return nil, err
+	}
+	return wire.Limit(n), nil
 }
 
 // change returns the fields that the flags change.

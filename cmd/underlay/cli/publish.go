@@ -126,10 +126,13 @@ func uploadFor(ctx context.Context, s *session, path, name string, hidden bool) 
 		"raw-leaves": {"true"}, "recursive": {"true"}}
 	roots, err := o.upload(ctx, s, []string{path}, query,
 		func(api.AddedOutput, bool) error { return nil })
-	if len(roots) == 0 {
+	if err != nil {
 		return "", err
 	}
-	return roots[len(roots)-1].Cid.String(), err
+	if len(roots) == 0 {
+		return "", nil
+	}
+	return roots[len(roots)-1].Cid.String(), nil
 }
 
 // dropUpload removes the temporary pin made by uploadFor, but never a permanent one.

@@ -152,10 +152,13 @@ func (g *globals) findAPI(s *settings, file settingsFile, running []runfile.Peer
 		return nil
 	}
 	first, note, err := clustersOf(running).pick(readChosen(g.env.Lookup), changes)
+	if err != nil {
+		return err
+	}
 	s.client.URL = first.API
 	s.source = first.Name + " on this machine"
 	s.note = note
-	return err
+	return nil
 }
 
 // runningAt returns the peer whose API is at url, or the zero Peer.
@@ -212,8 +215,11 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	if errors.Is(err, fs.ErrNotExist) && named == "" {
 		return settingsFile{}, nil
 	}
-	raw, unread := textfile.Read(path)
-	if err := cmp.Or(err, unread); err != nil {
+	if err != nil {
+		return settingsFile{}, usagef("read the client settings: %w", err)
+	}
+	raw, err := textfile.Read(path)
+	if err != nil {
 		return settingsFile{}, usagef("read the client settings: %w", err)
 	}
 	file := settingsFile{path: path}
@@ -222,7 +228,10 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	if err = decoder.Decode(&file); errors.Is(err, io.EOF) { // only comments
 		err = nil
 	}
-	if err := cmp.Or(textfile.YAMLMistakes(raw, err != nil), err); err != nil {
+	if mistakes := textfile.YAMLMistakes(raw, err != nil); mistakes != nil {
+		err = mistakes // they say more than the decoder
+	}
+	if err != nil {
 		return file, usagef("%s: %w", path, err)
 	}
 	if (file.Token != "" || file.Auth != "") && info.Mode().Perm()&0o077 != 0 {

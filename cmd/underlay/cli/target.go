@@ -24,16 +24,23 @@ func (s *session) contentPath(ctx context.Context, arg string) (string, error) {
 		return p.String(), s.checkNotName(ctx, arg, p.String())
 	}
 	root, err := s.pinNamed(ctx, arg)
-	if name, below, ok := strings.Cut(arg, "/"); ok && root == "" && err == nil {
-		root, err = s.pinNamed(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	if root != "" {
+		return "/ipfs/" + root, nil
+	}
+	if name, below, ok := strings.Cut(arg, "/"); ok {
+		root, err := s.pinNamed(ctx, name)
+		if err != nil {
+			return "", err
+		}
 		if root != "" {
-			root = strings.TrimRight(root+"/"+below, "/")
+			return "/ipfs/" + strings.TrimRight(root+"/"+below, "/"), nil
 		}
 	}
-	if root == "" && err == nil {
-		err = fmt.Errorf("%w: %q is neither the name of a pin nor a CID, path or URL", ErrNotFound, arg)
-	}
-	return "/ipfs/" + root, err
+	return "", fmt.Errorf("%w: %q is neither the name of a pin nor a CID, path or URL",
+		ErrNotFound, arg)
 }
 
 // checkNotName refuses a change if an argument such as "before CID" is both a pasted line that

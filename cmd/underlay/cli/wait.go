@@ -86,10 +86,12 @@ func await(ctx context.Context, s *session, what string, cids []string,
 		have, want := 0, 0
 		err := s.api.Statuses(ctx, left, func(info client.PinStatus) error {
 			h, w, err := measure(info)
-			have, want = have+h, want+w
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
+			}
+			have += h
+			want += w
+			switch {
 			case h < w:
 				r.add(info)
 			case s.json:

@@ -10,7 +10,6 @@ package diag
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -76,7 +75,13 @@ func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 		}
 		contents[i].Reset()
 	}
-	if err := cmp.Or(add(faultsFile, failed.String()), archive.Close(), zipped.Close()); err != nil {
+	if err := add(faultsFile, failed.String()); err != nil {
+		return fmt.Errorf("write report: %w", err)
+	}
+	if err := archive.Close(); err != nil {
+		return fmt.Errorf("write report: %w", err)
+	}
+	if err := zipped.Close(); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	return nil
