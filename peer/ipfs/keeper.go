@@ -73,7 +73,10 @@ func (k *Keeper) NearlyFull() (bool, error) {
 		return false, nil
 	}
 	short, err := k.store.Shortage()
-	return short.Least > 0, err
+	if err != nil {
+		return false, err
+	}
+	return short.Least > 0, nil
 }
 
 const (

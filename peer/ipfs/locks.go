@@ -74,10 +74,13 @@ func (l *generationLocks) next() (uint32, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next, err := l.store.NextGeneration()
+	if err != nil {
+		return 0, err
+	}
 	if oldest, held := l.oldestLocked(); held {
 		next = oldest
 	}
-	return next, err
+	return next, nil
 }
 
 // oldest returns the generation in which the oldest current holder took the lock, if there is one.

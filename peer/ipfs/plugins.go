@@ -1,7 +1,6 @@
 package ipfs
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 
@@ -29,8 +28,10 @@ var loadPlugins = sync.OnceValue(func() error {
 	if err := plugins.Inject(); err != nil {
 		return fmt.Errorf("register kubo's plugins: %w", err)
 	}
-	if err := errors.Join(fsrepo.AddDatastoreConfigHandler(blockStoreType, blockStoreConfig),
-		fsrepo.AddDatastoreConfigHandler(otherStoreType, otherStoreConfig)); err != nil {
+	if err := fsrepo.AddDatastoreConfigHandler(blockStoreType, blockStoreConfig); err != nil {
+		return fmt.Errorf("register the datastores: %w", err)
+	}
+	if err := fsrepo.AddDatastoreConfigHandler(otherStoreType, otherStoreConfig); err != nil {
 		return fmt.Errorf("register the datastores: %w", err)
 	}
 	core.RegisterFXOptionFunc(replaceParts)

@@ -132,8 +132,14 @@ func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error 
 			}
 			return Links(node), nil
 		})
+		if err == nil {
+			return seen.ForEach(func(c cid.Cid) error {
+				whole.Add(c)
+				return nil
+			})
+		}
 		if !ipld.IsNotFound(err) {
-			return errors.Join(err, seen.ForEach(func(c cid.Cid) error { whole.Add(c); return nil }))
+			return err
 		}
 		if _, known := p.damaged.Swap(root, true); !known && p.refetch != nil {
 			p.refetch(root)

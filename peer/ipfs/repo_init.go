@@ -1,7 +1,6 @@
 package ipfs
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -46,7 +45,10 @@ func fillRepo(dir string, conf *kuboconfig.Config) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.Close(), syncTree(dir))
+	if err := r.Close(); err != nil {
+		return err
+	}
+	return syncTree(dir)
 }
 
 // syncTree syncs every file and directory below dir.

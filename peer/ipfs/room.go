@@ -59,9 +59,12 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
 	lack, err := k.store.Shortage()
-	short := lack.Least
-	if err != nil || short <= 0 {
+	if err != nil {
 		return err
+	}
+	short := lack.Least
+	if short <= 0 {
+		return nil
 	}
 	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
 		pins: k.pins.pinner.table.removed.Load(),
@@ -103,7 +106,8 @@ func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, 
 	if err := k.markNeeded(ctx); err != nil {
 		return 0, fmt.Errorf("find out which blocks are needed: %w", err)
 	}
-	if old := k.ages.note(time.Now(), generation); !all {
+	old := k.ages.note(time.Now(), generation)
+	if !all {
 		generation = old
 	}
 	return k.store.Sweep(ctx, generation, bytes)
@@ -193,9 +197,11 @@ func (k *Keeper) checkPins(ctx context.Context, dropUnwanted func(context.Contex
 	if err != nil || !doubtful || !k.checking.due() {
 		return err
 	}
-	if err = dropUnwanted(ctx); errors.Is(err, consensus.ErrNotMember) {
+	err = dropUnwanted(ctx)
+	if errors.Is(err, consensus.ErrNotMember) {
 		return nil // a new peer waits for its cluster
-	} else if err == nil {
+	}
+	if err == nil {
 		err = k.markNeeded(ctx)
 	}
 	if err != nil {

@@ -18,11 +18,14 @@ func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 	wanted := func(c cid.Cid) bool { return (most == 0 || bytes <= most) && seen.Visit(c) }
 	err = Walk(ctx, pin.Cid.Cid, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		size, links, err := p.block(ctx, c)
-		bytes += size
-		if pin.MaxDepth == 0 {
+		if err != nil {
 			return nil, err
 		}
-		return links, err
+		bytes += size
+		if pin.MaxDepth == 0 {
+			return nil, nil
+		}
+		return links, nil
 	})
 	switch {
 	case ipld.IsNotFound(err):
@@ -37,7 +40,10 @@ func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
 func (p *LocalPins) block(ctx context.Context, c cid.Cid) (uint64, []cid.Cid, error) {
 	if c.Prefix().Codec == cid.Raw {
 		size, err := p.node.Blockstore.GetSize(ctx, c)
-		return uint64(max(size, 0)), nil, err // not negative
+		if err != nil {
+			return 0, nil, err
+		}
+		return uint64(size), nil, nil
 	}
 	node, err := p.local.Get(ctx, c)
 	if err != nil {

@@ -51,10 +51,13 @@ func DecodeLinks(b blocks.Block) (links []cid.Cid, err error) {
 		return nil, err
 	}
 	found, err := traversal.SelectLinks(node)
+	if err != nil {
+		return nil, err
+	}
 	for _, link := range found {
 		links = append(links, link.(cidlink.Link).Cid)
 	}
-	return links, err
+	return links, nil
 }
 
 // Walk visits the blocks at and below root, depth first. It skips a block and its descendants

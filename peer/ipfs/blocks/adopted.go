@@ -215,7 +215,10 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 // called.
 func (s *Store) Untrusted() (bool, error) {
 	doubtful, err := s.Store.Untrusted()
-	return doubtful || s.Adopted.lost.Load(), err
+	if err != nil {
+		return false, err
+	}
+	return doubtful || s.Adopted.lost.Load(), nil
 }
 
 // MarkTrusted notes that all lost blocks are recorded as missing.

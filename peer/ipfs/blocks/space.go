@@ -78,17 +78,23 @@ type Shortage struct {
 // Shortage measures the shortage of room.
 func (s *Store) Shortage() (Shortage, error) {
 	room, total, err := s.space.room()
+	if err != nil {
+		return Shortage{}, err
+	}
 	below := func(share float64) int64 { return int64(float64(total)*share) - room }
 	if below(lowRoom) <= 0 {
 		s.space.refused.Store(false)
 	}
-	return Shortage{below(lowRoom), below(enoughRoom), room <= 0 || s.space.refused.Load()}, err
+	return Shortage{below(lowRoom), below(enoughRoom), room <= 0 || s.space.refused.Load()}, nil
 }
 
 // Room returns how many bytes of kept blocks could be stored now.
 func (s *Store) Room() (int64, error) {
 	room, _, err := s.space.room()
-	return max(room, 0), err
+	if err != nil {
+		return 0, err
+	}
+	return max(room, 0), nil
 }
 
 // room returns the free space for kept blocks, which may be negative, and the total space.
@@ -98,7 +104,10 @@ func (s *space) room() (room, total int64, err error) {
 	s.stats = s.store.Stats()
 	s.spent = 0
 	missing, total, err := s.missing(packs.Kept)
-	return s.stats.Cached - missing, total, err
+	if err != nil {
+		return 0, 0, err
+	}
+	return s.stats.Cached - missing, total, nil
 }
 
 // admit returns nil if there is room for blocks of a class, ErrFull if not.

@@ -3,7 +3,6 @@ package exchange
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -57,8 +56,10 @@ func (p *pipe) offer(block blocks.Block) {
 }
 
 func writeOffer(w *bufio.Writer, block blocks.Block) error {
-	return errors.Join(writeRequest(w, request{kindOffer, block.Cid()}),
-		writeAnswer(w, answer{answerBlock, block.RawData()}))
+	if err := writeRequest(w, request{kindOffer, block.Cid()}); err != nil {
+		return err
+	}
+	return writeAnswer(w, answer{answerBlock, block.RawData()})
 }
 
 // readOffer reads and verifies the block that follows a request of kindOffer.

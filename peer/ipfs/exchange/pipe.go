@@ -71,25 +71,30 @@ func (p *pipe) write() {
 			return
 		}
 		runtime.Gosched() // so that messages of runnable goroutines share this write
-		batch, offers, err := p.take()
-		for _, block := range offers {
-			if err == nil {
-				err = writeOffer(out, block)
-			}
-		}
-		for _, q := range batch {
-			if err == nil {
-				err = writeRequest(out, q.request)
-			}
-		}
-		if err == nil {
-			err = out.Flush()
-		}
-		if err != nil {
+		if err := p.writePending(out); err != nil {
 			p.link.fail(p, fmt.Errorf("send: %w", err))
 			return
 		}
 	}
+}
+
+// writePending sends the offers and questions that are waiting.
+func (p *pipe) writePending(out *bufio.Writer) error {
+	batch, offers, err := p.take()
+	if err != nil {
+		return err
+	}
+	for _, block := range offers {
+		if err := writeOffer(out, block); err != nil {
+			return err
+		}
+	}
+	for _, q := range batch {
+		if err := writeRequest(out, q.request); err != nil {
+			return err
+		}
+	}
+	return out.Flush()
 }
 
 // take returns the next questions and offers. It marks the questions as sent.

@@ -9,7 +9,6 @@ package kuborepo
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,10 +19,9 @@ import (
 	"github.com/ipfs/boxo/datastore/dshelp"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/query"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/multiformats/go-multihash"
 	"golang.org/x/sys/unix"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 )
 
 // The supported versions. They differ only in their settings; earlier ones key blocks by CID.
@@ -67,7 +65,10 @@ func (r *Repo) open() error {
 	}
 	var all spec
 	conf := struct{ Identity *kuboconfig.Identity }{&r.Identity}
-	if err := errors.Join(r.read("datastore_spec", &all), r.read("config", &conf)); err != nil {
+	if err := r.read("datastore_spec", &all); err != nil {
+		return err
+	}
+	if err := r.read("config", &conf); err != nil {
 		return err
 	}
 	blocks := all

@@ -117,11 +117,14 @@ func (s *State) Keys() ([]Key, error) {
 		return all, err
 	}
 	names, err := store.List()
+	if err != nil {
+		return all, err
+	}
 	for _, name := range names {
 		key, err := store.Get(name)
 		all = append(all, Key{name, key, err})
 	}
-	return all, err
+	return all, nil
 }
 
 // Record returns the last record that was published with a key, or nil. It may have expired.

@@ -3,7 +3,6 @@ package packs
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -107,7 +106,10 @@ func (s *Store) drop(ctx context.Context, p *pack, matches func(place) bool) err
 		return err
 	}
 	for chunk := range slices.Chunk(blocks, 1024) { // small steps, because writes wait meanwhile
-		if err := errors.Join(ctx.Err(), s.dropSome(chunk, matches)); err != nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := s.dropSome(chunk, matches); err != nil {
 			return err
 		}
 	}

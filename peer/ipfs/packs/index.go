@@ -117,18 +117,21 @@ func (s *Store) openWholeIndex(number int) (*index, error) {
 		return nil, fmt.Errorf("open index: %w", err)
 	}
 	whole, err := hasFlag(x.db, keyWhole)
-	if whole {
-		return x, nil
+	if err != nil && !pebble.IsCorruptionError(err) {
+		return nil, errors.Join(fmt.Errorf("open index: %w", err), x.db.Close())
 	}
-	if err == nil || pebble.IsCorruptionError(err) {
+	if err != nil || !whole {
 		return nil, x.db.Close()
 	}
-	return nil, errors.Join(fmt.Errorf("open index: %w", err), x.db.Close())
+	return x, nil
 }
 
 // removeIndexes removes all indexes but one.
 func (s *Store) removeIndexes(keep int) error {
 	numbers, err := s.indexNumbers()
+	if err != nil {
+		return err
+	}
 	for _, number := range numbers {
 		if number != keep {
 			err = errors.Join(err, os.RemoveAll(s.indexDir(number)))

@@ -120,10 +120,16 @@ func (s *Store) compare(sizes map[uint32]int64) error {
 	if err := s.markLost(left); err != nil {
 		return err
 	}
-	next, _, errNext := getValue(db, keyNext, 4)
-	generation, _, errGeneration := getValue(db, keyGeneration, 4)
-	clean, errClean := hasFlag(db, keyClean)
-	if err := errors.Join(errNext, errGeneration, errClean); err != nil {
+	next, _, err := getValue(db, keyNext, 4)
+	if err != nil {
+		return err
+	}
+	generation, _, err := getValue(db, keyGeneration, 4)
+	if err != nil {
+		return err
+	}
+	clean, err := hasFlag(db, keyClean)
+	if err != nil {
 		return err
 	}
 	s.next = max(s.next, binary.BigEndian.Uint32(next))
@@ -227,8 +233,10 @@ func (s *Store) recover(p *pack, blocks []found) error {
 		case !known.damaged:
 			continue
 		}
-		if err := errors.Join(b.Set(blockKey(f.hash), f.at.encode(), nil),
-			b.Delete(badKey(f.hash), nil)); err != nil {
+		if err := b.Set(blockKey(f.hash), f.at.encode(), nil); err != nil {
+			return err
+		}
+		if err := b.Delete(badKey(f.hash), nil); err != nil {
 			return err
 		}
 	}

@@ -231,7 +231,10 @@ func (b batch) markDamaged(hash multihash.Multihash, at place) error {
 	}
 	at.damaged = true
 	b.store.counts.missing.Add(1)
-	return errors.Join(b.Set(blockKey(hash), at.encode(), nil), b.Set(badKey(hash), nil, nil))
+	if err := b.Set(blockKey(hash), at.encode(), nil); err != nil {
+		return err
+	}
+	return b.Set(badKey(hash), nil, nil)
 }
 
 // commit makes the appended blocks readable. It does not sync.

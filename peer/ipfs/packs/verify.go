@@ -76,11 +76,14 @@ func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
 func (s *Store) lastVerified() (number uint32, at time.Time, err error) {
 	err = s.read(func(db *pebble.DB) error {
 		value, exists, err := getValue(db, keyVerified, 12)
+		if err != nil {
+			return err
+		}
 		if exists {
 			number = binary.BigEndian.Uint32(value)
 			at = time.Unix(int64(binary.BigEndian.Uint64(value[4:])), 0)
 		}
-		return err
+		return nil
 	})
 	return number, at, err
 }
