@@ -209,11 +209,14 @@ type statsReply = struct {
 
 // statsOf asks a member for its log position. It returns nil if there is no response.
 func (c *Consensus) statsOf(ctx context.Context, id raft.ServerID) *autopilot.ServerStats {
-	var r statsReply
 	member, err := c.peerOf(id)
+	if err != nil {
+		return nil
+	}
+	var r statsReply
 	if member == c.id {
 		r = c.ownStats()
-	} else if err == nil {
+	} else {
 		err = c.forward.client.CallContext(ctx, member, forwardService, "Stats", struct{}{}, &r)
 	}
 	if err != nil || r.Code != codeOK {

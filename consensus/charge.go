@@ -90,10 +90,13 @@ func (c *Consensus) noteUnsettled(b *bill, i int, change pinChange) error {
 		return nil
 	}
 	notes, err := c.provisionalOps(change.op.Pin.Cid, change.counted)
+	if err != nil {
+		return err
+	}
 	for _, op := range notes {
 		b.precede(i, op)
 	}
-	return err
+	return nil
 }
 
 // chargePin charges the operation i of a bill.

@@ -92,10 +92,13 @@ func (w *diskWatch) check() {
 // freeBytes returns the free space for new files, which also need inodes.
 func freeBytes(dir string) (int64, error) {
 	s, err := disk.Measure(dir)
+	if err != nil {
+		return 0, err
+	}
 	if s.Inodes > 0 && s.FreeInodes == 0 {
 		return 0, nil
 	}
-	return s.Free, err
+	return s.Free, nil
 }
 
 // watchDisk runs until the consensus closes.

@@ -163,9 +163,12 @@ func (s *stores) trimLog() error {
 // extent returns the first and the last index of the log and the index of the snapshot; 0 if there
 // is none.
 func (s *stores) extent() (first, last, snapshot uint64, err error) {
-	first, firstErr := s.log.FirstIndex()
-	last, lastErr := s.log.LastIndex()
-	if err := errors.Join(firstErr, lastErr); err != nil {
+	first, err = s.log.FirstIndex()
+	if err != nil {
+		return 0, 0, 0, fmt.Errorf("inspect raft log: %w", err)
+	}
+	last, err = s.log.LastIndex()
+	if err != nil {
 		return 0, 0, 0, fmt.Errorf("inspect raft log: %w", err)
 	}
 	list, err := s.snapshots.List()

@@ -190,10 +190,13 @@ func (a *application) addEvent(op *Op, stored []byte) error {
 		return nil
 	}
 	shares, err := sharesOf(stored, op, a.by)
+	if err != nil {
+		return err
+	}
 	at := Position{a.index, uint64(len(a.events)-a.first) + 1} // a length
 	a.events = append(a.events, Event{At: at, Kind: op.Kind, Cid: op.Pin.Cid, Name: op.Pin.Name,
 		Time: a.time, By: a.by, Source: a.source, Detail: a.detail, Shares: shares})
-	return err
+	return nil
 }
 
 // by returns the value of the call's operation i, if that sets ByKey.

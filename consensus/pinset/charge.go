@@ -2,7 +2,6 @@ package pinset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -90,7 +89,10 @@ func (a *application) admit(want *Charge, before Counted, known bool) (byte, err
 // becomesRecursive reports whether a direct pin becomes recursive.
 func becomesRecursive(stored []byte, pin api.Pin) (bool, error) {
 	old, err := decodeStored(stored)
-	return old.Mode == api.PinModeDirect && pin.Mode != api.PinModeDirect, err
+	if err != nil {
+		return false, err
+	}
+	return old.Mode == api.PinModeDirect && pin.Mode != api.PinModeDirect, nil
 }
 
 // settle sets the size of a pin charged to an account, or removes the pin if the size exceeds the
@@ -162,7 +164,10 @@ func (a *application) countFor(c api.Cid, next ...Counted) error {
 			return err
 		}
 	}
-	return errors.Join(a.set(chargeKey(c), charges), a.set(unsettledKey(c), open))
+	if err := a.set(chargeKey(c), charges); err != nil {
+		return err
+	}
+	return a.set(unsettledKey(c), open)
 }
 
 // set sets the value of a key; nil deletes it.

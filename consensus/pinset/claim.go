@@ -243,7 +243,10 @@ func decodeStoredEntry(stored []byte) (Entry, error) {
 		return Entry{}, err
 	}
 	claims, err := decodeClaims(data)
-	return Entry{Cid: pin.Cid, Pin: pin, Claims: claims, Revision: revision}, err
+	if err != nil {
+		return Entry{}, err
+	}
+	return Entry{Cid: pin.Cid, Pin: pin, Claims: claims, Revision: revision}, nil
 }
 
 // Claims are in a field of a pin's protobuf form that earlier builds do not know. They keep the

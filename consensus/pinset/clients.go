@@ -2,7 +2,6 @@ package pinset
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -83,9 +82,15 @@ func (t *clientTable) add(id ClientID, seq uint64, o outcome) *client {
 // load is add for a stored key and value.
 func (t *clientTable) load(key, value []byte) error {
 	id, seq, err := decodeOutcomeKey(key)
-	o, valueErr := decodeOutcome(value)
+	if err != nil {
+		return err
+	}
+	o, err := decodeOutcome(value)
+	if err != nil {
+		return err
+	}
 	t.add(id, seq, o)
-	return errors.Join(err, valueErr)
+	return nil
 }
 
 // record stores the outcome of a newly applied entry and drops expired ones, in memory and in b.

@@ -134,7 +134,10 @@ func (s *Store) EventsAfter(ctx context.Context, p Position, limit int) ([]Event
 // OldestEvent returns the position after which this peer has all events.
 func (s *Store) OldestEvent() (Position, error) {
 	floor, err := s.counter(metaFloor)
-	return EndOf(floor), err
+	if err != nil {
+		return Position{}, err
+	}
+	return EndOf(floor), nil
 }
 
 // EventsBefore calls f with the stored events from before a time, latest first, until f returns

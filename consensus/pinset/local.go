@@ -108,21 +108,28 @@ func (s *Store) buildIndexes() error {
 	if err != nil || whole&^longEvents == applied {
 		return err
 	}
-	for _, space := range []byte{keyDate, keyEnd, keyEvent, keyClaim} {
-		err = errors.Join(err, s.db.DeleteRange([]byte{space}, []byte{space + 1}, pebble.NoSync))
-	}
-	now := binary.BigEndian.AppendUint64(nil, applied)
-	if err = errors.Join(err, s.db.Set([]byte(metaFloor), now, pebble.NoSync)); err == nil {
-		err = s.indexAll()
-	}
-	if err == nil {
-		err = s.db.Set([]byte(metaLocal), binary.BigEndian.AppendUint64(nil, applied|longEvents),
-			pebble.NoSync)
-	}
-	if err != nil {
+	if err := s.rebuildIndexes(applied); err != nil {
 		return fmt.Errorf("build the local indexes of pins: %w", err)
 	}
 	return nil
+}
+
+// rebuildIndexes replaces the local indexes, and marks them as complete up to the applied entry.
+func (s *Store) rebuildIndexes(applied uint64) error {
+	for _, space := range []byte{keyDate, keyEnd, keyEvent, keyClaim} {
+		if err := s.db.DeleteRange([]byte{space}, []byte{space + 1}, pebble.NoSync); err != nil {
+			return err
+		}
+	}
+	floor := binary.BigEndian.AppendUint64(nil, applied)
+	if err := s.db.Set([]byte(metaFloor), floor, pebble.NoSync); err != nil {
+		return err
+	}
+	if err := s.indexAll(); err != nil {
+		return err
+	}
+	complete := binary.BigEndian.AppendUint64(nil, applied|longEvents)
+	return s.db.Set([]byte(metaLocal), complete, pebble.NoSync)
 }
 
 // indexAll adds every pin to the local indexes.

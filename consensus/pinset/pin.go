@@ -98,7 +98,9 @@ func decodePin(b []byte) (api.Pin, error) {
 	if !p.Cid.Defined() {
 		return api.Pin{}, fmt.Errorf("decode pin: %w: no CID", ErrCorrupt)
 	}
-	p.Type, p.Mode, p.UserAllocations = api.PinType(typ), api.PinMode(mode), users
+	p.Type = api.PinType(typ)
+	p.Mode = api.PinMode(mode)
+	p.UserAllocations = users
 	// The library returns local time, so peers in different time zones would print the pin
 	// differently.
 	if !p.ExpireAt.IsZero() {

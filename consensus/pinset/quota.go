@@ -167,11 +167,17 @@ func (s *countedSum) add(key, value []byte) error {
 	switch key[0] {
 	case keyAccount:
 		a, err := decodeAccount(value)
+		if err != nil {
+			return err
+		}
 		s.accounts.Pins += a.Pins
 		s.accounts.Bytes += a.Bytes
-		return err
+		return nil
 	case keyCharge:
 		all, err := decodeCounted(value)
+		if err != nil {
+			return err
+		}
 		for _, c := range all {
 			s.charges.Pins++
 			s.charges.Bytes += c.Bytes
@@ -179,7 +185,7 @@ func (s *countedSum) add(key, value []byte) error {
 				s.open++
 			}
 		}
-		return err
+		return nil
 	default:
 		s.unsettled++
 		return nil

@@ -2,7 +2,6 @@ package pinset
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -43,15 +42,21 @@ func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- api.Pin) err
 // Has implements state.ReadOnly.
 func (s *Store) Has(_ context.Context, c api.Cid) (bool, error) {
 	stored, err := s.lookUp(pinKey(c))
-	return stored != nil, err
+	if err != nil {
+		return false, err
+	}
+	return stored != nil, nil
 }
 
 // Get implements state.ReadOnly. If c is not pinned, the error is state.ErrNotFound itself, because
 // callers in ipfs-cluster compare it.
 func (s *Store) Get(_ context.Context, c api.Cid) (api.Pin, error) {
 	stored, err := s.lookUp(pinKey(c))
+	if err != nil {
+		return api.Pin{}, err
+	}
 	if stored == nil {
-		return api.Pin{}, cmp.Or(err, state.ErrNotFound)
+		return api.Pin{}, state.ErrNotFound
 	}
 	p, err := decodeStored(stored)
 	if err != nil {
@@ -106,8 +111,11 @@ func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, l
 			return false, nil
 		}
 		item, err := decode(it.Key(), it.Value())
+		if err != nil {
+			return false, err
+		}
 		all = append(all, item)
-		return true, cmp.Or(err, s.interrupted(ctx))
+		return true, s.interrupted(ctx)
 	}); err != nil {
 		return nil, err
 	}

@@ -79,7 +79,10 @@ func (m *Machine) writeTables(source io.Reader) (files []string, err error) {
 			return nil, errors.Join(err, t.finish())
 		}
 	}
-	if err := errors.Join(t.finish(), t.check(s.applied)); err != nil {
+	if err := t.finish(); err != nil {
+		return nil, err
+	}
+	if err := t.check(s.applied); err != nil {
 		return nil, err
 	}
 	id, seq, index := m.clients.latest()

@@ -182,10 +182,13 @@ func (s *Store) value(key []byte) ([]byte, error) {
 // number returns a counter, 0 if it was never set.
 func (s *Store) number(key string) (uint64, error) {
 	v, err := s.value([]byte(key))
+	if err != nil {
+		return 0, err
+	}
 	if v != nil && len(v) != 8 {
 		return 0, fmt.Errorf("read %s of state in %s: %w: %d bytes", key, s.dir, ErrCorrupt, len(v))
 	}
-	return bigEndian(v), err
+	return bigEndian(v), nil
 }
 
 // keysOf returns the bounds of a key space.

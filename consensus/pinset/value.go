@@ -2,7 +2,6 @@ package pinset
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,8 +49,11 @@ func valueKey(key string) []byte { return append([]byte{keyValue}, key...) }
 // the revision for a condition is 0.
 func (s *Store) Value(_ context.Context, key string) (Value, error) {
 	stored, err := s.lookUp(valueKey(key))
+	if err != nil {
+		return Value{}, err
+	}
 	if stored == nil {
-		return Value{}, cmp.Or(err, state.ErrNotFound)
+		return Value{}, state.ErrNotFound
 	}
 	return decodeValue(key, stored)
 }

@@ -18,12 +18,15 @@ import (
 // in a directory with a bracket in its path.
 func list(dir, suffix string) (paths []string, err error) {
 	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), suffix) {
 			paths = append(paths, filepath.Join(dir, e.Name()))
 		}
 	}
-	return paths, err
+	return paths, nil
 }
 
 // writeSynced writes data to the start of a file and syncs it. The file keeps its size.
@@ -42,12 +45,18 @@ func writeSynced(path string, data []byte) error {
 // removeAll deletes the files in dir with a suffix, except the path keep.
 func removeAll(dir, suffix, keep string) error {
 	files, err := list(dir, suffix)
+	if err != nil {
+		return err
+	}
 	for _, f := range files {
-		if err == nil && f != keep {
-			err = os.Remove(f)
+		if f == keep {
+			continue
+		}
+		if err := os.Remove(f); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // The meta file and the snapshots begin with a frame:

@@ -178,8 +178,11 @@ func (l *Log) GetLog(index uint64, out *raft.Log) error {
 
 func (l *Log) holds(index uint64) bool {
 	first, err := l.wal.FirstIndex()
-	last, lastErr := l.wal.LastIndex()
-	return errors.Join(err, lastErr) == nil && first > 0 && index >= first && index <= last
+	if err != nil {
+		return false
+	}
+	last, err := l.wal.LastIndex()
+	return err == nil && first > 0 && index >= first && index <= last
 }
 
 // segmentOf returns the path of the file that should hold an entry.
@@ -242,8 +245,11 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	err := f(l.wal)
 	if err == nil {
 		last, err := l.wal.LastIndex()
+		if err != nil {
+			return err
+		}
 		l.last.Store(last)
-		return err
+		return nil
 	}
 	err = fmt.Errorf("%s raft log in %s: %w", action, l.opts.Dir, err)
 	switch {

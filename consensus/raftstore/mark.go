@@ -52,6 +52,11 @@ func (m *mark) set(last uint64) error {
 }
 
 // clear makes the mark unknown, before the end of the log is deleted.
-func (m *mark) clear() error { return errors.Join(m.set(0), m.file.Sync()) }
+func (m *mark) clear() error {
+	if err := m.set(0); err != nil {
+		return err
+	}
+	return m.file.Sync()
+}
 
 func (m *mark) close() error { return errors.Join(m.file.Sync(), m.file.Close()) }

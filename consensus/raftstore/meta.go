@@ -168,7 +168,10 @@ func isBlank(path string) bool {
 
 func encodeMeta(c metaContent) ([]byte, error) {
 	b, err := encodeFrame(metaMagic, c)
-	return append(b, make([]byte, max(0, metaBytes-len(b)))...), err
+	if err != nil {
+		return nil, err
+	}
+	return append(b, make([]byte, max(0, metaBytes-len(b)))...), nil
 }
 
 func decodeMeta(b []byte) (c metaContent, err error) {
