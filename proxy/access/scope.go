@@ -64,8 +64,11 @@ func (s *Scopes) UnmarshalJSON(raw []byte) error {
 		return fmt.Errorf("scopes: must be a list of names: %w", err)
 	}
 	parsed, err := ParseScopes(names)
+	if err != nil {
+		return err
+	}
 	*s = parsed
-	return err
+	return nil
 }
 
 // ParseScopes returns the scopes with these names.

@@ -79,9 +79,12 @@ func writeAdded(ctx context.Context, to io.Writer, store producer[wire.Added], l
 	out := bufio.NewWriter(to) // Flush returns the first error
 	err := store(ctx, func(o wire.Added) error {
 		text, err := json.Marshal(o)
+		if err != nil {
+			return err
+		}
 		fmt.Fprintf(out, "%s%s", prefix, text)
 		prefix = separator
-		return err
+		return nil
 	})
 	fmt.Fprint(out, end)
 	return errors.Join(err, out.Flush())

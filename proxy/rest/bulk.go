@@ -54,8 +54,11 @@ func (c *givenCID) UnmarshalJSON(raw []byte) error {
 		return err
 	}
 	found, err := parse.CID(text)
+	if err != nil {
+		return err
+	}
 	c.Cid = api.NewCid(found)
-	return err
+	return nil
 }
 
 // listed has the fields of GET /allocations that are ignored, because the cluster sets them itself.

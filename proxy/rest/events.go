@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,8 +36,11 @@ type Events interface {
 // event ID or a log index. The status is 410 if later events are no longer kept.
 func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	after, err := position(r)
-	types, typesErr := eventTypes(r)
-	if err = cmp.Or(err, typesErr); err != nil {
+	if err != nil {
+		return err
+	}
+	types, err := eventTypes(r)
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(r.Context())
@@ -163,8 +165,11 @@ type Audit interface {
 // audit writes the selected entries as lines of JSON, oldest first.
 func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 	noPins, err := boolParam(r, "no-pins")
-	limit, limitErr := LimitParam(r, 1000, wire.MaxAuditEntries)
-	if err = cmp.Or(err, limitErr); err != nil {
+	if err != nil {
+		return err
+	}
+	limit, err := LimitParam(r, 1000, wire.MaxAuditEntries)
+	if err != nil {
 		return err
 	}
 	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins, Limit: limit}

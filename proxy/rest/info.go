@@ -122,7 +122,10 @@ func (a *handlers) repoGC(r *http.Request, local bool) (any, error) {
 		return a.Cluster.RepoGC(r.Context())
 	}
 	one, err := a.Cluster.RepoGCLocal(r.Context())
-	return api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{one.Peer.String(): one}}, err
+	if err != nil {
+		return nil, err
+	}
+	return api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{one.Peer.String(): one}}, nil
 }
 
 func (a *handlers) overview(r *http.Request) (any, error) {
@@ -131,7 +134,10 @@ func (a *handlers) overview(r *http.Request) (any, error) {
 
 func (a *handlers) graph(r *http.Request) (any, error) {
 	links, err := a.Links.Ask(r.Context())
-	return overview.Graph(a.Peers.ID(), links), err
+	if err != nil {
+		return nil, err
+	}
+	return overview.Graph(a.Peers.ID(), links), nil
 }
 
 const (
@@ -156,7 +162,10 @@ func (a *handlers) rotateSecret(r *http.Request) (any, error) {
 		return nil, badRequest("late: only the answer has this field")
 	}
 	made, late, err := a.Cluster.RotateSecret(r.Context(), wanted)
-	return wire.NewSecret{Secret: hex.EncodeToString(made), Late: late}, err
+	if err != nil {
+		return nil, err
+	}
+	return wire.NewSecret{Secret: hex.EncodeToString(made), Late: late}, nil
 }
 
 func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {

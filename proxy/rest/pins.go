@@ -65,12 +65,15 @@ func (a *handlers) allocation(r *http.Request, c api.Cid) (any, error) {
 // claims lists the claims on a CID. Administrators see all, and others their own.
 func (a *handlers) claims(r *http.Request, c api.Cid) (any, error) {
 	found, err := a.Cluster.Claims(r.Context(), c)
+	if err != nil {
+		return nil, err
+	}
 	shown := make([]wire.Claim, len(found))
 	for i, c := range found {
 		shown[i] = wire.Claim{Owner: cmp.Or(c.Owner, "cluster"), PinOptions: c.Pin.PinOptions,
 			Created: c.Pin.Timestamp.UTC().Format("2006-01-02T15:04:05Z")}
 	}
-	return shown, err
+	return shown, nil
 }
 
 // Announcements shows whether the public network finds content.

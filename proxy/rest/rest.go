@@ -9,7 +9,6 @@
 package rest
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -198,7 +197,10 @@ func (a *handlers) check(next http.Handler) http.Handler {
 		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}
-		if err := cmp.Or(fault.CheckURL(r), fault.CheckNames(r, parameters())); err != nil {
+		if err := fault.CheckURL(r); err != nil {
+			return err
+		}
+		if err := fault.CheckNames(r, parameters()); err != nil {
 			return err
 		}
 		next.ServeHTTP(w, r)

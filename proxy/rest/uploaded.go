@@ -47,9 +47,12 @@ func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploa
 		return nil, err
 	}
 	holders, err := cluster.Place(ctx, params.PinOptions)
+	if err != nil {
+		return nil, err
+	}
 	params.Mode = api.PinModeRecursive
 	return &uploaded{cluster: cluster, params: params, holders: holders,
-		names: make(map[api.Cid]string)}, err
+		names: make(map[api.Cid]string)}, nil
 }
 
 // store stores the upload, pins its roots, and waits until enough peers hold them. It emits a

@@ -94,10 +94,13 @@ func (b *clusterBlocks) Has(ctx context.Context, c cid.Cid) (bool, error) {
 	}
 	_, err = askOthers(ctx, b, errNoBlock, func(ctx context.Context, id peer.ID) (bool, error) {
 		absent, err := b.absentOn(ctx, id, []cid.Cid{c})
-		if len(absent) > 0 {
-			err = errNoBlock
+		if err != nil {
+			return false, err
 		}
-		return err == nil, err
+		if len(absent) > 0 {
+			return false, errNoBlock
+		}
+		return true, nil
 	})
 	if errors.Is(err, errNoBlock) {
 		return false, nil

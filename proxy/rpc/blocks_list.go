@@ -74,14 +74,19 @@ func (b *clusterBlocks) sendUnlisted(ctx context.Context, l *blockList, listed [
 			return nil
 		}
 		batch, err = b.absentOn(ctx, b.peers.ID(), batch)
-		for i := 0; i < len(listed) && err == nil; i++ {
-			batch, err = b.absentOn(ctx, listed[i].id, batch)
-		}
-		for i := 0; i < len(batch) && err == nil; i++ {
-			err = syncs.Send(ctx, out, batch[i])
-		}
 		if err != nil {
 			return err
+		}
+		for _, earlier := range listed {
+			batch, err = b.absentOn(ctx, earlier.id, batch)
+			if err != nil {
+				return err
+			}
+		}
+		for _, c := range batch {
+			if err := syncs.Send(ctx, out, c); err != nil {
+				return err
+			}
 		}
 	}
 }

@@ -43,7 +43,8 @@ func (c collection) run(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Envi
 	if err != nil {
 		return NoteFailure(ctx, fault.With(http.StatusServiceUnavailable, err))
 	}
-	seed, seen := maphash.MakeSeed(), make(map[uint64]bool) // peers remove the same blocks
+	seed := maphash.MakeSeed()
+	seen := make(map[uint64]bool) // peers remove the same blocks
 	emit := func(result corecommands.GcResult) {
 		if hash := maphash.Comparable(seed, result); !seen[hash] {
 			seen[hash] = true

@@ -80,9 +80,12 @@ func (k kubo) context(node func() (*core.IpfsNode, error)) commands.Context {
 func (k kubo) serve(env commands.Context) (http.Handler, error) {
 	h, err := corehttp.MakeHandler(k.settings, k.listener, corehttp.CheckVersionOption(),
 		corehttp.CommandsOption(env))
+	if err != nil {
+		return nil, err
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, k.sameOrigin(r))
-	}), err
+	}), nil
 }
 
 // sameOrigin lets a page on loopback use the API that has served it. Kubo allows such pages only on

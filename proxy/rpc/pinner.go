@@ -29,7 +29,10 @@ func newClusterPinner(pinset Pinset, dag ipld.DAGService) *clusterPinner {
 	return &clusterPinner{pinset: pinset,
 		PinView: ipfs.PinView{DAG: dag, Open: func(ctx context.Context) (ipfs.PinSnapshot, error) {
 			st, err := pinset.State(ctx)
-			return statePins{st, pinset.Now()}, NoteFailure(ctx, err)
+			if err != nil {
+				return nil, NoteFailure(ctx, err)
+			}
+			return statePins{st, pinset.Now()}, nil
 		}}}
 }
 
@@ -39,14 +42,17 @@ var _ pin.Pinner = (*clusterPinner)(nil)
 // count as pinned via the root of the tree, as for a collection.
 func (p *clusterPinner) CheckIfPinned(ctx context.Context, cids ...cid.Cid) ([]pin.Pinned, error) {
 	all, err := p.PinView.CheckIfPinned(ctx, cids...)
+	if err != nil {
+		return nil, err
+	}
 	loose := make(map[string][]int) // blocks without a pin, by hash
 	for i, found := range all {
 		if !found.Pinned() {
 			loose[string(found.Key.Hash())] = append(loose[string(found.Key.Hash())], i)
 		}
 	}
-	if err != nil || p.files == nil || len(loose) == 0 {
-		return all, err
+	if p.files == nil || len(loose) == 0 {
+		return all, nil
 	}
 	root, err := p.files.Root()
 	if err != nil {
@@ -193,7 +199,10 @@ func (p *clusterPinner) lookup(ctx context.Context, c cid.Cid) (pin.Mode, error)
 		return pin.NotPinned, err
 	}
 	found, err := pins.Get(ctx, c)
-	return found.Mode, err
+	if err != nil {
+		return pin.NotPinned, err
+	}
+	return found.Mode, nil
 }
 
 // Flush does nothing, because commits are durable before they return.
