@@ -43,7 +43,8 @@ func (c *call) feedCommand(name string, options url.Values, out any) error {
 	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
 		r := commandRequest(c.ctx, name, options)
 		r.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
-		r.Body, r.ContentLength = io.NopCloser(files), -1 // the length is unknown
+		r.Body = io.NopCloser(files)
+		r.ContentLength = -1 // the length is unknown
 		return invoke(c.o.Commands, r, out)
 	})
 }

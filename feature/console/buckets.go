@@ -177,8 +177,10 @@ func changeBucket(c *call) error {
 		act = buckets.Act{Action: buckets.DeleteObject, Key: c.r.FormValue("key")}
 		do = func(ctx context.Context) error {
 			d := &buckets.Deletion{Key: act.Key}
-			err := b.Delete(ctx, d)
-			return cmp.Or(err, d.Refused)
+			if err := b.Delete(ctx, d); err != nil {
+				return err
+			}
+			return d.Refused
 		}
 	case "remove":
 		act.Action = buckets.DeleteBucket

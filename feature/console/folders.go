@@ -41,7 +41,10 @@ func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
 	}
 	var listed struct{ Objects [1]struct{ Links []entry } }
 	err := c.runCommand(ctx, "ls", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"}}, &listed)
-	if err = cmp.Or(ctx.Err(), err); err != nil {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	if err != nil {
 		return nil, err
 	}
 	entries = listed.Objects[0].Links
@@ -55,7 +58,7 @@ func (c *Console) list(ctx context.Context, cid string) ([]entry, error) {
 		l.entries = 0
 	}
 	l.folders[cid] = entries
-	l.entries = l.entries + len(entries) + 1
+	l.entries += len(entries) + 1
 	return entries, nil
 }
 

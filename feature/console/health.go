@@ -154,7 +154,8 @@ func (f *figure) format() {
 	}
 	f.Unit, f.Scale = fitUnit(f.Unit, largest)
 	for i, values := range known {
-		if l := &f.Lines[i]; len(values) > 0 {
+		if len(values) > 0 {
+			l := &f.Lines[i]
 			l.Now = decimal(values[len(values)-1] / f.Scale)
 			l.Min, l.Max = decimal(slices.Min(values)/f.Scale), decimal(slices.Max(values)/f.Scale)
 		}

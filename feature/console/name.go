@@ -62,7 +62,9 @@ func (c *call) describeName(d *itemData, n wire.Name) error {
 	for _, v := range n.Versions {
 		cids = append(cids, v.Cid)
 	}
-	p.About, p.State, d.Published = c.describe(c.ctx, cids...), c.nameStates(n)[0], p
+	p.About = c.describe(c.ctx, cids...)
+	p.State = c.nameStates(n)[0]
+	d.Published = p
 	return nil
 }
 
@@ -147,11 +149,11 @@ func nameRequest(n wire.Name, do, value string, form url.Values) (req wire.NameR
 		}
 	case "keep":
 		keep, err := strconv.Atoi(cmp.Or(value, "0"))
-		req.Keep = &keep
-		req.KeepFor = new("0")
 		if err != nil {
 			return req, badRequest("%q is not a number of versions", value)
 		}
+		req.Keep = &keep
+		req.KeepFor = new("0")
 		if days := form.Get("days"); days != "" && days != "0" {
 			req.KeepFor = new(days + "d")
 		}

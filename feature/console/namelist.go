@@ -118,7 +118,8 @@ func (c *call) foldersToSearch(names []wire.Name,
 	}
 	known := c.describe(c.ctx, hashes(tops)...)
 	tops = slices.DeleteFunc(tops, func(at located) bool { return !isFolder(known[at.Hash].Kind) })
-	if files := c.filesPlace(); !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
+	files := c.filesPlace()
+	if !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
 		root, err := files.stat("/")
 		if err != nil {
 			return tops, false

@@ -151,7 +151,8 @@ func (c *call) fetching() (list []fetching) {
 		q := pins.Query{Limit: fetchingShown - len(listed), Keep: func(p api.Pin) bool {
 			return !slices.Contains(cidsOf(listed), p.Cid)
 		}}
-		if from := c.source(filter, &q, new([]string)); q.Limit > 0 {
+		from := c.source(filter, &q, new([]string))
+		if q.Limit > 0 {
 			more, _, _ := pins.CollectMatches(ctx, from, q)
 			listed = append(listed, more...)
 		}

@@ -110,7 +110,8 @@ func pinPage(c *call, pin pinned) error {
 		d.ReadOnly = c.checkEditable(pin.Cid)
 		d.Removable = c.mayRemove(pin.Cid)
 		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
-		if at := c.pinTop(d.Title(), pin.Cid); !d.Stuck {
+		at := c.pinTop(d.Title(), pin.Cid)
+		if !d.Stuck {
 			d.Preview = c.previewOf(at, c.rows(at)[0], scanTimeout) // the state matters more
 		}
 		d.Names, err = c.namesOf(pin.Cid)
@@ -142,12 +143,15 @@ func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 // namesOf returns the names that have a CID as a version.
 func (c *call) namesOf(cid api.Cid) (found []place, err error) {
 	all, err := c.o.Sites.List(c.ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range all {
 		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == cid.String() }) {
 			found = append(found, c.namePlace(n))
 		}
 	}
-	return found, err
+	return found, nil
 }
 
 // percent returns how much of a transfer is done. It is 1 to 99 once the transfer has begun.

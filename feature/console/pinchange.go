@@ -80,6 +80,9 @@ func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error
 		q.Set("meta-"+key, value)
 	}
 	wanted, err := rest.ParsePinOptions(q, now)
+	if err != nil {
+		return o, err
+	}
 	o.Name = wanted.Name
 	o.ReplicationFactorMin = low
 	o.ReplicationFactorMax = high
@@ -87,7 +90,7 @@ func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error
 	o.ExpireAt = wanted.ExpireAt
 	o.PinUpdate = api.CidUndef
 	o.Metadata = wanted.Metadata
-	return o, err
+	return o, nil
 }
 
 // withPinForm parses a form about a pin. It calls handle if the pin still has the revision that the
@@ -149,8 +152,10 @@ func copiesOptions(o wire.Overview, current string) []option {
 		options = append(options, option{strconv.Itoa(n + 1), human.Plural(n+1, "peer")})
 	}
 	low, high, err := parseCopies(current)
-	listed := low == high && high <= len(o.Peers)
-	if err == nil && !listed {
+	if err != nil {
+		return options
+	}
+	if listed := low == high && high <= len(o.Peers); !listed {
 		options = append(options, option{current, replication(low, high)})
 	}
 	return options

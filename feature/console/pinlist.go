@@ -83,12 +83,15 @@ func (c *call) indexedPage(s pinSearch, q pins.Query, filter pinFilter) (l pinLi
 	span, err := pins.EachMatch(c.ctx, from, q, func(ctx context.Context,
 		pins []api.Pin) ([]*pinRow, error) {
 		listed, err := c.withStates(ctx, pins)
+		if err != nil {
+			return nil, err
+		}
 		for i, p := range listed {
 			if filter.Value == storedFilter && !p.State.settled {
 				listed[i] = nil
 			}
 		}
-		return listed, err
+		return listed, nil
 	}, func(p pinRow) error {
 		l.Rows = append(l.Rows, &p)
 		return nil
@@ -175,11 +178,14 @@ func (c *Console) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, er
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	found, err := c.o.Pins.StatusOf(ctx, pins, api.TrackerStatusUndefined)
+	if err != nil {
+		return nil, err
+	}
 	listed := make([]*pinRow, len(found))
 	for i, status := range found {
 		listed[i] = &pinRow{Pin: pins[i], State: pinStateOf(status.Summary())}
 	}
-	return listed, err
+	return listed, nil
 }
 
 // source returns the source of the pins for a filter, and adapts the query to it.

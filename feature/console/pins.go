@@ -87,7 +87,10 @@ func pinsPage(c *call) error {
 
 // showPins shows the results of the search in d. d may also have the result of an action.
 func (c *call) showPins(d pinsData) (err error) {
-	d.Filters, d.Sorts, d.Self, d.Total = pinFilters(), pinSorts(), d.url(), c.cluster.Pins
+	d.Filters = pinFilters()
+	d.Sorts = pinSorts()
+	d.Self = d.url()
+	d.Total = c.cluster.Pins
 	d.CanPin = c.can(pinsRoot+"/selected", access.Pin)
 	if d.Missing == "" {
 		if err := c.addResults(&d); err != nil {

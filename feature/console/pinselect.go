@@ -146,10 +146,13 @@ func (c *call) action(s selection, result url.Values) (pinAction, error) {
 	switch c.form.Get("do") {
 	case "remove":
 		id, err := c.o.Pins.BeginRemoval(c.ctx, pins.Removal{Title: s.title, Pins: len(s.cids)})
+		if err != nil {
+			return nil, err
+		}
 		result.Set("undo", id)
 		return func(cid api.Cid) error {
 			return c.explainRefusal(cid, c.o.Pins.Remove(c.ctx, id, cid, 0))
-		}, err
+		}, nil
 	case "retry":
 		return func(cid api.Cid) error {
 			_, err := c.o.Pins.Recover(c.ctx, cid)
@@ -157,7 +160,10 @@ func (c *call) action(s selection, result url.Values) (pinAction, error) {
 		}, nil
 	}
 	change, err := optionsChange(c.form, c.o.Pins.Now())
-	return func(cid api.Cid) error { return c.repin(cid, change) }, err
+	if err != nil {
+		return nil, err
+	}
+	return func(cid api.Cid) error { return c.repin(cid, change) }, nil
 }
 
 // optionsChange returns the change that a form makes to the options of each pin.
@@ -174,12 +180,18 @@ func optionsChange(form url.Values, now time.Time) (func(*api.PinOptions), error
 		return setLabel(projectKey, strings.TrimSpace(form.Get("project"))), nil
 	case "extend":
 		end, err := parseExpiry(form.Get("expires"), now)
-		return func(o *api.PinOptions) { o.ExpireAt = end }, err
+		if err != nil {
+			return nil, err
+		}
+		return func(o *api.PinOptions) { o.ExpireAt = end }, nil
 	case "copies":
 		low, high, err := parseCopies(form.Get("copies"))
+		if err != nil {
+			return nil, err
+		}
 		return func(o *api.PinOptions) {
 			o.ReplicationFactorMin, o.ReplicationFactorMax = low, high
-		}, err
+		}, nil
 	}
 	return nil, badRequest("unknown action %q", form.Get("do"))
 }

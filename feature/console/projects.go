@@ -92,10 +92,10 @@ func (c *Console) sumProjects(ctx context.Context) (p projects, err error) {
 		of = append(of, len(p.All)-1)
 		return nil
 	})
-	p.More = span.Next != ""
 	if err != nil {
 		return p, err
 	}
+	p.More = span.Next != ""
 	for begin := 0; begin < len(cids); begin += sizesChunk {
 		page := cids[begin:min(begin+sizesChunk, len(cids))]
 		if q.Stop(0) {

@@ -25,14 +25,14 @@ func nextPage(wanted string) string {
 // signIn begins a session with a name and password, or a token.
 func signIn(c *call) error {
 	session, err := c.o.Sessions.SignIn(c.r, c.field("name"), c.form.Get("password"))
-	return c.enter(nextPage(c.form.Get("next")), session, err)
-}
-
-// enter opens a page with a new cookie, or returns err.
-func (c *call) enter(next string, cookie *http.Cookie, err error) error {
 	if err != nil {
 		return err
 	}
+	return c.enter(nextPage(c.form.Get("next")), session)
+}
+
+// enter opens a page with a new cookie.
+func (c *call) enter(next string, cookie *http.Cookie) error {
 	if cookie != nil {
 		http.SetCookie(c.w, cookie)
 	}
@@ -42,7 +42,11 @@ func (c *call) enter(next string, cookie *http.Cookie, err error) error {
 
 // toProvider sends the browser to the OpenID Connect provider.
 func toProvider(c *call) error {
-	return c.enter(c.o.Sessions.BeginLogin(c.r, nextPage(c.r.URL.Query().Get("next"))))
+	provider, cookie, err := c.o.Sessions.BeginLogin(c.r, nextPage(c.r.URL.Query().Get("next")))
+	if err != nil {
+		return err
+	}
+	return c.enter(provider, cookie)
 }
 
 // fromProvider begins the session of a user who returns from the provider.
@@ -50,8 +54,9 @@ func fromProvider(c *call) error {
 	next, session, err := c.o.Sessions.FinishLogin(c.r)
 	if err != nil { // a planted session would block the next attempt too
 		accounts.RemovePlanted(c.w, c.r)
+		return err
 	}
-	return c.enter(nextPage(next), session, err)
+	return c.enter(nextPage(next), session)
 }
 
 // accountPage shows the user's own account.
@@ -60,11 +65,17 @@ func accountPage(c *call) error { return c.show("account", "Your account", nil) 
 // changePassword changes the user's own password.
 func changePassword(c *call) error {
 	session, err := c.o.Sessions.ChangePassword(c.r, c.form.Get("old"), c.form.Get("password"))
-	return c.enter(accounts.AccountPath+"?done=password", session, err)
+	if err != nil {
+		return err
+	}
+	return c.enter(accounts.AccountPath+"?done=password", session)
 }
 
 // signOut ends the session.
 func signOut(c *call) error {
 	ended, err := c.o.Sessions.SignOut(c.r)
-	return c.enter(accounts.SignInPath, ended, err)
+	if err != nil {
+		return err
+	}
+	return c.enter(accounts.SignInPath, ended)
 }

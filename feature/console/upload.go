@@ -186,18 +186,19 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 	last := ""
 	for part := u.next; ; {
 		name, _, err := u.nameOf(part)
-		if u.public && u.isHidden(name) {
-			name = ""
-		}
-		if top, _, _ := strings.Cut(name, "/"); name != "" && top != last {
-			last = top
-			err = u.onTop(top)
-		}
-		if err == nil && name != "" {
-			err = f(name, part)
-		}
 		if err != nil {
 			return err
+		}
+		if hidden := u.public && u.isHidden(name); name != "" && !hidden {
+			if top, _, _ := strings.Cut(name, "/"); top != last {
+				last = top
+				if err := u.onTop(top); err != nil {
+					return err
+				}
+			}
+			if err := f(name, part); err != nil {
+				return err
+			}
 		}
 		part, err = u.parts.NextPart()
 		if errors.Is(err, io.EOF) {
