@@ -1,7 +1,6 @@
 package pinservice
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -136,10 +135,15 @@ func (d *draft) restore(on *cidDraft) error {
 			return err
 		}
 		r, err := r.whole()
-		if err == nil && !slices.ContainsFunc(on.ended, func(e request) bool { return e.id == r.id }) {
-			err = d.store(r.request, r.revision)
+		if err != nil {
+			return err
 		}
-		return cmp.Or(err, d.claim(on, r.request))
+		if !slices.ContainsFunc(on.ended, func(e request) bool { return e.id == r.id }) {
+			if err := d.store(r.request, r.revision); err != nil {
+				return err
+			}
+		}
+		return d.claim(on, r.request)
 	}))
 	if err != nil || on.earlier.revision == 0 {
 		return err

@@ -32,9 +32,12 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 	count := 0
 	err = s.eachRecord(ctx, q, func(page []record) error {
 		found, err := tracker.filter(ctx, q, page)
+		if err != nil {
+			return err
+		}
 		count += len(found)
 		newest = append(newest, found[:min(len(found), q.limit+1-len(newest))]...)
-		return err
+		return nil
 	})
 	if err != nil {
 		return PinResults{}, err
@@ -47,7 +50,10 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 		}
 	}
 	shown, err := tracker.show(ctx, newest)
-	return PinResults{Count: count, Results: shown}, err
+	if err != nil {
+		return PinResults{}, err
+	}
+	return PinResults{Count: count, Results: shown}, nil
 }
 
 // filter returns the matching records of a page.
@@ -120,8 +126,11 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 		end := prefix + to[len(recordSpace):]
 		err := eachValue(ctx, s.state, first, end, each(func(v pinset.Value) error {
 			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if just deleted
+			if err != nil {
+				return err
+			}
 			values = append(values, found...)
-			return err
+			return nil
 		}))
 		if err != nil {
 			return err

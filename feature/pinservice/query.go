@@ -180,12 +180,15 @@ func (o *query) matches(r record) (bool, error) {
 		}
 	}
 	r, err := r.whole()
+	if err != nil {
+		return false, err
+	}
 	for k, v := range o.meta {
 		if have, ok := r.pin.Meta[k]; !ok || have != v {
-			return false, err
+			return false, nil
 		}
 	}
-	return true, err
+	return true, nil
 }
 
 // keys returns the keys of the records in the time range. to is not included.

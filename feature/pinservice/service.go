@@ -117,7 +117,8 @@ func (s *Service) answer(handle fault.Handler) http.Handler {
 			status := fault.Log(s.logger, "pinning service request failed", r, err)
 			reason := ""
 			if _, ok := errors.AsType[*consensus.QuotaError](err); ok {
-				status, reason = http.StatusConflict, "INSUFFICIENT_FUNDS" // per the specification
+				status = http.StatusConflict
+				reason = "INSUFFICIENT_FUNDS" // per the specification
 			}
 			fault.WritePinning(w, status, reason, err.Error())
 		}

@@ -1,7 +1,6 @@
 package pinservice
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +77,8 @@ func outcomeOf(p pinstatus.Summary) outcome {
 	case p.Safe():
 		return result(statusPinned, "%s", p)
 	case p.Any(api.TrackerStatusPinning):
-		info["blocks"], info["bytes"] = strconv.Itoa(most.Nodes), strconv.FormatUint(most.Bytes, 10)
+		info["blocks"] = strconv.Itoa(most.Nodes)
+		info["bytes"] = strconv.FormatUint(most.Bytes, 10)
 		return result(statusPinning, "%s; fetched so far: %d blocks, %d bytes", p, most.Nodes, most.Bytes)
 	case state == pinstatus.Failed && !p.Any(api.TrackerStatusPinQueued):
 		return result(statusFailed, "%s; retrying: %s", p, strings.Join(reasons, "; "))
@@ -103,8 +103,11 @@ type tracker struct {
 // the returned context, further reads see them too, without another query to the leader.
 func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, error) {
 	pins, err := s.state.Pins(ctx)
+	if err != nil {
+		return ctx, nil, err
+	}
 	return consensus.WithStale(ctx), &tracker{s, pins, make(map[api.Cid]outcome),
-		make(map[string]bool)}, err
+		make(map[string]bool)}, nil
 }
 
 // load loads the state of one request.
@@ -115,14 +118,20 @@ func (t *tracker) load(ctx context.Context, r request) error {
 	}
 	t.overQuota[r.owner()] = refusal.Revision != 0
 	c := r.pin.Cid
-	note, failed := t.notes.Get(ctx, c.String())
+	note, err := t.notes.Get(ctx, c.String())
+	if err != nil {
+		return err
+	}
 	pinned, err := t.pins.Has(ctx, c)
+	if err != nil {
+		return err
+	}
 	if !pinned {
 		t.unheld[c] = outcomeOf(pinstatus.Summary{})
 	} else if note.Revision != 0 {
 		t.unheld[c] = outcome{}
 	}
-	return cmp.Or(failed, err)
+	return nil
 }
 
 // loadAll loads the state of all CIDs.
@@ -161,10 +170,13 @@ func (t *tracker) ask(ctx context.Context, requests []record) error {
 		}
 	}
 	found, err := t.summaries(ctx, cids)
+	if err != nil {
+		return err
+	}
 	for i, pin := range found {
 		t.unheld[cids[i]] = outcomeOf(pin)
 	}
-	return err
+	return nil
 }
 
 // outcome returns the outcome of a request, after ask.
@@ -274,17 +286,23 @@ func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
 			return err
 		}
 		requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+		if err != nil {
+			return err
+		}
 		if len(requests) > 0 {
 			found[c] = true
 		}
-		return err
+		return nil
 	}
 	removed, now, known := s.state.Removed(o.seen)
 	var err error
 	if !known || o.cids == nil { // a restore can bring back requests without their pins
 		err = s.eachRecord(ctx, query{}, each(func(r record) error { return check(r.pin.Cid) }))
 	}
-	if err = cmp.Or(err, each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))); err != nil {
+	if err == nil {
+		err = each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))
+	}
+	if err != nil {
 		return nil, fmt.Errorf("find requests without a pin: %w", err)
 	}
 	o.seen = now
