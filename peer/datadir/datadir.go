@@ -52,7 +52,11 @@ func Open(root string) (*Dir, error) {
 			ErrInUse)
 	}
 	d := &Dir{root: root, lock: lock}
-	if err := errors.Join(d.endSuccession(), os.MkdirAll(d.Cluster(), 0o700)); err != nil {
+	err = d.endSuccession()
+	if err == nil {
+		err = os.MkdirAll(d.Cluster(), 0o700)
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("create data directory %s: %w", d.Cluster(), err), d.Close())
 	}
 	return d, nil

@@ -62,8 +62,10 @@ func (d *Dir) prepareNext() (*Dir, error) {
 	next := d.next()
 	err := os.MkdirAll(next.Cluster(), 0o700)
 	if err == nil {
-		err = errors.Join(copyFile(d.SecretFile(), next.SecretFile()),
-			copyFile(d.Secrets(), next.Secrets()))
+		err = copyFile(d.SecretFile(), next.SecretFile())
+	}
+	if err == nil {
+		err = copyFile(d.Secrets(), next.Secrets())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("prepare a new cluster directory: %w", err)
@@ -151,11 +153,14 @@ func (d *Dir) endSuccession() error {
 // Damaged lists the existing directories that SetAside has renamed.
 func (d *Dir) Damaged() (dirs []string, err error) {
 	entries, err := os.ReadDir(d.root)
+	if err != nil {
+		return nil, err
+	}
 	for _, e := range entries {
 		rest, ok := strings.CutPrefix(e.Name(), filepath.Base(d.Cluster()))
 		if ok && (strings.HasPrefix(rest, damagedMark) || strings.HasPrefix(rest, api.ForeignMark)) {
 			dirs = append(dirs, filepath.Join(d.root, e.Name()))
 		}
 	}
-	return dirs, err
+	return dirs, nil
 }

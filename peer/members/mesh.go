@@ -104,7 +104,10 @@ func (p *Membership) greetAddr(ctx context.Context, addr string, a contact) (con
 // addrInfo returns the dial target of a peer at host:port.
 func addrInfo(id peer.ID, addr string) (peer.AddrInfo, error) {
 	target, err := link.DialAddr(addr)
-	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{target}}, err
+	if err != nil {
+		return peer.AddrInfo{}, err
+	}
+	return peer.AddrInfo{ID: id, Addrs: []ma.Multiaddr{target}}, nil
 }
 
 // connectTo connects to a peer without libp2p's backoff. It stores the addresses for later dials by

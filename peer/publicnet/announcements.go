@@ -75,6 +75,9 @@ func (f *Monitor) watched() bool {
 // Announcements returns the last announcement of a pin by each member that makes them.
 func (f *Monitor) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error) {
 	answers, err := f.announced.All(ctx, aboutPin{c})
+	if err != nil {
+		return nil, err
+	}
 	all := []*wire.Announcement{}
 	for _, a := range answers {
 		if a.Err != nil {
@@ -86,7 +89,7 @@ func (f *Monitor) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announc
 			all = append(all, a.Value)
 		}
 	}
-	return all, err
+	return all, nil
 }
 
 // announcement returns this member's last announcement of a pin, or nil if there is none and

@@ -27,18 +27,24 @@ type ring struct {
 // secret, because members of earlier releases know no other.
 func newRing(secret []byte) (ring, error) {
 	key, err := seal.Derive(secret, seal.Values)
-	return ring{Secrets: [][]byte{secret}, Keys: [][]byte{key}}, err
+	if err != nil {
+		return ring{}, err
+	}
+	return ring{Secrets: [][]byte{secret}, Keys: [][]byte{key}}, nil
 }
 
 // changed returns the ring with a new secret and a new data key.
 func (r ring) changed(secret []byte) (ring, error) {
 	first, err := newRing(secret) // a new member seals with its key until it has the ring
+	if err != nil {
+		return ring{}, err
+	}
 	key := make([]byte, seal.KeyLen)
 	_, _ = rand.Read(key) // never fails: it crashes the process instead
 	return ring{
 		Secrets: append(first.Secrets, r.Secrets...), Late: r.Late + 1,
 		Keys: append([][]byte{key, first.Keys[0]}, r.Keys...),
-	}, err
+	}, nil
 }
 
 // offering returns the ring with a new secret for this peer alone.

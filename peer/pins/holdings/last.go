@@ -32,11 +32,14 @@ func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 			}
 		}
 		last, err := h.mayHave(ctx, id, s)
+		if err != nil {
+			return err
+		}
 		if last {
 			found.Count++
 			found.Example = s.Cid
 		}
-		return err
+		return nil
 	})
 	return found, err
 }

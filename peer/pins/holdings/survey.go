@@ -118,6 +118,9 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 	info := api.GlobalPinInfo{Cid: c, Allocations: []peer.ID{},
 		PeerMap: make(map[string]api.PinInfoShort)}
 	members, err := h.o.Pinset.Peers(ctx)
+	if err != nil {
+		return pinstatus.Status{}, err
+	}
 	for _, id := range members {
 		var member api.PinInfoShort
 		if id == h.o.Host.ID() {
@@ -129,7 +132,7 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 		member.TS = time.Now()
 		info.PeerMap[id.String()] = member
 	}
-	return pinstatus.Status{GlobalPinInfo: info}, err
+	return pinstatus.Status{GlobalPinInfo: info}, nil
 }
 
 // surveyOf asks every member about some CIDs, at most maxSurveyed. It calls f once per CID, with

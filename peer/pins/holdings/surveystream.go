@@ -3,7 +3,6 @@ package holdings
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -121,11 +120,17 @@ func writeSurvey(ctx context.Context, to io.Writer, r Local,
 	err = r.Unsettled(ctx, question, func(info api.PinInfo, fetched pinstatus.Progress) error {
 		return write(surveyRecord{surveyDiffers, info.Cid.KeyString(), info.PinInfoShort, fetched})
 	}, func(c api.Cid) error {
-		return errors.Join(write(surveyRecord{kind: surveyPassed, key: c.KeyString()}), out.Flush())
+		if err := write(surveyRecord{kind: surveyPassed, key: c.KeyString()}); err != nil {
+			return err
+		}
+		return out.Flush()
 	})
 	last := surveyRecord{kind: surveyEnd}
 	if err != nil {
 		last = surveyRecord{kind: surveyFailed, PinInfoShort: api.PinInfoShort{Error: err.Error()}}
 	}
-	return errors.Join(write(last), out.Flush())
+	if err := write(last); err != nil {
+		return err
+	}
+	return out.Flush()
 }

@@ -36,15 +36,16 @@ func (a *Prefetcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func readList(body io.Reader) (cids []cid.Cid, err error) {
 	list, err := io.ReadAll(body)
-	for err == nil && len(list) > 0 {
-		var n int
-		var c cid.Cid
-		n, c, err = cid.CidFromBytes(list)
-		cids = append(cids, c)
-		list = list[n:]
-	}
 	if err != nil {
 		return nil, fmt.Errorf("read the list of blocks: %w", err)
+	}
+	for len(list) > 0 {
+		n, c, err := cid.CidFromBytes(list)
+		if err != nil {
+			return nil, fmt.Errorf("read the list of blocks: %w", err)
+		}
+		cids = append(cids, c)
+		list = list[n:]
 	}
 	return cids, nil
 }

@@ -77,7 +77,10 @@ func (r *Reconciler) differs(ctx context.Context, pin api.Pin) (bool, error) {
 		return r.hasCopy(ctx, pin.Cid.Cid)
 	}
 	held, err := r.pins.Has(ctx, pin)
-	return held != r.wants(pin), err
+	if err != nil {
+		return false, err
+	}
+	return held != r.wants(pin), nil
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {

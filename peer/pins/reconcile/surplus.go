@@ -105,10 +105,13 @@ func (r *Reconciler) hasCopy(ctx context.Context, c cid.Cid) (bool, error) {
 // caller holds the pin lock and the CID's lock.
 func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 	here, err := r.hasCopy(ctx, c)
+	if err != nil {
+		return err
+	}
 	if here {
 		r.surplus.add(c, r.pins.HoldPart)
 	}
-	return err
+	return nil
 }
 
 // serveSurplus gives up the surplus copies as their holders confirm, until ctx ends.

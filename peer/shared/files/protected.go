@@ -19,10 +19,13 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 	}
 	err := f.each(func(s *system, now tree) error {
 		trees, blocks, err := s.inUse(now)
+		if err != nil {
+			return err
+		}
 		roots = append(roots, trees...)
 		single = append(single, blocks...)
 		partial = partial || s.held.isPartial()
-		return err
+		return nil
 	})
 	if err != nil {
 		return err

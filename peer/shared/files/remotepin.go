@@ -102,13 +102,16 @@ func (p *policies) pin(ctx context.Context, at kuboconfig.RemotePinningServiceAP
 	old, _, err := service.LsBatchSync(ctx, remote.PinOpts.FilterName(name),
 		remote.PinOpts.FilterStatus(remote.StatusQueued, remote.StatusPinning, remote.StatusPinned,
 			remote.StatusFailed))
+	if err != nil {
+		return err
+	}
 	old = slices.DeleteFunc(old, func(s remote.PinStatusGetter) bool {
 		return s.GetPin().GetName() != name // some services ignore the filter
 	})
-	if err != nil || slices.ContainsFunc(old, func(s remote.PinStatusGetter) bool {
+	if slices.ContainsFunc(old, func(s remote.PinStatusGetter) bool {
 		return s.GetPin().GetCid() == root && s.GetStatus() != remote.StatusFailed
 	}) {
-		return err
+		return nil
 	}
 	origins, err := peer.AddrInfoToP2pAddrs(host.InfoFromHost(p.node.PeerHost))
 	if err != nil {

@@ -50,7 +50,10 @@ func readHoldItem(r *bufio.Reader) (holdItem, error) {
 	if errors.Is(err, io.EOF) {
 		return holdItem{}, io.EOF
 	}
-	raw, err := readPart(r, length, err, maxCIDBytes)
+	if err != nil {
+		return holdItem{}, fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	raw, err := readPart(r, length, maxCIDBytes)
 	if err != nil {
 		return holdItem{}, err
 	}
@@ -59,17 +62,20 @@ func readHoldItem(r *bufio.Reader) (holdItem, error) {
 		return holdItem{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	length, err = binary.ReadUvarint(r)
-	if err == nil && length == 0 {
+	if err != nil {
+		return holdItem{}, fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	if length == 0 {
 		return holdItem{cid: c}, nil
 	}
-	data, err := readPart(r, length-1, err, exchange.MaxBlock)
-	return holdItem{c, true, data}, err
+	data, err := readPart(r, length-1, exchange.MaxBlock)
+	if err != nil {
+		return holdItem{}, err
+	}
+	return holdItem{c, true, data}, nil
 }
 
-func readPart(r *bufio.Reader, length uint64, err error, limit uint64) ([]byte, error) {
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errMalformed, err)
-	}
+func readPart(r *bufio.Reader, length, limit uint64) ([]byte, error) {
 	if length > limit {
 		return nil, fmt.Errorf("%w: a part of %d bytes", errMalformed, length)
 	}
