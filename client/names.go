@@ -1,0 +1,43 @@
+package client
+
+import (
+	"context"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Names returns the published names of the cluster.
+func (c *Client) Names(ctx context.Context) ([]wire.Name, error) {
+	return call[[]wire.Name](ctx, c, route("GET /names"))
+}
+
+// Name looks up a published name by its label, host name or IPNS name.
+func (c *Client) Name(ctx context.Context, address string) (wire.Name, error) {
+	return call[wire.Name](ctx, c, route("GET /names/{}", address))
+}
+
+// ChangeName makes one change to a published name, and returns the updated name. A request with
+// a CID creates the name if there is none.
+func (c *Client) ChangeName(ctx context.Context, address string,
+	change wire.NameRequest) (wire.Name, error) {
+	return call[wire.Name](ctx, c, route("POST /names/{}", address).with(change))
+}
+
+// RemoveName deletes a published name and its versions.
+func (c *Client) RemoveName(ctx context.Context, address string) error {
+	return c.do(ctx, route("DELETE /names/{}", address))
+}
+
+// NameHistory returns the last 100 changes of a name, latest first. Without an address it returns
+// those of all names.
+func (c *Client) NameHistory(ctx context.Context, address string) ([]wire.NameChange, error) {
+	if address == "" {
+		return call[[]wire.NameChange](ctx, c, route("GET /history/names"))
+	}
+	return call[[]wire.NameChange](ctx, c, route("GET /names/{}/history", address))
+}
+
+// CheckDomains checks whether the custom domains of a name point to it.
+func (c *Client) CheckDomains(ctx context.Context, address string) ([]wire.Domain, error) {
+	return call[[]wire.Domain](ctx, c, route("GET /names/{}/domains", address))
+}
