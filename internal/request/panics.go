@@ -6,9 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime/debug"
-	"slices"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // errPanic is the response to a request whose handler panicked. The log has the cause.
@@ -69,23 +66,4 @@ func Run(ctx context.Context, f func() error) (err error) {
 		}
 	}()
 	return f()
-}
-
-// parallel is the number of calls that Each runs at a time.
-const parallel = 64
-
-// Each calls f for all items in parallel, as in Run. A failed call does not affect the others. It
-// returns the errors in the order of the items.
-func Each[T any](ctx context.Context, items []T, f func(T) error) []error {
-	errs := make([]error, len(items))
-	var g errgroup.Group
-	g.SetLimit(parallel)
-	for i, item := range items {
-		g.Go(func() error {
-			errs[i] = Run(ctx, func() error { return f(item) })
-			return nil
-		})
-	}
-	_ = g.Wait() // errs has the errors
-	return slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 }
