@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func checkCommand(g *globals) *cobra.Command {
+	return g.reading(&cobra.Command{
+		Use:   "check CID|NAME",
+		Short: "Look for content as a stranger would",
+		Long: "Look for content in the public IPFS network with a new node on the peer's machine, and " +
+			"show the step at which that fails.",
+		ValidArgsFunction: g.completing(offerPins),
+	}, func(ctx context.Context, s *session, args []string) error {
+		if _, err := s.api.Name(ctx, args[0]); err != nil { // the peer resolves published names
+			if err := s.replaceNames(ctx, args); err != nil {
+				return err
+			}
+		}
+		s.bar.show("searching", 0, 0, args[0])
+		result, err := s.api.Check(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		var lines []string
+		for _, step := range result.Steps {
+			outcome := "FAILED "
+			if step.OK {
+				outcome = "ok     "
+			}
+			lines = append(lines, outcome+joined(step.Step, step.Node)+": "+printable(step.Text))
+		}
+		if err := s.result(result, "", strings.Join(lines, "\n")); err != nil {
+			return err
+		}
+		if !result.Found {
+			return errors.New("strangers cannot fetch it from this cluster")
+		}
+		return nil
+	})
+}

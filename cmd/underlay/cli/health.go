@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/client"
+)
+
+func healthCommand(g *globals) *cobra.Command {
+	return g.reading(&cobra.Command{
+		Use:   "health",
+		Short: "Check whether the peer takes part in the cluster",
+		Long: "Check whether the peer takes part in the cluster. The exit code is 0 if it does, and 4 " +
+			"if it does not or cannot be reached. \"underlay status\" shows all peers.",
+	}, showHealth)
+}
+
+// health is the JSON output.
+type health struct {
+	Healthy   bool              `json:"healthy"`
+	Reason    string            `json:"reason,omitempty"`
+	Consensus *client.Consensus `json:"consensus,omitempty"`
+	Alerts    []api.Alert       `json:"alerts"`
+}
+
+func showHealth(ctx context.Context, s *session, _ []string) error {
+	fault := s.api.Health(ctx)
+	if fault != nil && !isStatus(fault, http.StatusServiceUnavailable) {
+		return fault
+	}
+	h := health{Healthy: fault == nil, Alerts: []api.Alert{}}
+	if fault != nil {
+		h.Reason = fault.Error()
+	}
+	if known, err := s.api.Consensus(ctx); err == nil {
+		h.Consensus = &known
+	}
+	if alerts, err := s.api.Alerts(ctx); err == nil && alerts != nil {
+		h.Alerts = alerts
+	}
+	if !s.forPeople() {
+		return cmp.Or(s.result(h, "", ""), fault)
+	}
+	h.print(s)
+	return fault
+}
+
+func (h health) print(s *session) {
+	if h.Healthy {
+		s.printf("The peer at %s takes part in the cluster.", s.api.URL())
+	} else {
+		s.printf("The peer at %s does not take part in the cluster.", s.api.URL())
+	}
+	if c := h.Consensus; c != nil {
+		leader := "unknown"
+		switch {
+		case c.Leader == c.ID:
+			leader = "this peer"
+		case c.Leader != "":
+			leader = fmt.Sprintf("%s, last contact %d ms ago", c.Leader, c.LastContactMs)
+		}
+		s.printf("Leader   %s\nRole     %s, term %d\nApplied  entry %d; the log ends at %d", leader,
+			c.State, c.Term, c.Applied, c.LastIndex)
+		if c.Caution != "" {
+			s.printf("Caution  %s", printable(c.Caution))
+		}
+	}
+	for _, a := range h.Alerts {
+		s.printf("Alert    %s of %s expired at %s", a.Name, a.Peer, a.TriggeredAt.Format("15:04:05"))
+	}
+}
