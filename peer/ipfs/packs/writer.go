@@ -1,0 +1,112 @@
+package packs
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"os"
+)
+
+// writer appends to a pack. Store.mu guards it.
+type writer struct {
+	pack   *pack
+	file   *os.File
+	buffer *bufio.Writer
+	blocks []found // all blocks of the pack
+	head   int64   // offset of the next section; data after pack.end is not in the index yet
+}
+
+// writer returns the pack that takes the next block of a class.
+func (b batch) writer(class Class) (*writer, error) {
+	s := b.store
+	if w := s.writers[class]; w != nil {
+		if w.head < packSize {
+			return w, nil
+		}
+		if err := s.seal(w); err != nil {
+			return nil, err
+		}
+	}
+	if err := b.Set([]byte{keyNext}, binary.BigEndian.AppendUint32(nil, s.next+1), nil); err != nil {
+		return nil, err
+	}
+	w, err := s.begin(class)
+	s.writers[class] = w
+	return w, err
+}
+
+// begin creates a new pack. Its number is never used again.
+func (s *Store) begin(class Class) (*writer, error) {
+	p := &pack{number: s.next, class: class, packRecord: packRecord{end: int64(len(header))}}
+	file, err := os.OpenFile(s.path(p.number, class), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	s.next++
+	s.step()
+	if _, err := file.WriteString(header); err != nil {
+		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
+	}
+	s.packs[p.number] = p
+	s.fresh = true
+	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, 256<<10), head: p.end}, nil
+}
+
+// reopen reopens a pack from an earlier process for appending.
+func (s *Store) reopen(p *pack) (*writer, error) {
+	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
+	if err != nil {
+		return nil, err
+	}
+	blocks, covers, err := decodeList(raw)
+	if err != nil {
+		return nil, err
+	}
+	if covers != p.end {
+		return nil, errList
+	}
+	file, err := os.OpenFile(s.path(p.number, p.class), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return nil, err
+	}
+	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, 256<<10), blocks: blocks,
+		head: p.end}, nil
+}
+
+// seal closes a pack for writes. The next sync covers it. Its list is not synced, because losing it
+// only costs time.
+func (s *Store) seal(w *writer) error {
+	if err := w.buffer.Flush(); err != nil {
+		s.abandon(w)
+		return err
+	}
+	s.writers[w.pack.class] = nil
+	w.pack.end = w.head
+	s.dirty[w.pack] = true
+	s.step()
+	path := s.path(w.pack.number, w.pack.class) + listSuffix
+	if err := os.WriteFile(path, encodeList(w.blocks, w.head), 0o600); err != nil {
+		s.opts.Logger.Warn("a pack has no list; a rebuild of the index will read all of it", "error", err)
+		_ = os.Remove(path)
+	}
+	return w.file.Close()
+}
+
+// rotate closes the current packs for writes.
+func (s *Store) rotate() error {
+	var err error
+	for _, w := range s.writers {
+		if w != nil {
+			err = errors.Join(err, s.seal(w))
+		}
+	}
+	return err
+}
+
+// abandon closes a pack after a failed write, and truncates the data that is not in the index.
+func (s *Store) abandon(w *writer) {
+	s.writers[w.pack.class] = nil
+	_ = w.file.Truncate(w.pack.end) // on an error scans skip the rest, because its hash is wrong
+	w.buffer.Reset(nil)
+	_ = w.file.Close() // the next sync opens it again
+}
