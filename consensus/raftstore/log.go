@@ -1,10 +1,8 @@
 package raftstore
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"sync"
@@ -331,73 +329,4 @@ func (l *Log) failure() error {
 // isFull reports whether an error means lack of space.
 func isFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
-// Set implements raft.StableStore.
-func (l *Log) Set(key, value []byte) error {
-	if err := l.failure(); err != nil {
-		return err
-	}
-	err := l.meta.SetStable(key, value)
-	if err != nil && !isFull(err) {
-		return l.fail(err)
-	}
-	return err
-}
-
-// Get implements raft.StableStore.
-func (l *Log) Get(key []byte) ([]byte, error) { return l.meta.GetStable(key) }
-
-// SetUint64 implements raft.StableStore.
-func (l *Log) SetUint64(key []byte, value uint64) error {
-	return l.Set(key, binary.BigEndian.AppendUint64(nil, value))
-}
-
-// GetUint64 implements raft.StableStore.
-func (l *Log) GetUint64(key []byte) (uint64, error) {
-	v, err := l.Get(key)
-	if err != nil || len(v) == 0 {
-		return 0, err
-	}
-	if len(v) != 8 {
-		return 0, fmt.Errorf("%w: %s: value of %q has %d bytes", ErrCorrupt, l.meta.path, key, len(v))
-	}
-	return binary.BigEndian.Uint64(v), nil
-}
-
-// The checksum of an entry is at the end of its extensions, which raft does not use itself.
-const sumLen = 4
-
-func seal(e *raft.Log) *raft.Log {
-	sealed := *e
-	sealed.Extensions = binary.BigEndian.AppendUint32(append([]byte(nil), e.Extensions...),
-		checksum(e))
-	return &sealed
-}
-
-// unseal verifies the checksum of an entry and removes it.
-func unseal(index uint64, e *raft.Log) error {
-	n := len(e.Extensions) - sumLen
-	if n < 0 {
-		return errors.New("no checksum")
-	}
-	want := binary.BigEndian.Uint32(e.Extensions[n:])
-	e.Extensions = e.Extensions[:n:n]
-	if n == 0 {
-		e.Extensions = nil
-	}
-	if got := checksum(e); got != want || e.Index != index {
-		return fmt.Errorf("checksum %x, expected %x", got, want)
-	}
-	return nil
-}
-
-func checksum(e *raft.Log) uint32 {
-	table := crc32.MakeTable(crc32.Castagnoli)
-	head := binary.BigEndian.AppendUint64(nil, e.Index)
-	head = binary.BigEndian.AppendUint64(head, e.Term)
-	head = append(head, byte(e.Type))
-	head = binary.BigEndian.AppendUint64(head, uint64(len(e.Data)))
-	sum := crc32.Update(crc32.Checksum(head, table), table, e.Data)
-	return crc32.Update(sum, table, e.Extensions)
 }
