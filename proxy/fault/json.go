@@ -7,52 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"reflect"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
-
-// CheckURL refuses ambiguous URLs: an invalid query, which Go would ignore, text that is not UTF-8,
-// and repeated parameters, of which Go would use only the first. Parameters in repeatable may occur
-// several times.
-func CheckURL(r *http.Request, repeatable ...string) error {
-	if !utf8.ValidString(r.URL.Path) {
-		return Errorf(http.StatusBadRequest, "path %q is not UTF-8", r.URL.Path)
-	}
-	query, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return Errorf(http.StatusBadRequest, "query invalid: %w", err)
-	}
-	for name, values := range query {
-		if len(values) > 1 && !slices.Contains(repeatable, name) {
-			return Errorf(http.StatusBadRequest, "parameter %s invalid: it is given %d times", name,
-				len(values))
-		}
-		for _, value := range append(values, name) {
-			if !utf8.ValidString(value) {
-				return Errorf(http.StatusBadRequest, "parameter %q invalid: %q is not UTF-8", name, value)
-			}
-		}
-	}
-	return nil
-}
-
-// CheckNames refuses a misspelled parameter. Otherwise a pin with expire_in would never expire. It
-// accepts other unknown names, because some clients send them.
-func CheckNames(r *http.Request, known []string) error {
-	query := r.URL.Query()
-	for name := range query {
-		if meant := human.Misspelled(name, known); meant != "" && !query.Has(meant) {
-			return Errorf(http.StatusBadRequest, "unknown parameter %q: did you mean %s?", name, meant)
-		}
-	}
-	return nil
-}
 
 // ReadJSON decodes a request body of at most limit bytes with [DecodeJSON].
 func ReadJSON(r *http.Request, limit int64, into any) error {
