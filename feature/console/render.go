@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"embed"
-	"fmt"
 	"html/template"
 	"net/http"
 	"net/url"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -161,67 +159,4 @@ func (c *call) show(name, title string, data any) error {
 		return nil
 	}
 	return c.send(c.status, "text/html; charset=utf-8", "no-store", human.VisibleInPage(html.Bytes()))
-}
-
-// userText describes the user and their permissions in the footer.
-func userText(user accounts.Identity) string {
-	scopes := cmp.Or(user.Scopes&access.Admin, user.Scopes) // admin includes the others
-	switch user.Kind {
-	case accounts.KindAnybody, accounts.KindCertificate, "":
-		return "No sign-in required: you can do everything"
-	case accounts.KindSettings:
-		return "Signed in with the admin token of this peer's settings"
-	case accounts.KindKubo:
-		return "Signed in as " + user.String()
-	case accounts.KindOIDC:
-		return fmt.Sprintf("Signed in as %s (%s)", user.Name, scopes)
-	}
-	return fmt.Sprintf("Signed in as %s (%s)", user, scopes)
-}
-
-// notice reports the result of the last action at the top of a page. Undo is the ID of a removal
-// that the user can undo.
-type notice struct {
-	Text, Undo string
-	Bad        bool
-}
-
-// noticeOf returns the notice for the action in the query of a URL. Anybody can craft a link, so
-// the text itself never comes from the URL.
-func noticeOf(r *http.Request) notice {
-	q := r.URL.Query()
-	n, err := strconv.Atoi(q.Get("n"))
-	if err != nil || n < 1 {
-		n = 1
-	}
-	pins := human.Plural(n, "pin")
-	switch q.Get("done") {
-	case "changed", "project", "label", "extend", "copies":
-		return notice{Text: fmt.Sprintf("Saved: %s changed.", pins)}
-	case "recovered", "retry":
-		return notice{Text: fmt.Sprintf("Retrying: the peers fetch the missing parts of %s.", pins)}
-	case "remove":
-		return notice{Text: fmt.Sprintf("Removed %s. You can undo this until the next garbage "+
-			"collection frees the space.", pins), Undo: q.Get("undo")}
-	case "undone":
-		return notice{Text: fmt.Sprintf("Restored %s, with all labels.", pins)}
-	case "pinned":
-		return notice{Text: "Pinned. The peers are fetching it."}
-	case "replaced":
-		return notice{Text: "New version uploaded. Undo restores the old one beside it.",
-			Undo: q.Get("undo")}
-	case "saved":
-		return notice{Text: "Saved."}
-	case "revoked":
-		return notice{Text: "Access revoked."}
-	case "left":
-		return notice{Text: "The peer is no longer a member."}
-	case "deleted":
-		return notice{Text: "Deleted, with all its versions."}
-	case "mended":
-		return notice{Text: "Missing content uploaded. The other peers are fetching it."}
-	case "address":
-		return notice{Text: "Source added. The peers are trying to fetch from it."}
-	}
-	return notice{}
 }

@@ -1,0 +1,83 @@
+package console
+
+import (
+	"bytes"
+	"encoding/binary"
+	"image"
+	"image/color"
+	_ "image/gif"
+	_ "image/png"
+)
+
+const (
+	// maxExifOffset is the largest offset of Exif data in a photo.
+	maxExifOffset = 64 << 10
+	// orientationTag is the Exif tag for the orientation of the camera.
+	orientationTag = 0x0112
+)
+
+// rotated shows an image upright. Cameras store photos unrotated, with their orientation as Exif
+// data.
+type rotated struct {
+	image.Image
+	orientation uint16 // 1 to 8, as in Exif
+}
+
+// rotate returns the decoded image of a file in its Exif orientation.
+func rotate(file []byte, decoded image.Image) image.Image {
+	if o := orientationOf(file); o > 1 && o <= 8 {
+		return rotated{decoded, o}
+	}
+	return decoded
+}
+
+// Bounds implements image.Image.
+func (t rotated) Bounds() image.Rectangle {
+	size := t.Image.Bounds().Size()
+	if t.orientation >= 5 { // rotated by 90 degrees
+		size.X, size.Y = size.Y, size.X
+	}
+	return image.Rectangle{Max: size}
+}
+
+// At implements image.Image.
+func (t rotated) At(x, y int) color.Color {
+	from := t.Image.Bounds()
+	if t.orientation >= 5 {
+		x, y = y, x
+	}
+	switch t.orientation {
+	case 2, 3, 7, 8:
+		x = from.Dx() - 1 - x
+	}
+	switch t.orientation {
+	case 3, 4, 6, 7:
+		y = from.Dy() - 1 - y
+	}
+	return t.Image.At(from.Min.X+x, from.Min.Y+y)
+}
+
+// orientationOf returns the Exif orientation of a photo, or 0 if it has none.
+func orientationOf(file []byte) uint16 {
+	_, tiff, found := bytes.Cut(file[:min(len(file), maxExifOffset)], []byte("Exif\x00\x00"))
+	if !found || len(tiff) < 8 {
+		return 0
+	}
+	var order binary.ByteOrder = binary.BigEndian
+	if tiff[0] == 'I' {
+		order = binary.LittleEndian
+	}
+	const entry = 12
+	at := uint64(order.Uint32(tiff[4:]))
+	if at+2 > uint64(len(tiff)) {
+		return 0
+	}
+	count := order.Uint16(tiff[at:])
+	for entries := tiff[at+2:]; count > 0 && len(entries) >= entry; count-- {
+		if order.Uint16(entries) == orientationTag {
+			return order.Uint16(entries[8:])
+		}
+		entries = entries[entry:]
+	}
+	return 0
+}
