@@ -1,0 +1,54 @@
+package pinservice
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+)
+
+// orphans caches the requested CIDs whose pin was removed through another API. An update only
+// checks the latest removals.
+type orphans struct {
+	mu   sync.Mutex
+	seen uint64 // log index that the cache reflects
+	cids map[api.Cid]bool
+}
+
+// orphansNow returns the current orphans. The caller must not change them.
+func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
+	o := &s.orphans
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found := make(map[api.Cid]bool)
+	check := func(c api.Cid) error {
+		if pinned, err := s.state.Local().Has(ctx, c); err != nil || pinned {
+			return err
+		}
+		requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+		if err != nil {
+			return err
+		}
+		if len(requests) > 0 {
+			found[c] = true
+		}
+		return nil
+	}
+	removed, now, known := s.state.Removed(o.seen)
+	var err error
+	if !known || o.cids == nil { // a restore can bring back requests without their pins
+		err = s.eachRecord(ctx, query{}, each(func(r record) error { return check(r.pin.Cid) }))
+	}
+	if err == nil {
+		err = each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find requests without a pin: %w", err)
+	}
+	o.seen = now
+	o.cids = found
+	return found, nil
+}
