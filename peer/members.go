@@ -84,10 +84,10 @@ func (p *Peer) Leadership() duty.State { return leadership{p.consensus, p.member
 
 type leadership struct {
 	duty.State
-	others *members.Membership
+	membership *members.Membership
 }
 
-func (o leadership) Leads() bool { return o.State.Leads() && o.others.KnowsTime() }
+func (o leadership) Leads() bool { return o.State.Leads() && o.membership.KnowsTime() }
 
 // whyOutside returns the reason why this peer has not joined a cluster since its start, or nil if
 // it has.

@@ -8,7 +8,7 @@ import (
 )
 
 // The query parameter takes precedence over the header, and is removed from the query.
-func TestWith(t *testing.T) {
+func TestConsistencyFromQueryOrHeader(t *testing.T) {
 	for _, c := range []struct {
 		name, query, header string
 		seen                string // the query that the API gets; empty if the request is refused

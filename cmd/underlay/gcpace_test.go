@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-func TestPercent(t *testing.T) {
+func TestGCPercentFollowsAllocations(t *testing.T) {
 	const mib = 1 << 20
 	for _, c := range []struct {
 		name            string

@@ -5,7 +5,7 @@ import (
 	"testing/fstest"
 )
 
-func TestLimit(t *testing.T) {
+func TestMemoryLimitOfCgroups(t *testing.T) {
 	const unlimited1 = "9223372036854771712\n"
 	for _, c := range []struct {
 		name  string

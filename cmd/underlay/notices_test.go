@@ -44,7 +44,7 @@ func (d *doomed) CompleteTermination(context.Context) error {
 }
 
 // Each notice has its effect once. The lifecycle hook is completed once, after the stop.
-func TestWatch(t *testing.T) {
+func TestWatchActsOnCloudNotices(t *testing.T) {
 	for name, c := range map[string]struct {
 		notices   map[time.Duration]aws.Kind
 		did       []string

@@ -30,7 +30,7 @@ func (r *roots) describe(_ context.Context, c api.Cid) (bytes uint64, kind strin
 
 // Describe asks other members only for content without a local root block, and caches their
 // answers.
-func TestLook(t *testing.T) {
+func TestContentIndexAsksOtherMembers(t *testing.T) {
 	var cids []api.Cid
 	for i := range 4 {
 		cids = append(cids, api.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "%d", i)).Cid()))
@@ -76,7 +76,7 @@ func TestContentsRefuses(t *testing.T) {
 }
 
 // The keys of an answer are CIDs as text, as members of earlier releases expect them.
-func TestAnswerKeepsItsForm(t *testing.T) {
+func TestContentsAnswerKeepsItsForm(t *testing.T) {
 	for _, c := range []cid.Cid{merkledag.NewRawNode(nil).Cid(), merkledag.NodeWithData(nil).Cid()} {
 		h, w := proxytest.NewNetwork().Join(t, "alone"), httptest.NewRecorder()
 		newContentIndex((&roots{sizes: map[api.Cid]uint64{api.NewCid(c): 7}}).describe, h)

@@ -58,7 +58,7 @@ func some(from, to int) (cids []api.Cid) {
 }
 
 // The list merges those of all members that answer, in both directions, and names the others.
-func TestList(t *testing.T) {
+func TestPendingPinsOfAllMembers(t *testing.T) {
 	network := proxytest.NewNetwork()
 	lists := []left{{cids: some(0, 60)}, {cids: some(40, 100)}, {}}
 	var here *pendingLister

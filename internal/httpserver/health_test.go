@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/internal/httpserver"
 )
 
-func TestHandler(t *testing.T) {
+func TestHealthEndpoints(t *testing.T) {
 	var problem error
 	next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusTeapot)

@@ -7,7 +7,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-func TestShow(t *testing.T) {
+func TestInvisibleCharactersAreShown(t *testing.T) {
 	for name, want := range map[string]string{
 		"": "", "plain name.txt": "plain name.txt", "süß 图片.jpg": "süß 图片.jpg", "שלום.txt": "שלום.txt",
 		"invoice-\u202egnp.exe": "invoice-[U+202E]gnp.exe", "a\u2066b\u2069": "a[U+2066]b[U+2069]",
@@ -24,7 +24,7 @@ func TestShow(t *testing.T) {
 	}
 }
 
-func TestShowInPage(t *testing.T) {
+func TestInvisibleCharactersAreShownInPages(t *testing.T) {
 	const page = "<p title=\"%[1]s\">\n\t%[1]s<input value=\"%[2]s\">%[1]s" +
 		"<textarea>\n%[2]s</textarea><pre data-verbatim class=\"a\">%[2]s</pre><pre>%[1]s</pre>"
 	got := human.VisibleInPage(fmt.Appendf(nil, page, "a\u202eb", "a\u202eb"))

@@ -65,7 +65,7 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
-func TestHome(t *testing.T) {
+func TestHomeIsExpandedInPaths(t *testing.T) {
 	for path, want := range map[string]string{
 		"~": "/home/a", "~/x": "/home/a/x", "$HOME/x": "/home/a/x", "${HOME}/x": "/home/a/x", "": "",
 		"~b/x": "~b/x", "$HOMER/x": "$HOMER/x", "/x/~": "/x/~", "x": "x",

@@ -2,7 +2,7 @@ package human
 
 import "testing"
 
-func TestMisspelled(t *testing.T) {
+func TestSuggestionsForMisspelledWords(t *testing.T) {
 	known := []string{"expire-in", "since", "name", "replication-min"}
 	for name, want := range map[string]string{
 		"expire_in": "expire-in", "expireIn": "expire-in", "expire-inn": "expire-in", "expire-in": "",

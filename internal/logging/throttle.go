@@ -25,19 +25,19 @@ type Throttle struct {
 
 // Note records the outcome of an attempt. Causes that differ only in digits, such as the port of a
 // DNS request, count as the same.
-func (c *Throttle) Note(err error) {
+func (t *Throttle) Note(err error) {
 	if err == nil {
-		if c.cause != "" {
-			c.Logger.Info(c.Works)
+		if t.cause != "" {
+			t.Logger.Info(t.Works)
 		}
-		c.cause = ""
+		t.cause = ""
 		return
 	}
 	cause := strings.Map(withoutDigits, err.Error())
-	if cause != c.cause || time.Since(c.logged) >= interval {
-		c.Logger.Warn(c.Fails, "error", err)
-		c.cause = cause
-		c.logged = time.Now()
+	if cause != t.cause || time.Since(t.logged) >= interval {
+		t.Logger.Warn(t.Fails, "error", err)
+		t.cause = cause
+		t.logged = time.Now()
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // An operation that fails every second is logged once, again when the cause changes, and otherwise
 // once a minute.
-func TestComplaintsAreFew(t *testing.T) {
+func TestThrottleLogsFewLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		c := logging.Throttle{Logger: slog.New(slog.NewTextHandler(&log, nil)), Fails: "no luck",

@@ -62,7 +62,7 @@ func TestSamplesAreValuesRatesAndMeans(t *testing.T) {
 }
 
 // The history has one hour, however long it runs.
-func TestServeKeepsAnHour(t *testing.T) {
+func TestHistoryKeepsAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newMetered().history()
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Hour+time.Second)
@@ -79,7 +79,7 @@ func TestServeKeepsAnHour(t *testing.T) {
 }
 
 // A missing value is null in JSON.
-func TestAnswerIsJSON(t *testing.T) {
+func TestHistoryIsServedAsJSON(t *testing.T) {
 	m := newMetered()
 	h := m.history()
 	w := httptest.NewRecorder()

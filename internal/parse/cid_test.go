@@ -14,7 +14,7 @@ const (
 	key = "k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8"
 )
 
-func TestPath(t *testing.T) {
+func TestPathInEveryForm(t *testing.T) {
 	for text, want := range map[string]string{
 		v0: "/ipfs/" + v0, v1: "/ipfs/" + v1, " " + v1 + "\r\n": "/ipfs/" + v1, v1 + "/": "/ipfs/" + v1,
 		`"` + v1 + `"`: "/ipfs/" + v1, "<" + v0 + ">": "/ipfs/" + v0, strings.ToUpper(v1): "/ipfs/" +
@@ -49,7 +49,7 @@ func TestPath(t *testing.T) {
 	}
 }
 
-func TestCID(t *testing.T) {
+func TestCIDInEveryForm(t *testing.T) {
 	if got, err := CID("https://ipfs.example.org/ipfs/" + v1 + "/"); err != nil || got.String() != v1 {
 		t.Errorf("%v, %v", got, err)
 	}

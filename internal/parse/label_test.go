@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestOf(t *testing.T) {
+func TestLabelOfATitle(t *testing.T) {
 	for title, want := range map[string]string{
 		"Price list 2027":        "price-list-2027",
 		"  Über uns!  ":          "uber-uns",

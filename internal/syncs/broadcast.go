@@ -18,21 +18,21 @@ type Broadcast struct {
 
 // Next returns a channel that the next Wake closes. Call it before checking the awaited condition,
 // or under the same lock, so that no change is missed.
-func (a *Broadcast) Next() <-chan struct{} {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.next == nil {
-		a.next = make(chan struct{})
+func (b *Broadcast) Next() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next == nil {
+		b.next = make(chan struct{})
 	}
-	return a.next
+	return b.next
 }
 
 // Wake wakes the current waiters.
-func (a *Broadcast) Wake() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.next != nil {
-		close(a.next)
-		a.next = nil
+func (b *Broadcast) Wake() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.next != nil {
+		close(b.next)
+		b.next = nil
 	}
 }

@@ -11,7 +11,7 @@ func woken(c <-chan struct{}) bool {
 	}
 }
 
-func TestOneKeepsOneToken(t *testing.T) {
+func TestNotifyKeepsOneToken(t *testing.T) {
 	c := make(chan struct{}, 1)
 	Notify(c)
 	Notify(c)
@@ -20,7 +20,7 @@ func TestOneKeepsOneToken(t *testing.T) {
 	}
 }
 
-func TestAllWakesOnlyCurrentWaiters(t *testing.T) {
+func TestBroadcastWakesOnlyCurrentWaiters(t *testing.T) {
 	var a Broadcast
 	a.Wake()
 	first, second := a.Next(), a.Next()

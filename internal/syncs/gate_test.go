@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 )
 
-func TestCloseWaitsAndRefuses(t *testing.T) {
+func TestClosedGateWaitsAndRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g Gate
 		release, closed := make(chan struct{}), make(chan struct{})

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTo(t *testing.T) {
+func TestSendEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	out := make(chan string, 1)
 	if err := Send(ctx, out, "first"); err != nil || <-out != "first" {

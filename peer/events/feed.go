@@ -59,7 +59,7 @@ func NewFeed(o FeedOptions) *Feed { return &Feed{o} }
 // emit fails or ctx ends, with that error.
 //
 // Pinset changes start after the given position, or now if it is nil. They are complete, unique and
-// in log order. The error is consensus.ErrForgotten if this peer no longer has them, and
+// in log order. The error is pinset.ErrForgotten if this peer no longer has them, and
 // consensus.ErrInvalid if the position is after the end of the log.
 //
 // Status and membership changes start now. Some may be missed.

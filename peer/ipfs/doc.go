@@ -6,6 +6,6 @@
 // the node's identity.
 //
 // Start reading at node.go, then pins.go. parts.go lists the parts of kubo that are replaced.
-// Package blocks stores the blocks, and package swap exchanges them with the nodes of other
+// Package blocks stores the blocks, and package exchange shares them with the nodes of other
 // members.
 package ipfs

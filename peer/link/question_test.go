@@ -64,7 +64,7 @@ type page struct {
 }
 
 // No member hides the answers of the others, whatever is wrong with it.
-func TestAll(t *testing.T) {
+func TestQuestionToAllMembers(t *testing.T) {
 	var question *link.Question[page, string]
 	for _, m := range members("slow", "old", "fine", "fails", "down", "self") {
 		if m.id == "old" {
@@ -103,7 +103,7 @@ func TestAll(t *testing.T) {
 }
 
 // Members of other releases depend on these forms.
-func TestWire(t *testing.T) {
+func TestQuestionWireFormat(t *testing.T) {
 	all := members("here", "there")
 	var sent string
 	all[1].HandleFunc("/q", func(w http.ResponseWriter, r *http.Request) {

@@ -32,14 +32,14 @@ func (p *Membership) discover(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	keeping := make(map[string]context.CancelFunc)
-	complaint := logging.Throttle{
+	failures := logging.Throttle{
 		Logger: p.o.Logger, Fails: "peer discovery is incomplete; retrying",
 		Works: "peer discovery works again",
 	}
 	for {
 		addrs, err := p.o.Discovery.Addrs(ctx)
 		if ctx.Err() == nil {
-			complaint.Note(err)
+			failures.Note(err)
 		}
 		if err == nil || len(addrs) > 0 {
 			p.setAddrs(addrs, keeping)

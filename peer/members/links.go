@@ -22,9 +22,9 @@ import (
 // peering list, and does not go back to a peer that it skipped before the peering.
 //
 // Only peers with the cluster secret can greet, and a greeting names their node. These nodes may
-// therefore use the cluster's own block exchange, see package swap. Between nodes that cannot reach
-// each other it uses the private network. An operator's removal bans a node, because a removed peer
-// still knows the secret.
+// therefore use the cluster's own block exchange, see package exchange. Between nodes that cannot
+// reach each other it uses the private network. An operator's removal bans a node, because a
+// removed peer still knows the secret.
 type links struct {
 	node   *core.IpfsNode
 	blocks *exchange.Exchange

@@ -10,7 +10,7 @@ import (
 	wire "github.com/underlay/underlay/api"
 )
 
-func TestLog(t *testing.T) {
+func TestOutageLogRecordsAbsences(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "outages.json")
 	start := time.Now().Truncate(time.Second).UTC()
 	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
@@ -59,7 +59,7 @@ func open(t *testing.T, path string, now time.Time) *OutageLog {
 }
 
 // A peer starts although its log is damaged.
-func TestDamaged(t *testing.T) {
+func TestDamagedOutageLog(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "outages.json")
 	if err := os.WriteFile(path, []byte(`[{"peer": "b`), 0o600); err != nil {
 		t.Fatal(err)
@@ -70,7 +70,7 @@ func TestDamaged(t *testing.T) {
 }
 
 // A peer starts on a full disk, and saves its log when it can.
-func TestUnwritable(t *testing.T) {
+func TestUnwritableOutageLog(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "cluster")
 	now := time.Now()
 	l := open(t, filepath.Join(dir, "outages.json"), now)

@@ -60,7 +60,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		return fmt.Errorf("open a host to ask the other members: %w", err)
 	}
 	defer h.Close()
-	complaint := logging.Throttle{
+	failures := logging.Throttle{
 		Logger: o.Logger, Fails: "no other member can remove this one yet; retrying",
 		Works: "the other members have removed this one",
 	}
@@ -81,13 +81,13 @@ func Retire(ctx context.Context, o Options, successor peer.ID) error {
 		for _, member := range members {
 			err := retireVia(ctx, h, member, successor)
 			if err == nil || errors.Is(err, ErrRemoved) {
-				complaint.Note(err)
+				failures.Note(err)
 				return err
 			}
 			faults = append(faults, err)
 		}
 		if ctx.Err() == nil {
-			complaint.Note(errors.Join(faults...))
+			failures.Note(errors.Join(faults...))
 		}
 		if !syncs.Sleep(ctx, joinInterval) {
 			return ctx.Err()

@@ -20,7 +20,7 @@ type self struct {
 	hangs  atomic.Bool
 }
 
-// Vitals implements overview.Self.
+// Caution implements overview.Self.
 func (b *self) Caution(context.Context) string { return "" }
 
 func (b *self) Vitals(ctx context.Context) (wire.Vitals, error) {

@@ -24,7 +24,7 @@ func (p listed) ScanPins(ctx context.Context, q pinset.Query,
 }
 
 // The pages of a query have each match once, whatever ends a page.
-func TestPages(t *testing.T) {
+func TestQueryPages(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	var ops []pinset.Op
 	for i := range 1200 {

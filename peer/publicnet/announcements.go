@@ -64,17 +64,17 @@ func NewMonitor(o MonitorOptions) *Monitor {
 }
 
 // watched reports whether the node announces its pins regularly, in a way that it can observe.
-func (f *Monitor) watched() bool {
-	conf, err := f.o.Node.Repo.Config()
-	return err == nil && f.o.Public && conf.Provide.Enabled.WithDefault(true) &&
+func (m *Monitor) watched() bool {
+	conf, err := m.o.Node.Repo.Config()
+	return err == nil && m.o.Public && conf.Provide.Enabled.WithDefault(true) &&
 		conf.Provide.DHT.Interval.WithDefault(time.Hour) > 0 &&
-		conf.Provide.Strategy.WithDefault("") != "mfs" && f.o.Node.DHT != nil &&
+		conf.Provide.Strategy.WithDefault("") != "mfs" && m.o.Node.DHT != nil &&
 		!conf.Routing.AcceleratedDHTClient.WithDefault(kuboconfig.DefaultAcceleratedDHTClient)
 }
 
 // Announcements returns the last announcement of a pin by each member that makes them.
-func (f *Monitor) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error) {
-	answers, err := f.announced.All(ctx, aboutPin{c})
+func (m *Monitor) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error) {
+	answers, err := m.announced.All(ctx, aboutPin{c})
 	if err != nil {
 		return nil, err
 	}
@@ -94,36 +94,36 @@ func (f *Monitor) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announc
 
 // announcement returns this member's last announcement of a pin, or nil if there is none and
 // announcing it is not this member's task.
-func (f *Monitor) announcement(ctx context.Context, pin aboutPin) (*wire.Announcement, error) {
+func (m *Monitor) announcement(ctx context.Context, pin aboutPin) (*wire.Announcement, error) {
 	c := pin.Cid.Cid
-	at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
+	at, err := ipfs.LastAnnounced(ctx, m.o.Node, c)
 	switch {
 	case err != nil:
 		return nil, err
 	case !at.IsZero():
 		return &wire.Announcement{At: at, Until: at.Add(amino.DefaultProvideValidity)}, nil
-	case f.watched() && f.o.Mine(c):
+	case m.watched() && m.o.Mine(c):
 		return &wire.Announcement{}, nil
 	}
 	return nil, nil
 }
 
 // Overdue returns the number of pins whose announcement was late in the last two reviews.
-func (f *Monitor) Overdue() int64 { return f.overdue.Load() }
+func (m *Monitor) Overdue() int64 { return m.overdue.Load() }
 
 // Serve reviews the announcements until ctx ends.
-func (f *Monitor) Serve(ctx context.Context) error {
+func (m *Monitor) Serve(ctx context.Context) error {
 	late := cid.NewSet()
 	forgotten := time.Time{}
-	for wait := firstReview; f.watched() && syncs.Sleep(ctx, wait); wait = reviewEvery {
+	for wait := firstReview; m.watched() && syncs.Sleep(ctx, wait); wait = reviewEvery {
 		var err error
-		late, err = f.review(ctx, late)
+		late, err = m.review(ctx, late)
 		if err == nil && time.Since(forgotten) > dueAfter {
 			forgotten = time.Now()
-			err = ipfs.ForgetAnnounced(ctx, f.o.Node, time.Now().Add(-forgetAfter))
+			err = ipfs.ForgetAnnounced(ctx, m.o.Node, time.Now().Add(-forgetAfter))
 		}
 		if err != nil && ctx.Err() == nil {
-			f.o.Logger.Warn("cannot review the announcements of pins", "error", err)
+			m.o.Logger.Warn("cannot review the announcements of pins", "error", err)
 		}
 	}
 	return nil
@@ -131,20 +131,20 @@ func (f *Monitor) Serve(ctx context.Context) error {
 
 // review announces the late pins again, and returns them. They include pins added in a burst, and
 // pins that a removed member used to announce.
-func (f *Monitor) review(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
+func (m *Monitor) review(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
 	late = cid.NewSet()
 	overdue := int64(0)
-	err = f.o.Pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
-		at, err := ipfs.LastAnnounced(ctx, f.o.Node, c)
-		if err != nil || time.Since(at) < dueAfter || !f.o.Mine(c) {
+	err = m.o.Pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
+		at, err := ipfs.LastAnnounced(ctx, m.o.Node, c)
+		if err != nil || time.Since(at) < dueAfter || !m.o.Mine(c) {
 			return err
 		}
 		late.Add(c)
 		if before.Has(c) {
 			overdue++
 		}
-		return f.o.Node.Provider.StartProviding(true, c.Hash())
+		return m.o.Node.Provider.StartProviding(true, c.Hash())
 	})
-	f.overdue.Store(overdue)
+	m.overdue.Store(overdue)
 	return late, err
 }

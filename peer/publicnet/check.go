@@ -37,19 +37,19 @@ const stepLimit = 20 * time.Second
 
 // Check looks for a CID or name with a new node, which knows only some public nodes. That node runs
 // on this machine, so it may pass a firewall that blocks others.
-func (f *Monitor) Check(ctx context.Context, target string) (wire.Check, error) {
-	p, err := f.pathOf(ctx, target)
+func (m *Monitor) Check(ctx context.Context, target string) (wire.Check, error) {
+	p, err := m.pathOf(ctx, target)
 	if err != nil {
 		return wire.Check{}, httperr.With(http.StatusBadRequest,
 			fmt.Errorf("%q is neither a CID nor a name", target))
 	}
-	if !f.o.Public {
+	if !m.o.Public {
 		return wire.Check{Steps: []wire.CheckStep{failed(wire.StepNetwork,
 			"public_network is false, so the cluster announces nothing")}}, nil
 	}
 	select {
-	case f.checks <- struct{}{}:
-		defer func() { <-f.checks }()
+	case m.checks <- struct{}{}:
+		defer func() { <-m.checks }()
 	case <-ctx.Done():
 		return wire.Check{}, ctx.Err()
 	}
@@ -58,7 +58,7 @@ func (f *Monitor) Check(ctx context.Context, target string) (wire.Check, error) 
 		return wire.Check{}, err
 	}
 	defer h.Close()
-	s := &probe{Monitor: f, target: p}
+	s := &probe{Monitor: m, target: p}
 	s.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
 		dht.QueryFilter(dht.PublicQueryFilter), dht.AddressFilter(public))
 	if err != nil {
@@ -68,8 +68,8 @@ func (f *Monitor) Check(ctx context.Context, target string) (wire.Check, error) 
 	return s.search(ctx), ctx.Err()
 }
 
-func (f *Monitor) pathOf(ctx context.Context, target string) (path.Path, error) {
-	if n, err := f.o.Name(ctx, target); err == nil && !strings.Contains(target, ".") {
+func (m *Monitor) pathOf(ctx context.Context, target string) (path.Path, error) {
+	if n, err := m.o.Name(ctx, target); err == nil && !strings.Contains(target, ".") {
 		target = "/ipns/" + n.IPNS
 	} else if strings.Contains(target, ".") && !strings.Contains(target, "/") {
 		target = "/ipns/" + target // outside nodes ask DNS

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-func TestCheck(t *testing.T) {
+func TestCheckOrigin(t *testing.T) {
 	const there, here = "10.0.0.1", "127.0.0.1"
 	for name, c := range map[string]struct {
 		method, local, host string

@@ -36,7 +36,7 @@ func cidParam(r *http.Request) (api.Cid, error) {
 	if err == nil {
 		return c, nil
 	}
-	if found, pastedErr := parse.CID(text); pastedErr == nil {
+	if found, parseErr := parse.CID(text); parseErr == nil {
 		return api.NewCid(found), nil
 	}
 	return api.CidUndef, badRequest("error decoding Cid: %w", err)

@@ -7,7 +7,7 @@ import (
 )
 
 // The end of a pin counts from the time of the cluster, not from that of this machine.
-func TestEndByTheGivenTime(t *testing.T) {
+func TestPinExpiryCountsFromTheGivenTime(t *testing.T) {
 	now := time.Now().AddDate(-1, 0, 0).Round(0)
 	for text, want := range map[string]time.Time{
 		"expire-in=1h":                      now.Add(time.Hour),

@@ -92,7 +92,7 @@ func (a *handlers) announcements(r *http.Request, c api.Cid) (any, error) {
 	return a.Announcements.Announcements(r.Context(), pin.Cid)
 }
 
-func (a *handlers) checkFound(r *http.Request) (any, error) {
+func (a *handlers) checkRetrievable(r *http.Request) (any, error) {
 	return a.Announcements.Check(r.Context(), r.URL.Query().Get("name"))
 }
 

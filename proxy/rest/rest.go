@@ -143,7 +143,7 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "GET /pins/{hash}", Handle: WithParam(cidParam, a.status)},
 		{Pattern: "GET /pins/{hash}/claims", Handle: WithParam(cidParam, a.claims)},
 		{Pattern: "GET /pins/{hash}/announcements", Handle: WithParam(cidParam, a.announcements)},
-		{Pattern: "GET /check", Handle: Returns(a.checkFound)},
+		{Pattern: "GET /check", Handle: Returns(a.checkRetrievable)},
 		{Pattern: "POST /pins/{hash}", Handle: WithParam(cidParam, a.pin)},
 		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, a.pinPath)},
 		{Pattern: "DELETE /pins/{hash}", Handle: WithParam(cidParam, a.unpin)},

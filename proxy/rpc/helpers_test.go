@@ -211,7 +211,7 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	testkit.Eventually(t, proxytest.Patience, what, ok)
 }
 
-// alone is an Ahead that announces nothing.
-type alone struct{ http.Handler }
+// noPrefetch is a Prefetcher that announces nothing.
+type noPrefetch struct{ http.Handler }
 
-func (alone) Begin(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+func (noPrefetch) Begin(ctx context.Context) (context.Context, func()) { return ctx, func() {} }

@@ -25,5 +25,5 @@ func serveMembers(o Options, forClients, own http.Handler) {
 	o.Peers.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
 	o.Peers.Handle(nodePath+"/", http.StripPrefix(nodePath, own))
 	o.Peers.Handle(filesPath, o.Files)
-	o.Peers.Handle(aheadPath, o.Prefetch)
+	o.Peers.Handle(prefetchPath, o.Prefetch)
 }

@@ -32,7 +32,7 @@ type Options struct {
 	Settings Settings       // of Node; most are shared by all peers
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
-	Prefetch Ahead          // replicates uploads while they run
+	Prefetch Prefetcher     // replicates uploads while they run
 	Copies   int            // holders of each pin; all peers if it is not positive
 	Dials    reach.Rule     // addresses that clients may make Node connect to
 	Listener net.Listener   // for clients

@@ -86,7 +86,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	r.options = Options{
 		Node: node, Repo: dir, Pinset: pinset, Keys: r.keys, Peers: r.self, Collect: r,
 		Settings: r.settings, Files: r.files,
-		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: alone{http.NotFoundHandler()},
+		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: noPrefetch{http.NotFoundHandler()},
 		Listener: l, Logger: slog.New(slog.DiscardHandler),
 	}
 	rpc, err := New(r.options)
@@ -115,7 +115,7 @@ func (r *rpcRig) DropUnwanted(context.Context) error {
 	return nil
 }
 
-// CollectionPinner implements Collector.
+// NoteRemoval implements Collector.
 func (r *rpcRig) NoteRemoval() {}
 
 func (r *rpcRig) CollectionPinner() pin.Pinner { return r.pins.CollectionPinner() }

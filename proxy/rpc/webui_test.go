@@ -19,7 +19,7 @@ func get(h http.Handler, path string, header http.Header) *httptest.ResponseReco
 	return w
 }
 
-func TestServesOnlyItsDirectory(t *testing.T) {
+func TestWebUIServesOnlyItsDirectory(t *testing.T) {
 	blocks := mdtest.Bserv()
 	store := func(node ipld.Node) ipld.Node {
 		if err := blocks.AddBlock(t.Context(), node); err != nil {
@@ -62,7 +62,7 @@ func TestServesOnlyItsDirectory(t *testing.T) {
 	}
 }
 
-func TestRedirectsWithoutItsContent(t *testing.T) {
+func TestWebUIRedirectsWithoutItsContent(t *testing.T) {
 	w := get(WebUI(mdtest.Bserv(), WebUIRelease(), "/ui/"), WebUIPath, nil)
 	if w.Code != http.StatusFound || w.Header().Get("Location") != "/ui/" {
 		t.Errorf("status %d, %v", w.Code, w.Header())

@@ -8,7 +8,7 @@
 //
 // Start reading at [Holdings]; survey.go merges the members' answers. awaitwire.go and
 // surveywire.go define the messages, which members of earlier versions must keep understanding.
-// They have streams of their own, because they are too frequent for package ask.
+// They have streams of their own, because they are too frequent for link.Question.
 package holdings
 
 import (

@@ -21,13 +21,13 @@ const (
 )
 
 // ServeHTTP fetches the blocks that a member announces, and responds when no more arrive.
-func (a *Prefetcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *Prefetcher) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	cids, err := readList(http.MaxBytesReader(w, r.Body, maxList))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	if err := a.fetch(exchange.Bulk(r.Context()), cids); err != nil {
+	if err := p.fetch(exchange.Bulk(r.Context()), cids); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
@@ -51,8 +51,8 @@ func readList(body io.Reader) (cids []cid.Cid, err error) {
 }
 
 // fetch stores the blocks as needed data, not as cache, since a pin will soon reference them.
-func (a *Prefetcher) fetch(ctx context.Context, cids []cid.Cid) error {
-	crowded, err := a.NearlyFull()
+func (p *Prefetcher) fetch(ctx context.Context, cids []cid.Cid) error {
+	crowded, err := p.NearlyFull()
 	if err != nil {
 		return fmt.Errorf("fetch blocks of an upload: %w", err)
 	}
@@ -60,10 +60,10 @@ func (a *Prefetcher) fetch(ctx context.Context, cids []cid.Cid) error {
 		return fmt.Errorf("fetch blocks of an upload: %w", blocks.ErrFull)
 	}
 	absent := slices.DeleteFunc(cids, func(c cid.Cid) bool {
-		here, err := a.Blocks.Has(ctx, c)
+		here, err := p.Blocks.Has(ctx, c)
 		return here && err == nil
 	})
-	found, err := a.Members.NewSession(ctx).GetBlocks(ctx, absent)
+	found, err := p.Members.NewSession(ctx).GetBlocks(ctx, absent)
 	if err != nil {
 		return fmt.Errorf("fetch blocks of an upload: %w", err)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Options configure an Ahead.
+// Options configure a Prefetcher.
 type Options struct {
 	Blocks  blockstore.Blockstore
 	Members exchange.SessionExchange      // gets blocks from other members only, and stores them
@@ -35,5 +35,5 @@ type Options struct {
 // Prefetcher is one peer's part in spreading uploads. Its methods may be called from any goroutine.
 type Prefetcher struct{ Options }
 
-// New returns a peer's Ahead.
+// New returns a peer's Prefetcher.
 func New(o Options) *Prefetcher { return &Prefetcher{o} }

@@ -44,8 +44,8 @@ type uploadKey struct{}
 
 // Begin announces the blocks that are stored with the returned context, until end is called. The
 // caller must call end.
-func (a *Prefetcher) Begin(ctx context.Context) (_ context.Context, end func()) {
-	u := &upload{Prefetcher: a}
+func (p *Prefetcher) Begin(ctx context.Context) (_ context.Context, end func()) {
+	u := &upload{Prefetcher: p}
 	var cancel context.CancelFunc
 	u.ctx, cancel = context.WithCancel(ctx)
 	return context.WithValue(exchange.OnStored(ctx, u.note), uploadKey{}, u), func() {

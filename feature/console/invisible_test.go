@@ -16,7 +16,7 @@ import (
 )
 
 // No page lets a name reverse its own text. Form fields keep the name as it is.
-func TestMarksOnAllPages(t *testing.T) {
+func TestInvisibleCharactersOnAllPages(t *testing.T) {
 	const name, shown = "invoice-\u202egnp.exe", "invoice-[U+202E]gnp.exe"
 	f := past()
 	f.pins = somePins(1)
