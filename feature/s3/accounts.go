@@ -14,12 +14,6 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// Keys knows the S3 keys and their accounts, see [accounts.Guard].
-type Keys interface {
-	S3Key(ctx context.Context, id string) (accounts.S3Key, error)
-	HasAccount(id string) bool
-}
-
 // imported is the prefix of accounts that were created for an imported key.
 const imported = accounts.KindS3 + " "
 
@@ -32,13 +26,13 @@ func principal(account string) string {
 // iam implements the part of auth.IAMService that requests need.
 type iam struct {
 	auth.IAMService
-	keys Keys
+	guard *accounts.Guard
 }
 
 // GetUserAccount returns the account of an access key. The key's ID is passed along in the
 // SessionToken field.
 func (a iam) GetUserAccount(id string) (auth.Account, error) {
-	key, err := a.keys.S3Key(context.Background(), id)
+	key, err := a.guard.S3Key(context.Background(), id)
 	switch {
 	case err != nil && fault.Status(err) == http.StatusForbidden:
 		return auth.Account{}, auth.ErrNoSuchUser
@@ -59,7 +53,7 @@ func (a iam) GetUserAccount(id string) (auth.Account, error) {
 // ResolveAccounts returns the principals that do not exist.
 func (a iam) ResolveAccounts(principals []string) ([]string, error) {
 	unknown := slices.DeleteFunc(slices.Clone(principals), func(p string) bool {
-		return p == principal(p) && a.keys.HasAccount(p) || a.keys.HasAccount(imported+p)
+		return p == principal(p) && a.guard.HasAccount(p) || a.guard.HasAccount(imported+p)
 	})
 	if slices.ContainsFunc(unknown, func(p string) bool { return strings.Contains(p, "=") }) {
 		return nil, errGrantee() // see withBareGrantees; the library would log an internal error

@@ -8,7 +8,6 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // Options configure S3. All are required, except Domain.
@@ -30,13 +29,12 @@ type Service struct {
 
 // Open returns the buckets of a peer's cluster, and their API.
 func Open(p *peer.Peer, o Options) (*Service, error) {
-	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.API(), Sites: o.Sites,
-		DAG: p.Node().DAG, Owner: o.Accounts.Owner, ForReads: blocks.ForVisitor,
-		Documents: NewDocuments()})
+	store := buckets.New(buckets.Options{State: p.Replicated(), Pins: p.Pinset(), Sites: o.Sites,
+		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments()})
 	if !o.Listens {
 		return &Service{buckets: store}, nil
 	}
-	handler, err := NewHandler(HandlerOptions{Buckets: store, Keys: o.Accounts, Region: o.Region,
+	handler, err := NewHandler(HandlerOptions{Buckets: store, Accounts: o.Accounts, Region: o.Region,
 		Domain: o.Domain, Logger: o.Logger})
 	if err != nil {
 		return nil, err

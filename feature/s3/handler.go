@@ -36,11 +36,11 @@ const (
 
 // HandlerOptions configure a Handler. All are required, except Domain.
 type HandlerOptions struct {
-	Buckets *buckets.Store
-	Keys    Keys
-	Region  string
-	Domain  string // its subdomains are buckets
-	Logger  *slog.Logger
+	Buckets  *buckets.Store
+	Accounts *accounts.Guard
+	Region   string
+	Domain   string // its subdomains are buckets
+	Logger   *slog.Logger
 }
 
 // Handler serves the S3 API.
@@ -54,7 +54,8 @@ type Handler struct {
 func NewHandler(o HandlerOptions) (*Handler, error) {
 	h := &Handler{o: o}
 	noRoot := middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}
-	server, err := s3api.New(store{}, noRoot, o.Region, iam{keys: o.Keys}, resultRecorder{}, nil, nil,
+	server, err := s3api.New(store{}, noRoot, o.Region, iam{guard: o.Accounts}, resultRecorder{}, nil,
+		nil,
 		nil, s3api.WithQuiet(), s3api.WithHostStyle(o.Domain), s3api.WithMiddleware("/", routeAndAmend),
 		s3api.WithConcurrencyLimiter(maxRequests, maxRequests))
 	if err != nil {

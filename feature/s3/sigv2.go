@@ -53,7 +53,7 @@ func (c *call) upgradeSignature() s3err.S3Error {
 	} else if r.Header.Get("X-Amz-Date") != "" {
 		date = ""
 	}
-	key, err := c.o.Keys.S3Key(c.ctx, id)
+	key, err := c.o.Accounts.S3Key(c.ctx, id)
 	if err != nil && fault.Status(err) != http.StatusForbidden {
 		return byStatus(err)
 	}

@@ -63,6 +63,7 @@ func listAll(t *testing.T, b *Bucket, q Query) (objects, folders []string) {
 
 // TestAgainstModel makes random changes to keys around the lengths at which they are cut.
 func TestAgainstModel(t *testing.T) {
+	t.Parallel()
 	s, random, m := OpenStore(t), rand.New(rand.NewPCG(1, 2)), model{}
 	b := s.Make(t, "model", Settings{})
 	var keys []string
@@ -112,6 +113,7 @@ func TestAgainstModel(t *testing.T) {
 
 // TestRemovalDuringWrite removes a bucket between the decision of a write and its commit.
 func TestRemovalDuringWrite(t *testing.T) {
+	t.Parallel()
 	s := OpenStore(t)
 	write := func(b *Bucket, meanwhile func() error) error {
 		_, err := b.put(t.Context(), Object{Key: "key"}, FromReader(strings.NewReader("text")), nil,
@@ -140,6 +142,7 @@ func TestRemovalDuringWrite(t *testing.T) {
 }
 
 func TestExpiry(t *testing.T) {
+	t.Parallel()
 	s, tags := OpenStore(t), map[string]string{"kind": "draft"}
 	b := s.Make(t, "expiry", Settings{Versioning: Enabled, Rules: []Rule{
 		{Prefix: "log", Days: 1, EarlierDays: 2, Markers: true, UploadDays: 3},
@@ -155,13 +158,13 @@ func TestExpiry(t *testing.T) {
 	_, err := b.Begin(t.Context(), Object{Key: "log"}, "")
 	check(t, err)
 	for _, step := range []struct {
-		day  int64
+		day  int
 		want string // the sizes of all versions, and the number of uploads
 	}{
 		{0, "[1 1 1 4 3 2 1 8] 1"}, {1, "[0 1 0 1 0 1 4 3 1 8] 1"}, {2, "[0 1 0 1 0 1 4 3 1 8] 1"},
 		{4, "[0 0 1 0 1 4 3 1 8] 0"}, {5, "[0 1 0 1 4 3 1 8] 0"}, {10, "[0 1 0 4 3 1 8] 0"},
 	} {
-		s.o.Pins.(*clocked).days.Store(step.day)
+		s.o.Now = func() time.Time { return time.Now().AddDate(0, 0, step.day) }
 		check(t, b.expire(t.Context()))
 		page, unlisted := b.List(t.Context(), Query{Versions: true, Limit: 100})
 		uploads, err := b.Uploads(t.Context())

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // batch is the number of records that a bulk change commits together.
@@ -54,7 +55,7 @@ func (c *change) release(content Content) { c.use(content, records.Use{Release: 
 
 // transact stores content, unless store is nil, and commits the change that decide collects. decide
 // may be called several times.
-func (b *Bucket) transact(ctx context.Context, store storing,
+func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	return b.s.o.Pins.Keep(b.asOwner(ctx), consensus.ForBucket+b.ID, store,
 		func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
@@ -68,7 +69,7 @@ func (b *Bucket) transact(ctx context.Context, store storing,
 
 // commit is like transact, but the bucket must still exist afterwards. decide sees the bucket's
 // latest settings.
-func (b *Bucket) commit(ctx context.Context, store storing,
+func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	var noted bool
 	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {

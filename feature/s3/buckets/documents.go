@@ -5,10 +5,10 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"sync"
+	"strings"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // Lifecycle is the name of the document that the Rules of a bucket come from.
@@ -52,27 +52,26 @@ func (b *Bucket) Permission(r *http.Request) (Permission, error) {
 	return b.s.o.Documents.Permission(r, b)
 }
 
-// maxChecked bounds the number of buckets whose faults are cached.
+// maxChecked bounds the number of buckets whose faults are cached. Most requests need them.
 const maxChecked = 10_000
 
-// checkedDocuments caches the faults of buckets, because most requests need them.
+// checkedDocuments has the faults of one revision of a bucket.
 type checkedDocuments struct {
-	mu     sync.Mutex
-	byName map[string]checked
-}
-
-type checked struct {
 	revision uint64
 	faults   map[string]error // by kind of document; never changed
 }
 
+func (s *Store) cachedFaults(name string, revision uint64) (faults map[string]error, ok bool) {
+	known, ok := s.checked.Get(name)
+	if !ok || known.revision != revision {
+		return nil, false
+	}
+	return known.faults, true
+}
+
 func (b *Bucket) faults() map[string]error {
-	cache := &b.s.checked
-	cache.mu.Lock()
-	known, ok := cache.byName[b.Name]
-	cache.mu.Unlock()
-	if ok && known.revision == b.revision {
-		return known.faults
+	if faults, ok := b.s.cachedFaults(b.Name, b.revision); ok {
+		return faults
 	}
 	faults := make(map[string]error)
 	for kind, document := range b.Documents {
@@ -83,12 +82,7 @@ func (b *Bucket) faults() map[string]error {
 			faults[kind] = err
 		}
 	}
-	cache.mu.Lock()
-	defer cache.mu.Unlock()
-	if cache.byName == nil || len(cache.byName) >= maxChecked {
-		cache.byName = make(map[string]checked)
-	}
-	cache.byName[b.Name] = checked{b.revision, faults}
+	b.s.checked.Add(b.Name, checkedDocuments{b.revision, faults})
 	return faults
 }
 
@@ -108,16 +102,24 @@ func (b *Bucket) Faults() (all []string) {
 // Faulty returns the names of the buckets with a faulty document or an unreadable record, as this
 // peer knows them. It needs no leader.
 func (s *Store) Faulty(ctx context.Context) (names []string, err error) {
-	all, err := s.buckets.Readable(consensus.WithStale(ctx),
-		func(u records.Unreadable) { names = append(names, u.ID) })
+	all, err := s.o.State.Values(consensus.WithStale(ctx), s.buckets.Prefix)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range all {
-		if len(s.bucketOf(r).faults()) > 0 {
-			names = append(names, r.ID)
+	for _, stored := range all {
+		name := strings.TrimPrefix(stored.Key, s.buckets.Prefix)
+		if s.isFaulty(name, stored) {
+			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
 	return names, nil
+}
+
+// isFaulty decodes the record of a bucket only if its faults are not cached.
+func (s *Store) isFaulty(name string, stored pinset.Value) bool {
+	if faults, ok := s.cachedFaults(name, stored.Revision); ok {
+		return len(faults) > 0
+	}
+	decoded, err := s.buckets.Read([]pinset.Value{stored})
+	return err != nil || len(s.bucketOf(decoded[0]).faults()) > 0
 }

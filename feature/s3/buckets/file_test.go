@@ -19,12 +19,11 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/coreunix"
-
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 // TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
 func TestTree(t *testing.T) {
+	t.Parallel()
 	for _, leaves := range []int{0, 1, 2, maxLinks, maxLinks + 1, maxLinks*maxLinks + 1} {
 		dag, data := dagtest.Mock(), make([]byte, 2*leaves)
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
@@ -44,7 +43,7 @@ func TestTree(t *testing.T) {
 			t.Errorf("%d leaves: got %+v, want %s of %d bytes", leaves, got, want.Cid(), size)
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
-		b := &Bucket{s: New(Options{DAG: dag, ForReads: blocks.ForVisitor})}
+		b := &Bucket{s: New(Options{DAG: dag})}
 		r, err := b.Open(t.Context(), got, from, to-from)
 		check(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
@@ -56,6 +55,7 @@ func TestTree(t *testing.T) {
 
 // TestShardedFolder compares a folder that is too large for one block with kubo's.
 func TestShardedFolder(t *testing.T) {
+	t.Parallel()
 	b, many := OpenStore(t).Make(t, "large", Settings{}), make(map[string]files.Node)
 	b.Fill(t, 1200, func(i int) string {
 		name := fmt.Sprintf("%0200d", i)
@@ -80,6 +80,7 @@ func TestShardedFolder(t *testing.T) {
 }
 
 func TestLostContentIsExplained(t *testing.T) {
+	t.Parallel()
 	b := OpenStore(t).Make(t, "lost", Settings{})
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // entry is a stub node for a stored file: enough for a folder to link to it, without its blocks.
@@ -120,7 +121,7 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission) error {
 
 // asFolder returns the step that stores the current objects as a folder. It reads no content.
 // Unless may is nil, it must allow reading each object.
-func (b *Bucket) asFolder(root *api.Cid, may Permission) storing {
+func (b *Bucket) asFolder(root *api.Cid, may Permission) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) ([]api.Cid, error) {
 		f := &folders{DAGService: to}
 		if err := f.putAll(ctx, b, may); err != nil {

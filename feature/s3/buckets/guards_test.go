@@ -1,13 +1,11 @@
 package buckets
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -18,17 +16,8 @@ type allFaulty struct{ Documents }
 
 func (allFaulty) Check(string, string) error { return errors.New("it is faulty") }
 
-// failingNames refuses every change.
-type failingNames struct {
-	Sites
-	err error
-}
-
-func (f failingNames) Change(context.Context, string, wire.NameRequest) (wire.Name, error) {
-	return wire.Name{}, f.err
-}
-
 func TestGuards(t *testing.T) {
+	t.Parallel()
 	s := OpenStore(t)
 	s.o.Documents = allFaulty{}
 	t.Run("faulty rules expire nothing", func(t *testing.T) {
@@ -38,19 +27,6 @@ func TestGuards(t *testing.T) {
 		check(t, b.expire(t.Context()))
 		_, err := b.Get(t.Context(), "key", "")
 		check(t, err)
-	})
-	t.Run("a failed takedown is reported", func(t *testing.T) {
-		b, names := s.Make(t, "website", Settings{}), s.o.Sites
-		defer func() { s.o.Sites = names }()
-		check(t, b.setSite(t.Context(), func(s *Site) { *s = Site{On: true, IPNS: "website"} }))
-		for _, cause := range []error{consensus.ErrDiskFull, consensus.ErrConflict} {
-			s.o.Sites = failingNames{names, cause}
-			if err := b.Unpublish(t.Context()); !errors.Is(err, cause) || !b.Site.On {
-				t.Errorf("got %v with the website on: %t, want %v", err, b.Site.On, cause)
-			}
-		}
-		s.o.Sites = names
-		check(t, b.Unpublish(t.Context())) // the name does not exist
 	})
 	t.Run("an unreadable bucket is not absent", func(t *testing.T) {
 		check(t, records.Commit(t.Context(), s.o.State,
@@ -63,4 +39,35 @@ func TestGuards(t *testing.T) {
 			t.Errorf("got the faulty buckets %q", names)
 		}
 	})
+}
+
+// Faulty runs for each scrape. It must follow changes, and decode only the changed records.
+func TestFaultyIsCached(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	s.o.Documents = allFaulty{}
+	b := s.Make(t, "changing", Settings{})
+	s.Make(t, "sound", Settings{})
+	decoded, decode := 0, s.buckets.Codec.Decode
+	s.buckets.Codec.Decode = func(data []byte) (Settings, error) {
+		decoded++
+		return decode(data)
+	}
+	expect := func(wantDecoded int, want ...string) {
+		t.Helper()
+		decoded = 0
+		names, err := s.Faulty(ctx)
+		check(t, err)
+		if !slices.Equal(names, want) || decoded != wantDecoded {
+			t.Errorf("got %q from %d records, want %q from %d", names, decoded, want, wantDecoded)
+		}
+	}
+	expect(2)
+	expect(0)
+	check(t, b.Change(ctx, func(s *Settings) error {
+		s.Documents[Lifecycle] = "rules"
+		return nil
+	}))
+	expect(1, "changing")
+	expect(0, "changing")
 }

@@ -4,33 +4,23 @@ import (
 	"context"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
-	"github.com/underlay/underlay/peer"
-	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
-
-// clocked is a peer whose clock a test can put forward.
-type clocked struct {
-	peer.API
-	days atomic.Int64
-}
-
-func (c *clocked) Now() time.Time { return time.Now().UTC().AddDate(0, 0, int(c.days.Load())) }
 
 // OpenStore returns the store of a real peer that is alone.
 func OpenStore(t testing.TB) *Store {
 	p := peertest.Start(t, nil)
-	names, err := sites.Open(p, sites.Options{Logger: slog.New(slog.DiscardHandler)})
+	names, err := sites.Open(p, sites.Options{Account: accounts.OwnerNamed,
+		Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
-	return New(Options{State: p.Replicated(), Pins: &clocked{API: p.API()}, Sites: names,
+	return New(Options{State: p.Replicated(), Pins: p.Pinset(), Sites: names,
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
-		ForReads: blocks.ForVisitor})
+		Now: p.Now})
 }
 
 func check(t testing.TB, err error) {

@@ -45,6 +45,10 @@ func digest(text string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
+func (b *Bucket) links() records.Table[struct{}] {
+	return records.NewTable[struct{}](b.s.o.State, "")
+}
+
 // rangeOfLink returns the prefix of the range that a link leads to.
 func (b *Bucket) rangeOfLink(link string) string { return b.keyPrefix("l/" + digest(link) + "/") }
 
@@ -66,7 +70,7 @@ func (b *Bucket) recordKey(key string) (at string, links []string) {
 func (c *change) setHead(o Object, revision uint64) {
 	at, links := c.recordKey(o.Key)
 	for _, link := range links {
-		c.add(records.NewTable[struct{}](c.s.o.State, "").Put(link, struct{}{}))
+		c.add(c.links().Put(link, struct{}{}))
 	}
 	c.add(c.objects().Put(at, o).IfRevision(revision))
 }

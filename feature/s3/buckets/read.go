@@ -12,6 +12,8 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 const (
@@ -47,9 +49,9 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 }
 
 // Open returns a range of content. It fetches the first bytes, so that most failures come before
-// the response begins.
+// the response begins. Fetched blocks are only cached, so that a full peer can serve them.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
-	r, err := b.newReader(b.s.o.ForReads(ctx), from, length, c)
+	r, err := b.newReader(blocks.ForVisitor(ctx), from, length, c)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	lru "github.com/hashicorp/golang-lru/v2"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	wire "github.com/underlay/underlay/api"
@@ -19,36 +19,18 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/peer/pins"
 )
-
-// storing stores blocks on this peer, and returns the roots that records will use.
-type storing = func(context.Context, ipld.DAGService) ([]api.Cid, error)
-
-// Pins stores and claims content, see peer.API.
-type Pins interface {
-	Keep(ctx context.Context, owner string, store storing,
-		decide func(context.Context) ([]records.Use, []pinset.Op, error)) error
-	Stage(ctx context.Context, store storing) (release func(), err error)
-	Whole(ctx context.Context, c api.Cid) (bool, error)
-	HandOver(ctx context.Context, from string, to consensus.Owner) (int, error)
-	Now() time.Time
-}
-
-// Sites publishes websites, see sites.Sites.
-type Sites interface {
-	Get(ctx context.Context, address string) (wire.Name, error)
-	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
-}
 
 // Options are all required.
 type Options struct {
-	State *consensus.Consensus
-	Pins  Pins
-	Sites Sites
-	DAG   ipld.NodeGetter                      // reads from all members
-	Owner func(account string) consensus.Owner // returns an account with its quota
-	// ForReads marks reads whose fetched blocks are only cached, so that a full peer can serve them.
-	ForReads  func(context.Context) context.Context
+	State     *consensus.Consensus
+	Pins      *pins.Pinset
+	Sites     *sites.Sites
+	DAG       ipld.NodeGetter                      // reads from all members
+	Owner     func(account string) consensus.Owner // returns an account with its quota
+	Now       func() time.Time                     // by the clocks of all members
 	Documents Documents
 }
 
@@ -56,12 +38,14 @@ type Options struct {
 type Store struct {
 	o       Options
 	buckets records.Table[Settings]
-	checked checkedDocuments
+	checked *lru.Cache[string, checkedDocuments] // by the name of the bucket
 }
 
 // New returns the store.
 func New(o Options) *Store {
-	return &Store{o: o, buckets: records.NewTable[Settings](o.State, space.Bucket+"/named/")}
+	checked, _ := lru.New[string, checkedDocuments](maxChecked) // fails only if the size is 0
+	return &Store{o: o, checked: checked,
+		buckets: records.NewTable[Settings](o.State, space.Bucket+"/named/")}
 }
 
 // The states of versioning. It is empty until it is first enabled.
@@ -156,7 +140,7 @@ func (s *Store) Create(ctx context.Context, name string, with Settings) error {
 		}
 	}
 	with.ID = name + "~" + strings.ToLower(rand.Text()[:8])
-	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Pins.Now().UTC()
+	with.Account, with.Created = consensus.OwnerOf(ctx).Name, s.o.Now().UTC()
 	if with.Documents == nil {
 		with.Documents = make(map[string]string)
 	}
@@ -210,16 +194,19 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 // writer looks for that announcement after its commit. At least one of the two sees the other.
 func (b *Bucket) Remove(ctx context.Context) error {
 	consensus.Describe(ctx, "remove the bucket %s", b.Name)
-	announce := func(s *Settings) error { s.Closing = true; return nil }
+	announce := func(s *Settings) error {
+		s.Closing = true
+		return nil
+	}
 	for {
 		if err := b.Change(consensus.AsSideEffect(ctx), announce); err != nil {
 			return err
 		}
 		for _, err := range b.heads(ctx, "") {
-			if err == nil {
-				err = fmt.Errorf("%s: %w", b.Name, ErrNotEmpty)
+			if err != nil {
+				return err
 			}
-			return err
+			return fmt.Errorf("%s: %w", b.Name, ErrNotEmpty)
 		}
 		if err := b.takeDown(ctx); err != nil {
 			return err
@@ -239,14 +226,21 @@ func (b *Bucket) Remove(ctx context.Context) error {
 // toward its quota and may exceed it. The website must fit the quota, or nothing changes.
 func (b *Bucket) Give(ctx context.Context, account string) error {
 	to, err := accounts.OwnerNamed(ctx, b.s.o.State, account)
-	if err == nil && b.Site.On {
-		_, err = b.s.o.Sites.Change(consensus.AsSideEffect(ctx), b.Site.IPNS,
+	if err != nil {
+		return err
+	}
+	if b.Site.On {
+		_, err := b.s.o.Sites.Change(consensus.AsSideEffect(ctx), b.Site.IPNS,
 			wire.NameRequest{Account: account})
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		consensus.Describe(ctx, "give the bucket %s to %s", b.Name, account)
-		err = b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil })
-	}
+	consensus.Describe(ctx, "give the bucket %s to %s", b.Name, account)
+	err = b.Change(ctx, func(s *Settings) error {
+		s.Account = to.Name
+		return nil
+	})
 	if err != nil {
 		return err
 	}

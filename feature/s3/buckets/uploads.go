@@ -73,7 +73,7 @@ func (b *Bucket) Begin(ctx context.Context, o Object, by string) (Upload, error)
 	if err := checkKey(o.Key); err != nil {
 		return Upload{}, err
 	}
-	u := Upload{ID: uuid.NewString(), Key: o.Key, By: by, Began: b.s.o.Pins.Now().UTC(), Object: o}
+	u := Upload{ID: uuid.NewString(), Key: o.Key, By: by, Began: b.s.o.Now().UTC(), Object: o}
 	return u, b.commit(consensus.AsSideEffect(ctx), nil, func(_ context.Context, c *change) error {
 		c.add(b.uploads().Put(u.ID, u))
 		return nil
@@ -132,7 +132,7 @@ func (b *Bucket) Extents(ctx context.Context, o Object) (all []Extent, err error
 
 // PutPart stores a part, replacing any with the same number. It is as durable as an object.
 func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Source) (Part, error) {
-	p := Part{Number: number, Modified: b.s.o.Pins.Now().UTC()}
+	p := Part{Number: number, Modified: b.s.o.Now().UTC()}
 	store := b.storeStep(from, &p.Content, false)
 	ctx = b.onObject(ctx, "upload a part of", u.Key)
 	err := b.commit(ctx, store, func(ctx context.Context, c *change) error {

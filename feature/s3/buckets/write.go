@@ -8,6 +8,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
 )
 
 // Source stores the content of an object or a part.
@@ -63,7 +64,7 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 }
 
 // storeStep returns the step of a commit that fills in a Content.
-func (b *Bucket) storeStep(from Source, c *Content, isCAR bool) storing {
+func (b *Bucket) storeStep(from Source, c *Content, isCAR bool) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
 		if *c, err = from(ctx, to); err != nil {
 			return nil, err
@@ -92,7 +93,7 @@ func (b *Bucket) Fits(bytes int64) error {
 
 // push makes o the latest version. Unless versioning is enabled, it replaces the one called Null.
 func (c *change) push(ctx context.Context, head, o Object) (Object, error) {
-	o.Stamp = max(c.s.o.Pins.Now().UnixNano(), head.Stamp+1)
+	o.Stamp = max(c.s.o.Now().UnixNano(), head.Stamp+1)
 	o.ID, o.NullStamp = "", 0
 	if r := c.Retain; r.Mode != "" && o.Lock.Mode == "" && o.Exists() {
 		o.Lock.Mode, o.Lock.Until = r.Mode, o.Modified().AddDate(r.Years, 0, r.Days)

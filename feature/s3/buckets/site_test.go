@@ -1,0 +1,87 @@
+package buckets
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+func TestWebsite(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	b := s.Make(t, "my.site", Settings{})
+	showsObjects := func() bool {
+		t.Helper()
+		name, err := b.Website(ctx)
+		check(t, err)
+		folder, err := b.Snapshot(ctx, func(Act) error { return nil })
+		check(t, err)
+		return name.Label == "my-site" && name.Current().Cid == folder.String()
+	}
+	setGone := func(gone bool) {
+		t.Helper()
+		_, err := s.o.Sites.Change(ctx, "my-site", wire.NameRequest{Gone: &gone})
+		check(t, err)
+	}
+	put(t, b, Object{Key: "index.html"}, "first")
+	check(t, b.Publish(ctx))
+	if !showsObjects() {
+		t.Error("the new name does not show the objects")
+	}
+	rival := s.Make(t, "my-site", Settings{})
+	if err := rival.Publish(ctx); err == nil || fault.Status(err) != http.StatusConflict {
+		t.Errorf("another bucket with the same label: got %v, want status 409", err)
+	}
+
+	put(t, b, Object{Key: "index.html"}, "second")
+	setGone(true)
+	err := b.republish(ctx)
+	if !errors.Is(err, errLater) || !strings.Contains(b.Shown().Problem, "taken down") {
+		t.Errorf("a name that is down: got %v and the problem %q", err, b.Site.Problem)
+	}
+	setGone(false)
+	check(t, b.republish(ctx))
+	if !showsObjects() || b.Site.Problem != "" {
+		t.Errorf("the name has not caught up; the problem is %q", b.Site.Problem)
+	}
+
+	check(t, b.Unpublish(ctx))
+	name, err := b.Website(ctx)
+	check(t, err)
+	if name.Gone == nil || b.Site.On {
+		t.Errorf("after the takedown: got %+v and %+v", name, b.Site)
+	}
+	check(t, rival.setSite(ctx, func(s *Site) { *s = Site{On: true, IPNS: "removed"} }))
+	check(t, rival.republish(ctx))
+	if !strings.Contains(rival.Site.Problem, "was removed") {
+		t.Errorf("a name that does not exist: got the problem %q", rival.Site.Problem)
+	}
+	check(t, rival.Unpublish(ctx))
+}
+
+func TestFailedTakedownIsReported(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	b := s.Make(t, "website", Settings{})
+	check(t, b.Publish(ctx))
+	stored, err := s.o.State.Values(ctx, "key/")
+	check(t, err)
+	for _, v := range stored {
+		check(t, records.Commit(ctx, s.o.State, pinset.SetValueOp(v.Key, []byte("damaged"))))
+	}
+	if err := b.Unpublish(ctx); err == nil || !b.Site.On {
+		t.Errorf("got %v with the website on: %t, want the fault of the name", err, b.Site.On)
+	}
+	for _, cause := range []error{consensus.ErrDiskFull, consensus.ErrConflict} {
+		if isLost(cause) {
+			t.Errorf("%v counts as the loss of the name", cause)
+		}
+	}
+}
