@@ -71,7 +71,8 @@ func TestWhereActionsAreLogged(t *testing.T) {
 		{"a side effect", AsSideEffect, true, 0},
 	} {
 		source := Source{Credential: test.name, From: "10.0.0.7", Via: c.id}
-		ctx := WithAction(WithActor(t.Context(), "user bob"), &Action{Source: source, What: "PUT"})
+		ctx := WithAction(WithActor(AsOperator(t.Context()), "user bob"),
+			&Action{Source: source, What: "PUT"})
 		Describe(ctx, "put x")
 		ctx = test.as(WithOwner(ctx, Owner{Name: "user ann"}))
 		first := value

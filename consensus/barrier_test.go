@@ -32,7 +32,7 @@ func TestQueuedBarrierKeepsItsTimeout(t *testing.T) {
 // A caller with a shorter timeout learns the cause too.
 func TestBarrierReportsMissingLeader(t *testing.T) {
 	m := openPeers(t, 1, func(*Options) {}).peers[0]
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	if err := m.Barrier(ctx); !errors.Is(err, ErrNoLeader) ||
 		!errors.Is(err, context.DeadlineExceeded) {

@@ -173,8 +173,9 @@ func (c Commit) Err() error {
 // allow.
 //
 // Nothing was changed if the error is only ErrNoLeader, ErrNotMember, ErrOverloaded, ErrDiskFull,
-// ErrInvalid, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of them, means
-// that the operations may or may not take effect. Each operation can fail too: see Commit.Errs.
+// ErrInvalid, ErrNoOwner, ErrClosed or ctx's error. ErrUnknownOutcome, alone or joined with one of
+// them, means that the operations may or may not take effect. Each operation can fail too: see
+// Commit.Errs.
 func (c *Consensus) Commit(ctx context.Context, ops ...pinset.Op) (Commit, error) {
 	return c.commitAndApply(ctx, false, ops)
 }
@@ -213,6 +214,9 @@ func (c *Consensus) commitAndApply(ctx context.Context, atomic bool,
 // submit queues the operations for the leader, on any peer, and counts the outcome.
 func (c *Consensus) submit(ctx context.Context, atomic bool,
 	ops []pinset.Op) (_ Commit, err error) {
+	if err := CheckOwner(ctx); err != nil {
+		return Commit{}, err
+	}
 	ctx, span := request.Start(ctx, "commit")
 	defer func() { span.Done(err) }()
 	if len(ops) == 0 {

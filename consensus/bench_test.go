@@ -83,9 +83,9 @@ func BenchmarkRead(b *testing.B) {
 			return err
 		},
 		"linearizable": func() error {
-			st, err := follower.Pins(b.Context())
+			st, err := follower.Pins(AsOperator(b.Context()))
 			if err == nil {
-				_, err = st.Get(b.Context(), pin.Cid)
+				_, err = st.Get(AsOperator(b.Context()), pin.Cid)
 			}
 			return err
 		},

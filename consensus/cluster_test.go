@@ -185,7 +185,7 @@ func (tc *testCluster) leader() (leader *member, followers []*member) {
 // check compares the states of all running peers byte for byte.
 func (tc *testCluster) check() {
 	tc.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 30*time.Second)
 	defer cancel()
 	up := tc.up()
 	var last uint64
@@ -213,7 +213,7 @@ func (tc *testCluster) check() {
 
 // limit returns a context that times out when a test hangs.
 func limit(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 40*time.Second)
+	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 40*time.Second)
 	t.Cleanup(cancel)
 	return ctx
 }

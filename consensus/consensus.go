@@ -90,7 +90,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		closing: make(chan struct{}),
 	}
 	c.succession = newSuccession(c)
-	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.ctx, c.cancel = context.WithCancel(AsOperator(context.Background()))
 	if c.stores, err = openStores(o, on, c.closing, c.disk.hasRoom); err != nil {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", err)

@@ -51,14 +51,15 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := st.Get(t.Context(), p.Cid); err != nil {
+		if _, err := st.Get(AsOperator(t.Context()), p.Cid); err != nil {
 			t.Fatalf("pin %d: %v", i, err)
 		}
 		mustCommit(t, tc.peers[(i+2)%3], pinset.UnpinOp(p.Cid))
 		if err := tc.peers[i%3].Barrier(limit(t)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := st.Get(t.Context(), p.Cid); err != nil && !errors.Is(err, state.ErrNotFound) {
+		if _, err := st.Get(AsOperator(t.Context()), p.Cid); err != nil && !errors.Is(err,
+			state.ErrNotFound) {
 			t.Fatal(err)
 		}
 	}
@@ -310,7 +311,7 @@ func TestNext(t *testing.T) {
 	m.stop()
 	m.start()
 	tc.awaitReady()
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	if ch, err := m.Next(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("after a restart: got %+v, %v", ch, err)

@@ -77,9 +77,9 @@ func TestReallyFullDisk(t *testing.T) {
 		if full, other := first.Status(), tc.peers[1].Status(); full.LastIndex >= other.LastIndex {
 			t.Fatalf("round %d: the full disk has taken all entries: %+v", round, full)
 		}
-		if pins, err := first.Pins(WithStale(t.Context())); err != nil {
+		if pins, err := first.Pins(WithStale(AsOperator(t.Context()))); err != nil {
 			t.Error(err)
-		} else if _, err := pins.Len(t.Context()); err != nil {
+		} else if _, err := pins.Len(AsOperator(t.Context())); err != nil {
 			t.Error(err)
 		}
 		if err := os.Remove(ballast); err != nil {

@@ -62,7 +62,7 @@ func TestFullDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n, err := pins.Len(t.Context()); n != 4 || err != nil {
+		if n, err := pins.Len(AsOperator(t.Context())); n != 4 || err != nil {
 			t.Errorf("%d pins, %v, want 4", n, err)
 		}
 	}

@@ -117,14 +117,14 @@ func TestLostMajority(t *testing.T) {
 	for _, m := range followers {
 		m.stop()
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), time.Second)
 	defer cancel()
 	_, err := leader.Commit(ctx, pinset.PinOp(plainPin(1)))
 	if !errors.Is(err, ErrUnknownOutcome) && !errors.Is(err, ErrNoLeader) {
 		t.Errorf("got error %v", err)
 	}
 	eventually(t, func() bool { return leader.Status().Leader == "" })
-	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel = context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	if _, err := leader.Commit(ctx, pinset.PinOp(plainPin(2))); !errors.Is(err,
 		context.DeadlineExceeded) ||
@@ -151,11 +151,12 @@ func TestOutside(t *testing.T) {
 		o.CommitTimeout, o.Outside = time.Hour, func() error { return reason }
 	})
 	m := tc.peers[0]
-	_, commitErr := m.Commit(t.Context(), pinset.PinOp(plainPin(1)))
+	ctx := AsOperator(t.Context())
+	_, commitErr := m.Commit(ctx, pinset.PinOp(plainPin(1)))
 	_, peersErr := m.Peers(t.Context())
 	for what, err := range map[string]error{
-		"commit": commitErr, "barrier": m.Barrier(t.Context()), "add peer": m.AddPeer(t.Context(),
-			testPeer(1)), "peers": peersErr,
+		"commit": commitErr, "barrier": m.Barrier(ctx), "add peer": m.AddPeer(ctx, testPeer(1)),
+		"peers": peersErr,
 	} {
 		if !errors.Is(err, ErrNotMember) || !errors.Is(err, reason) {
 			t.Errorf("%s: %v", what, err)
@@ -174,13 +175,14 @@ func TestWithoutLeader(t *testing.T) {
 	if m.HasState() {
 		t.Error("a fresh peer claims to have state")
 	}
-	if _, err := m.Commit(t.Context(), pinset.PinOp(plainPin(1))); !errors.Is(err, ErrNoLeader) {
+	if _, err := m.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(1))); !errors.Is(err,
+		ErrNoLeader) {
 		t.Errorf("commit: %v", err)
 	}
 	if err := m.Barrier(t.Context()); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("barrier: %v", err)
 	}
-	if err := m.AddPeer(t.Context(), testPeer(1)); !errors.Is(err, ErrNoLeader) {
+	if err := m.AddPeer(AsOperator(t.Context()), testPeer(1)); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("add peer: %v", err)
 	}
 	if ids, err := m.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
@@ -211,12 +213,13 @@ func TestOverload(t *testing.T) {
 			return m.batcher.queue.ops == ops
 		}
 	}
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(AsOperator(t.Context()))
 	go commit(ctx, 0)
 	eventually(t, queued(2))
 	go commit(limit(t), 10)
 	eventually(t, queued(4))
-	if _, err := m.Commit(t.Context(), pinset.PinOp(plainPin(20))); !errors.Is(err, ErrOverloaded) {
+	if _, err := m.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(20))); !errors.Is(err,
+		ErrOverloaded) {
 		t.Errorf("full queue: %v", err)
 	}
 	// A cancelled call leaves the queue and is never proposed.
@@ -350,7 +353,7 @@ func TestClose(t *testing.T) {
 	next := make(chan error, 1)
 	go func() {
 		for {
-			if _, err := c.Next(context.Background()); err != nil {
+			if _, err := c.Next(AsOperator(context.Background())); err != nil {
 				next <- err
 				return
 			}
@@ -374,11 +377,12 @@ func TestClose(t *testing.T) {
 // checkClosed calls methods that must fail after Close.
 func checkClosed(t *testing.T, c *Consensus) {
 	t.Helper()
-	_, commitErr := c.Commit(t.Context(), pinset.PinOp(plainPin(2)))
+	_, commitErr := c.Commit(AsOperator(t.Context()), pinset.PinOp(plainPin(2)))
 	_, getErr := c.Local().Get(t.Context(), testCid(1))
 	for what, err := range map[string]error{
 		"commit": commitErr, "get": getErr, "barrier": c.Barrier(t.Context()),
-		"add peer": c.AddPeer(t.Context(), testPeer(1)), "bootstrap": c.Bootstrap([]peer.ID{testPeer(1)}),
+		"add peer":     c.AddPeer(AsOperator(t.Context()), testPeer(1)),
+		"bootstrap":    c.Bootstrap([]peer.ID{testPeer(1)}),
 		"wait applied": c.WaitApplied(t.Context(), 1<<40),
 	} {
 		if !errors.Is(err, ErrClosed) {

@@ -37,9 +37,11 @@ const Anybody = "anybody"
 //
 // Accounts may see and change their own resources. Owners that are not Confined also act for the
 // operator, and may see and change everything. Others see everybody's pins, keys and events, unless
-// they are kept Apart.
+// they are kept Apart. Nobody, the owner of a context that has none, may do nothing.
 func (o Owner) May(do Act, what Thing, owner string) bool {
 	switch {
+	case o.Name == nobody:
+		return false
 	case !o.Confined, owner == o.Name:
 		return true
 	case owner == Anybody, do == See && what != AClaim && what != AFile:

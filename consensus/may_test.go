@@ -22,6 +22,9 @@ func TestMay(t *testing.T) {
 		{Change, AClaim, "", "yynny"}, {Change, AKey, "user bob", "yynnn"},
 		{Change, AKey, "", "yynny"},
 	} {
+		if OwnerOf(t.Context()).May(c.do, c.what, c.owner) {
+			t.Errorf("nobody may do %d to %d of %q", c.do, c.what, c.owner)
+		}
 		for i, who := range callers {
 			if got, want := who.May(c.do, c.what, c.owner), c.may[i] == 'y'; got != want {
 				t.Errorf("%+v may do %d to %d of %q: %t, want %t", who, c.do, c.what, c.owner, got, want)

@@ -152,6 +152,9 @@ func (c *Consensus) transfer() error {
 // changeMember sends the change to the current leader and retries until ctx ends. Both changes are
 // idempotent.
 func (c *Consensus) changeMember(ctx context.Context, change memberChange, id peer.ID) error {
+	if err := CheckOwner(ctx); err != nil {
+		return err
+	}
 	if err := c.checkInCluster(); err != nil {
 		return err
 	}

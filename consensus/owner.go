@@ -1,9 +1,12 @@
 package consensus
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Owner is the account that a request acts for. It owns the claims that the request makes. The zero
-// Owner is the cluster itself, for requests without a name.
+// Owner is the operator. A context has no owner until WithOwner or AsOperator gives it one.
 type Owner struct {
 	// Name is the ID of the account. Accounts that began with a credential are named after it: "user
 	// NAME" or "token ID".
@@ -31,10 +34,29 @@ func WithOwner(ctx context.Context, o Owner) context.Context {
 // AsOperator returns a context for work on behalf of the cluster's operator, who may do everything.
 func AsOperator(ctx context.Context) context.Context { return WithOwner(ctx, Owner{}) }
 
-// OwnerOf returns the owner set by WithOwner, or the cluster.
+// nobody is the name of the owner of a context that has none. No account has this ID. Because it is
+// a name, it survives in owners that are derived from it, and in requests to other members.
+const nobody = "nobody"
+
+// ErrNoOwner refuses work whose context has no owner. It is a bug, and never the fault of a client.
+var ErrNoOwner = errors.New("this work acts neither for an account nor for the operator, so it " +
+	"was refused; please report this as a bug")
+
+// OwnerOf returns the owner set by WithOwner. Without one it returns nobody, who may do nothing.
 func OwnerOf(ctx context.Context) Owner {
-	o, _ := ctx.Value(ownerKey{}).(Owner)
-	return o
+	if o, ok := ctx.Value(ownerKey{}).(Owner); ok {
+		return o
+	}
+	return Owner{Name: nobody, Confined: true, Apart: true}
+}
+
+// CheckOwner returns ErrNoOwner if ctx has no owner. Every commit checks this. Functions that read
+// for an owner call it first, so that nobody gets an error instead of an empty result.
+func CheckOwner(ctx context.Context) error {
+	if OwnerOf(ctx).Name == nobody {
+		return ErrNoOwner
+	}
+	return nil
 }
 
 type payerKey struct{}

@@ -76,6 +76,9 @@ func (c *Consensus) Local() PinReader { return c.machine.Store }
 
 // Pins returns the pinset for linearizable reads: Local after a Barrier.
 func (c *Consensus) Pins(ctx context.Context) (PinReader, error) {
+	if err := CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("read pinset: %w", err)
+	}
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}
@@ -85,6 +88,9 @@ func (c *Consensus) Pins(ctx context.Context) (PinReader, error) {
 // VisiblePins is Pins as ctx's owner sees the pinset. Pins on which the owner has a claim have the
 // options of that claim.
 func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
+	if err := CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("read pinset: %w", err)
+	}
 	if err := c.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("read pinset: %w", err)
 	}

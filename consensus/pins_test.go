@@ -22,7 +22,7 @@ func TestUpdatesAreAtomic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		entry, err := pins.Entry(t.Context(), from.Cid)
+		entry, err := pins.Entry(AsOperator(t.Context()), from.Cid)
 		revision := entry.Revision
 		if err != nil || revision == 0 {
 			t.Fatalf("revision %d, %v", revision, err)
@@ -90,7 +90,7 @@ func TestStaleReadsNeedNoLeader(t *testing.T) {
 	followers[1].stop()
 	m := followers[0]
 	eventually(t, func() bool { return m.Status().Leader == "" })
-	if IsStale(t.Context()) {
+	if IsStale(AsOperator(t.Context())) {
 		t.Error("a plain context is stale")
 	}
 	ctx := WithStale(limit(t))

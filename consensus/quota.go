@@ -82,6 +82,9 @@ func (c *Consensus) accountLabel(id string) string {
 
 // Usage returns the usage of an account, linearizably unless ctx is stale.
 func (c *Consensus) Usage(ctx context.Context, account string) (pinset.Account, error) {
+	if err := CheckOwner(ctx); err != nil {
+		return pinset.Account{}, fmt.Errorf("read usage of %s: %w", account, err)
+	}
 	if err := c.Barrier(ctx); err != nil {
 		return pinset.Account{}, fmt.Errorf("read usage of %s: %w", account, err)
 	}

@@ -107,7 +107,7 @@ func TestLeaderReceivesRequests(t *testing.T) {
 	two, second := w.request(t, "two")
 	calls := []*call{
 		newCall(one, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
-		newCall(t.Context(), 1, encodeCall(t, pinset.PinOp(plainPin(2)))), // for no request
+		newCall(AsOperator(t.Context()), 1, encodeCall(t, pinset.PinOp(plainPin(2)))), // for no request
 		newCall(two, 1, encodeCall(t, pinset.PinOp(plainPin(3)))),
 	}
 	follower.batcher.send(calls, len(calls))
@@ -279,7 +279,7 @@ func TestInvalidRequestsAreIgnored(t *testing.T) {
 func TestUntracedRequestsAllocateNothing(t *testing.T) {
 	var of requests
 	for i := range 64 {
-		of = append(of, request.WithID(t.Context(), fmt.Sprint("id", i)))
+		of = append(of, request.WithID(AsOperator(t.Context()), fmt.Sprint("id", i)))
 	}
 	if n := testing.AllocsPerRun(100, func() { of.begin("propose").end(nil) }); n != 0 {
 		t.Errorf("%v allocations where nothing is traced", n)
@@ -289,7 +289,7 @@ func TestUntracedRequestsAllocateNothing(t *testing.T) {
 	}
 	none := make(requests, 64)
 	for i := range none {
-		none[i] = t.Context()
+		none[i] = AsOperator(t.Context())
 	}
 	if n := testing.AllocsPerRun(100, func() { none.pack() }); n != 0 {
 		t.Errorf("%v allocations where there is no request", n)

@@ -123,7 +123,7 @@ func (c *simClient) change(l *life, limit time.Duration, in simInput) {
 
 func (c *simClient) commit(l *life, limit time.Duration, atomic bool,
 	ops []pinset.Op) (Commit, error) {
-	ctx, cancel := context.WithTimeout(request.WithID(context.Background(),
+	ctx, cancel := context.WithTimeout(request.WithID(AsOperator(context.Background()),
 		fmt.Sprint("client-", c.n)), limit)
 	defer cancel()
 	if atomic {
@@ -170,7 +170,7 @@ func (c *simClient) expect(what string, err error) {
 
 // pins returns the pinset for a read, or nil if that failed.
 func (c *simClient) pins(l *life, limit time.Duration) PinReader {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), limit)
 	defer cancel()
 	if c.w.broke.staleReads {
 		ctx = WithStale(ctx)
@@ -191,7 +191,7 @@ func (c *simClient) get(l *life, limit time.Duration, group, slot int) bool {
 	if pins == nil {
 		return false
 	}
-	entry, err := pins.Entry(context.Background(), testCid(n))
+	entry, err := pins.Entry(AsOperator(context.Background()), testCid(n))
 	p, revision := entry.Pin, entry.Revision
 	if err != nil {
 		c.expect("read", err)

@@ -99,7 +99,7 @@ func (w *world) handover(p *simPeer) {
 	if l == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), time.Second)
 	defer cancel()
 	if l.Handover(ctx) == nil { // it may fail: the network is bad
 		w.count(func(s *simStats) { s.Handovers++ })

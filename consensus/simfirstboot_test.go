@@ -43,7 +43,7 @@ func simulateFirstBoot(t *testing.T, seed uint64, discord bool) (err error) {
 		if w, err = newPeers(seed, simPeers(seed), simSabotage{}, longerLog); err != nil {
 			return
 		}
-		ctx, cancel := context.WithCancel(t.Context())
+		ctx, cancel := context.WithCancel(AsOperator(t.Context()))
 		var founding sync.WaitGroup
 		for i, p := range w.peers {
 			members := w.ids()

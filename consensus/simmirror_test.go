@@ -28,7 +28,7 @@ func (l *life) follow(w *world) {
 	err := l.reload()
 	for skipped := 0; err == nil; {
 		var ch pinset.Changes
-		if ch, err = l.Next(context.Background()); err != nil {
+		if ch, err = l.Next(AsOperator(context.Background())); err != nil {
 			break
 		}
 		if skipped++; w.broke.lostChanges && skipped%3 == 0 {
@@ -89,7 +89,7 @@ func (l *life) checkMirror() error {
 
 func pinNames(pins PinReader) (map[api.Cid]string, error) {
 	names := make(map[api.Cid]string)
-	_, err := pins.Scan(context.Background(), pinset.Query{}, func(p api.Pin) error {
+	_, err := pins.Scan(AsOperator(context.Background()), pinset.Query{}, func(p api.Pin) error {
 		names[p.Cid] = p.Name
 		return nil
 	})

@@ -117,7 +117,7 @@ func newReplacement(seed uint64, n int) (*replacement, error) {
 
 // commit commits operations through any running peer of the cluster.
 func (r *replacement) commit(ops ...pinset.Op) error {
-	ctx, cancel := context.WithTimeout(context.Background(), simRecovery)
+	ctx, cancel := context.WithTimeout(AsOperator(context.Background()), simRecovery)
 	defer cancel()
 	return r.try(ctx, func(l *life) error {
 		_, err := l.Commit(ctx, ops...)
@@ -158,7 +158,7 @@ func (r *replacement) joinAs(ctx context.Context, name string) error {
 
 // observe starts to watch. end stops that.
 func (r *replacement) observe() (end func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(AsOperator(context.Background()))
 	var watching sync.WaitGroup
 	watching.Go(func() { r.watch(ctx) })
 	return func() {

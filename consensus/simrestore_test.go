@@ -135,7 +135,7 @@ func (r *restoring) slot(i int) *simPeer {
 
 // run makes one to three restores, each from images that were taken before it.
 func (r *restoring) run() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := context.WithCancel(AsOperator(context.Background()))
 	var writers sync.WaitGroup
 	for i := range r.size {
 		writers.Go(func() { r.write(ctx, i, rand.New(rand.NewPCG(r.seed, 5000+uint64(i)))) })
@@ -281,7 +281,7 @@ func (r *restoring) replace(p *simPeer) {
 		if l == nil || l == p {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 5*time.Second)
 		life := l.up()
 		err := ErrClosed
 		if life != nil {
@@ -314,11 +314,11 @@ func (r *restoring) awaitHealth() {
 			continue
 		}
 		if leader := r.leader(); leader != nil && leader.up() != nil && !leader.up().IsMember(p.id) {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(AsOperator(context.Background()), 5*time.Second)
 			_ = leader.up().AddPeer(ctx, p.id) // as package peer does; the next round tries again
 			cancel()
 		}
-		if l.isVoter() && r.pin(context.Background(), l, 1_000_000) {
+		if l.isVoter() && r.pin(AsOperator(context.Background()), l, 1_000_000) {
 			i++
 			continue
 		}

@@ -22,7 +22,7 @@ func TestLostAnswersAfterSnapshot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		watching, stop := context.WithCancel(t.Context())
+		watching, stop := context.WithCancel(AsOperator(t.Context()))
 		w.background.Go(func() { w.monitor(watching) })
 		defer func() {
 			stop()
@@ -71,7 +71,7 @@ func (w *world) restores() int {
 func (w *world) commitSome(t *testing.T, p *simPeer, n int) {
 	t.Helper()
 	for range n {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 10*time.Second)
 		_, err := p.up().Commit(ctx, pinset.PinOp(plainPin(0)))
 		cancel()
 		if err != nil {

@@ -41,7 +41,7 @@ func simulateSuccession(t *testing.T, seed uint64, lies bool) (err error) {
 		}
 		r.cloud.set(func(c *simCloud) { c.lies = lies })
 		end := r.observe()
-		ctx, cancel := context.WithCancel(t.Context())
+		ctx, cancel := context.WithCancel(AsOperator(t.Context()))
 		var replacing sync.WaitGroup
 		replacing.Go(func() { r.replaceUnderFaults(ctx, returns) })
 		r.run(simReplaceLength)

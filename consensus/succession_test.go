@@ -25,7 +25,7 @@ func replace(t *testing.T, story func(ctx context.Context, r *replacement) error
 			t.Fatal(err)
 		}
 		end := r.observe()
-		err = story(t.Context(), r)
+		err = story(AsOperator(t.Context()), r)
 		end()
 		r.bury()
 		r.finish()
@@ -178,7 +178,8 @@ func TestSuccessionOfAnOldRecord(t *testing.T) {
 		}
 		record := func(text string) error { return r.commit(pinset.SetMemberOp(r.old.id, []byte(text))) }
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine] = true })
-		err = errors.Join(record(" "+oldMachine), r.ends(t.Context()), r.awaitVoters(r.peers...),
+		err = errors.Join(record(" "+oldMachine), r.ends(AsOperator(t.Context())),
+			r.awaitVoters(r.peers...),
 			record("s2 "+oldMachine), r.awaitVoters(r.peers[0], r.peers[1], r.new))
 		r.bury()
 		r.finish()
@@ -201,7 +202,7 @@ func TestSuccessionOfAWipedDisk(t *testing.T) {
 				record := slot + " " + oldMachine
 				err = r.commit(pinset.SetMemberOp(r.old.id, []byte(record)))
 				r.kill(r.old, rand.New(rand.NewPCG(1, 1)))
-				err = errors.Join(err, r.joinAs(t.Context(), record),
+				err = errors.Join(err, r.joinAs(AsOperator(t.Context()), record),
 					r.awaitVoters(r.peers[0], r.peers[1], r.new), r.awaitNoRecord())
 				r.kill(r.peers[1], rand.New(rand.NewPCG(1, 1)))
 				if err = errors.Join(err, r.commit(pinset.PinOp(plainPin(1)))); err != nil {
@@ -228,7 +229,7 @@ func TestNoSuccessionWithoutMajority(t *testing.T) {
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine], c.gone["m1"] = true, true })
 		end := r.observe()
 		r.kill(r.peers[1], rand.New(rand.NewPCG(1, 1)))
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 30*time.Second)
 		defer cancel()
 		if err := r.ends(ctx); err == nil {
 			t.Error("a peer has joined without a majority")

@@ -22,6 +22,9 @@ import (
 // not yet. It returns the errors of decide and Commit.
 func (c *Consensus) Transact(ctx context.Context,
 	decide func(context.Context) ([]pinset.Op, error)) (Commit, error) {
+	if err := CheckOwner(ctx); err != nil {
+		return Commit{}, err
+	}
 	for current := false; ; current = true {
 		if current {
 			if err := c.Barrier(ctx); err != nil {

@@ -52,7 +52,7 @@ func TestVacant(t *testing.T) {
 					t.Errorf("%s: %v", when, err)
 				}
 			}
-			check("open", peer.Vacant(t.Context()))
+			check("open", peer.Vacant(AsOperator(t.Context())))
 			for _, m := range tc.peers {
 				m.stop()
 			}

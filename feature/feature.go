@@ -23,6 +23,7 @@ type Feature struct {
 	Path    string
 	Handler http.Handler
 	// Serve runs on every member until its context ends, which is after the last client's request.
+	// It acts for the operator, as do the Duties. A request acts for its caller.
 	Serve func(context.Context) error
 	// Duties run on the leader.
 	Duties []duty.Duty

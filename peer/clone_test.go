@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/members"
 )
 
@@ -17,7 +18,7 @@ func refused(t *testing.T, o Options) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
 	defer cancel()
 	if err := p.Serve(ctx); !errors.Is(err, members.ErrTwin) {
 		t.Errorf("serve: %v", err)
@@ -43,7 +44,7 @@ func TestCloneIsRefused(t *testing.T) {
 	}
 	refused(t, copied)
 	eventually(t, "the original says so", func() bool {
-		v, err := original.Vitals(t.Context())
+		v, err := original.Vitals(consensus.AsOperator(t.Context()))
 		return err == nil && len(v.Apart) == 1 && strings.Contains(v.Apart[0], "identity")
 	})
 	member.awaitReady()

@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
@@ -18,16 +19,16 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	r.awaitReady()
 	eventually(t, "the peer may collect", func() bool {
-		done, err := r.API().RepoGCLocal(t.Context())
+		done, err := r.API().RepoGCLocal(consensus.AsOperator(t.Context()))
 		return err == nil && len(done.Keys) == 0
 	})
 	for name, run := range map[string]func(pins.Store) error{
 		"keep": func(store pins.Store) error {
-			return r.API().Keep(t.Context(), "bucket a", store,
+			return r.API().Keep(consensus.AsOperator(t.Context()), "bucket a", store,
 				func(context.Context) ([]records.Use, []pinset.Op, error) { return nil, nil, nil })
 		},
 		"stage": func(store pins.Store) error {
-			_, err := r.API().Stage(t.Context(), store)
+			_, err := r.API().Stage(consensus.AsOperator(t.Context()), store)
 			return err
 		},
 	} {

@@ -70,7 +70,7 @@ func oneCluster(t *testing.T, peers ...*running) {
 // Peers found a cluster as soon as the expected number has met, and not before.
 func TestExpectedPeersFoundACluster(t *testing.T) {
 	options, list := trio(t)
-	addrs, _ := list.Addrs(t.Context())
+	addrs, _ := list.Addrs(consensus.AsOperator(t.Context()))
 	list.set(nil, errors.New("no answer"))
 	a, b := startPeer(t, options[0]), startPeer(t, options[1])
 	list.set(addrs[:2], nil)
@@ -235,7 +235,7 @@ func TestRecordDecidesWhoFounds(t *testing.T) {
 	}
 	cell.up()
 	oneCluster(t, peers...)
-	if set, _ := record.Read(t.Context()); len(set) != 3 {
+	if set, _ := record.Read(consensus.AsOperator(t.Context())); len(set) != 3 {
 		t.Errorf("recorded is %v", set)
 	}
 	late := testOptions(filepath.Join(t.TempDir(), "late"), "127.0.0.1:0")
@@ -264,11 +264,11 @@ func TestCopiedPeerEnds(t *testing.T) {
 	if err := copyIdentity(one.Dir, copied.Dir); err != nil {
 		t.Fatal(err)
 	}
-	twin, err := Open(t.Context(), copied)
+	twin, err := Open(consensus.AsOperator(t.Context()), copied)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
 	defer cancel()
 	if err := twin.Serve(ctx); !errors.Is(err, members.ErrTwin) ||
 		!strings.Contains(err.Error(), addrs[0]) {

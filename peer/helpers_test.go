@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
@@ -18,8 +19,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"golang.org/x/sync/errgroup"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
@@ -133,7 +133,7 @@ func startPeer(t testing.TB, o Options) *running {
 	if err != nil {
 		t.Fatalf("open peer: %v", err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
 	r := &running{Peer: p, t: t, cancel: cancel, served: make(chan error, 1)}
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)

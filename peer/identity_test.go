@@ -48,8 +48,9 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 		next, err = d.PrepareSuccession(ident.ID)
 	}
 	if err == nil {
-		err = members.Retire(t.Context(), members.Options{Discovery: o.Discovery, Key: ident.PrivateKey,
-			Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next)
+		err = members.Retire(consensus.AsOperator(t.Context()),
+			members.Options{Discovery: o.Discovery, Key: ident.PrivateKey,
+				Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next)
 	}
 	if err := errors.Join(err, d.Close()); err != nil {
 		t.Fatal(err)
@@ -74,7 +75,8 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	pin.Allocations = []peer.ID{old}
-	if _, err := peers[0].consensus.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
+	if _, err := peers[0].consensus.Commit(consensus.AsOperator(t.Context()),
+		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	peers[2].awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
@@ -97,7 +99,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 		t.Errorf("the pin is held by %v, %v", now.Allocations, err)
 	}
 	again.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
-	if v, err := again.Vitals(t.Context()); err != nil || len(v.SetAside) != 1 {
+	if v, err := again.Vitals(consensus.AsOperator(t.Context())); err != nil || len(v.SetAside) != 1 {
 		t.Errorf("set aside: %v, %v", v.SetAside, err)
 	}
 }
@@ -126,7 +128,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	}
 	original := startPeer(t, options[2])
 	original.awaitReady()
-	if _, err := Open(t.Context(), copied); !errors.Is(err, members.ErrTwin) {
+	if _, err := Open(consensus.AsOperator(t.Context()), copied); !errors.Is(err, members.ErrTwin) {
 		t.Errorf("beside the original: %v", err)
 	}
 	original.stop()
@@ -148,7 +150,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	again.stop()
 	anew := startPeer(t, copied)
 	anew.awaitReady()
-	v, err := anew.Vitals(t.Context())
+	v, err := anew.Vitals(consensus.AsOperator(t.Context()))
 	if err != nil || len(v.SetAside) != 2 || !strings.Contains(v.SetAside[1], wire.ForeignMark) ||
 		anew.ID() == again.ID() {
 		t.Errorf("peer %s, set aside: %v, %v", anew.ID(), v.SetAside, err)
@@ -165,12 +167,13 @@ func TestDamagedPeerWithoutOthersWaits(t *testing.T) {
 	one.awaitReady()
 	one.stop()
 	damageLog(t, options.Dir)
-	if _, err := Open(t.Context(), options); !errors.Is(err, datadir.ErrDamaged) ||
+	if _, err := Open(consensus.AsOperator(t.Context()), options); !errors.Is(err,
+		datadir.ErrDamaged) ||
 		!errors.Is(err, consensus.ErrCorrupt) {
 		t.Errorf("alone: %v", err)
 	}
 	options.Discovery = fixedPlaces(addrs)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 2*time.Second)
 	defer cancel()
 	if _, err := Open(ctx, options); !errors.Is(err, datadir.ErrDamaged) ||
 		!errors.Is(err, context.DeadlineExceeded) {

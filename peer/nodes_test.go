@@ -10,6 +10,7 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -17,7 +18,7 @@ import (
 // summaryOf returns the status of a pin on its holders, as r reports it.
 func summaryOf(t *testing.T, r *running, c api.Cid) pinstatus.Summary {
 	t.Helper()
-	pins, err := r.API().Summaries(t.Context(), []api.Cid{c})
+	pins, err := r.API().Summaries(consensus.AsOperator(t.Context()), []api.Cid{c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func TestSummaries(t *testing.T) {
 		lost:   {ReplicationFactorMin: -1, ReplicationFactorMax: -1},
 		single: {ReplicationFactorMin: 1, ReplicationFactorMax: 1, UserAllocations: []peer.ID{b.ID()}},
 	} {
-		if _, err := a.API().Pin(t.Context(), c, o); err != nil {
+		if _, err := a.API().Pin(consensus.AsOperator(t.Context()), c, o); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -68,7 +69,7 @@ func TestSummaries(t *testing.T) {
 		for _, other := range []*running{a, b} {
 			// Once they have greeted each other.
 			eventually(t, r.opts.Name+" knows the node of "+other.opts.Name, func() bool {
-				nodes, err := r.API().Nodes(t.Context())
+				nodes, err := r.API().Nodes(consensus.AsOperator(t.Context()))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -89,7 +90,7 @@ func TestSummaries(t *testing.T) {
 
 // The leader records the IDs of the nodes once self is published, so they outlive their machines.
 func TestLeaderRecordsNodeIDs(t *testing.T) {
-	ctx, p := t.Context(), startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
+	ctx, p := consensus.AsOperator(t.Context()), startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
 	root, _ := p.addTree("published")
 	_, self, err := p.Keys(ctx, false)

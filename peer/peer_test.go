@@ -29,7 +29,7 @@ func withoutPause(context.Context) (resume func()) { return func() {} }
 // pinned pins like package proxy, and waits for the holders.
 func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), patience)
 	defer cancel()
 	unlock := r.Node().Blockstore.PinLock(ctx)
 	var pause func(context.Context) func()
@@ -49,16 +49,16 @@ func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 // committed reads a pin of the pinset.
 func (r *running) committed(c cid.Cid) (api.Pin, error) {
 	r.t.Helper()
-	st, err := r.API().ForNode().State(r.t.Context())
+	st, err := r.API().ForNode().State(consensus.AsOperator(r.t.Context()))
 	if err != nil {
 		r.t.Fatalf("read the pinset: %v", err)
 	}
-	return st.Get(r.t.Context(), api.NewCid(c))
+	return st.Get(consensus.AsOperator(r.t.Context()), api.NewCid(c))
 }
 
 func (r *running) local(c cid.Cid) api.IPFSPinStatus {
 	r.t.Helper()
-	status, err := r.localPins.Status(r.t.Context(), c)
+	status, err := r.localPins.Status(consensus.AsOperator(r.t.Context()), c)
 	if err != nil {
 		r.t.Fatalf("look up local pin: %v", err)
 	}
@@ -99,7 +99,7 @@ func TestOnePeer(t *testing.T) {
 	if s := r.Consensus(); s.Leader != r.ID() {
 		t.Errorf("the leader is %s", s.Leader)
 	}
-	if _, err := Open(t.Context(), options); !errors.Is(err, datadir.ErrInUse) {
+	if _, err := Open(consensus.AsOperator(t.Context()), options); !errors.Is(err, datadir.ErrInUse) {
 		t.Errorf("opening the same directory again gives %v", err)
 	}
 	kept, _ := r.addTree("kept")
@@ -109,11 +109,12 @@ func TestOnePeer(t *testing.T) {
 	if got := r.local(dropped.Cid()); got != api.IPFSPinStatusDirect {
 		t.Errorf("the direct pin is %v on the node", got)
 	}
-	if err := r.API().ForNode().Unpin(t.Context(), dropped.Cid()); err != nil {
+	if err := r.API().ForNode().Unpin(consensus.AsOperator(t.Context()), dropped.Cid()); err != nil {
 		t.Errorf("unpin: %v", err)
 	}
 	r.awaitLocal(dropped.Cid(), api.IPFSPinStatusUnpinned)
-	if err := r.API().ForNode().Unpin(t.Context(), dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
+	if err := r.API().ForNode().Unpin(consensus.AsOperator(t.Context()),
+		dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("unpin what is not pinned: %v", err)
 	}
 	id, node := r.ID(), r.Node().Identity
@@ -143,7 +144,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	r.awaitReady()
 	from, _ := r.addTree("from")
 	to, _ := r.addTree("to")
-	_, err := r.API().Pin(t.Context(), api.NewCid(from.Cid()), api.PinOptions{
+	_, err := r.API().Pin(consensus.AsOperator(t.Context()), api.NewCid(from.Cid()), api.PinOptions{
 		Name: "old", Metadata: map[string]string{"k": "v"}, ExpireAt: time.Now().Add(time.Hour),
 		ReplicationFactorMin: -1, ReplicationFactorMax: -1,
 	})
@@ -156,11 +157,12 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Errorf("pinned again: %+v, %v", pin, err)
 	}
 
-	await, err := r.API().ForNode().Update(t.Context(), from.Cid(), to.Cid(), true, withoutPause)
+	await, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
+		true, withoutPause)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := await(t.Context()); err != nil {
+	if err := await(consensus.AsOperator(t.Context())); err != nil {
 		t.Errorf("await: %v", err)
 	}
 	pin, err = r.committed(to.Cid())
@@ -171,18 +173,20 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 		t.Errorf("the old pin gives %v", err)
 	}
 	r.awaitLocal(from.Cid(), api.IPFSPinStatusUnpinned)
-	if _, err := r.API().ForNode().Update(t.Context(), from.Cid(), to.Cid(), false,
+	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
+		false,
 		withoutPause); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of what is not pinned: %v", err)
 	}
 	expired := api.PinWithOpts(api.NewCid(from.Cid()),
 		api.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
-	if err := r.API().CommitPins(t.Context(), pintest.Unowned(expired),
+	if err := r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(expired),
 		[]api.Cid{api.NewCid(to.Cid())}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.API().ForNode().Update(t.Context(), from.Cid(), to.Cid(), true,
+	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
+		true,
 		withoutPause); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of a pin that has expired: %v", err)
@@ -196,7 +200,7 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 	root, _ := r.addTree("not committed")
 	from, _ := r.addTree("from")
 	r.pinned(from.Cid(), api.PinModeRecursive, "", false)
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	cancel()
 	if _, err := r.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "",
 		nil); !errors.Is(err,
@@ -230,7 +234,7 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		}
 		root, leaf := a.addTree(fmt.Sprint("doubtful ", n))
 		b.stop() // it leaves a, which leads, without a majority
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
 		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", nil)
 		lock.Unlock(ctx)
@@ -287,7 +291,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	if pin, err := b.committed(root.Cid()); err != nil || pin.Name != "shared" {
 		t.Errorf("the other one reads %+v, %v", pin, err)
 	}
-	if err := b.API().ForNode().Unpin(t.Context(), root.Cid()); err != nil {
+	if err := b.API().ForNode().Unpin(consensus.AsOperator(t.Context()), root.Cid()); err != nil {
 		t.Errorf("unpin through the other one: %v", err)
 	}
 	if _, err := a.committed(root.Cid()); !errors.Is(err, state.ErrNotFound) {
@@ -298,18 +302,20 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	gone := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	gone.Allocations = append(gone.Allocations, b.ID())
-	if err := a.holdings.WaitForCopies(t.Context(), holdings.Receipt{Pin: gone}, 1); err != nil {
+	if err := a.holdings.WaitForCopies(consensus.AsOperator(t.Context()), holdings.Receipt{Pin: gone},
+		1); err != nil {
 		t.Errorf("a pin that was removed: %v", err)
 	}
 }
 
 func TestServeRefusesAWrongSecret(t *testing.T) {
 	_, addr := newHost(t, testSecret(1))
-	p, err := Open(t.Context(), testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0", addr))
+	p, err := Open(consensus.AsOperator(t.Context()),
+		testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0", addr))
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
 	defer cancel()
 	if err := p.Serve(ctx); !errors.Is(err, link.ErrSecretDiffers) ||
 		!strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "cluster.secret") {

@@ -20,7 +20,8 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
 	other := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token other", MaxBytes: 5000})
 	add := func(c api.Cid) error {
-		_, err := r.API().PinUploaded(consensus.WithAdd(t.Context()), c, api.PinOptions{}, nil)
+		_, err := r.API().PinUploaded(consensus.WithAdd(consensus.AsOperator(t.Context())), c,
+			api.PinOptions{}, nil)
 		return err
 	}
 	for name, test := range map[string]struct {
@@ -33,7 +34,7 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 			return err
 		}, false},
 		"one without a quota": {func(c api.Cid) error {
-			_, err := r.API().Pin(t.Context(), c, api.PinOptions{})
+			_, err := r.API().Pin(consensus.AsOperator(t.Context()), c, api.PinOptions{})
 			return err
 		}, true},
 		"one with another": {func(c api.Cid) error {
@@ -42,13 +43,14 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		}, true},
 		"one who adds by REST": {add, true},
 		"many at once": {func(c api.Cid) error {
-			return r.API().ChangePins(t.Context(), []pinset.Op{pinset.PinOp(api.PinCid(c))})[0]
+			return r.API().ChangePins(consensus.AsOperator(t.Context()),
+				[]pinset.Op{pinset.PinOp(api.PinCid(c))})[0]
 		}, true},
 		"an import": {func(c api.Cid) error {
-			return r.API().CommitPins(t.Context(), pintest.Unowned(api.PinCid(c)), nil)
+			return r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(api.PinCid(c)), nil)
 		}, true},
 		"only the cluster, for other holders,": {func(c api.Cid) error {
-			_, _, err := r.placement.Reassign(t.Context(), []api.Cid{c},
+			_, _, err := r.placement.Reassign(consensus.AsOperator(t.Context()), []api.Cid{c},
 				func(api.Pin) []peer.ID { return []peer.ID{r.ID()} })
 			return err
 		}, false},
@@ -61,7 +63,8 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		if err := test.again(c); err != nil {
 			t.Fatalf("%s pins it again: %v", name, err)
 		}
-		if _, err := r.consensus.Commit(t.Context(), pinset.SettleOp(c, 1<<20)); err != nil {
+		if _, err := r.consensus.Commit(consensus.AsOperator(t.Context()),
+			pinset.SettleOp(c, 1<<20)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := r.committed(root.Cid()); errors.Is(err, state.ErrNotFound) == test.stays {

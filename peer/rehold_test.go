@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -30,17 +31,20 @@ func TestRehold(t *testing.T) {
 	pins := heldBy(t, 3, r.ID())
 	gone := pins[2].Cid
 	for _, pin := range pins[:2] {
-		if err := r.API().CommitPins(t.Context(), pintest.Unowned(pin), nil); err != nil {
+		if err := r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(pin),
+			nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	other, changed := testID(t), false
-	got, index, err := r.placement.Reassign(t.Context(), []api.Cid{pins[0].Cid, gone, pins[1].Cid},
+	got, index, err := r.placement.Reassign(consensus.AsOperator(t.Context()),
+		[]api.Cid{pins[0].Cid, gone, pins[1].Cid},
 		func(pin api.Pin) []peer.ID {
 			if !changed && pin.Cid == pins[1].Cid {
 				changed = true
 				pin.Name = "named meanwhile"
-				if err := r.API().CommitPins(t.Context(), pintest.Unowned(pin), nil); err != nil {
+				if err := r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(pin),
+					nil); err != nil {
 					t.Error(err)
 				}
 			}
@@ -50,7 +54,7 @@ func TestRehold(t *testing.T) {
 		t.Fatalf("moved %v, %v", got, err)
 	}
 	for i, c := range []api.Cid{pins[0].Cid, pins[1].Cid} {
-		pin, revision, err := r.API().PinRevision(t.Context(), c)
+		pin, revision, err := r.API().PinRevision(consensus.AsOperator(t.Context()), c)
 		if err != nil || revision != index || len(pin.Allocations) != 1 || pin.Allocations[0] != other ||
 			pin.Name != []string{"", "named meanwhile"}[i] {
 			t.Errorf("pin %d is %v of revision %d, %v; want revision %d", i, pin, revision, err, index)

@@ -19,7 +19,7 @@ import (
 func TestRemovalsAreUndone(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), freePorts(t, 1)[0]))
 	r.awaitReady()
-	a, ctx := r.API(), t.Context()
+	a, ctx := r.API(), consensus.AsOperator(t.Context())
 	alice := consensus.WithOwner(ctx, consensus.Owner{Name: "user alice", Confined: true})
 	var cids []api.Cid
 	for i := range 3 {

@@ -9,10 +9,11 @@ import (
 	"testing"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p/core/network"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	kuboconfig "github.com/ipfs/kubo/config"
+	"github.com/underlay/underlay/consensus"
 )
 
 // road is a proxy, the only way to a node. After a cut its connections stay open but carry nothing,
@@ -130,7 +131,7 @@ func (r *running) keepStreams(other *running) {
 		return len(conns) > 0
 	})
 	for range 10 {
-		if _, err := conns[0].NewStream(r.t.Context()); err != nil {
+		if _, err := conns[0].NewStream(consensus.AsOperator(r.t.Context())); err != nil {
 			r.t.Fatal(err)
 		}
 	}
@@ -143,7 +144,7 @@ func (r *running) fetches(name string, from *running) {
 	if err := from.Node().DAG.Add(r.t.Context(), root); err != nil {
 		r.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), patience)
 	defer cancel()
 	if _, err := r.Node().DAG.Get(ctx, root.Cid()); err != nil {
 		r.t.Errorf("fetch a block that is %s: %v", name, err)

@@ -16,7 +16,7 @@ func TestConditionalChanges(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), addr))
 	r.awaitReady()
 	root, _ := r.addTree("conditional")
-	a, c, ctx := r.API(), api.NewCid(root.Cid()), t.Context()
+	a, c, ctx := r.API(), api.NewCid(root.Cid()), consensus.AsOperator(t.Context())
 	if _, _, err := a.PinRevision(ctx, c); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the revision of no pin: %v", err)
 	}

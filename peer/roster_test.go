@@ -7,6 +7,8 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // Members tell each other their state. One that leaves gets no more pins.
@@ -26,8 +28,8 @@ func TestMembersTellHowTheyStand(t *testing.T) {
 	for _, p := range peers {
 		for _, name := range []string{"freespace", "pinqueue", "ping", "tag:zone"} {
 			eventually(t, p.opts.Name+" has "+name+" of both", func() bool {
-				return len(p.API().LatestMetrics(t.Context(), name)) == 2 &&
-					slices.Contains(p.API().MetricNames(t.Context()), name)
+				return len(p.API().LatestMetrics(consensus.AsOperator(t.Context()), name)) == 2 &&
+					slices.Contains(p.API().MetricNames(consensus.AsOperator(t.Context())), name)
 			})
 		}
 		if alerts := p.API().Alerts(); len(alerts) > 0 {
@@ -39,7 +41,7 @@ func TestMembersTellHowTheyStand(t *testing.T) {
 	}
 	b.stop()
 	eventually(t, "the one that left is no candidate", func() bool {
-		all := a.members.Candidates(t.Context())
+		all := a.members.Candidates(consensus.AsOperator(t.Context()))
 		return len(all) == 1 && all[0].ID == a.ID()
 	})
 }
@@ -53,8 +55,9 @@ func TestPlaceOfAnUpload(t *testing.T) {
 		want      int
 		fails     bool
 	}{{0, 0, 1, false}, {-1, -1, 1, false}, {1, 1, 1, false}, {2, 3, 0, true}} {
-		holders, err := p.API().Place(t.Context(), api.PinOptions{ReplicationFactorMin: c.low,
-			ReplicationFactorMax: c.high})
+		holders, err := p.API().Place(consensus.AsOperator(t.Context()),
+			api.PinOptions{ReplicationFactorMin: c.low,
+				ReplicationFactorMax: c.high})
 		if len(holders) != c.want || (err != nil) != c.fails {
 			t.Errorf("%d to %d copies: %v, %v", c.low, c.high, holders, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 )
 
 // The cluster takes a new secret while it runs, by a request or by the settings of one peer. A
@@ -24,14 +25,14 @@ func TestClusterSecretChanges(t *testing.T) {
 	for _, p := range peers {
 		p.awaitReady()
 	}
-	_, self, err := peers[0].Keys(t.Context(), false)
+	_, self, err := peers[0].Keys(consensus.AsOperator(t.Context()), false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	peers[2].stop()
 	var made []byte
 	eventually(t, "the members have announced their release", func() bool {
-		made, _, err = peers[0].API().RotateSecret(t.Context(), nil)
+		made, _, err = peers[0].API().RotateSecret(consensus.AsOperator(t.Context()), nil)
 		return err == nil
 	})
 	peers[2] = startPeer(t, options[2]) // with the first secret
@@ -40,7 +41,8 @@ func TestClusterSecretChanges(t *testing.T) {
 		t.Helper()
 		for i, p := range peers {
 			eventually(t, what, func() bool { return bytes.Equal(p.secrets.Network.Current(), want) })
-			if _, got, err := p.Keys(t.Context(), false); err != nil || !got.Equals(key) {
+			if _, got, err := p.Keys(consensus.AsOperator(t.Context()),
+				false); err != nil || !got.Equals(key) {
 				t.Errorf("%s: peer %d lacks the key called self: %v", what, i, err)
 			}
 		}
@@ -52,7 +54,8 @@ func TestClusterSecretChanges(t *testing.T) {
 	peers[1] = startPeer(t, options[1])
 	peers[1].awaitReady()
 	wantSecret("all peers have the secret of the settings", options[1].Secret, self)
-	entries, err := peers[0].Audit().Entries(t.Context(), wire.AuditQuery{Limit: 10})
+	entries, err := peers[0].Audit().Entries(consensus.AsOperator(t.Context()),
+		wire.AuditQuery{Limit: 10})
 	if err != nil || len(entries) != 1 || !strings.Contains(entries[0].What, "cluster.secret") ||
 		entries[0].Via != peers[1].ID().String() {
 		t.Errorf("the audit log has %+v, %v, want the change by the settings", entries, err)

@@ -121,7 +121,7 @@ func (p *filePeer) putInto(ctx context.Context, root *mfs.Root, name string) err
 // shows reports whether the peer's applied tree has a file.
 func (p *filePeer) shows(name string) bool {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(p.t.Context()), patience)
 	defer cancel()
 	root, release, err := p.Files().Read(ctx, false)
 	if err != nil {
@@ -161,7 +161,7 @@ func expectSame(t testing.TB, peers ...*filePeer) {
 	t.Helper()
 	var first cid.Cid
 	for i, p := range peers {
-		root, err := p.whole(t.Context())
+		root, err := p.whole(consensus.AsOperator(t.Context()))
 		if err != nil {
 			t.Fatalf("files of peer %d: %v", i, err)
 		}
@@ -189,7 +189,7 @@ func TestLeaderDiesInTheMiddleOfAChange(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			peers := startFilePeers(t)
 			leader, others := leads(t, peers)
-			ctx, cancel := context.WithCancel(t.Context())
+			ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 			defer cancel()
 			for _, name := range []string{"acknowledged", "acknowledged too"} {
 				if err := leader.put(ctx, name); err != nil {
@@ -237,7 +237,7 @@ func TestLeaderDiesAfterItsAnswer(t *testing.T) {
 	for n := range 2 {
 		leader, others := leads(t, peers)
 		name := fmt.Sprintf("file %d", n)
-		if err := leader.put(t.Context(), name); err != nil {
+		if err := leader.put(consensus.AsOperator(t.Context()), name); err != nil {
 			t.Fatal(err)
 		}
 		leader.stop()
@@ -262,7 +262,7 @@ func TestConcurrentWritersConflict(t *testing.T) {
 			for n := range rounds {
 				name := fmt.Sprintf("%d-%d", i, n)
 				for {
-					err := p.put(t.Context(), name)
+					err := p.put(consensus.AsOperator(t.Context()), name)
 					if err == nil {
 						break
 					}
@@ -289,7 +289,7 @@ func TestConcurrentWritersConflict(t *testing.T) {
 func TestMissingRootIsAnError(t *testing.T) {
 	p := newFilePeer(t, t.TempDir(), freePorts(t, 1)[0], nil)
 	p.awaitReady()
-	if err := p.put(t.Context(), "file"); err != nil {
+	if err := p.put(consensus.AsOperator(t.Context()), "file"); err != nil {
 		t.Fatal(err)
 	}
 	root, err := p.Files().Root()
@@ -299,7 +299,7 @@ func TestMissingRootIsAnError(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, release, err := p.Files().Read(t.Context(), false)
+	_, release, err := p.Files().Read(consensus.AsOperator(t.Context()), false)
 	if err == nil {
 		release()
 	}

@@ -5,12 +5,15 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // serveInStages runs all functions until ctx ends or one fails. Then it first stops the functions
-// in clients, and afterwards those in inside, which the last requests still need.
+// in clients, and afterwards those in inside, which the last requests still need. Only
+// those in inside act for the operator.
 func serveInStages(ctx context.Context, inside, clients []task) error {
-	until, stop := context.WithCancel(context.WithoutCancel(ctx))
+	until, stop := context.WithCancel(consensus.AsOperator(context.WithoutCancel(ctx)))
 	defer stop()
 	all, ctx := errgroup.WithContext(ctx)
 	for _, f := range inside {

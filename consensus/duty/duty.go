@@ -51,9 +51,9 @@ type State interface {
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
 }
 
-// Serve runs duties until ctx ends.
+// Serve runs duties until ctx ends. They act for the operator.
 func Serve(ctx context.Context, s State, logger *slog.Logger, duties ...Duty) error {
-	g, ctx := errgroup.WithContext(ctx)
+	g, ctx := errgroup.WithContext(consensus.AsOperator(ctx))
 	for _, d := range duties {
 		g.Go(func() error { return (&runner{Duty: d, state: s, logger: logger}).serve(ctx) })
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -43,7 +44,8 @@ func TestStreamsEndWithTenants(t *testing.T) {
 	r := newRigs(t, 1, nil)[0]
 	_, admin := r.token("", `"admin"`)
 	id, _ := r.token(admin, `"read"`)
-	_, end := r.registry.begin(t.Context(), r.registry.cached().find(tokenKeys+id), access.Read, true)
+	ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token " + id, Confined: true})
+	_, end := r.registry.begin(ctx, r.registry.cached().find(tokenKeys+id), access.Read, true)
 	r.want(http.StatusOK, "PUT", "/access/tenants", admin, `{"on": true}`)
 	if !end() {
 		t.Error("the stream goes on")

@@ -99,7 +99,7 @@ func form(parts ...sent) (kind string, body *bytes.Buffer) {
 // post sends a form. header has names and values in turn.
 func post(h http.Handler, path, kind string, body io.Reader,
 	header ...string) *httptest.ResponseRecorder {
-	r := httptest.NewRequest(http.MethodPost, path, body)
+	r := newRequest(http.MethodPost, path, body)
 	r.Header.Set("Content-Type", kind)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])

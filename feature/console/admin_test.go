@@ -83,7 +83,7 @@ func TestCreateToken(t *testing.T) {
 // Behind a proxy that ends TLS, the commands must not send the token in plain text.
 func TestCommandsUseSchemeOfBrowser(t *testing.T) {
 	api := &clusterAPI{t: t, answers: map[string]string{"POST /access/tokens": `{"name": "ci"}`}}
-	r := httptest.NewRequest(http.MethodPost, "/ui/admin/tokens", strings.NewReader("name=ci&may=add"))
+	r := newRequest(http.MethodPost, "/ui/admin/tokens", strings.NewReader("name=ci&may=add"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("X-Forwarded-Proto", "https")
 	w := httptest.NewRecorder()

@@ -85,7 +85,7 @@ func TestReboundPages(t *testing.T) {
 	c := newConsole(t, &fake{})
 	for host, status := range map[string]int{"evil.example:9095": 403, "localhost:9095": 200,
 		"127.0.0.1:9095": 200} {
-		r := httptest.NewRequest(http.MethodGet, "/ui/", nil)
+		r := newRequest(http.MethodGet, "/ui/", nil)
 		r.Host = host
 		local := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9095}
 		w := httptest.NewRecorder()
@@ -104,7 +104,7 @@ func TestDialect(t *testing.T) {
 		"/pins": "application/json",
 	} {
 		w := httptest.NewRecorder()
-		refuse(w, httptest.NewRequest(http.MethodGet, path, nil), http.StatusForbidden, "<b>no</b>")
+		refuse(w, newRequest(http.MethodGet, path, nil), http.StatusForbidden, "<b>no</b>")
 		if got := w.Header().Get("Content-Type"); w.Code != http.StatusForbidden || got != kind ||
 			strings.Contains(w.Body.String(), "<b>") {
 			t.Errorf("%s: %d %s %s", path, w.Code, got, w.Body)

@@ -3,6 +3,7 @@ package console_test
 import (
 	"cmp"
 	"context"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/internal/metrics"
@@ -92,9 +94,15 @@ func newConsole(t *testing.T, f *fake) *console.Console {
 	})
 }
 
+// newRequest returns a request of the operator, as the guard passes it on.
+func newRequest(method, path string, body io.Reader) *http.Request {
+	return httptest.NewRequestWithContext(consensus.AsOperator(context.Background()), method, path,
+		body)
+}
+
 // get requests a path. header has names and values in turn.
 func get(h http.Handler, path string, header ...string) *httptest.ResponseRecorder {
-	r := httptest.NewRequest(http.MethodGet, path, nil)
+	r := newRequest(http.MethodGet, path, nil)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}

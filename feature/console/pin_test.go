@@ -135,7 +135,7 @@ func TestPinIsNotChanged(t *testing.T) {
 		!strings.Contains(w.Body.String(), "Nothing was changed: ") {
 		t.Errorf("recovery without a leader: %d %s", w.Code, w.Body)
 	}
-	r := httptest.NewRequest(http.MethodPost, path+"/unpin", strings.NewReader("revision=2"))
+	r := newRequest(http.MethodPost, path+"/unpin", strings.NewReader("revision=2"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Sec-Fetch-Site", "cross-site")
 	w := httptest.NewRecorder()

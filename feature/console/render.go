@@ -133,7 +133,8 @@ func (c *call) show(name, title string, data any) error {
 		Form:    form{Values: c.form, What: cmp.Or(c.form.Get("do"), path.Base(c.r.URL.Path))},
 		Version: c.o.Version}
 	if name != "signin" {
-		tenant := consensus.OwnerOf(c.ctx).Apart // the other pages show all accounts' resources
+		// The other pages show all accounts' resources. The errors of public pages have no owner.
+		tenant := consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Apart
 		v.Path = section(c.r.URL.Path)
 		v.CanAdd = !tenant && c.can(Root+"add", access.Add)
 		v.User = accounts.IdentityOf(c.ctx)

@@ -107,6 +107,9 @@ func newMoves(o parts) *Moves {
 // Start returns that move. With anywhere it may connect to addresses that Options.Dials forbids.
 func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
 	anywhere bool) (wire.MoveStatus, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return wire.MoveStatus{}, err
+	}
 	if err := m.o.Settings.Sync(ctx); err != nil {
 		return wire.MoveStatus{}, err
 	}
@@ -142,6 +145,9 @@ func digest(values ...any) string {
 
 // List returns the moves of all members, latest first.
 func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	all, err := m.all(ctx)
 	if err != nil {
 		return nil, err
@@ -167,6 +173,9 @@ func noMove(id string) error {
 
 // Get returns a move of any member.
 func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return wire.MoveStatus{}, err
+	}
 	r, err := m.table.Get(ctx, id)
 	if err != nil {
 		return wire.MoveStatus{}, err

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -18,7 +19,7 @@ func TestTidyKeepsFilesOfUnreadableMoves(t *testing.T) {
 	m := newMoves(parts{State: state, Dir: t.TempDir(),
 		Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	later := pinset.SetValueOp(m.table.Prefix+"later", []byte(`{"version":99}`))
-	if err := records.Commit(t.Context(), state, later); err != nil {
+	if err := records.Commit(consensus.AsOperator(t.Context()), state, later); err != nil {
 		t.Fatal(err)
 	}
 	for _, id := range []string{"later", "gone"} {
@@ -26,7 +27,7 @@ func TestTidyKeepsFilesOfUnreadableMoves(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := m.tidy(t.Context()); err != nil {
+	if err := m.tidy(consensus.AsOperator(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(m.o.Dir)

@@ -8,6 +8,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // fillMany stores requests for held CIDs.
@@ -15,7 +17,7 @@ func (r *rig) fillMany(total int) {
 	r.t.Helper()
 	const batch = 500
 	for first := 0; first < total; first += batch {
-		err := r.change(r.t.Context(), func(d *draft) error {
+		err := r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
 			for n := first; n < min(first+batch, total); n++ {
 				hash, err := multihash.Sum(fmt.Append(nil, n), multihash.SHA2_256, -1)
 				if err != nil {
@@ -53,7 +55,7 @@ func BenchmarkList(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				if _, err := r.Service.list(b.Context(), q); err != nil {
+				if _, err := r.Service.list(consensus.AsOperator(b.Context()), q); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -67,6 +67,9 @@ var errNoRequest = fault.Errorf(http.StatusNotFound, "there is no such request")
 // findOwn is find for a request that the owner of ctx may see and change. Other requests count
 // as missing.
 func (s *Service) findOwn(ctx context.Context, id requestID) (record, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return record{}, err
+	}
 	r, err := s.find(ctx, id)
 	if err == nil && !r.isOf(consensus.OwnerOf(ctx)) {
 		return record{}, errNoRequest

@@ -130,7 +130,7 @@ func TestUnpinnedByOthers(t *testing.T) {
 func (r *rig) settleAll() {
 	r.t.Helper()
 	for range 3 {
-		waiting, err := r.settle(r.t.Context())
+		waiting, err := r.settle(consensus.AsOperator(r.t.Context()))
 		if err != nil {
 			r.t.Fatal(err)
 		}
@@ -163,7 +163,8 @@ func TestReplacement(t *testing.T) {
 	if got := ids(r.list(every)); len(got) != 1 || got[0] != replaced.RequestID {
 		t.Errorf("listed %q", got)
 	}
-	if waiting, err := r.settle(t.Context()); err != nil || !waiting || !r.pinned(old).Defined() {
+	waiting, err := r.settle(consensus.AsOperator(t.Context()))
+	if err != nil || !waiting || !r.pinned(old).Defined() {
 		t.Errorf("the old pin is gone (%t, %v) before the new one is held", waiting, err)
 	}
 	r.cluster.becomes(next, pinstatus.Holder{Status: api.TrackerStatusPinned})
@@ -217,24 +218,24 @@ func TestManyAtOnce(t *testing.T) {
 		g.Go(func() error {
 			for range rounds {
 				c := cidOf(t, rand.IntN(cids))
-				made, err := r.create(t.Context(), Pin{Cid: c, Name: fmt.Sprint(client)})
+				made, err := r.create(consensus.AsOperator(t.Context()), Pin{Cid: c, Name: fmt.Sprint(client)})
 				if err != nil {
 					return err
 				}
-				pins, err := r.Pins(t.Context())
+				pins, err := r.Pins(consensus.AsOperator(t.Context()))
 				if err != nil {
 					return err
 				}
-				if pinned, err := pins.Has(t.Context(), c); err != nil || !pinned {
+				if pinned, err := pins.Has(consensus.AsOperator(t.Context()), c); err != nil || !pinned {
 					return fmt.Errorf("%s is requested and not pinned, %w", c, err)
 				}
 				if rand.IntN(2) == 0 {
-					if made, err = r.replace(t.Context(), made.id,
+					if made, err = r.replace(consensus.AsOperator(t.Context()), made.id,
 						Pin{Cid: cidOf(t, rand.IntN(cids))}); err != nil {
 						return err
 					}
 				}
-				if err := r.remove(t.Context(), made.id); err != nil {
+				if err := r.remove(consensus.AsOperator(t.Context()), made.id); err != nil {
 					return err
 				}
 			}
@@ -260,7 +261,7 @@ func TestTimesAreUnique(t *testing.T) {
 	var made []request
 	for n := range 2 {
 		tries := 0
-		err := r.change(t.Context(), func(d *draft) error {
+		err := r.change(consensus.AsOperator(t.Context()), func(d *draft) error {
 			// A slow clock.
 			at := now.Add(time.Duration(max(0, tries-2)) * time.Microsecond)
 			tries++
@@ -285,7 +286,7 @@ func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 		t.Fatal(done, err)
 	}
 	r.post(c, "relies on it")
-	if _, err := r.Commit(t.Context(), pinset.SettleOp(c, 1<<20)); err != nil {
+	if _, err := r.Commit(consensus.AsOperator(t.Context()), pinset.SettleOp(c, 1<<20)); err != nil {
 		t.Fatal(err)
 	}
 	if pin := r.pinned(c); !pin.Defined() {
@@ -307,7 +308,7 @@ func TestRequestsBelongToTheirAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.change(t.Context(), func(d *draft) error {
+	if err := r.change(consensus.AsOperator(t.Context()), func(d *draft) error {
 		made["earlier"] = request{id: newRequestID(time.Now()), account: consensus.Anybody,
 			pin: Pin{Cid: cidOf(t, 3)}}
 		return d.add(made["earlier"])

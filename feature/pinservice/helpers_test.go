@@ -129,7 +129,8 @@ type answer struct {
 // ask sends a request to the API.
 func (r *rig) ask(method, path, body string, header ...string) answer {
 	r.t.Helper()
-	req := httptest.NewRequestWithContext(r.t.Context(), method, path, strings.NewReader(body))
+	req := httptest.NewRequestWithContext(consensus.AsOperator(r.t.Context()), method, path,
+		strings.NewReader(body))
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}
@@ -189,11 +190,11 @@ func ids(l PinResults) []string {
 // pinned returns the pin of a CID. It is undefined if there is none.
 func (r *rig) pinned(c api.Cid) api.Pin {
 	r.t.Helper()
-	pins, err := r.Pins(r.t.Context())
+	pins, err := r.Pins(consensus.AsOperator(r.t.Context()))
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	pin, err := pins.Get(r.t.Context(), c)
+	pin, err := pins.Get(consensus.AsOperator(r.t.Context()), c)
 	if err != nil {
 		return api.Pin{}
 	}
@@ -203,7 +204,8 @@ func (r *rig) pinned(c api.Cid) api.Pin {
 // commit changes the pinset like other APIs.
 func (r *rig) commit(ops ...pinset.Op) {
 	r.t.Helper()
-	if done, err := r.Commit(r.t.Context(), ops...); err != nil || done.Errs[0] != nil {
+	if done, err := r.Commit(consensus.AsOperator(r.t.Context()),
+		ops...); err != nil || done.Errs[0] != nil {
 		r.t.Fatalf("commit: %v, %v", done.Errs, err)
 	}
 }

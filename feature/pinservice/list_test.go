@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -20,7 +21,7 @@ func (r *rig) fill(times ...time.Time) []string {
 		made = append(made,
 			request{id: newRequestID(at), pin: Pin{Cid: cidOf(r.t, n), Name: fmt.Sprint("request ", n)}})
 	}
-	err := r.change(r.t.Context(), func(d *draft) error {
+	err := r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
 		for _, m := range made {
 			if err := d.add(m); err != nil {
 				return err
@@ -91,7 +92,7 @@ func TestFilters(t *testing.T) {
 	second := r.list(every + "limit=1000").Results[10] // "file 1"
 	for _, settled := range []bool{false, true} {
 		if settled {
-			if _, err := r.settle(t.Context()); err != nil {
+			if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -133,7 +134,7 @@ func TestWhatIsHeldIsNotAskedAgain(t *testing.T) {
 	if got := r.list(""); got.Count != 9 || r.cluster.questions() != before+10 {
 		t.Errorf("%d are pinned, %d questions", got.Count, r.cluster.questions()-before)
 	}
-	if _, err := r.settle(t.Context()); err != nil {
+	if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	before = r.cluster.questions()

@@ -41,6 +41,9 @@ func (*Service) Needs(context.Context, pinset.Claim) error { return nil }
 // the account's other pins.
 func (s *Service) HandOver(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return 0, err
+	}
 	const atOnce = 32 // a log entry fits this many requests of the largest size
 	err = s.eachRecord(ctx, query{}, func(page []record) error {
 		for some := range slices.Chunk(page, atOnce) {

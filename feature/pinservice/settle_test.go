@@ -9,6 +9,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -29,7 +30,7 @@ func (r *rig) waiting() int {
 // The leader settles held pins by itself, and a follower does not.
 func TestSettling(t *testing.T) {
 	r := newRig(t)
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	served := make(chan error, 1)
 	go func() { served <- duty.Serve(ctx, r, slog.New(slog.DiscardHandler), r.Settling()) }()
 	late := cidOf(t, 1)
@@ -46,7 +47,7 @@ func TestSettling(t *testing.T) {
 	asked := r.cluster.questions()
 	r.post(cidOf(t, 3), "")
 	testkit.Eventually(t, patience, "the follower looks on", func() bool {
-		now, err := r.NextValues(t.Context(), space.PSA, 0)
+		now, err := r.NextValues(consensus.AsOperator(t.Context()), space.PSA, 0)
 		return err == nil && now > 0
 	})
 	cancel()

@@ -53,6 +53,12 @@ func (c *call) account() auth.Account {
 	return a
 }
 
+// asVisitor returns the context of a request until admit knows its key. A visitor owns nothing, and
+// may do only what a bucket's policy or grants allow to everybody.
+func asVisitor(ctx context.Context) context.Context {
+	return consensus.WithOwner(ctx, consensus.Owner{Name: "anonymous", Confined: true, Apart: true})
+}
+
 // admit applies the limits of the request's key, which no policy lifts.
 func (c *call) admit(bucket string) (err error) {
 	id := c.account().SessionToken

@@ -98,7 +98,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		w.WriteHeader(http.StatusContinue)
 	}
-	c := &call{Handler: h, ctx: r.Context(), r: r, header: w.Header(),
+	c := &call{Handler: h, ctx: asVisitor(r.Context()), r: r, header: w.Header(),
 		body: body{from: upload.Guard(w, r.Body, upload.Stall), left: maxDocument}}
 	c.ctx = c.audited(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
 	err := c.upgradeSignature()

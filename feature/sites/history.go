@@ -45,6 +45,9 @@ type undo struct {
 // covers all names that the owner of ctx may see.
 func (s *Sites) History(ctx context.Context, address string,
 	limit int) ([]wire.NameChange, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("read the history of names: %w", err)
+	}
 	var only string // an IPNS name
 	if address != "" {
 		n, err := s.Get(ctx, address)

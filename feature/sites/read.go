@@ -39,6 +39,9 @@ func (n name) may(ctx context.Context, do consensus.Act) bool {
 
 // List returns the names that the owner of ctx may see, by label.
 func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("list names: %w", err)
+	}
 	if err := s.o.State.Barrier(ctx); err != nil {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
@@ -116,6 +119,9 @@ func (s *Sites) Domains(ctx context.Context, address string) ([]wire.Domain, err
 // find returns the name at an address, or the one published with the key called address, including
 // all acknowledged changes. If neither exists it returns the zero name.
 func (s *Sites) find(ctx context.Context, address string) (name, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return name{}, fmt.Errorf("look up %s: %w", address, err)
+	}
 	at, err := s.addresses.Get(ctx, address)
 	if err != nil {
 		return name{}, fmt.Errorf("look up %s: %w", address, err)

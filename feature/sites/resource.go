@@ -68,6 +68,9 @@ func (s *Sites) Needs(ctx context.Context, c pinset.Claim) error {
 // HandOver implements pins.Resource. It only counts the names, because each belongs to the owner of
 // its key, and the keys are handed over next.
 func (s *Sites) HandOver(ctx context.Context, from string, _ consensus.Owner) (n int, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return 0, err
+	}
 	all, err := s.published.All(ctx)
 	if err != nil {
 		return 0, err

@@ -63,7 +63,8 @@ func startPublisher(t *testing.T) publisher {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return publisher{p, t, names, t.Context(), consensus.WithOwner(t.Context(), accounts["alice"]),
+	return publisher{p, t, names, consensus.AsOperator(t.Context()),
+		consensus.WithOwner(t.Context(), accounts["alice"]),
 		consensus.WithOwner(t.Context(), accounts["bob"])}
 }
 

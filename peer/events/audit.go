@@ -46,6 +46,9 @@ const idForm = "%016x-%08x"
 
 // Entries returns the entries that a query selects, oldest first.
 func (l *AuditLog) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("read the audit log: %w", err)
+	}
 	var after pinset.Position
 	if q.Since != "" && q.Since != "0" {
 		if _, err := fmt.Sscanf(q.Since, idForm, &after.Index, &after.Count); err != nil {

@@ -65,6 +65,9 @@ func NewFeed(o FeedOptions) *Feed { return &Feed{o} }
 // Status and membership changes start now. Some may be missed.
 func (f *Feed) FollowEvents(ctx context.Context, after *pinset.Position,
 	emit func(wire.Event) error) error {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return err
+	}
 	after, err := f.eventsFrom(ctx, after)
 	if err != nil {
 		return err
@@ -166,6 +169,9 @@ func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 // first, until each returns false.
 func (f *Feed) EventsBefore(ctx context.Context, until time.Time,
 	each func(wire.Event) bool) error {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return err
+	}
 	return f.o.Log.EventsBefore(ctx, until, func(e pinset.Event) bool {
 		e, sees := consensus.OwnerOf(ctx).Event(e)
 		return !sees || each(changeEvent(e))

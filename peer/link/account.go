@@ -10,7 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// accountHeader carries the account of a forwarded request.
+// accountHeader carries the account of a forwarded request. Only requests for the operator lack it;
+// a context without an owner is sent as the account nobody.
 const accountHeader = "X-Underlay-Account"
 
 // addingHeader marks a forwarded request that adds content.
@@ -56,7 +57,9 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 // headers. It must not serve other clients, because it trusts these headers.
 func FromMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if sent := r.Header.Get(accountHeader); sent != "" {
+		if sent := r.Header.Get(accountHeader); sent == "" {
+			r = r.WithContext(consensus.AsOperator(r.Context()))
+		} else {
 			o, err := parseOwner(sent)
 			if err != nil {
 				http.Error(w, accountHeader+": "+err.Error(), http.StatusBadRequest)

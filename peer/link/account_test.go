@@ -1,6 +1,8 @@
 package link
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -53,6 +55,37 @@ func TestOwnerGoesAlong(t *testing.T) {
 		if resp, _ := (tripper{FromMembers(http.NotFoundHandler())}).RoundTrip(
 			req); resp.StatusCode != http.StatusBadRequest {
 			t.Errorf("%q is answered %d", sent, resp.StatusCode)
+		}
+	}
+}
+
+// Earlier releases send no account for the operator, and read none as the operator. A context
+// without an owner must not become the operator on its way.
+func TestOnlyTheOperatorSendsNoAccount(t *testing.T) {
+	var sent string
+	var refused error
+	serve := FromMembers(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		refused = consensus.CheckOwner(r.Context())
+	}))
+	member := accountTransport{tripper{http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		sent = r.Header.Get(accountHeader)
+		serve.ServeHTTP(w, r.WithContext(t.Context())) // the network carries no context
+	})}}
+	for _, c := range []struct {
+		ctx  context.Context
+		sent string
+		err  error
+	}{
+		{consensus.AsOperator(t.Context()), "", nil},
+		{t.Context(), "apart=true&bytes=0&confined=true&name=nobody&pins=0&publishes=",
+			consensus.ErrNoOwner},
+	} {
+		req := httptest.NewRequestWithContext(c.ctx, http.MethodPost, "http://peer/pins/x", nil)
+		if _, err := member.RoundTrip(req); err != nil {
+			t.Fatal(err)
+		}
+		if sent != c.sent || !errors.Is(refused, c.err) {
+			t.Errorf("sent %q and got %v, want %q and %v", sent, refused, c.sent, c.err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -20,13 +21,14 @@ func NewGate() *Gate {
 	return g
 }
 
-// Run runs a call, and cancels its context at Close. After Close it returns ErrClosed.
+// Run runs a call for the operator, because the caller knows the cluster secret. It cancels the
+// context at Close. After Close it returns ErrClosed.
 func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 	if !g.running.Enter() {
 		return ErrClosed
 	}
 	defer g.running.Leave()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(consensus.AsOperator(ctx))
 	defer cancel()
 	defer context.AfterFunc(g.ending, cancel)()
 	return f(ctx)

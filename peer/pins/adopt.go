@@ -18,6 +18,9 @@ var ErrPinned = errors.New("pinned already")
 // the preferred holders. It leaves out each pin that has an error in refused. Existing claims are
 // kept, with ErrPinned, unless they become recursive or expire later. A dry run commits nothing.
 func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused []error, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	who := consensus.OwnerOf(ctx).Name
 	decide := func(ctx context.Context) (ops []pinset.Op, _ error) {
 		refused = make([]error, len(pins))

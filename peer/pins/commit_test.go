@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // A deploy script updates a pin to its own CID whenever the content is unchanged.
 func TestUpdateToTheSameCIDKeepsTheOptions(t *testing.T) {
-	r, ctx := start(t), t.Context()
+	r, ctx := start(t), consensus.AsOperator(t.Context())
 	c := pinsOn(t, 1, stranger(t))[0].Cid
 	expiry := time.Now().Add(time.Hour).Truncate(time.Second)
 	// Without a pin there is nothing to copy, so the request's options count.

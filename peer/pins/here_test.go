@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -31,8 +32,9 @@ func TestWaitingPinFreesTheLock(t *testing.T) {
 	}
 	pinned := make(chan error)
 	go func() {
-		_, err := r.ForNode().PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", pause)
-		lock.Unlock(t.Context())
+		_, err := r.ForNode().PinAndCommit(consensus.AsOperator(t.Context()), root.Cid(),
+			api.PinModeRecursive, "", pause)
+		lock.Unlock(consensus.AsOperator(t.Context()))
 		pinned <- err
 	}()
 	if locked := <-free; locked > 5*time.Second {
@@ -48,7 +50,8 @@ func TestWaitingPinFreesTheLock(t *testing.T) {
 	if err := <-pinned; err != nil {
 		t.Error(err)
 	}
-	if whole, err := r.Whole(t.Context(), api.NewCid(root.Cid())); !whole || err != nil {
+	if whole, err := r.Whole(consensus.AsOperator(t.Context()),
+		api.NewCid(root.Cid())); !whole || err != nil {
 		t.Errorf("all blocks are here: %t, %v", whole, err)
 	}
 }

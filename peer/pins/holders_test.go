@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/holdings"
@@ -20,16 +21,17 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger(t))
-	if err := r.o.Node.PinLocally(t.Context(), pin); err != nil {
+	if err := r.o.Node.PinLocally(consensus.AsOperator(t.Context()), pin); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.o.Consensus.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
+	if _, err := r.o.Consensus.Commit(consensus.AsOperator(t.Context()),
+		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	collector := ipfs.NewConnector(r.node, r.o.Node, t.TempDir())
 	stays := func(want bool) {
 		t.Helper()
-		if err := r.o.Reconciler.DropUnwanted(t.Context()); err != nil {
+		if err := r.o.Reconciler.DropUnwanted(consensus.AsOperator(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := collector.Collect(t.Context(), r.node.Blockstore); err != nil {
@@ -39,11 +41,12 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 			t.Errorf("the leaf is here: %t, %v; want %t", has, err, want)
 		}
 	}
-	if err := r.awaitHolders(pin, pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) {
+	if err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context())); !errors.Is(err,
+		holdings.ErrTooFewHolders) {
 		t.Errorf("await: %v", err)
 	}
 	stays(true)
-	if err := r.ForNode().Unpin(t.Context(), root.Cid()); err != nil {
+	if err := r.ForNode().Unpin(consensus.AsOperator(t.Context()), root.Cid()); err != nil {
 		t.Fatal(err)
 	}
 	stays(false)
@@ -57,20 +60,21 @@ func TestAwaitHolders(t *testing.T) {
 		ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger)
 
-	err := r.awaitHolders(pin, pin, 0)(t.Context())
+	err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context()))
 	if !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), stranger.String()) ||
 		!strings.Contains(err.Error(), "0 of 1") {
 		t.Errorf("a holder that is not there: %v", err)
 	}
-	ended, cancel := context.WithCancel(t.Context())
+	ended, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	cancel()
 	if err := r.awaitHolders(pin, pin, 0)(ended); !errors.Is(err, holdings.ErrTooFewHolders) ||
 		!errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled wait: %v", err)
 	}
 	pin.Allocations = append(pin.Allocations, r.o.ID)
-	if err := r.awaitHolders(pin, pin, 0)(t.Context()); !errors.Is(err, holdings.ErrTooFewHolders) ||
+	if err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context())); !errors.Is(err,
+		holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), "1 of 2") {
 		t.Errorf("a pin that only this peer holds: %v", err)
 	}

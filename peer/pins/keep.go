@@ -9,6 +9,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -19,6 +20,9 @@ type Store = func(context.Context, ipld.DAGService) ([]api.Cid, error)
 // Keep is CommitUses for the content that store returns. store may be nil if there is no content.
 // Keep returns when enough peers hold it.
 func (p *Pinset) Keep(ctx context.Context, owner string, store Store, decide Decide) error {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return err
+	}
 	await, err := p.storeAndCommit(ctx, owner, store, decide)
 	if err != nil {
 		return err

@@ -53,6 +53,9 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 // local pin.
 func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	wanted := api.PinWithOpts(api.NewCid(c), api.PinOptions{Mode: mode})
 	if mode != api.PinModeRecursive {
 		old, err := p.currentEntry(ctx, wanted.Cid)

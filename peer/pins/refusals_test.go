@@ -6,13 +6,14 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // The APIs take the status of a refusal from its error.
 func TestRefusedPinsAreTheClientsFault(t *testing.T) {
-	r, ctx := start(t), t.Context()
+	r, ctx := start(t), consensus.AsOperator(t.Context())
 	some := pinsOn(t, 2, stranger(t))
 	data, shard := some[0], some[1]
 	shard.Type, shard.MaxDepth = api.ShardType, 1

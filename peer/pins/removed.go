@@ -112,6 +112,9 @@ func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 
 // Removals lists the latest removals that have removed pins, and that the owner of ctx can undo.
 func (p *Pinset) Removals(ctx context.Context, limit int) (latest []Removal, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	for from := removedSpace; len(latest) < limit; {
 		found, err := p.o.Consensus.ValuesBetween(ctx, from, removedSpace+endOfKeys, 1)
 		if err != nil || len(found) == 0 {
@@ -171,6 +174,9 @@ func countPins(gone []removedPin) int {
 // keeps pins that have been re-created since. Owners can undo only the removal of claims that they
 // may change. Restored claims of other owners no longer count toward a quota.
 func (p *Pinset) UndoRemoval(ctx context.Context, id string) (r Removal, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return r, err
+	}
 	if id == "" || strings.Contains(id, "/") {
 		return r, badPin("%q is not the ID of a removal", id)
 	}

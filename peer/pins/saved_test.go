@@ -14,7 +14,7 @@ import (
 // saved returns the lines of a backup, and the pins that are read from them.
 func (r *running) saved() (lines string, all []backup.Pin) {
 	r.t.Helper()
-	if err := r.EachSaved(r.t.Context(), func(p backup.Pin) error {
+	if err := r.EachSaved(consensus.AsOperator(r.t.Context()), func(p backup.Pin) error {
 		line, err := json.Marshal(p)
 		if err == nil {
 			lines += string(line) + "\n"
@@ -56,7 +56,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	}
 	for what, before := range map[string][]backup.Pin{"an empty cluster": nil,
 		"a cluster with other owners": pintest.Unowned(pins...)} {
-		if err := fresh.CommitPins(t.Context(), before, nil); err != nil {
+		if err := fresh.CommitPins(consensus.AsOperator(t.Context()), before, nil); err != nil {
 			t.Fatal(err)
 		}
 		if err := fresh.CommitPins(consensus.WithOwner(t.Context(), consensus.Owner{Name: "user root",
@@ -68,14 +68,16 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 		}
 	}
 	for name, pins := range map[string]uint64{"user ann": 1, "token b0b": 2, "user root": 0} {
-		if got, err := fresh.o.Consensus.Usage(t.Context(), name); err != nil || got.Pins != pins {
+		if got, err := fresh.o.Consensus.Usage(consensus.AsOperator(t.Context()),
+			name); err != nil || got.Pins != pins {
 			t.Errorf("%s has %+v, %v, want %d pins", name, got, err, pins)
 		}
 	}
 	if _, err := fresh.Unpin(consensus.WithOwner(t.Context(), bob), pins[2].Cid); err == nil {
 		t.Error("bob has unpinned content of the operator")
 	}
-	if err := fresh.CommitPins(t.Context(), nil, []api.Cid{pins[1].Cid}); err != nil {
+	if err := fresh.CommitPins(consensus.AsOperator(t.Context()), nil,
+		[]api.Cid{pins[1].Cid}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
@@ -43,6 +44,9 @@ func (p *Pinset) Whole(ctx context.Context, c api.Cid) (bool, error) {
 // background, and await returns immediately.
 func (p *Pinset) PinUploaded(ctx context.Context, c api.Cid, o api.PinOptions,
 	holders []peer.ID) (await func(context.Context) error, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	wanted := api.PinWithOpts(c, o)
 	_, complete, err := p.o.Node.Size(ctx, wanted, 0)
 	if err != nil {

@@ -30,6 +30,9 @@ type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 // needs.
 func (p *Pinset) CommitUses(ctx context.Context, owner string, gained []api.Cid,
 	decide Decide) (await func(context.Context) error, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	if len(gained) == 0 { // without the pin lock, so that no collection delays a takedown
 		return p.commitUses(ctx, owner, nil, nil, decide)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -16,6 +17,9 @@ const valuesPage = 512
 
 // EachValue calls f with every replicated value that belongs in a backup, sorted by key.
 func (p *Pinset) EachValue(ctx context.Context, f func(key string, data []byte) error) error {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return err
+	}
 	for from := ""; ; {
 		page, err := p.o.Consensus.ValuesBetween(ctx, from, endOfKeys, valuesPage)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -22,6 +23,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -295,7 +297,11 @@ func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	if edit != nil {
 		edit(&o)
 	}
-	s := httptest.NewServer(New(o))
+	s := httptest.NewUnstartedServer(New(o))
+	s.Config.BaseContext = func(net.Listener) context.Context { // as behind the guard
+		return consensus.AsOperator(context.Background())
+	}
+	s.Start()
 	t.Cleanup(s.Close)
 	return s
 }

@@ -100,6 +100,10 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 // receiving peer never forwards them.
 func routeFiles(files Files, next *member.Addressed) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodOptions { // a CORS preflight runs no command, and has no owner
+			next.ServeHTTP(w, r)
+			return
+		}
 		use := usesFiles(r)
 		prefix := ""
 		if use != filesUnused && consensus.OwnerOf(r.Context()).Files() != "" {

@@ -91,10 +91,11 @@ func toPinned(p api.Pin) pin.Pinned {
 }
 
 // requirePinset rejects commands that report errors per argument if the pinset is unavailable, so
-// that the client gets a 503 and can retry the request.
+// that the client gets a 503 and can retry the request. A CORS preflight runs no command, and
+// has no owner.
 func requirePinset(pinset Pinset, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if traitsOf(commandOf(r)).items {
+		if traitsOf(commandOf(r)).items && r.Method != http.MethodOptions {
 			if _, err := pinset.State(r.Context()); err != nil {
 				writeFailure(w, err)
 				return

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -47,7 +48,7 @@ func (m model) list(q Query) (objects, folders []string) {
 
 func listAll(t *testing.T, b *Bucket, q Query) (objects, folders []string) {
 	for {
-		p, err := b.List(t.Context(), q)
+		p, err := b.List(consensus.AsOperator(t.Context()), q)
 		check(t, err)
 		for _, o := range p.Objects {
 			objects = append(objects, line(o))
@@ -75,7 +76,8 @@ func TestAgainstModel(t *testing.T) {
 	for step := range 400 {
 		if step%80 == 79 {
 			state := []string{Enabled, Suspended}[step/80%2]
-			check(t, b.Change(t.Context(), func(s *Settings) error { s.Versioning = state; return nil }))
+			check(t, b.Change(consensus.AsOperator(t.Context()),
+				func(s *Settings) error { s.Versioning = state; return nil }))
 		}
 		key, choice := keys[random.IntN(len(keys))], random.IntN(4)
 		switch d := (&Deletion{Key: key}); {
@@ -83,10 +85,10 @@ func TestAgainstModel(t *testing.T) {
 			m.push(put(t, b, Object{Key: key}, fmt.Sprint(random.IntN(20))))
 		case choice == 2 && len(m[key]) > 0:
 			d.Version = m[key][random.IntN(len(m[key]))].Version()
-			check(t, b.Delete(t.Context(), d))
+			check(t, b.Delete(consensus.AsOperator(t.Context()), d))
 			m.drop(key, d.Version)
 		default:
-			if check(t, b.Delete(t.Context(), d)); b.Versioning == "" {
+			if check(t, b.Delete(consensus.AsOperator(t.Context()), d)); b.Versioning == "" {
 				m.drop(key, Null)
 			} else {
 				m.push(d.Result)
@@ -101,12 +103,12 @@ func TestAgainstModel(t *testing.T) {
 	for key, versions := range m {
 		var all []*Deletion
 		for _, o := range versions {
-			if got, err := b.Get(t.Context(), key, o.Version()); line(got) != line(o) {
+			if got, err := b.Get(consensus.AsOperator(t.Context()), key, o.Version()); line(got) != line(o) {
 				t.Errorf("got %s, %v, want %s", line(got), err, line(o))
 			}
 			all = append(all, &Deletion{Key: key, Version: o.Version()})
 		}
-		check(t, b.Delete(t.Context(), all...))
+		check(t, b.Delete(consensus.AsOperator(t.Context()), all...))
 	}
 	isEmpty(t, s)
 }
@@ -116,27 +118,32 @@ func TestRemovalDuringWrite(t *testing.T) {
 	t.Parallel()
 	s := OpenStore(t)
 	write := func(b *Bucket, meanwhile func() error) error {
-		_, err := b.put(t.Context(), Object{Key: "key"}, FromReader(strings.NewReader("text")), nil,
+		_, err := b.put(consensus.AsOperator(t.Context()), Object{Key: "key"},
+			FromReader(strings.NewReader("text")), nil,
 			func(context.Context, *change) error { return meanwhile() })
 		return err
 	}
 	b := s.Make(t, "removed", Settings{})
-	if err := write(b, func() error { return b.Remove(t.Context()) }); !errors.Is(err, ErrNoBucket) {
+	remove := func() error { return b.Remove(consensus.AsOperator(t.Context())) }
+	if err := write(b, remove); !errors.Is(err, ErrNoBucket) {
 		t.Errorf("got %v, want that the write fails", err)
 	}
 	isEmpty(t, s)
 
 	b = s.Make(t, "closing", Settings{})
 	check(t, write(b, func() error {
-		return b.Change(t.Context(), func(s *Settings) error { s.Closing = true; return nil })
+		return b.Change(consensus.AsOperator(t.Context()),
+			func(s *Settings) error { s.Closing = true; return nil })
 	}))
 	removal := pinset.DelValueOp(s.buckets.Prefix + b.Name)
-	if records.Commit(t.Context(), s.o.State, removal.IfRevision(b.revision)) == nil {
+	if records.Commit(consensus.AsOperator(t.Context()), s.o.State,
+		removal.IfRevision(b.revision)) == nil {
 		t.Error("the bucket was removed with an acknowledged object")
 	}
-	check(t, records.Commit(t.Context(), s.o.State, removal)) // as if its sweep had been interrupted
+	check(t, records.Commit(consensus.AsOperator(t.Context()), s.o.State,
+		removal)) // as if its sweep had been interrupted
 	s.Make(t, "closing", Settings{})
-	_, err := s.tidy(t.Context())
+	_, err := s.tidy(consensus.AsOperator(t.Context()))
 	check(t, err)
 	isEmpty(t, s)
 }
@@ -155,7 +162,7 @@ func TestExpiry(t *testing.T) {
 	for _, text := range []string{"1", "22", "333", "4444"} {
 		put(t, b, Object{Key: "text", Tags: tags}, text)
 	}
-	_, err := b.Begin(t.Context(), Object{Key: "log"}, "")
+	_, err := b.Begin(consensus.AsOperator(t.Context()), Object{Key: "log"}, "")
 	check(t, err)
 	for _, step := range []struct {
 		day  int
@@ -165,9 +172,9 @@ func TestExpiry(t *testing.T) {
 		{4, "[0 0 1 0 1 4 3 1 8] 0"}, {5, "[0 1 0 1 4 3 1 8] 0"}, {10, "[0 1 0 4 3 1 8] 0"},
 	} {
 		s.o.Now = func() time.Time { return time.Now().AddDate(0, 0, step.day) }
-		check(t, b.expire(t.Context()))
-		page, unlisted := b.List(t.Context(), Query{Versions: true, Limit: 100})
-		uploads, err := b.Uploads(t.Context())
+		check(t, b.expire(consensus.AsOperator(t.Context())))
+		page, unlisted := b.List(consensus.AsOperator(t.Context()), Query{Versions: true, Limit: 100})
+		uploads, err := b.Uploads(consensus.AsOperator(t.Context()))
 		check(t, errors.Join(unlisted, err))
 		var sizes []int64
 		for _, o := range page.Objects {

@@ -19,6 +19,8 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs/importer/helpers"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core/coreunix"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // TestTree compares files of tiny leaves with boxo's, at each size where the depth changes.
@@ -27,11 +29,11 @@ func TestTree(t *testing.T) {
 	for _, leaves := range []int{0, 1, 2, maxLinks, maxLinks + 1, maxLinks*maxLinks + 1} {
 		dag, data := dagtest.Mock(), make([]byte, 2*leaves)
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
-		ours := &tree{batch: ipld.NewBatch(t.Context(), dag)}
+		ours := &tree{batch: ipld.NewBatch(consensus.AsOperator(t.Context()), dag)}
 		for leaf := range slices.Chunk(data, 2) {
-			check(t, ours.addLeaf(t.Context(), leaf))
+			check(t, ours.addLeaf(consensus.AsOperator(t.Context()), leaf))
 		}
-		got, err := ours.finish(t.Context())
+		got, err := ours.finish(consensus.AsOperator(t.Context()))
 		check(t, err)
 		theirs, err := (&helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
 			CidBuilder: merkledag.V1CidPrefix(), Dagserv: dagtest.Mock()}).
@@ -44,7 +46,7 @@ func TestTree(t *testing.T) {
 		}
 		from, to := max(0, got.Size-1101), max(0, got.Size-1)
 		b := &Bucket{s: New(Options{DAG: dag})}
-		r, err := b.Open(t.Context(), got, from, to-from)
+		r, err := b.Open(consensus.AsOperator(t.Context()), got, from, to-from)
 		check(t, err)
 		if read, err := io.ReadAll(r); !bytes.Equal(read, data[from:to]) {
 			t.Errorf("%d leaves: got other bytes from %d to %d, %v", leaves, from, to, err)
@@ -65,15 +67,16 @@ func TestShardedFolder(t *testing.T) {
 	for _, key := range []string{"empty/", "many", "no//path", "/no"} {
 		put(t, b, Object{Key: key}, "")
 	}
-	got, err := b.Snapshot(t.Context(), func(Act) error { return nil })
+	got, err := b.Snapshot(consensus.AsOperator(t.Context()), func(Act) error { return nil })
 	check(t, err)
-	adder, err := coreunix.NewAdder(t.Context(), nil, nil, dagtest.Mock())
+	adder, err := coreunix.NewAdder(consensus.AsOperator(t.Context()), nil, nil, dagtest.Mock())
 	check(t, err)
 	adder.Pin, adder.RawLeaves, adder.CidBuilder = false, true, merkledag.V1CidPrefix()
 	adder.IncludeEmptyDirs = true
-	want, err := adder.AddAllAndPin(t.Context(), files.NewMapDirectory(map[string]files.Node{
-		"empty": files.NewMapDirectory(nil), "first": files.NewBytesFile([]byte("content")),
-		"many": files.NewMapDirectory(many)}))
+	want, err := adder.AddAllAndPin(consensus.AsOperator(t.Context()),
+		files.NewMapDirectory(map[string]files.Node{
+			"empty": files.NewMapDirectory(nil), "first": files.NewBytesFile([]byte("content")),
+			"many": files.NewMapDirectory(many)}))
 	if check(t, err); got.Cid != want.Cid() {
 		t.Errorf("got %s, want %s", got, want.Cid())
 	}
@@ -82,7 +85,7 @@ func TestShardedFolder(t *testing.T) {
 func TestLostContentIsExplained(t *testing.T) {
 	t.Parallel()
 	b := OpenStore(t).Make(t, "lost", Settings{})
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
 	lost := Content{Cid: merkledag.NewRawNode([]byte("lost")).Cid().String(), Size: 4}
 	if _, err := b.Open(ctx, lost, 0, 4); !strings.Contains(fmt.Sprint(err), "no peer has sent") {

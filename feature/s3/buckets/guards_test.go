@@ -24,17 +24,18 @@ func TestGuards(t *testing.T) {
 		b := s.Make(t, "faulty", Settings{Rules: []Rule{{Date: time.Unix(0, 0)}},
 			Documents: map[string]string{Lifecycle: "rules"}})
 		put(t, b, Object{Key: "key"}, "content")
-		check(t, b.expire(t.Context()))
-		_, err := b.Get(t.Context(), "key", "")
+		check(t, b.expire(consensus.AsOperator(t.Context())))
+		_, err := b.Get(consensus.AsOperator(t.Context()), "key", "")
 		check(t, err)
 	})
 	t.Run("an unreadable bucket is not absent", func(t *testing.T) {
-		check(t, records.Commit(t.Context(), s.o.State,
+		check(t, records.Commit(consensus.AsOperator(t.Context()), s.o.State,
 			pinset.SetValueOp(s.buckets.Prefix+"later", []byte(`{"version":2}`))))
-		if _, err := s.Bucket(t.Context(), "later"); err == nil || errors.Is(err, ErrNoBucket) {
+		if _, err := s.Bucket(consensus.AsOperator(t.Context()), "later"); err == nil || errors.Is(err,
+			ErrNoBucket) {
 			t.Errorf("got %v, want the fault of the record", err)
 		}
-		names, err := s.Faulty(t.Context())
+		names, err := s.Faulty(consensus.AsOperator(t.Context()))
 		if check(t, err); !slices.Equal(names, []string{"faulty", "later"}) {
 			t.Errorf("got the faulty buckets %q", names)
 		}

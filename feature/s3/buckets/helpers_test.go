@@ -32,15 +32,15 @@ func check(t testing.TB, err error) {
 
 // Make creates a bucket.
 func (s *Store) Make(t testing.TB, name string, with Settings) *Bucket {
-	check(t, s.Create(t.Context(), name, with))
-	b, err := s.Bucket(t.Context(), name)
+	check(t, s.Create(consensus.AsOperator(t.Context()), name, with))
+	b, err := s.Bucket(consensus.AsOperator(t.Context()), name)
 	check(t, err)
 	return b
 }
 
 func put(t testing.TB, b *Bucket, o Object, text string) Object {
 	t.Helper()
-	o, err := b.Put(t.Context(), o, FromReader(strings.NewReader(text)), nil)
+	o, err := b.Put(consensus.AsOperator(t.Context()), o, FromReader(strings.NewReader(text)), nil)
 	check(t, err)
 	return o
 }
@@ -50,13 +50,14 @@ func (b *Bucket) Fill(t testing.TB, n int, key func(int) string) {
 	o := put(t, b, Object{Key: "first", Type: "text/plain"}, "content")
 	o.Checksum = Checksum{Algorithm: "CRC32", Value: "/sUwqQ=="}
 	for from := 0; from < n; from += 2000 {
-		check(t, b.commit(t.Context(), nil, func(ctx context.Context, c *change) (err error) {
-			for i := from; i < min(n, from+2000) && err == nil; i++ {
-				o.Key = key(i)
-				_, err = c.push(ctx, Object{}, o)
-			}
-			return err
-		}))
+		check(t, b.commit(consensus.AsOperator(t.Context()), nil,
+			func(ctx context.Context, c *change) (err error) {
+				for i := from; i < min(n, from+2000) && err == nil; i++ {
+					o.Key = key(i)
+					_, err = c.push(ctx, Object{}, o)
+				}
+				return err
+			}))
 	}
 }
 

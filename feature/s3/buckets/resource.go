@@ -76,6 +76,9 @@ func (s *Store) Needs(ctx context.Context, c pinset.Claim) error {
 // HandOver gives the buckets of an account to another. Their claims move along with the account's
 // other claims.
 func (s *Store) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return 0, err
+	}
 	all, err := s.List(consensus.WithOwner(ctx, consensus.Owner{Name: from, Confined: true}))
 	for i, b := range all {
 		if err := b.Change(ctx, func(s *Settings) error { s.Account = to.Name; return nil }); err != nil {

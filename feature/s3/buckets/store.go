@@ -93,6 +93,9 @@ func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
 
 // Bucket returns a bucket of any account, or ErrNoBucket.
 func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)
+	}
 	r, err := s.buckets.Get(ctx, name)
 	if err == nil && r.Revision == 0 {
 		err = fmt.Errorf("%.63s: %w", name, ErrNoBucket)
@@ -116,6 +119,9 @@ func (b *Bucket) belongsTo(who consensus.Owner) bool {
 
 // List returns the buckets that the owner of ctx may change, by name.
 func (s *Store) List(ctx context.Context) (list []*Bucket, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("list buckets: %w", err)
+	}
 	all, err := s.buckets.All(ctx)
 	for _, r := range all {
 		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
@@ -252,8 +258,12 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	return nil
 }
 
-// asOwner returns a context for work on behalf of the bucket's account, charged to its quota.
+// asOwner returns a context for work on behalf of the bucket's account, charged to its quota. A
+// context without an owner gains none.
 func (b *Bucket) asOwner(ctx context.Context) context.Context {
+	if consensus.CheckOwner(ctx) != nil {
+		return ctx
+	}
 	return consensus.WithOwner(ctx, b.s.o.Owner(b.Account))
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
@@ -22,7 +23,7 @@ func TestIssuers(t *testing.T) {
 	roots.AddCert(s.Certificate())
 	c := Open(Options{Settings: Settings{Directory: s.URL, Roots: roots}})
 	defer c.Close()
-	if got, err := c.Issuers(t.Context()); fmt.Sprint(got) != "[ca.test]" {
+	if got, err := c.Issuers(consensus.AsOperator(t.Context())); fmt.Sprint(got) != "[ca.test]" {
 		t.Errorf("issuers %v, %v", got, err)
 	}
 }
@@ -35,11 +36,12 @@ func TestUnrenewed(t *testing.T) {
 		"failing": {PEM: "a", Due: later, Failures: 1}, "overdue": {PEM: "a", Due: earlier},
 		"fresh": {PEM: "a", Due: later}, "never issued": {Due: earlier, Failures: 1},
 	} {
-		if err := records.Commit(t.Context(), c.o.State, c.hosts.Put(host, r)); err != nil {
+		if err := records.Commit(consensus.AsOperator(t.Context()), c.o.State,
+			c.hosts.Put(host, r)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	late, err := c.FailedRenewals(t.Context())
+	late, err := c.FailedRenewals(consensus.AsOperator(t.Context()))
 	if err != nil || len(late) != 2 || late[0].Name != "failing" || late[1].Name != "overdue" {
 		t.Errorf("got %+v, %v, want the failing and the overdue one", late, err)
 	}

@@ -127,7 +127,7 @@ func TestAdmitSparesOtherWebsites(t *testing.T) {
 		if err := d.Admit(user, host, "k51mine"); (err == nil) != want {
 			t.Errorf("%s for a user: %v", host, err)
 		}
-		if err := d.Admit(t.Context(), host, "k51mine"); err != nil {
+		if err := d.Admit(consensus.AsOperator(t.Context()), host, "k51mine"); err != nil {
 			t.Errorf("%s for an administrator: %v", host, err)
 		}
 	}

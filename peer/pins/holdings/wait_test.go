@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -31,7 +32,7 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	h := Open(Options{Host: here, Local: fullPeer{}, Logger: slog.New(slog.DiscardHandler),
 		Stalled: func() time.Duration { return time.Hour }})
 	defer h.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), time.Minute)
 	defer cancel()
 	_, err := h.Wait(ctx, here.ID(), Receipt{Pin: api.PinCid(someCID(t))})
 	if err == nil || !strings.Contains(err.Error(), "no room") {
@@ -89,14 +90,15 @@ func TestHolderThatSaysGone(t *testing.T) {
 			pin := api.PinWithOpts(someCID(t), api.PinOptions{ReplicationFactorMin: 2,
 				ReplicationFactorMax: 2})
 			pin.Allocations = []peer.ID{here.ID(), there.ID()}
-			done, err := state.Commit(t.Context(), pinset.PinOp(pin))
+			done, err := state.Commit(consensus.AsOperator(t.Context()), pinset.PinOp(pin))
 			if err == nil && c.then != nil {
-				_, err = state.Commit(t.Context(), c.then(pin, testID(t)))
+				_, err = state.Commit(consensus.AsOperator(t.Context()), c.then(pin, testID(t)))
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = h.WaitForCopies(t.Context(), Receipt{Pin: pin, Index: done.Index, Here: true}, 2)
+			err = h.WaitForCopies(consensus.AsOperator(t.Context()),
+				Receipt{Pin: pin, Index: done.Index, Here: true}, 2)
 			if c.acked && err != nil || !c.acked && !errors.Is(err, ErrTooFewHolders) {
 				t.Errorf("got %v; want an acknowledgement: %t", err, c.acked)
 			}

@@ -10,6 +10,8 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/allocator/balanced"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 const gib = 1 << 30
@@ -101,7 +103,8 @@ func allocateAsBefore(t *testing.T, all []Candidate, copies int) []peer.ID {
 		metrics["freespace"] = append(metrics["freespace"], api.Metric{Peer: c.ID, Weight: int64(c.Share),
 			Valid: true})
 	}
-	holders, err := allocator.Allocate(t.Context(), api.CidUndef, nil, metrics, nil)
+	holders, err := allocator.Allocate(consensus.AsOperator(t.Context()), api.CidUndef, nil, metrics,
+		nil)
 	if err != nil || len(holders) < copies {
 		t.Fatal(holders, err)
 	}

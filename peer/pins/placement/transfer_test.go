@@ -21,13 +21,14 @@ func TestFailedTransferIsUndone(t *testing.T) {
 	<-state.Ready(t.Context())
 	pin, holders := somePins(t, 1)[0], []peer.ID{testID(t), testID(t)}
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Allocations = 2, 2, holders
-	if _, err := state.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
+	if _, err := state.Commit(consensus.AsOperator(t.Context()), pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	noRoom := errors.New("no room")
 	p := New(Options{Pinset: state,
 		Await: func(context.Context, peer.ID, api.Pin, uint64) (bool, error) { return false, noRoom }})
-	err := p.runTransfer(t.Context(), transfer{pin: pin, from: holders[0], to: testID(t)})
+	err := p.runTransfer(consensus.AsOperator(t.Context()),
+		transfer{pin: pin, from: holders[0], to: testID(t)})
 	if !errors.Is(err, noRoom) {
 		t.Errorf("got %v, want the target's error", err)
 	}
@@ -38,11 +39,11 @@ func TestFailedTransferIsUndone(t *testing.T) {
 
 func currentHolders(t *testing.T, state *consensus.Consensus, pin api.Pin) []peer.ID {
 	t.Helper()
-	pins, err := state.Pins(t.Context())
+	pins, err := state.Pins(consensus.AsOperator(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	now, err := pins.Get(t.Context(), pin.Cid)
+	now, err := pins.Get(consensus.AsOperator(t.Context()), pin.Cid)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,12 +58,12 @@ func TestTransferCountsAgain(t *testing.T) {
 	<-state.Ready(t.Context())
 	transferB := func(to peer.ID) func(*Placement, api.Pin) error {
 		return func(p *Placement, pin api.Pin) error {
-			return p.runTransfer(t.Context(), transfer{pin: pin, from: b, to: to})
+			return p.runTransfer(consensus.AsOperator(t.Context()), transfer{pin: pin, from: b, to: to})
 		}
 	}
 	assign := func(holders ...peer.ID) func(*Placement, api.Pin) error {
 		return func(p *Placement, pin api.Pin) error {
-			_, _, err := p.Reassign(t.Context(), []api.Cid{pin.Cid},
+			_, _, err := p.Reassign(consensus.AsOperator(t.Context()), []api.Cid{pin.Cid},
 				func(api.Pin) []peer.ID { return holders })
 			return err
 		}
@@ -80,7 +81,7 @@ func TestTransferCountsAgain(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			pin := somePins(t, 1)[0]
 			pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Allocations = 2, 2, []peer.ID{a, b}
-			if _, err := state.Commit(t.Context(), pinset.PinOp(pin)); err != nil {
+			if _, err := state.Commit(consensus.AsOperator(t.Context()), pinset.PinOp(pin)); err != nil {
 				t.Fatal(err)
 			}
 			fetched := func(context.Context, peer.ID, api.Pin, uint64) (bool, error) { return false, nil }
@@ -92,7 +93,7 @@ func TestTransferCountsAgain(t *testing.T) {
 				}
 				return false, nil
 			}
-			err := first.runTransfer(t.Context(), transfer{pin: pin, from: a, to: c})
+			err := first.runTransfer(consensus.AsOperator(t.Context()), transfer{pin: pin, from: a, to: c})
 			if err != nil && !errors.Is(err, errOvertaken) {
 				t.Fatal(err)
 			}

@@ -55,7 +55,7 @@ func member(t *testing.T, state records.State) (*Denylist, *gate) {
 		t.Fatal(err)
 	}
 	served := make(chan error, 1)
-	go func() { served <- d.Serve(t.Context()) }()
+	go func() { served <- d.Serve(consensus.AsOperator(t.Context())) }()
 	t.Cleanup(func() {
 		if err := <-served; err != nil {
 			t.Errorf("serve: %v", err)
@@ -74,7 +74,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	a, atA := member(t, state)
 	b, atB := member(t, state)
-	ctx := t.Context()
+	ctx := consensus.AsOperator(t.Context())
 	made := wire.DenyRule{Rule: v0, Reason: "spam", By: "token 1", At: time.Now().UTC()}
 	if got, err := a.Add(ctx, made); err != nil || got.Rule != "/ipfs/"+v0 {
 		t.Fatalf("%+v, %v", got, err)

@@ -70,7 +70,10 @@ func (s *system) closeRoot(w *writer) {
 // repeat the operation. After any other error the outcome may be unknown.
 func (f *Files) Begin(ctx context.Context) (
 	root *mfs.Root, end func() (commit func(context.Context) error), err error) {
-	s := f.of(ctx)
+	s, err := f.of(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := s.takeTurn(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -240,7 +243,8 @@ func (s *system) startCommit(w *writer) {
 	base, next, seq, audit := w.base, w.next, w.seq, w.audit
 	w.audit = nil
 	s.running.Go(func() {
-		done, err := s.publish(s.ctx, base, next, audit...)
+		// One commit has the changes of many requests, which Begin has admitted.
+		done, err := s.publish(consensus.AsOperator(s.ctx), base, next, audit...)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if err != nil {

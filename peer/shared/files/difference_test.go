@@ -11,6 +11,8 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // dags maps blocks to their links. One letter names a block.
@@ -84,7 +86,7 @@ func TestDifference(t *testing.T) {
 			if _, same := c.new["r"]; same {
 				next = named(t, "r")
 			}
-			found, err := d.find(t.Context(), named(t, "r"), next)
+			found, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"), next)
 			if errors.Is(err, errUnsure) != c.unsure || err != nil && !c.unsure {
 				t.Fatal(err)
 			}
@@ -121,7 +123,8 @@ func TestDifferenceFails(t *testing.T) {
 	fails := func(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, broken }
 	good := dags{"r": "", "s": ""}.links(t, make(map[string]int))
 	for _, d := range []*difference{{old: fails, new: good}, {old: good, new: fails}} {
-		if _, err := d.find(t.Context(), named(t, "r"), named(t, "s")); !errors.Is(err, broken) {
+		if _, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"),
+			named(t, "s")); !errors.Is(err, broken) {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -65,7 +65,7 @@ func (r rig) another() rig {
 	other := open(r.t, o)
 	r.blocks.members.Admit(o.Node.Identity, "")
 	other.blocks.members.Admit(r.opts.Node.Identity, "")
-	must(r.t, ipfs.Join(r.t.Context(), o.Node,
+	must(r.t, ipfs.Join(consensus.AsOperator(r.t.Context()), o.Node,
 		peer.AddrInfo{ID: r.opts.Node.Identity, Addrs: r.opts.Node.PeerHost.Addrs()}))
 	return other
 }
@@ -102,7 +102,7 @@ func (r rig) expect(ctx context.Context, want string) {
 
 func (r rig) spares(content string) (spared bool) {
 	r.t.Helper()
-	must(r.t, r.EachProtected(r.t.Context(), func(c cid.Cid) error {
+	must(r.t, r.EachProtected(consensus.AsOperator(r.t.Context()), func(c cid.Cid) error {
 		spared = spared || c == leaf(content).Cid()
 		return nil
 	}))
@@ -118,7 +118,7 @@ func (r rig) revision() uint64 {
 // A change is protected from collections at once, and visible only after its commit. Waiting
 // changes share one commit.
 func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	first, second := r.stage(ctx, "a", "one"), r.stage(ctx, "b", "two")
 	r.expect(ctx, "")
 	if !r.spares("one") {
@@ -137,7 +137,7 @@ func TestChangeIsVisibleAfterItsCommit(t *testing.T) {
 }
 
 func TestConflictDiscardsTheChange(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	late := r.stage(ctx, "late", "one")
 	must(t, r.another().put(ctx, "early", "two"))
 	if err := late(ctx); !errors.Is(err, consensus.ErrConflict) {
@@ -149,7 +149,7 @@ func TestConflictDiscardsTheChange(t *testing.T) {
 
 // Neither a cancelled operation nor one whose blocks are not synced appears with a later change.
 func TestFailedChangeLeavesNothing(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	cancelled, cancel := context.WithCancel(ctx)
 	defer cancel()
 	root, end, err := r.Begin(cancelled)
@@ -171,7 +171,7 @@ func TestFailedChangeLeavesNothing(t *testing.T) {
 
 // A follower fetches the tree, and spares it across a restart until it has the next one.
 func TestFollowerHoldsTheTree(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
 	must(t, r.put(ctx, "a", "one"))
 	must(t, follower.fetchAll(ctx))
@@ -192,7 +192,7 @@ func TestFollowerHoldsTheTree(t *testing.T) {
 }
 
 func TestUploadJoinsOtherChanges(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	must(t, err)
 	must(t, r.put(ctx, "between", "one"))
@@ -206,7 +206,7 @@ func TestUploadJoinsOtherChanges(t *testing.T) {
 
 // A collection may begin between the end of an upload and its commit.
 func TestCollectionBeforeTheCommitOfAnUpload(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	must(t, err)
 	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
@@ -227,7 +227,7 @@ func TestCollectionBeforeTheCommitOfAnUpload(t *testing.T) {
 
 // An upload cannot be repeated, so it fails if another peer has replaced the tree below it.
 func TestUploadIntoAReplacedTreeFails(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	must(t, err)
 	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
@@ -241,7 +241,7 @@ func TestUploadIntoAReplacedTreeFails(t *testing.T) {
 
 // The client must repeat an upload whose commit has a conflict, so it gets the same error.
 func TestUploadWithAConflictAsksForARetry(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	root, commit, err := r.Join(ctx)
 	must(t, err)
 	must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
@@ -268,7 +268,7 @@ func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 
 // CatchUp wakes the follower, and returns once the follower has fetched the tree.
 func TestCatchUpWaitsForTheFollower(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
 	must(t, r.put(ctx, "a", "one"))
 	caughtUp := make(chan error, 1)
@@ -286,7 +286,7 @@ func TestCatchUpWaitsForTheFollower(t *testing.T) {
 }
 
 func TestTenantsAndQuotas(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
 		MaxBytes: 1000})
 	must(t, r.put(ctx, "a", "shared"))
@@ -319,7 +319,7 @@ func TestTenantsAndQuotas(t *testing.T) {
 func TestAcceptStoresOrRefuses(t *testing.T) {
 	r := newRig(t)
 	remote := leaf("remote")
-	must(t, r.another().blocks.Put(t.Context(), remote))
+	must(t, r.another().blocks.Put(consensus.AsOperator(t.Context()), remote))
 	for content, c := range map[string]struct {
 		item holdItem
 		ok   bool
@@ -333,7 +333,7 @@ func TestAcceptStoresOrRefuses(t *testing.T) {
 		c.item.appendTo(&list)
 		w := httptest.NewRecorder()
 		r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, HoldPath+"?base=0", &list))
-		has, _ := r.blocks.Has(t.Context(), c.item.cid)
+		has, _ := r.blocks.Has(consensus.AsOperator(t.Context()), c.item.cid)
 		if (w.Code == http.StatusNoContent) != c.ok || has != c.ok || c.ok && !r.spares(content) {
 			t.Errorf("%s block: status %d, stored %t: %s", content, w.Code, has, w.Body)
 		}
@@ -342,7 +342,7 @@ func TestAcceptStoresOrRefuses(t *testing.T) {
 
 // Earlier releases marked the root while a peer had unflushed changes.
 func TestRootOfAnEarlierRelease(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	must(t, r.put(ctx, "a", "one"))
 	root, err := r.Root()
 	must(t, err)

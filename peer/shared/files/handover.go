@@ -17,6 +17,9 @@ import (
 // HandOver moves the entries of an account's own root into the root that another account uses, and
 // counts them. A name that is taken gets a numeric suffix. The shared tree is not handed over.
 func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (int, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return 0, err
+	}
 	if from == "" {
 		return 0, nil
 	}

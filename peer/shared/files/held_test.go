@@ -7,17 +7,20 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 func TestHeldIsRemembered(t *testing.T) {
 	store := datastore.NewMapDatastore()
 	want := map[string]tree{"": {named(t, "root"), 7}, idOf("oidc a/../b"): {named(t, "own"), 9}}
 	for id, tree := range want {
-		if err := newHeld(store, id).set(t.Context(), tree); err != nil {
+		if err := newHeld(store, id).set(consensus.AsOperator(t.Context()), tree); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := loadHeld(t.Context(), store); err != nil || !maps.Equal(got, want) {
+	if got, err := loadHeld(consensus.AsOperator(t.Context()), store); err != nil || !maps.Equal(got,
+		want) {
 		t.Errorf("loaded %v, %v, want %v", got, err, want)
 	}
 }
@@ -33,7 +36,8 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 		revision uint64
 		want     []cid.Cid
 	}{{3, []cid.Cid{a, b}}, {5, []cid.Cid{b}}, {6, nil}} {
-		if err := h.set(t.Context(), tree{named(t, "root"), c.revision}); err != nil {
+		if err := h.set(consensus.AsOperator(t.Context()),
+			tree{named(t, "root"), c.revision}); err != nil {
 			t.Fatal(err)
 		}
 		if _, got := h.all(); !slices.Equal(got, c.want) {
@@ -49,7 +53,7 @@ func TestPartialTree(t *testing.T) {
 	if _, single := h.all(); !slices.Contains(single, local) || !h.covers(5) || h.covers(6) {
 		t.Errorf("spared: %v; covers 5: %t, and 6: %t", single, h.covers(5), h.covers(6))
 	}
-	if err := h.set(t.Context(), tree{named(t, "next"), 5}); err != nil {
+	if err := h.set(consensus.AsOperator(t.Context()), tree{named(t, "next"), 5}); err != nil {
 		t.Fatal(err)
 	}
 	if _, single := h.all(); len(single) > 0 || h.isPartial() {

@@ -21,7 +21,10 @@ var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
 // atomically. At the end the caller calls commit, which returns when all of them are acknowledged.
 func (f *Files) Join(ctx context.Context) (
 	root *mfs.Root, commit func(context.Context) error, err error) {
-	s := f.of(ctx)
+	s, err := f.of(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := checkMayGrow(ctx); err != nil {
 		return nil, nil, err
 	}

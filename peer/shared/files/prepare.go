@@ -13,7 +13,10 @@ const prepareBlocks = 64
 // Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the
 // same, and reports any failure, so a failure here only costs time.
 func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
-	s := f.of(ctx)
+	s, err := f.of(ctx)
+	if err != nil {
+		return
+	}
 	s.mu.Lock()
 	if s.ctx.Err() != nil {
 		s.mu.Unlock()

@@ -43,7 +43,7 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 		"received after the removal": {"cy", func(ctx context.Context, name string) {
 			must(t, other.put(ctx, name, name))
 			remove(ctx, name)
-			must(t, r.of(ctx).storeHeld(ctx, 0, []cid.Cid{leaf(name).Cid()}, nil))
+			must(t, r.system("").storeHeld(ctx, 0, []cid.Cid{leaf(name).Cid()}, nil))
 		}},
 	} {
 		ctx := consensus.WithOwner(t.Context(),

@@ -22,7 +22,11 @@ type view struct {
 
 // Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 func (f *Files) Sync(ctx context.Context) error {
-	_, err := f.of(ctx).tree(ctx)
+	s, err := f.of(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = s.tree(ctx)
 	return err
 }
 
@@ -32,7 +36,10 @@ func (f *Files) Sync(ctx context.Context) error {
 // Readers share a tree in memory. Those that read whole directories (whole is true) share a second
 // one, because they would slow down the others.
 func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release func(), err error) {
-	s := f.of(ctx)
+	s, err := f.of(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
 	now, err := s.applied()
 	if err != nil {
 		return nil, nil, err

@@ -3,11 +3,13 @@ package files
 import (
 	"context"
 	"testing"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // Readers share a view, which stays open for its last reader after the tree has changed.
 func TestViewOutlivesItsTree(t *testing.T) {
-	r, ctx := newRig(t), t.Context()
+	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	must(t, r.put(ctx, "a", "one"))
 	first, releaseFirst, err := r.Read(ctx, false)
 	must(t, err)
@@ -39,7 +41,7 @@ func TestViewOutlivesItsTree(t *testing.T) {
 // A cancelled reader may still lock its view, so the view is closed and replaced.
 func TestCancelledReaderRetiresItsView(t *testing.T) {
 	r := newRig(t)
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	defer cancel()
 	old, release, err := r.Read(ctx, false)
 	must(t, err)
@@ -48,7 +50,7 @@ func TestCancelledReaderRetiresItsView(t *testing.T) {
 	r.system("").views[false].end = func() { close(closed) }
 	cancel()
 	<-closed
-	next, releaseNext, err := r.Read(t.Context(), false)
+	next, releaseNext, err := r.Read(consensus.AsOperator(t.Context()), false)
 	must(t, err)
 	defer releaseNext()
 	if next == old {

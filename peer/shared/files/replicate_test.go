@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // With five voters a change needs two other peers. It fails as soon as too many have failed, and
@@ -24,7 +26,7 @@ func TestChangeWaitsForAMajority(t *testing.T) {
 		for _, err := range c.outcomes {
 			outcomes <- err
 		}
-		sending, cancel := context.WithCancel(t.Context())
+		sending, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 		err := s.awaitHeld(cancel, outcomes, 2)
 		if !errors.Is(err, c.want) || (sending.Err() != nil) != c.cancelled {
 			t.Errorf("%s: got %v, sending ended with %v", name, err, sending.Err())

@@ -40,8 +40,11 @@ func idOf(account string) string {
 }
 
 // of returns the system that the owner of ctx uses.
-func (f *Files) of(ctx context.Context) *system {
-	return f.system(idOf(consensus.OwnerOf(ctx).Files()))
+func (f *Files) of(ctx context.Context) (*system, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, fmt.Errorf("open the files: %w", err)
+	}
+	return f.system(idOf(consensus.OwnerOf(ctx).Files())), nil
 }
 
 func (f *Files) system(id string) *system {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/namesys"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // A record lasts as long as the members' clocks say, on a peer with a wrong clock too.
@@ -19,7 +21,7 @@ func TestRecordsEndByTheClusterClock(t *testing.T) {
 			n := newNames(t, s)
 			key, name := newKey(t)
 			value := newPath(t, "value")
-			if err := n.Node().Namesys.Publish(t.Context(), key, value,
+			if err := n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
 				namesys.PublishWithEOL(time.Now().Add(time.Hour))); err != nil {
 				t.Fatal(err)
 			}
@@ -28,12 +30,13 @@ func TestRecordsEndByTheClusterClock(t *testing.T) {
 				t.Errorf("a record for an hour ends in %v", left)
 			}
 			wantResolved(t, n, name.AsPath(), value)
-			if err := n.republish(t.Context()); err != nil { // it keeps records of foreign keys
+			// It keeps records of foreign keys.
+			if err := n.republish(consensus.AsOperator(t.Context())); err != nil {
 				t.Fatal(err)
 			}
 			wantResolved(t, n, name.AsPath(), value)
 			passed = 2 * time.Hour
-			if rec, _, err := n.find(t.Context(), name); err != nil || rec != nil {
+			if rec, _, err := n.find(consensus.AsOperator(t.Context()), name); err != nil || rec != nil {
 				t.Errorf("after its end the cluster still has the record (%v)", err)
 			}
 		})

@@ -20,7 +20,7 @@ import (
 // wantResolved checks where a path leads, with and without the cache of the node's name system.
 func wantResolved(t testing.TB, n *Service, from, to path.Path) {
 	t.Helper()
-	got, err := n.Node().Namesys.Resolve(t.Context(), from)
+	got, err := n.Node().Namesys.Resolve(consensus.AsOperator(t.Context()), from)
 	if err != nil || got.Path.String() != to.String() {
 		t.Errorf("%s leads to %v, %v, want %s", from, got.Path, err, to)
 	}
@@ -34,7 +34,7 @@ func TestPublishFromTwoPeers(t *testing.T) {
 	key, name := newKey(t)
 	for i := range 20 {
 		value := newPath(t, fmt.Sprint("value ", i))
-		if err := peers[i%2].Node().Namesys.Publish(t.Context(), key, value,
+		if err := peers[i%2].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
 			namesys.PublishWithTTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func TestPublishFromTwoPeers(t *testing.T) {
 			wantResolved(t, p, name.AsPath(), value)
 		}
 	}
-	err := peers[0].Node().Namesys.Publish(t.Context(), key, newPath(t, "old"),
+	err := peers[0].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, newPath(t, "old"),
 		namesys.PublishWithSequence(3))
 	if !errors.Is(err, namesys.ErrInvalidSequence) {
 		t.Errorf("a number that is too low: %v", err)
@@ -62,7 +62,8 @@ func TestPublishAtOnce(t *testing.T) {
 	for i := range n {
 		value := newPath(t, fmt.Sprint("value ", i))
 		publishing.Go(func() {
-			if err := peers[i%2].Node().Namesys.Publish(t.Context(), key, value); err != nil {
+			if err := peers[i%2].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key,
+				value); err != nil {
 				t.Error(err)
 			}
 		})
@@ -81,10 +82,11 @@ func TestResolveStepByStep(t *testing.T) {
 	first, firstName := newKey(t)
 	second, secondName := newKey(t)
 	value := newPath(t, "content")
-	if err := names.Publish(t.Context(), first, value); err != nil {
+	if err := names.Publish(consensus.AsOperator(t.Context()), first, value); err != nil {
 		t.Fatal(err)
 	}
-	if err := names.Publish(t.Context(), second, pathOf(t, firstName, "a")); err != nil {
+	if err := names.Publish(consensus.AsOperator(t.Context()), second,
+		pathOf(t, firstName, "a")); err != nil {
 		t.Fatal(err)
 	}
 	whole, err := path.Join(value, "a", "b")
@@ -93,15 +95,18 @@ func TestResolveStepByStep(t *testing.T) {
 	}
 	wantResolved(t, n, pathOf(t, secondName, "b"), whole)
 	wantResolved(t, n, whole, whole)
-	got, err := names.Resolve(t.Context(), pathOf(t, secondName, "b"), namesys.ResolveWithDepth(1))
+	got, err := names.Resolve(consensus.AsOperator(t.Context()), pathOf(t, secondName, "b"),
+		namesys.ResolveWithDepth(1))
 	if !errors.Is(err, namesys.ErrResolveRecursion) || got.Path.String() != pathOf(t, firstName, "a",
 		"b").String() {
 		t.Errorf("one step leads to %v, %v", got.Path, err)
 	}
-	if err := names.Publish(t.Context(), first, secondName.AsPath()); err != nil {
+	if err := names.Publish(consensus.AsOperator(t.Context()), first,
+		secondName.AsPath()); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := names.Resolve(t.Context(), firstName.AsPath()); !errors.Is(err,
+	if got, err := names.Resolve(consensus.AsOperator(t.Context()),
+		firstName.AsPath()); !errors.Is(err,
 		namesys.ErrResolveRecursion) {
 		t.Errorf("a circle leads to %v, %v", got.Path, err)
 	}
@@ -120,7 +125,7 @@ func TestDomainLeadsToName(t *testing.T) {
 	peers := []*Service{newNames(t, s), newNames(t, s)}
 	for i := range 4 {
 		value := newPath(t, fmt.Sprint("value ", i))
-		if err := peers[i%2].Node().Namesys.Publish(t.Context(), key, value,
+		if err := peers[i%2].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
 			namesys.PublishWithTTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
@@ -142,12 +147,14 @@ func TestChainHasItsShortestTTL(t *testing.T) {
 		p := newPath(t, "content")
 		for _, ttl := range ttls {
 			key, next := newKey(t)
-			if err := names.Publish(t.Context(), key, p, namesys.PublishWithTTL(ttl)); err != nil {
+			if err := names.Publish(consensus.AsOperator(t.Context()), key, p,
+				namesys.PublishWithTTL(ttl)); err != nil {
 				t.Fatal(err)
 			}
 			p = next.AsPath()
 		}
-		if got, err := names.Resolve(t.Context(), p); err != nil || got.TTL != time.Minute {
+		if got, err := names.Resolve(consensus.AsOperator(t.Context()),
+			p); err != nil || got.TTL != time.Minute {
 			t.Errorf("%s: the TTL is %s, %v; want 1m", name, got.TTL, err)
 		}
 	}
@@ -169,19 +176,21 @@ func TestResolveWithoutLeader(t *testing.T) {
 	s := newState(t)
 	key, name := newKey(t)
 	value := newPath(t, "content")
-	if err := newNames(t, s).Node().Namesys.Publish(t.Context(), key, value); err != nil {
+	if err := newNames(t, s).Node().Namesys.Publish(consensus.AsOperator(t.Context()), key,
+		value); err != nil {
 		t.Fatal(err)
 	}
 	names := newNames(t, shared{leaderless{s.State}, s.keys, s.now}).Node().Namesys
-	if got, err := names.Resolve(t.Context(), name.AsPath()); !errors.Is(err, consensus.ErrNoLeader) {
+	if got, err := names.Resolve(consensus.AsOperator(t.Context()), name.AsPath()); !errors.Is(err,
+		consensus.ErrNoLeader) {
 		t.Errorf("without a leader the name leads to %v, %v", got.Path, err)
 	}
-	got, err := names.Resolve(consensus.WithStale(t.Context()), name.AsPath())
+	got, err := names.Resolve(consensus.WithStale(consensus.AsOperator(t.Context())), name.AsPath())
 	if err != nil || got.Path.String() != value.String() {
 		t.Errorf("what may be old leads to %v, %v", got.Path, err)
 	}
 	_, stranger := newKey(t)
-	if _, err := names.Resolve(t.Context(), stranger.AsPath()); errors.Is(err,
+	if _, err := names.Resolve(consensus.AsOperator(t.Context()), stranger.AsPath()); errors.Is(err,
 		consensus.ErrNoLeader) || err == nil {
 		t.Errorf("the name of a stranger: %v", err)
 	}
@@ -207,23 +216,26 @@ func TestPutRecord(t *testing.T) {
 	routingKey := string(name.RoutingKey())
 	for _, put := range []struct{ record, want int }{{1, 1}, {0, 1}, {2, 2}} {
 		// The node is offline, so its network part fails.
-		_ = a.Node().Routing.PutValue(t.Context(), routingKey, records[put.record])
-		got, err := b.Node().Routing.GetValue(t.Context(), routingKey)
+		_ = a.Node().Routing.PutValue(consensus.AsOperator(t.Context()), routingKey, records[put.record])
+		got, err := b.Node().Routing.GetValue(consensus.AsOperator(t.Context()), routingKey)
 		if err != nil || string(got) != string(records[put.want]) {
 			t.Errorf("after record %d there is not record %d: %v", put.record, put.want, err)
 		}
 		wantResolved(t, newNames(t, s), name.AsPath(), newPath(t, fmt.Sprint(put.want)))
 	}
 	_, other := newKey(t)
-	_ = a.Node().Routing.PutValue(t.Context(), string(other.RoutingKey()), records[2])
-	if _, err := b.Node().Routing.GetValue(t.Context(), string(other.RoutingKey())); err == nil {
+	_ = a.Node().Routing.PutValue(consensus.AsOperator(t.Context()), string(other.RoutingKey()),
+		records[2])
+	if _, err := b.Node().Routing.GetValue(consensus.AsOperator(t.Context()),
+		string(other.RoutingKey())); err == nil {
 		t.Error("a record is taken for a name that it is not signed for")
 	}
 	if _, err := s.Value(t.Context(), published+name.String()); err == nil {
 		t.Error("a record that was put counts as published")
 	}
 	// The publication with the same key continues the sequence number.
-	if err := b.Node().Namesys.Publish(t.Context(), key, newPath(t, "3")); err != nil {
+	if err := b.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key,
+		newPath(t, "3")); err != nil {
 		t.Fatal(err)
 	}
 	if n := sequence(t, s.record(t, name)); n != 3 {
@@ -249,7 +261,7 @@ func TestPublicNodeStoresNothing(t *testing.T) {
 		want    int
 	}{{n.PublicNode().Routing, 0}, {n.Node().Routing, 1}} {
 		// The node is offline, so its network part fails.
-		_ = to.routing.PutValue(t.Context(), string(name.RoutingKey()), raw)
+		_ = to.routing.PutValue(consensus.AsOperator(t.Context()), string(name.RoutingKey()), raw)
 		if values, err := s.Values(t.Context(), stored); err != nil || len(values) != to.want {
 			t.Errorf("%d records are stored, %v, want %d", len(values), err, to.want)
 		}

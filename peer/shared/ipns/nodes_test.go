@@ -12,7 +12,7 @@ import (
 )
 
 func TestNodeIDsAreAliasesOfSelf(t *testing.T) {
-	ctx, s := t.Context(), newState(t)
+	ctx, s := consensus.AsOperator(t.Context()), newState(t)
 	n := newNames(t, s)
 	ownKey, imported := newKey(t)
 	_, node := newKey(t)

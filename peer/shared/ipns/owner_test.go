@@ -33,7 +33,8 @@ func TestNamesHaveOwners(t *testing.T) {
 		}
 		return key
 	}
-	ann, bob, admin := as(t.Context(), "ann"), as(t.Context(), "bob"), t.Context()
+	ann, bob, admin := as(consensus.AsOperator(t.Context()), "ann"),
+		as(consensus.AsOperator(t.Context()), "bob"), consensus.AsOperator(t.Context())
 	first, _ := newKey(t)
 	old, oldName := newKey(t)
 	if err := n.Node().Namesys.Publish(admin, old, newPath(t, "old")); err != nil {

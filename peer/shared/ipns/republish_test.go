@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	"github.com/ipfs-cluster/ipfs-cluster/state"
-
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -30,7 +30,7 @@ func always() bool { return true }
 // serve runs the duty of a peer until the test ends.
 func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
 	go func() { done <- duty.Serve(ctx, office{s, leads}, logger, n.Republishing()) }()
@@ -56,7 +56,7 @@ func TestLeaderPublishesAnew(t *testing.T) {
 	leads := func(n int32) func() bool { return func() bool { return leader.Load() == n } }
 	peers := []*Service{newNames(t, s).quick(time.Hour),
 		newNames(t, s).quick(2 * time.Hour)}
-	ring, err := s.keys.Open(t.Context())
+	ring, err := s.keys.Open(consensus.AsOperator(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestLeaderPublishesAnew(t *testing.T) {
 	}
 	value := newPath(t, "content")
 	for _, key := range []crypto.PrivKey{ring.Self, named} {
-		err := peers[0].Node().Namesys.Publish(t.Context(), key, value,
+		err := peers[0].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
 			namesys.PublishWithEOL(time.Now().Add(time.Minute)),
 			namesys.PublishWithTTL(7*time.Second), namesys.PublishWithSequence(4))
 		if err != nil {
@@ -99,7 +99,7 @@ func TestLeaderPublishesAnew(t *testing.T) {
 func TestPublishBetweenRenewals(t *testing.T) {
 	s := newState(t)
 	n := newNames(t, s).quick(time.Hour)
-	ring, err := s.keys.Open(t.Context())
+	ring, err := s.keys.Open(consensus.AsOperator(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func TestPublishBetweenRenewals(t *testing.T) {
 	serve(t, s, n, always)
 	for i := range 50 {
 		value := newPath(t, string(rune('a'+i)))
-		if err := n.Node().Namesys.Publish(t.Context(), key, value); err != nil {
+		if err := n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value); err != nil {
 			t.Fatal(err)
 		}
 		wantResolved(t, n, name.AsPath(), value)
@@ -126,7 +126,7 @@ func TestRecordWithoutKeyEnds(t *testing.T) {
 	s := newState(t)
 	n := newNames(t, s).quick(time.Hour)
 	key, name := newKey(t)
-	if err := n.Node().Namesys.Publish(t.Context(), key, newPath(t, "content"),
+	if err := n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, newPath(t, "content"),
 		namesys.PublishWithEOL(time.Now().Add(3*time.Second))); err != nil {
 		t.Fatal(err)
 	}

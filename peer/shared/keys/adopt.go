@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs/boxo/keystore"
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 )
 
@@ -17,6 +18,9 @@ import (
 // has never been used to publish and was not itself adopted. A dry run stores nothing.
 func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
 	dry bool) (called string, known bool, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return "", false, err
+	}
 	key, err := keyOf(name, private)
 	if err != nil {
 		return "", false, err

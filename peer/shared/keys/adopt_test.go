@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
@@ -11,20 +12,22 @@ import (
 func TestAdopt(t *testing.T) {
 	k := newKeys(t, lone.Open(t, t.TempDir()))
 	blog, self := put(t, k.open(t), "blog"), newKey(t)
-	if called, known, err := k.Adopt(t.Context(), "blog", blog, false); called != "blog" || !known {
+	if called, known, err := k.Adopt(consensus.AsOperator(t.Context()), "blog", blog,
+		false); called != "blog" || !known {
 		t.Errorf("the same key: got %q, known %t, %v", called, known, err)
 	}
-	if _, known, err := k.Adopt(t.Context(), "dry", newKey(t), true); known || err != nil {
+	if _, known, err := k.Adopt(consensus.AsOperator(t.Context()), "dry", newKey(t),
+		true); known || err != nil {
 		t.Errorf("dry run: known %t, %v", known, err)
 	}
 	wantNames(t, k.open(t), "blog")
 
-	if _, _, err := k.Adopt(t.Context(), "self", self, false); err != nil {
+	if _, _, err := k.Adopt(consensus.AsOperator(t.Context()), "self", self, false); err != nil {
 		t.Fatal(err)
 	}
 	for _, taken := range []string{"blog", "self"} {
 		other := newKey(t)
-		called, known, err := k.Adopt(t.Context(), taken, other, false)
+		called, known, err := k.Adopt(consensus.AsOperator(t.Context()), taken, other, false)
 		if err != nil || known || !strings.HasPrefix(called, taken+"-") {
 			t.Fatalf("another key called %s: got %q, known %t, %v", taken, called, known, err)
 		}

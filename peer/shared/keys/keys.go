@@ -53,6 +53,9 @@ type Keyring struct {
 //
 // The errors are those of consensus.Barrier and consensus.Commit.
 func (k *Keys) Open(ctx context.Context) (Keyring, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return Keyring{}, fmt.Errorf("read the keys of the cluster: %w", err)
+	}
 	if err := k.values.Barrier(ctx); err != nil {
 		return Keyring{}, fmt.Errorf("read the keys of the cluster: %w", err)
 	}

@@ -31,7 +31,7 @@ func newKeys(t testing.TB, values records.State) *Keys {
 
 func (k *Keys) open(t testing.TB) Keyring {
 	t.Helper()
-	ring, err := k.Open(t.Context())
+	ring, err := k.Open(consensus.AsOperator(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestSelfIsMadeOnce(t *testing.T) {
 	var asking sync.WaitGroup
 	for i := range selves {
 		asking.Go(func() {
-			ring, err := newKeys(t, values).Open(t.Context())
+			ring, err := newKeys(t, values).Open(consensus.AsOperator(t.Context()))
 			if err != nil {
 				t.Error(err)
 			}

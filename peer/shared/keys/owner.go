@@ -57,6 +57,9 @@ func (k *Keys) Owner(ctx context.Context, name ipns.Name) (records.Record[string
 // of ctx its owner. The error is a *NotOwnerError.
 func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 	published bool) (claim []pinset.Op, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
 	owner, err := k.Owner(ctx, name)
 	if err != nil {
 		return nil, err

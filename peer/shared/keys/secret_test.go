@@ -9,6 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -60,7 +61,7 @@ func TestKeysOfAnotherSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ring, err := New(values, other).Open(t.Context()); err == nil {
+	if ring, err := New(values, other).Open(consensus.AsOperator(t.Context())); err == nil {
 		t.Errorf("another secret opens %v", ring.Self)
 	}
 }

@@ -88,6 +88,9 @@ func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 // counts them. A key gets a numeric suffix if the receiver already uses its name.
 func (k *Keys) HandOverAll(ctx context.Context, from string,
 	to consensus.Owner) (moved int, err error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return 0, err
+	}
 	values, err := k.values.Values(ctx, names)
 	if err != nil {
 		return 0, err

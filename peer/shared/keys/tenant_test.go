@@ -40,7 +40,8 @@ func TestKeysOfTenants(t *testing.T) {
 	if _, err := as("oidc a/b", true).Get("oidc a/self"); !errors.Is(err, keystore.ErrNoSuchKey) {
 		t.Errorf("get the key of another tenant: %v", err)
 	}
-	if n, err := k.HandOverAll(t.Context(), "oidc a/b", consensus.Owner{}); n != 2 || err != nil {
+	if n, err := k.HandOverAll(consensus.AsOperator(t.Context()), "oidc a/b",
+		consensus.Owner{}); n != 2 || err != nil {
 		t.Errorf("handed over %d keys, %v, want 2", n, err)
 	}
 	wantNames(t, k.open(t), "oidc a/b/site", "oidc a/self", "self-2", "site", "site-2")
@@ -62,7 +63,7 @@ func TestUnreadableKeyIsNotAbsent(t *testing.T) {
 		"remove it":                    func() error { return ann.Delete("site") },
 		"remove what may be its alias": func() error { return ann.Delete("spare") },
 		"hand it over": func() error {
-			_, err := k.HandOverAll(t.Context(), "ann", consensus.Owner{})
+			_, err := k.HandOverAll(consensus.AsOperator(t.Context()), "ann", consensus.Owner{})
 			return err
 		},
 	} {

@@ -211,7 +211,7 @@ func (r *peerRig) read(path ...string) any {
 
 // set does the same as `config KEY VALUE`.
 func (r *peerRig) set(key string, value any) error {
-	_, err := r.Change(r.t.Context(), onRepo(r.t, func(repo repo.Repo) error {
+	_, err := r.Change(consensus.AsOperator(r.t.Context()), onRepo(r.t, func(repo repo.Repo) error {
 		return repo.SetConfigKey(key, value)
 	}))
 	return err

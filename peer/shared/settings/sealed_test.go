@@ -41,7 +41,7 @@ func TestNoSecretIsStoredInTheClear(t *testing.T) {
 	}
 	<-c.Ready(t.Context())
 	a := newPeer(t, c, filepath.Join(dir, "peer"), nil)
-	changed, err := a.Change(t.Context(), onRepo(t, func(r repo.Repo) error {
+	changed, err := a.Change(consensus.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
 		conf, err := r.Config()
 		if err != nil {
 			return err

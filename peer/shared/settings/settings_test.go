@@ -30,7 +30,7 @@ func (r *peerRig) wantValue(want any, path ...string) {
 
 func (r *peerRig) sync() {
 	r.t.Helper()
-	if err := r.Sync(r.t.Context()); err != nil {
+	if err := r.Sync(consensus.AsOperator(r.t.Context())); err != nil {
 		r.t.Fatalf("sync: %v", err)
 	}
 }
@@ -60,13 +60,13 @@ func TestChangeIsInForceOnAllPeers(t *testing.T) {
 func TestNothingToChangeCommitsNothing(t *testing.T) {
 	cluster := newFakeCluster()
 	a := newPeer(t, cluster, t.TempDir(), nil)
-	changed, err := a.Change(t.Context(), onRepo(t, func(r repo.Repo) error {
+	changed, err := a.Change(consensus.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
 		return r.SetConfigKey("Pubsub.Router", "")
 	}))
 	if changed || err != nil || len(cluster.list()) > 0 {
 		t.Errorf("changed: %v, %v, values %v", changed, err, cluster.list())
 	}
-	changed, err = a.Change(t.Context(), onRepo(t, func(r repo.Repo) error {
+	changed, err = a.Change(consensus.AsOperator(t.Context()), onRepo(t, func(r repo.Repo) error {
 		return errors.Join(r.SetConfigKey("Pubsub.Router", "floodsub"), errors.New("the command fails"))
 	}))
 	if changed || err != nil || len(cluster.list()) > 0 {
@@ -87,10 +87,10 @@ func TestSettingsAreInForceAtTheNextStart(t *testing.T) {
 	cluster.breakWith(consensus.ErrNoLeader)
 	again := newPeer(t, cluster, dir, nil)
 	again.wantValue(1.0, "Import", "CidVersion")
-	if err := again.Sync(t.Context()); !errors.Is(err, consensus.ErrNoLeader) {
+	if err := again.Sync(consensus.AsOperator(t.Context())); !errors.Is(err, consensus.ErrNoLeader) {
 		t.Errorf("a read without a leader: %v", err)
 	}
-	if err := again.Sync(consensus.WithStale(t.Context())); err != nil {
+	if err := again.Sync(consensus.WithStale(consensus.AsOperator(t.Context()))); err != nil {
 		t.Errorf("a stale read without a leader: %v", err)
 	}
 }
@@ -116,7 +116,8 @@ func TestRemovedServiceIsGone(t *testing.T) {
 		delete(conf.Pinning.RemoteServices, "a.b/c")
 		return r.SetConfig(conf)
 	}
-	if changed, err := a.Change(t.Context(), onRepo(t, add)); !changed || err != nil {
+	if changed, err := a.Change(consensus.AsOperator(t.Context()),
+		onRepo(t, add)); !changed || err != nil {
 		t.Fatalf("add: %v, %v", changed, err)
 	}
 	b.sync()
@@ -126,7 +127,8 @@ func TestRemovedServiceIsGone(t *testing.T) {
 			t.Errorf("value %s has the key in the clear", v.Key)
 		}
 	}
-	if changed, err := b.Change(t.Context(), onRepo(t, remove)); !changed || err != nil {
+	if changed, err := b.Change(consensus.AsOperator(t.Context()),
+		onRepo(t, remove)); !changed || err != nil {
 		t.Fatalf("remove: %v, %v", changed, err)
 	}
 	a.sync()
@@ -234,7 +236,8 @@ func TestConcurrentChangesAreAllMade(t *testing.T) {
 		running.Go(func() {
 			for n := range each {
 				entry := fmt.Sprintf("%d-%d", i, n)
-				_, err := p.Change(t.Context(), onRepo(t, func(r repo.Repo) error { // `bootstrap add`
+				ctx := consensus.AsOperator(t.Context())
+				_, err := p.Change(ctx, onRepo(t, func(r repo.Repo) error { // `bootstrap add`
 					conf, err := r.Config()
 					if err != nil {
 						return err
@@ -271,7 +274,7 @@ func TestFailedCommitChangesNothing(t *testing.T) {
 func TestServeFollows(t *testing.T) {
 	cluster := newFakeCluster()
 	a, b := newPeer(t, cluster, t.TempDir(), nil), newPeer(t, cluster, t.TempDir(), nil)
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	served := make(chan error, 1)
 	go func() { served <- b.Serve(ctx) }()
 	if err := a.set("Pubsub.Router", "floodsub"); err != nil {
@@ -308,7 +311,7 @@ func TestSettingSealedWithAnotherSecretIsLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cluster.CommitAtomic(t.Context(), ops...); err != nil {
+	if _, err := cluster.CommitAtomic(consensus.AsOperator(t.Context()), ops...); err != nil {
 		t.Fatal(err)
 	}
 	a.sync()

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+
+	"github.com/underlay/underlay/consensus"
 )
 
 // memberNames has usual names and difficult ones: with separators and escapes, empty, in several
@@ -109,7 +111,7 @@ func TestOverlayMakesWhatItsChangesMade(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := cluster.CommitAtomic(t.Context(), ops...); err != nil {
+			if _, err := cluster.CommitAtomic(consensus.AsOperator(t.Context()), ops...); err != nil {
 				t.Fatal(err)
 			}
 			tree = next
