@@ -88,6 +88,7 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	if err != nil {
 		return err
 	}
+	ctx = consensus.AsSideEffect(ctx)
 	now, err := b.reload(ctx)
 	if err == nil && now.Closing { // any change of the settings cancels the removal
 		err = now.Change(ctx, func(*Settings) error { return nil })
