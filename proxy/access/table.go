@@ -60,7 +60,8 @@ func commandTable() []commands {
 		{Row{Needs: Admin, On: "this peer", Does: Dials, Local: true},
 			`p2p/forward p2p/listen ping?address swarm/connect swarm/peering/add`},
 		{Row{Needs: Admin, On: "the IPFS network", Does: Looks}, `
-			bitswap/reprovide dht/put provide/clear pubsub/pub pubsub/sub routing/put routing/reprovide`},
+			bitswap/reprovide dht/put provide/clear pubsub/pub pubsub/sub routing/reprovide`},
+		{Row{Needs: Admin, On: "the IPFS network", Does: Looks, Audited: true}, `routing/put`},
 		{Row{Needs: Admin, On: "this peer", Local: true}, `
 			diag/cmds diag/cmds/clear diag/cmds/set-time diag/profile diag/sys log/level log/ls log/tail
 			mount name/pubsub/cancel p2p/close p2p/stream/close pubsub/reset shutdown swarm/disconnect
