@@ -20,7 +20,7 @@ type AuditQuery struct {
 	// latest entries are selected.
 	Since  string
 	Limit  int  // at most MaxAuditEntries
-	NoPins bool // leaves out the changes of pins
+	NoPins bool // leaves out the changes of pins, objects and files
 }
 
 // MaxAuditEntries is the largest number of entries in one response.

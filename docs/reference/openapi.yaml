@@ -193,7 +193,7 @@ paths:
       parameters:
         - { name: since, in: query, description: 'ID of the last entry that the client has, or 0. Without it the latest entries are shown.', schema: { type: string } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 1000 } }
-        - { name: no-pins, in: query, description: Leave out the changes of pins., schema: { type: boolean } }
+        - { name: no-pins, in: query, description: 'Leave out the changes of pins, objects and files.', schema: { type: boolean } }
       responses:
         "400": { $ref: "#/components/responses/Error" }
         "200":
