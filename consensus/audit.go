@@ -48,7 +48,8 @@ func (c *Consensus) AuditOps(ctx context.Context) []pinset.Op {
 	if a == nil || a.logged.Load() || a.What == "" && a.Detail() == "" {
 		return nil
 	}
-	now, source := time.Now().UTC(), c.sourceOf(a)
+	now := time.Now().UTC()
+	source := c.sourceOf(a)
 	data, err := json.Marshal(AuditRecord{Version: 1, At: now.Truncate(time.Millisecond),
 		Account: ActorOf(ctx), Credential: source.Credential, From: source.From,
 		Via: source.Via.String(), What: shorten(a.What), Detail: shorten(a.Detail())})
@@ -100,7 +101,8 @@ func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 // attribution returns the operations that name the author of pin events, see pinset.ByKey.
 func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 	by := func(text string) pinset.Op { return pinset.SetValueOp(pinset.ByKey, []byte(text)) }
-	account, a := ActorOf(ctx), ActionOf(ctx)
+	account := ActorOf(ctx)
+	a := ActionOf(ctx)
 	switch {
 	case a == nil && account == "":
 		return nil

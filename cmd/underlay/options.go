@@ -65,7 +65,8 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 	if err := addSources(ctx, c, &o); err != nil {
 		return err
 	}
-	if d.peer, err = peer.Open(ctx, o); err != nil {
+	d.peer, err = peer.Open(ctx, o)
+	if err != nil {
 		return fmt.Errorf("open peer: %w", err)
 	}
 	return nil
@@ -78,7 +79,8 @@ func addSources(ctx context.Context, conf config.Config, o *peer.Options) (err e
 	c := conf.Cluster
 	if conf.Cloud == "ec2" || c.Genesis != "" ||
 		slices.ContainsFunc(c.Peers, func(p string) bool { return discover.KindOf(p) == "ec2" }) {
-		if cloud, err = aws.Open(ctx); err != nil {
+		cloud, err = aws.Open(ctx)
+		if err != nil {
 			return err
 		}
 		if c.Slot != "" {
@@ -89,7 +91,8 @@ func addSources(ctx context.Context, conf config.Config, o *peer.Options) (err e
 		o.Record = genesis.NewRecord(cloud.Parameter(name))
 	}
 	if len(c.Peers) > 0 {
-		if o.Discovery, err = discover.Parse(c.Peers, net.DefaultResolver, cloud); err != nil {
+		o.Discovery, err = discover.Parse(c.Peers, net.DefaultResolver, cloud)
+		if err != nil {
 			return fmt.Errorf("cluster.peers: %w", err)
 		}
 	}
@@ -112,7 +115,8 @@ func tuning(c config.Config) peer.Tuning {
 func (d *daemon) openGateway() (err error) {
 	d.policy = policy.Open(d.policyOptions(d.conf))
 	o := denylist.Options{State: d.peer.Replicated(), Apply: d.deny, Logger: d.log(logging.Gateway)}
-	if d.denylist, err = denylist.Open(o); err != nil {
+	d.denylist, err = denylist.Open(o)
+	if err != nil {
 		return err
 	}
 	if err := d.gateway.Open(d.gatewayOptions(d.conf)); err != nil {
@@ -161,14 +165,25 @@ func denylistDirs(c config.Config, lookup func(string) (string, bool)) []string 
 }
 
 func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
-	o, p, g := d.gatewayListenerOptions(c), d.peer, c.Gateway
-	o.Removals, o.Sites = p.Removals, d.sites
-	o.Node, o.NamesOver = p.IPNS().PublicNode(), p.IPNS().Over
-	o.Held, o.HeldOnly = p.API().Blocks(), g.PinnedOnly
-	o.LandingPage, o.RobotsFile, o.RootRedirect = g.LandingPage, g.RobotsFile, g.RootRedirect
-	o.CodecConversion, o.RoutingAPI = g.CodecConversion, g.RoutingAPI
-	o.Policy, o.Metrics, o.BoxoMetrics = d.policy, d.meter.Registry, d.meter.Boxo
-	o.Hosts, o.ForBlocks = g.Hosts, blocks.ForVisitor
+	o := d.gatewayListenerOptions(c)
+	p := d.peer
+	g := c.Gateway
+	o.Removals = p.Removals
+	o.Sites = d.sites
+	o.Node = p.IPNS().PublicNode()
+	o.NamesOver = p.IPNS().Over
+	o.Held = p.API().Blocks()
+	o.HeldOnly = g.PinnedOnly
+	o.LandingPage = g.LandingPage
+	o.RobotsFile = g.RobotsFile
+	o.RootRedirect = g.RootRedirect
+	o.CodecConversion = g.CodecConversion
+	o.RoutingAPI = g.RoutingAPI
+	o.Policy = d.policy
+	o.Metrics = d.meter.Registry
+	o.BoxoMetrics = d.meter.Boxo
+	o.Hosts = g.Hosts
+	o.ForBlocks = blocks.ForVisitor
 	return o
 }
 

@@ -82,7 +82,9 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 	if err != nil {
 		return Reply{}, err
 	}
-	a.index, a.first, a.time = l.Index, len(a.events), l.AppendedAt.UTC()
+	a.index = l.Index
+	a.first = len(a.events)
+	a.time = l.AppendedAt.UTC()
 	switch o, v := a.clients.lookup(e.client, e.seq); v {
 	case entryRepeated:
 		return Reply{Index: o.index, Packed: o.packed}, nil
@@ -109,7 +111,9 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 func (a *application) applyCall(call entryCall) ([]byte, error) {
 	a.undo = a.undo[:0]
 	before := len(a.events)
-	a.by, a.source, a.detail = call.by(0), call.by(1), call.by(2)
+	a.by = call.by(0)
+	a.source = call.by(1)
+	a.detail = call.by(2)
 	codes := make([]byte, len(call.ops))
 	failed := false
 	for i := range call.ops {
@@ -161,9 +165,11 @@ func (a *application) applyOp(op *Op) (byte, error) {
 			return code, err
 		}
 	}
-	v, data := version{revision: a.index, touched: true}, op.Value.Data
+	v := version{revision: a.index, touched: true}
+	data := op.Value.Data
 	if op.Kind == OpPin {
-		v.index, data = allKeys(op.Pin, op.claims), op.encoded
+		v.index = allKeys(op.Pin, op.claims)
+		data = op.encoded
 	}
 	v.value = appendStored(nil, a.index, data)
 	err = a.addEvent(op, s.value)

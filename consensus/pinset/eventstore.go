@@ -72,7 +72,9 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 		e.Source = string(r.bytes())
 	}
 	for r.err == nil && len(r.buf) > 0 {
-		account, text, mark := string(r.bytes()), string(r.bytes()), r.uvarint()
+		account := string(r.bytes())
+		text := string(r.bytes())
+		mark := r.uvarint()
 		if mark == detailMark {
 			e.Detail = text
 		} else {

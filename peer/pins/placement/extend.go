@@ -16,14 +16,16 @@ func Extend(pin api.Pin, need int, preferred []peer.ID, all []Candidate,
 	if len(connected) > pin.ReplicationFactorMax {
 		return connected[:pin.ReplicationFactorMax], nil
 	}
-	holders, missing := slices.Clone(pin.Allocations), need-len(connected)
+	holders := slices.Clone(pin.Allocations)
+	missing := need - len(connected)
 	if len(holders) < pin.ReplicationFactorMin {
 		missing = max(missing, pin.ReplicationFactorMax-len(holders))
 	}
 	order := Rank(pin.Cid.KeyString(), all)
 	for _, id := range slices.Concat(preferred, order) {
 		if missing > 0 && slices.Contains(order, id) && !slices.Contains(holders, id) {
-			holders, connected = append(holders, id), append(connected, id)
+			holders = append(holders, id)
+			connected = append(connected, id)
 			missing--
 		}
 	}
