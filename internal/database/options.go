@@ -20,7 +20,8 @@ func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error)) 
 		o.FS = vfs.Default
 	}
 	l := logger{log: log.With("database", name), name: name, fatal: fatal}
-	o.Logger, o.FS = l, newDisk(o.FS, l)
+	o.Logger = l
+	o.FS = newDisk(o.FS, l)
 	// The default scheduler wakes ten times a second to see whether more compactions may run at once.
 	// That number is always one here.
 	o.Experimental.CompactionScheduler =

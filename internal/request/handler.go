@@ -44,7 +44,8 @@ func Handler(o Options, next http.Handler) http.Handler {
 			o.serve(next, seen, r.WithContext(ctx))
 			return
 		}
-		began, path := time.Now(), r.URL.Path // handlers change the URL
+		began := time.Now()
+		path := r.URL.Path // handlers change the URL
 		ctx, span := o.start(context.WithValue(ctx, accountKey{}, &seen.account), r)
 		defer func() {
 			seen.describe(span)

@@ -106,7 +106,10 @@ func (p *Membership) onJoin(ctx context.Context, caller peer.ID,
 		return JoinReply{}, err
 	}
 	ids, err := p.o.Consensus.Peers(ctx)
-	return JoinReply{Members: ids}, err
+	if err != nil {
+		return JoinReply{}, err
+	}
+	return JoinReply{Members: ids}, nil
 }
 
 // ClearRemoval lifts an operator's removal of a peer, so that it can join again. Other records

@@ -98,9 +98,9 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 	err := ipfs.Join(ctx, l.node, info)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, failed := l.failingSince[other.Node]; err == nil {
+	if err == nil {
 		delete(l.failingSince, other.Node)
-	} else if !failed {
+	} else if _, failed := l.failingSince[other.Node]; !failed {
 		l.failingSince[other.Node] = time.Now()
 	}
 	return err

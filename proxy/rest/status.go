@@ -62,12 +62,15 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	return writeSelected(a, w, r, selection,
 		func(ctx context.Context, pins []api.Pin) ([]*pinstatus.Status, error) {
 			found, err := a.Cluster.StatusOf(ctx, pins, peers)
+			if err != nil {
+				return nil, err
+			}
 			for i, info := range found {
 				if info != nil && !info.Matches(filter) {
 					found[i] = nil
 				}
 			}
-			return found, err
+			return found, nil
 		})
 }
 
@@ -111,7 +114,10 @@ func (a *handlers) recoverOne(r *http.Request, c api.Cid) (any, error) {
 	}
 	if local {
 		info, err := a.Cluster.RecoverLocal(r.Context(), c)
-		return info.ToGlobal(), err
+		if err != nil {
+			return nil, err
+		}
+		return info.ToGlobal(), nil
 	}
 	return a.Cluster.Recover(r.Context(), c)
 }

@@ -66,7 +66,9 @@ func (s *session) linkTo(gateway string) string {
 		return ""
 	}
 	ssh := strings.Fields(variable(s.Lookup, "SSH_CONNECTION")) // client, port, server, port
-	if host, port := there.Hostname(), there.Port(); isLoopback(host) && everywhere {
+	host := there.Hostname()
+	port := there.Port()
+	if isLoopback(host) && everywhere {
 		there.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
 	} else if isLoopback(host) && len(ssh) == 4 {
 		s.note("the link works only on this machine. For others, set gateway.listen or "+

@@ -203,5 +203,8 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 // DiskUsage returns how many bytes the blocks take.
 func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
 	older, err := s.older.Usage(ctx)
-	return uint64(s.Stats().Used()) + older, err
+	if err != nil {
+		return 0, err
+	}
+	return uint64(s.Stats().Used()) + older, nil
 }

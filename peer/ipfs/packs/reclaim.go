@@ -101,7 +101,10 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 		return err
 	}
 	for _, f := range blocks {
-		if err := errors.Join(ctx.Err(), s.rewrite(f)); err != nil {
+		if err := ctx.Err(); err != nil {
+			return fmt.Errorf("free space of pack %d: %w", p.number, err)
+		}
+		if err := s.rewrite(f); err != nil {
 			return fmt.Errorf("free space of pack %d: %w", p.number, err)
 		}
 	}
