@@ -91,7 +91,8 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	}
 	c.succession = newSuccession(c)
 	c.ctx, c.cancel = context.WithCancel(AsOperator(context.Background()))
-	if c.stores, err = openStores(o, on, c.closing, c.disk.hasRoom); err != nil {
+	c.stores, err = openStores(o, on, c.closing, c.disk.hasRoom)
+	if err != nil {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", err)
 	}
@@ -100,7 +101,8 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		c.cancel()
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stores.close()))
 	}
-	if c.forward, err = newForwarder(c); err != nil {
+	c.forward, err = newForwarder(c)
+	if err != nil {
 		return nil, fmt.Errorf("open consensus: %w", errors.Join(err, c.stopRaft(), c.stores.close()))
 	}
 	c.batcher = &batcher{

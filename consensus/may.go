@@ -103,7 +103,8 @@ func (o Owner) Event(e pinset.Event) (_ pinset.Event, sees bool) {
 	if i < 0 {
 		return e, len(e.Shares) == 0 && o.May(See, AnEvent, "")
 	}
-	if e.Name = e.Shares[i].Name; e.Shares[i].Gone {
+	e.Name = e.Shares[i].Name
+	if e.Shares[i].Gone {
 		e.Kind = pinset.OpUnpin
 	}
 	if !o.May(See, AnEvent, e.By) {
@@ -153,7 +154,8 @@ func (o Owner) ClaimOf(by string) pinset.Claim {
 	case o.Limited():
 		c.Account = o.Name
 	case IsResource(c.Owner):
-		if c.Account = o.Name; c.Account == "" {
+		c.Account = o.Name
+		if c.Account == "" {
 			c.Account = ByCluster
 		}
 	}

@@ -53,10 +53,12 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		v.Public = &wire.PublicVitals{Known: known}
 	}
 	var err error
-	if v.SetAside, err = p.dir.Damaged(); err != nil {
+	v.SetAside, err = p.dir.Damaged()
+	if err != nil {
 		return v, fmt.Errorf("look for damaged data: %w", err)
 	}
-	if v.Pins.Total, err = p.consensus.Len(ctx); err != nil {
+	v.Pins.Total, err = p.consensus.Len(ctx)
+	if err != nil {
 		return v, fmt.Errorf("count the pins: %w", err)
 	}
 	repo, err := p.connector.RepoStat(ctx)

@@ -91,11 +91,13 @@ func (p *Peer) onClose(name string, f func() error) {
 }
 
 func (p *Peer) openDir(context.Context) (err error) {
-	if p.dir, err = datadir.Open(p.opts.Dir); err != nil {
+	p.dir, err = datadir.Open(p.opts.Dir)
+	if err != nil {
 		return err
 	}
 	p.onClose("data directory", p.dir.Close)
-	if p.identity, err = p.dir.Identity(); err != nil {
+	p.identity, err = p.dir.Identity()
+	if err != nil {
 		return err
 	}
 	p.secrets, err = openSecrets(p.dir, p.opts)
@@ -136,7 +138,8 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		return err
 	}
 	p.onClose("IPFS node", func() error { return ipfs.Close(p.node) })
-	if p.localPins, err = ipfs.NewLocalPins(p.node, p.opts.Dials); err != nil {
+	p.localPins, err = ipfs.NewLocalPins(p.node, p.opts.Dials)
+	if err != nil {
 		return err
 	}
 	if p.opts.Fatal != nil {

@@ -50,7 +50,8 @@ func use[O any, F interface{ Feature() feature.Feature }](open func(*peer.Peer, 
 	return func(p *peer.Peer) (_ feature.Feature, err error) {
 		var o O
 		if options != nil {
-			if o, err = options(); err != nil {
+			o, err = options()
+			if err != nil {
 				return feature.Feature{}, err
 			}
 		}

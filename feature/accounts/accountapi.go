@@ -129,7 +129,8 @@ func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
 	if _, err := g.registry.values.CommitAtomic(ctx, consensus.NoOp()); err != nil {
 		return nil, err
 	}
-	if given.Moved, err = g.handOver(ctx, from, to); err != nil {
+	given.Moved, err = g.handOver(ctx, from, to)
+	if err != nil {
 		return nil, err
 	}
 	return given, nil

@@ -165,7 +165,8 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		}
 		who, fault := g.admit(r, need)
 		if fault == nil && row.Shared && g.registry.tenants() { // admit has refreshed the registry
-			if need = access.Admin; !who.May(r.URL.Path, need) {
+			need = access.Admin
+			if !who.May(r.URL.Path, need) {
 				if opensPage(r) && r.URL.Path == consolePath {
 					http.Redirect(w, r, tenantsPage, http.StatusSeeOther)
 					return

@@ -47,7 +47,8 @@ func IdentityOf(ctx context.Context) Identity {
 
 func identityOf(c *credential) Identity {
 	who := Identity{Name: c.Name, Scopes: c.Scopes, credential: c}
-	if who.Kind, who.ID = c.kindAndID(); who.Kind == KindUser {
+	who.Kind, who.ID = c.kindAndID()
+	if who.Kind == KindUser {
 		who.ID = "" // users have only names
 	}
 	return who

@@ -189,7 +189,8 @@ func (k collection) remove(r *http.Request) (any, error) {
 			e.delete(key)
 			return nil
 		}
-		if absent = c == nil; absent {
+		absent = c == nil
+		if absent {
 			// An earlier attempt may have removed it without a response. An empty change still waits until
 			// all peers have applied the removal.
 			consensus.Describe(r.Context(), "revoke nothing: %s", noCredential(key))

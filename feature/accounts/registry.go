@@ -182,7 +182,8 @@ func (r *Registry) read(ctx context.Context, since time.Time) (*snapshot, error)
 			return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
 		}
 		var faults []error
-		if next.snapshot, faults = newSnapshot(values); len(faults) > 0 {
+		next.snapshot, faults = newSnapshot(values)
+		if len(faults) > 0 {
 			r.logger.Warn("some credentials of the cluster cannot be read", "error", errors.Join(faults...))
 		}
 		r.seen = at

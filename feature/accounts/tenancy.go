@@ -66,7 +66,8 @@ func (r *Registry) shareTenants(ctx context.Context) error {
 	what := fmt.Sprintf("access.tenants: %t", asks)
 	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
 	err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
-		if t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self }); asks {
+		t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self })
+		if asks {
 			t.Peers = append(t.Peers, self)
 		}
 		return nil
@@ -136,7 +137,8 @@ func (g *Guard) setTenants(r *http.Request, w tenantsRequest) (any, error) {
 	}
 	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
 	err := g.registry.changeTenancy(r.Context(), func(t *tenancy) error {
-		if t.Chosen = *w.On; !t.Chosen && (t.on() || g.registry.asks.Load()) {
+		t.Chosen = *w.On
+		if !t.Chosen && (t.on() || g.registry.asks.Load()) {
 			return refuse(http.StatusConflict, "access.tenants is in the settings of %s; remove it there",
 				cmp.Or(strings.Join(g.registry.peerNames(r.Context(), t.Peers), ", "), "this peer"))
 		}

@@ -48,7 +48,8 @@ func (s *Service) HandOver(ctx context.Context, from string,
 	err = s.eachRecord(ctx, query{}, func(page []record) error {
 		for some := range slices.Chunk(page, atOnce) {
 			n, err := s.handOver(ctx, some, from, to.Name)
-			if moved += n; err != nil {
+			moved += n
+			if err != nil {
 				return err
 			}
 		}

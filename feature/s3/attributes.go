@@ -61,7 +61,8 @@ func (c *call) attributesOf(b *buckets.Bucket,
 			if o.Upload == "" {
 				continue
 			}
-			if out.ObjectParts, err = c.partsOf(b, o, in); err != nil {
+			out.ObjectParts, err = c.partsOf(b, o, in)
+			if err != nil {
 				return out, err
 			}
 		}

@@ -66,7 +66,8 @@ func (c *call) admit(bucket string) (err error) {
 		return nil
 	}
 	if c.key.ID == "" {
-		if c.key, err = c.o.Accounts.S3Key(c.ctx, id); err != nil {
+		c.key, err = c.o.Accounts.S3Key(c.ctx, id)
+		if err != nil {
 			return err
 		}
 		c.ctx = c.audited(c.key.Owner.Name, accounts.KindS3+" "+id)

@@ -32,7 +32,8 @@ func (c *call) copySource(source, owner *string,
 		return nil, o, err
 	}
 	name, key, _ := strings.Cut(path, "/")
-	if b, err = c.bucket(name); err != nil {
+	b, err = c.bucket(name)
+	if err != nil {
 		return nil, o, err
 	}
 	if version != "" { // the library has taken the version for a part of the key
@@ -108,7 +109,8 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 		if sum := string(in.ChecksumAlgorithm); sum != "" && sum != was.Checksum.Algorithm {
 			from = copyOfRange(home, was.Content, 0, was.Size, sum)
 		}
-		if o, err = c.put(b, o, from); err != nil {
+		o, err = c.put(b, o, from)
+		if err != nil {
 			return err
 		}
 		out.CopyObjectResult = withChecksum(&s3response.CopyObjectResult{ETag: etag(o.Content),

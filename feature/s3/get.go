@@ -142,7 +142,8 @@ func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjec
 		}
 		out := &s3.GetObjectOutput{ContentLength: &s.length, Metadata: o.Meta}
 		if c.r.Method == http.MethodGet {
-			if out.Body, err = b.Open(c.ctx, o.Content, s.from, s.length); err != nil {
+			out.Body, err = b.Open(c.ctx, o.Content, s.from, s.length)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -50,10 +50,12 @@ type listing struct {
 
 func list(ctx context.Context, name string, q buckets.Query) (listing, error) {
 	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) (l listing, err error) {
-		if l.encoding, err = c.encoding(); err != nil {
+		l.encoding, err = c.encoding()
+		if err != nil {
 			return l, err
 		}
-		if l.Page, err = b.List(c.ctx, q); err != nil {
+		l.Page, err = b.List(c.ctx, q)
+		if err != nil {
 			return l, err
 		}
 		l.owner = ownerOf(b)

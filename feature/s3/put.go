@@ -136,7 +136,8 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 			return err
 		}
 		algorithm := cmp.Or(content.algorithm, string(in.ChecksumAlgorithm))
-		if o, err = c.put(b, o, content.source(algorithm, size)); err != nil {
+		o, err = c.put(b, o, content.source(algorithm, size))
+		if err != nil {
 			return err
 		}
 		out = *withChecksum(&s3response.PutObjectOutput{ETag: *etag(o.Content), Size: &o.Size,

@@ -41,7 +41,8 @@ func (s schema) check(document []byte) error {
 			if ended {
 				return errXML("The document continues after its end")
 			}
-			if path, err = s.enter(path, t); err != nil {
+			path, err = s.enter(path, t)
+			if err != nil {
 				return err
 			}
 		case xml.EndElement:

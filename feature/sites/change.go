@@ -135,7 +135,8 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 		if err := checkLabel(address); err != nil {
 			return change{}, err
 		}
-		if n.key, err = keys.Generate(address); err != nil {
+		n.key, err = keys.Generate(address)
+		if err != nil {
 			return change{}, err
 		}
 		n.Label = address

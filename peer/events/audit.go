@@ -126,7 +126,8 @@ func (l *AuditLog) pins(ctx context.Context, q wire.AuditQuery,
 			return found, err
 		}
 		for _, e := range events {
-			if after = e.At; !add(e) {
+			after = e.At
+			if !add(e) {
 				return found, nil
 			}
 		}

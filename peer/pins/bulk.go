@@ -36,7 +36,10 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	for i, place := range places {
 		if err != nil {
 			results[place] = fmt.Errorf("commit change of %s: %w", changes[place].Pin.Cid, err)
-		} else if results[place] = done.Errs[i]; errors.Is(results[place], consensus.ErrConflict) {
+			continue
+		}
+		results[place] = done.Errs[i]
+		if errors.Is(results[place], consensus.ErrConflict) {
 			single = append(single, place)
 		}
 	}

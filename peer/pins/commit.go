@@ -51,7 +51,8 @@ func (p *Pinset) update(ctx context.Context, action string, c api.Cid,
 	var entry pinset.Entry
 	var refused error
 	done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		if entry, refused = p.o.Consensus.Local().Entry(ctx, c); refused == nil {
+		entry, refused = p.o.Consensus.Local().Entry(ctx, c)
+		if refused == nil {
 			entry, refused = change(entry)
 		}
 		return []pinset.Op{entry.Op()}, refused
@@ -100,7 +101,8 @@ func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
 	default: // it must not count against the caller's quota
 		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: claim.Owner})
 	}
-	if entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, opts)); err != nil {
+	entry, err = p.claim(ctx, entry, claim, api.PinWithOpts(c, opts))
+	if err != nil {
 		return api.Pin{}, err
 	}
 	if _, err := p.commitOne(ctx, entry.Op()); err != nil {

@@ -183,7 +183,8 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	pin.Cid, pin.PinUpdate, pin.Timestamp = api.NewCid(to), api.NewCid(from), now
 	claim := who.ClaimOf(who.Name)
 	claim.Pin = pin
-	if entry = entry.With(claim); len(entry.Claims) == 1 {
+	entry = entry.With(claim)
+	if len(entry.Claims) == 1 {
 		entry.Pin.Allocations = pin.Allocations
 	} else {
 		entry = p.TrimHolders(ctx, entry)

@@ -75,7 +75,8 @@ func (p *Pinset) correct(ctx context.Context, open consensus.Provisional, fetchi
 // the account has no claim left that could need more.
 func (p *Pinset) chargeOf(ctx context.Context, open consensus.Provisional) (
 	entry pinset.Entry, paid uint64, due bool, err error) {
-	if entry, err = p.o.Consensus.Local().Entry(ctx, open.Cid); err != nil {
+	entry, err = p.o.Consensus.Local().Entry(ctx, open.Cid)
+	if err != nil {
 		return entry, 0, false, err
 	}
 	counted, err := p.o.Consensus.Counted(open.Cid)

@@ -80,20 +80,23 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 	if q.Cursor == nil {
 		q.Cursor = index.CursorAfter
 	}
-	if index.Limit = maxChunk; q.Limit > 0 {
+	index.Limit = maxChunk
+	if q.Limit > 0 {
 		index.Limit = min(q.Limit+1, maxChunk) // one more shows whether another page follows
 	}
 	for {
 		var chunk []api.Pin
-		if s.Next, err = from.ScanPins(ctx, index, func(pin api.Pin) error {
-			if s.Scanned++; s.Scanned == 1 {
+		s.Next, err = from.ScanPins(ctx, index, func(pin api.Pin) error {
+			s.Scanned++
+			if s.Scanned == 1 {
 				s.First = q.Cursor(pin)
 			}
 			if q.matches(pin) {
 				chunk = append(chunk, pin)
 			}
 			return nil
-		}); err != nil {
+		})
+		if err != nil {
 			return s, err
 		}
 		results, err := convert(ctx, chunk)

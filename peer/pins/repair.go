@@ -54,7 +54,8 @@ func (p *Pinset) Repair(ctx context.Context) error {
 		maps.DeleteFunc(tallies, func(id claimID, t tally) bool {
 			return t.uses == t.roots || suspects != nil && !suspects[id]
 		})
-		if suspects, err = p.repairAll(ctx, tallies); err != nil || len(suspects) == 0 {
+		suspects, err = p.repairAll(ctx, tallies)
+		if err != nil || len(suspects) == 0 {
 			return err
 		}
 	}
@@ -149,10 +150,12 @@ func (p *Pinset) repairOps(ctx context.Context, c api.Cid, byOwner map[string]ta
 			continue
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
-		if entry, err = p.addUses(payer, entry, owner, t.root.Name, t.roots-t.uses); err != nil {
+		entry, err = p.addUses(payer, entry, owner, t.root.Name, t.roots-t.uses)
+		if err != nil {
 			return nil, err
 		}
-		if charges, err = p.chargeRepaired(ctx, entry.Pin, t.root.Account, charges); err != nil {
+		charges, err = p.chargeRepaired(ctx, entry.Pin, t.root.Account, charges)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -144,8 +144,11 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, members []peer.
 	}
 	if kept.Pin.Defined() { // the current holders have the content
 		entry = p.TrimHolders(ctx, entry)
-	} else if entry.Pin.Allocations, err = p.holdersOf(ctx, pin, entry, members); err != nil {
-		return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
+	} else {
+		entry.Pin.Allocations, err = p.holdersOf(ctx, pin, entry, members)
+		if err != nil {
+			return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
+		}
 	}
 	if pin.Claims == nil {
 		return []pinset.Op{entry.Op()}, nil

@@ -73,7 +73,8 @@ func (b *Bucket) commit(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
 	var noted bool
 	err := b.transact(ctx, store, func(ctx context.Context, c *change) (err error) {
-		if c.Bucket, err = b.reload(ctx); err != nil {
+		c.Bucket, err = b.reload(ctx)
+		if err != nil {
 			return err
 		}
 		if err := decide(ctx, c); err != nil {

@@ -86,7 +86,8 @@ func (b *Bucket) expireObjects(ctx context.Context, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		if due, err = b.appendExpired(ctx, due, head, now); err != nil {
+		due, err = b.appendExpired(ctx, due, head, now)
+		if err != nil {
 			return err
 		}
 		if len(due) < batch {

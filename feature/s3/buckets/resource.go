@@ -46,7 +46,8 @@ func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
 			if text == "" {
 				continue
 			}
-			if root.Cid, err = api.DecodeCid(text); err != nil {
+			root.Cid, err = api.DecodeCid(text)
+			if err != nil {
 				return err
 			}
 			if err := f(root); err != nil {

@@ -40,7 +40,8 @@ func (b *Bucket) Publish(ctx context.Context) error {
 	if err := b.checkFree(ctx, name); err != nil {
 		return err
 	}
-	if name, err = b.publish(consensus.AsSideEffect(ctx), name); err != nil {
+	name, err = b.publish(consensus.AsSideEffect(ctx), name)
+	if err != nil {
 		return err
 	}
 	consensus.Describe(ctx, "publish the bucket %s", b.Name)

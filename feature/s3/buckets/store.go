@@ -178,7 +178,8 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
-		if now, err = b.reload(ctx); err != nil {
+		now, err = b.reload(ctx)
+		if err != nil {
 			return nil, err
 		}
 		now.Closing = false

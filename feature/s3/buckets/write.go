@@ -66,7 +66,8 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, when Condition,
 // storeStep returns the step of a commit that fills in a Content.
 func (b *Bucket) storeStep(from Source, c *Content, isCAR bool) pins.Store {
 	return func(ctx context.Context, to ipld.DAGService) (_ []api.Cid, err error) {
-		if *c, err = from(ctx, to); err != nil {
+		*c, err = from(ctx, to)
+		if err != nil {
 			return nil, err
 		}
 		c.Imported = "" // the source of a copy may have one

@@ -159,7 +159,8 @@ func newRequest(host string) (request *x509.CertificateRequest, keyPEM []byte, e
 	if err != nil {
 		return nil, nil, err
 	}
-	if request, err = x509.ParseCertificateRequest(der); err != nil {
+	request, err = x509.ParseCertificateRequest(der)
+	if err != nil {
 		return nil, nil, err
 	}
 	keyPEM, err = certmagic.PEMEncodePrivateKey(key)

@@ -149,7 +149,8 @@ func (d *Domains) allowedIssuers(ctx context.Context,
 		records, err := d.query(ctx, "", at, dns.TypeCAA)
 		rules := only[*dns.CAA](records)
 		for _, rule := range rules {
-			if issuer, _, _ := strings.Cut(rule.Value, ";"); strings.EqualFold(rule.Tag, "issue") {
+			if strings.EqualFold(rule.Tag, "issue") {
+				issuer, _, _ := strings.Cut(rule.Value, ";")
 				issuers = append(issuers, normalize(strings.TrimSpace(issuer)))
 			}
 			at = normalize(rule.Hdr.Name)

@@ -38,7 +38,8 @@ var (
 // check returns a new rule in canonical form. Errors match ErrInvalid.
 func check(r wire.DenyRule) (wire.DenyRule, error) {
 	var err error
-	if r.Rule, err = canonical(r.Rule); err != nil {
+	r.Rule, err = canonical(r.Rule)
+	if err != nil {
 		return r, err
 	}
 	if err := checkNames(r.Rule); err != nil {
@@ -118,7 +119,8 @@ func canonical(text string) (string, error) {
 		return "", fmt.Errorf("%w: %q: %w", ErrInvalid, text, err)
 	}
 	segments := p.Segments()
-	if segments[1], err = canonicalRoot(segments[0], segments[1]); err != nil {
+	segments[1], err = canonicalRoot(segments[0], segments[1])
+	if err != nil {
 		return "", err
 	}
 	return "/" + strings.Join(segments, "/"), nil
@@ -131,7 +133,8 @@ func canonicalHash(text string) (string, error) {
 	sum, err := multihash.FromB58String(text)
 	if err == nil {
 		var decoded *multihash.DecodedMultihash
-		if decoded, err = multihash.Decode(sum); err == nil && decoded.Code == multihash.IDENTITY {
+		decoded, err = multihash.Decode(sum)
+		if err == nil && decoded.Code == multihash.IDENTITY {
 			err = errors.New("an identity hash hides nothing")
 		}
 	}

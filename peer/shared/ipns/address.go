@@ -98,7 +98,8 @@ func (n *Service) shownAt(ctx context.Context, name ipns.Name,
 	}
 	known, _ := n.decoded.Get(id)
 	if known.Revision != value.Revision {
-		if known.Value, err = all.Codec.Decode(value.Data); err != nil {
+		known.Value, err = all.Codec.Decode(value.Data)
+		if err != nil {
 			return shown, false, err
 		}
 		known.Revision = value.Revision

@@ -127,7 +127,8 @@ func (n *Service) Target(ctx context.Context,
 	if err != nil || value.Data == nil {
 		return nil, 0, err
 	}
-	if to, err = valueOf(value.Data); err != nil {
+	to, err = valueOf(value.Data)
+	if err != nil {
 		return nil, 0, nil // it leads nowhere
 	}
 	return to, value.Revision, nil

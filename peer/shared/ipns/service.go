@@ -65,7 +65,8 @@ func New(o Options) (*Service, error) {
 	}
 	n := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
 		lifetime: republisher.DefaultRecordLifetime}
-	if n.decoded, err = lru.New[string, records.Record[keys.Site]](decodedNames); err != nil {
+	n.decoded, err = lru.New[string, records.Record[keys.Site]](decodedNames)
+	if err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(override(&n.period, "Ipns.RepublishPeriod", conf.Ipns.RepublishPeriod),

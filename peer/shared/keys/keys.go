@@ -73,7 +73,8 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 		if err != nil || r.Revision != 0 {
 			return r.Value.Private, err
 		}
-		if r.Value, err = Generate(selfName); err != nil {
+		r.Value, err = Generate(selfName)
+		if err != nil {
 			return nil, err
 		}
 		ops := []pinset.Op{k.places.Set(r)}

@@ -104,7 +104,8 @@ func (v view) Delete(name string) error {
 // release checks that a key may lose a name. If that is its last name, forget removes its owner
 // record.
 func (v view) release(name string, key Key) (forget []pinset.Op, err error) {
-	if forget, err = v.keys.mayChange(v.ctx, key); err != nil {
+	forget, err = v.keys.mayChange(v.ctx, key)
+	if err != nil {
 		return nil, err
 	}
 	if others, err := v.others(name, key); err != nil || others {
@@ -144,7 +145,8 @@ func (v view) List() ([]string, error) {
 		name := strings.TrimPrefix(stored, prefixOf(who.Name))
 		seen := true
 		if who.Apart {
-			if seen, err = v.seesAt(value.Key); err != nil {
+			seen, err = v.seesAt(value.Key)
+			if err != nil {
 				return nil, err
 			}
 		}

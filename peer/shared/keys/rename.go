@@ -77,7 +77,8 @@ func (r *renaming) rename(from string) error {
 	case r.overwrites != r.to:
 		return keystore.ErrKeyExists
 	default:
-		if forget, err = r.release(r.to, next.Value); err != nil {
+		forget, err = r.release(r.to, next.Value)
+		if err != nil {
 			return err
 		}
 	}
