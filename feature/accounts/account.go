@@ -60,43 +60,6 @@ func (b *snapshot) resolve() {
 	}
 }
 
-// accountOf returns the account for a new credential. named is the account name or ID in the
-// request. If it is empty, a token takes over the account of an earlier token with the same name,
-// provided that account has no valid credential. So does a user, unless the account was renamed.
-func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
-	if named != "" {
-		return b.accountNamed(named)
-	}
-	kind, id := KindToken+" ", c.String() // ID prefix of reusable accounts; ID for a new one
-	switch a := b.accounts[cmp.Or(c.Account, id)]; {
-	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
-		kind, id = newAccount, newAccount+randomHex(idBytes)
-	case a != nil:
-		return a, nil
-	case !c.isToken():
-		return &account{Name: c.Name, id: id}, nil
-	}
-	inUse := b.inUse(now)
-	left := b.accountsWhere(func(a *account) bool {
-		return a.Name == c.Name && strings.HasPrefix(a.id, kind) && !inUse[a.id]
-	})
-	if len(left) == 1 {
-		return left[0], nil
-	}
-	return &account{Name: c.Name, id: id}, nil
-}
-
-// inUse returns the IDs of all accounts with a valid credential.
-func (b *snapshot) inUse(now time.Time) map[string]bool {
-	used := make(map[string]bool)
-	for _, c := range b.byKey {
-		if c.Parent == "" && !c.expired(now) {
-			used[c.Account] = true
-		}
-	}
-	return used
-}
-
 // accountNamed returns the account with a name or ID. An unknown name gets a new account.
 func (b *snapshot) accountNamed(name string) (*account, error) {
 	if a, err := b.knownAccount(name); a != nil || err != nil {
@@ -198,7 +161,7 @@ const maxAccounts = 20_000
 // credentials. It must come first in an edit.
 func (e *edit) sweep(now time.Time) {
 	if excess := len(e.accounts) - maxAccounts; excess > 0 {
-		inUse := e.inUse(time.Time{})
+		inUse := e.inUse(time.Time{}, anyCredential)
 		left := e.accountsWhere(func(a *account) bool {
 			return a.revision > 0 && !inUse[a.id] && a.Issuer == "" // or another issuer could get it
 		})
