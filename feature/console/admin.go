@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	wire "github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -23,6 +25,7 @@ type adminData struct {
 	Credentials []credential
 	NewToken    *wire.Grant // the page shows it only once
 	Snippet     string      // commands that use NewToken
+	NewAccount  string      // explains the account of NewToken, if that may be a surprise
 	Collected   []collected
 	Deleted     int // blocks on all peers
 }
@@ -30,7 +33,8 @@ type adminData struct {
 // credential is a token or a user.
 type credential struct {
 	wire.Grant
-	Kind string
+	Kind      string
+	Remaining string // the access that its account has without it
 }
 
 // collected is the error of a garbage collection on one peer, if any.
@@ -40,6 +44,10 @@ func adminPage(c *call) error { return c.showAdmin(adminData{}) }
 
 // showAdmin shows the page with the result of an action in d.
 func (c *call) showAdmin(d adminData) error {
+	owners, err := c.accountsByID()
+	if err != nil {
+		return err
+	}
 	for kind, route := range map[string]string{"token": tokensRoute, "user": usersRoute} {
 		var found []wire.Grant
 		if err := c.callAPI(http.MethodGet, route, nil, &found); err != nil {
@@ -48,21 +56,42 @@ func (c *call) showAdmin(d adminData) error {
 		for _, one := range found {
 			one.ID = cmp.Or(one.ID, one.Name)
 			if one.Parent == "" { // revocation includes children
-				d.Credentials = append(d.Credentials, credential{one, kind})
+				remaining := human.RemainingAccess(owners[one.Account], kind+" "+one.ID)
+				d.Credentials = append(d.Credentials, credential{one, kind, remaining})
 			}
 		}
 	}
 	slices.SortFunc(d.Credentials, func(a, b credential) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
+	if d.NewToken != nil {
+		d.NewAccount = human.AccountOfToken(*d.NewToken, slices.Collect(maps.Values(owners)))
+	}
 	d.Rights = rights()
 	d.Open = len(d.Credentials) == 0 && c.isAnonymous()
 	d.Done = noticeOf(c.r)
-	if q := c.r.URL.Query(); q.Get("done") == "user" && slices.ContainsFunc(d.Credentials,
+	q := c.r.URL.Query()
+	if q.Get("done") == "revoked" {
+		d.Done.Text += " " + human.RemainingAccess(owners[q.Get("account")])
+	}
+	if q.Get("done") == "user" && slices.ContainsFunc(d.Credentials,
 		func(one credential) bool { return one.Kind == "user" && one.Name == q.Get("name") }) {
 		d.Done.Text = q.Get("name") + " can sign in now."
 	}
 	return c.show("admin", "Admin", d)
+}
+
+// accountsByID returns all accounts.
+func (c *call) accountsByID() (map[string]wire.Account, error) {
+	var all []wire.Account
+	if err := c.callAPI(http.MethodGet, accountsRoute, nil, &all); err != nil {
+		return nil, err
+	}
+	byID := make(map[string]wire.Account, len(all))
+	for _, a := range all {
+		byID[a.ID] = a
+	}
+	return byID, nil
 }
 
 // isAnonymous reports whether the user got in without a credential.
@@ -105,7 +134,11 @@ func revoke(c *call) error {
 	if c.form.Get("kind") == "user" {
 		route = usersRoute
 	}
-	return c.delete(route, "revoked", "access")
+	action := "revoked"
+	if account := c.form.Get("account"); account != "" {
+		action += "&account=" + url.QueryEscape(account)
+	}
+	return c.delete(route, action, "access")
 }
 
 // removeMember removes a peer from the cluster.

@@ -158,6 +158,10 @@ func TestAccountsByName(t *testing.T) {
 func TestTokens(t *testing.T) {
 	var got []string
 	server := func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/access/accounts" {
+			fmt.Fprint(w, `[{"id":"token 5f0c","name":"job","credentials":["token 5f0c"]}]`)
+			return
+		}
 		body, _ := io.ReadAll(r.Body)
 		got = append(got, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
 		switch {

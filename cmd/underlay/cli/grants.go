@@ -53,10 +53,14 @@ func (k grants) removeCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
 	return k.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		warnOfRemaining := k.lookUpRemaining(ctx, s, args)
+		var revoked []string
+		defer func() { warnOfRemaining(revoked) }()
 		for _, id := range args {
 			if err := s.api.Revoke(ctx, k.kind, id, force); err != nil {
 				return err // it names the credential
 			}
+			revoked = append(revoked, id)
 			gone := removal{ID: id, Revoked: true}
 			if k.kind == client.Users {
 				gone.ID = ""
@@ -134,11 +138,15 @@ func tokenCreateCommand(g *globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		accounts, _ := s.api.Accounts(ctx) // only for a hint
 		made, err := s.api.Grant(ctx, client.Tokens, wanted)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case s.json:
+		}
+		if text := human.AccountOfToken(made, accounts); text != "" && wanted.For == "" {
+			s.warn("%s", printable(text))
+		}
+		if s.json {
 			return s.object(made)
 		}
 		s.printf("%s", made.Token)
