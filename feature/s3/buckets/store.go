@@ -97,20 +97,26 @@ func (s *Store) Bucket(ctx context.Context, name string) (*Bucket, error) {
 		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)
 	}
 	r, err := s.buckets.Get(ctx, name)
-	if err == nil && r.Revision == 0 {
-		err = fmt.Errorf("%.63s: %w", name, ErrNoBucket)
+	if err != nil {
+		return nil, err
 	}
-	return s.bucketOf(r), err
+	if r.Revision == 0 {
+		return nil, fmt.Errorf("%.63s: %w", name, ErrNoBucket)
+	}
+	return s.bucketOf(r), nil
 }
 
 // OwnBucket is like Bucket, but returns ErrNoBucket unless the owner of ctx may change the bucket.
 // Its policy may still deny that, see [Bucket.Permission].
 func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
 	b, err := s.Bucket(ctx, name)
-	if err == nil && !b.belongsTo(consensus.OwnerOf(ctx)) {
+	if err != nil {
+		return nil, err
+	}
+	if !b.belongsTo(consensus.OwnerOf(ctx)) {
 		return nil, fmt.Errorf("%.63s: %w", name, ErrNoBucket)
 	}
-	return b, err
+	return b, nil
 }
 
 func (b *Bucket) belongsTo(who consensus.Owner) bool {
@@ -123,12 +129,15 @@ func (s *Store) List(ctx context.Context) (list []*Bucket, err error) {
 		return nil, fmt.Errorf("list buckets: %w", err)
 	}
 	all, err := s.buckets.All(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, r := range all {
 		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
 			list = append(list, b)
 		}
 	}
-	return list, err
+	return list, nil
 }
 
 // Create makes a bucket for the owner of ctx, or returns ErrExists.
@@ -168,10 +177,13 @@ func validName(name string) bool {
 // reload returns the bucket as this peer knows it now.
 func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 	now, err := b.s.Bucket(consensus.WithStale(ctx), b.Name)
-	if err == nil && now.ID != b.ID {
-		err = fmt.Errorf("%s: %w", b.Name, ErrNoBucket)
+	if err != nil {
+		return nil, err
 	}
-	return now, err
+	if now.ID != b.ID {
+		return nil, fmt.Errorf("%s: %w", b.Name, ErrNoBucket)
+	}
+	return now, nil
 }
 
 // Change changes the settings. edit may be called several times.
