@@ -71,6 +71,24 @@ func lowers(claim, old api.Pin) bool {
 			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
+// inherited returns the pin that an update from an entry copies. It has the copies of the owner's
+// own claim, and no holders if a stricter claim has chosen them.
+func (p *Pinset) inherited(ctx context.Context, from pinset.Entry) api.Pin {
+	pin := p.shown(ctx, from)
+	own := from.WithoutExpired(p.o.Now()).Of(consensus.OwnerOf(ctx).Name)
+	if own.Defined() && !sameCopies(own, from.Pin) {
+		pin.ReplicationFactorMin = own.ReplicationFactorMin
+		pin.ReplicationFactorMax = own.ReplicationFactorMax
+		pin.Allocations = nil
+	}
+	return pin
+}
+
+func sameCopies(a, b api.Pin) bool {
+	return a.ReplicationFactorMin == b.ReplicationFactorMin &&
+		a.ReplicationFactorMax == b.ReplicationFactorMax
+}
+
 // mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
 // options that the add does not name. It never gets an earlier expiry or fewer holders than were
 // promised. held is the pin as all owners see it, if this owner may see it. An add in the console

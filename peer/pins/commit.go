@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -174,11 +175,15 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 		if !opts.PinUpdate.Defined() || opts.PinUpdate.Equals(c) && !old.Defined() {
 			return pin, nil
 		}
-		from, _, err := p.PinRevision(ctx, opts.PinUpdate)
-		switch {
-		case err != nil:
+		source, err := p.currentEntry(ctx, opts.PinUpdate)
+		if err != nil {
 			return pin, err
-		case from.Type != api.DataType:
+		}
+		if !consensus.OwnerOf(ctx).Sees(source) {
+			return pin, state.ErrNotFound
+		}
+		from := p.inherited(ctx, source)
+		if from.Type != api.DataType {
 			return pin, badPin("a pin of type %s cannot be updated", from.Type)
 		}
 		if !from.Cid.Equals(c) {

@@ -22,8 +22,7 @@ func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64) func(context.Con
 // copiesToAck returns the number of copies that acknowledge a claim on a pin. The holders that only
 // a stricter claim asks for do not raise it.
 func (p *Pinset) copiesToAck(ctx context.Context, pin, claim api.Pin) int {
-	low, high := claim.ReplicationFactorMin, claim.ReplicationFactorMax
-	if !claim.Defined() || low == pin.ReplicationFactorMin && high == pin.ReplicationFactorMax {
+	if !claim.Defined() || sameCopies(claim, pin) {
 		return p.o.AckReplicas()
 	}
 	connected := 0
@@ -32,5 +31,6 @@ func (p *Pinset) copiesToAck(ctx context.Context, pin, claim api.Pin) int {
 			connected++
 		}
 	}
+	low, high := claim.ReplicationFactorMin, claim.ReplicationFactorMax
 	return min(p.o.AckReplicas(), max(1, low, min(high, connected)))
 }

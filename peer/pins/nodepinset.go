@@ -161,7 +161,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	old, err := p.currentEntry(ctx, api.NewCid(from))
 	who := consensus.OwnerOf(ctx)
 	now := p.o.Now()
-	pin := who.Mask(old).As(who.Name, now)
+	pin := p.inherited(ctx, old)
 	if err == nil && (!who.Sees(old) || pin.ExpiredAt(now)) { // the new pin would expire immediately
 		err = state.ErrNotFound
 	}
@@ -184,14 +184,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	claim := who.ClaimOf(who.Name)
 	claim.Pin = pin
 	entry = entry.With(claim)
-	if len(entry.Claims) == 1 {
-		entry.Pin.Allocations = pin.Allocations
-	} else {
-		entry = p.TrimHolders(ctx, entry)
-		if holders, err := p.holdersFor(ctx, entry.Pin, pin.ReplicationFactorMin, nil); err == nil {
-			entry.Pin.Allocations = holders // otherwise the wait reports the missing ones
-		}
-	}
+	entry.Pin.Allocations = p.holdersOfUpdate(ctx, entry, pin)
 	if err := p.fetchMissing(ctx, entry.Pin, pause); err != nil {
 		return nil, err
 	}
@@ -206,6 +199,19 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	}
 	p.o.Reconciler.Hint(to) // other peers may be the holders
 	return p.awaitHolders(entry.Pin, pin, done.Index), nil
+}
+
+// holdersOfUpdate returns the holders of an entry that an update has given a claim. A new pin
+// inherits those of the claim. If too few peers are connected, the wait for the holders says so.
+func (p NodePinset) holdersOfUpdate(ctx context.Context, e pinset.Entry, claim api.Pin) []peer.ID {
+	if len(e.Claims) == 1 && (len(claim.Allocations) > 0 || claim.IsPinEverywhere()) {
+		return claim.Allocations
+	}
+	holders, err := p.holdersFor(ctx, e.Pin, claim.ReplicationFactorMin, []peer.ID{p.o.ID})
+	if err != nil {
+		return p.TrimHolders(ctx, e).Pin.Allocations
+	}
+	return holders
 }
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an

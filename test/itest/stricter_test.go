@@ -68,6 +68,29 @@ func (a claimant) update(c *sharedContent) error {
 	return err
 }
 
+// updateFrom pins other content with the options of the caller's claim, which has two copies.
+func (a claimant) updateFrom(c *sharedContent) error {
+	byRPC := a.mustAdd(a.t, []byte("by RPC after "+c.name), "pin=false")
+	if _, err := a.RPC("pin/update", c.cid, byRPC, "unpin=false"); err != nil {
+		return err
+	}
+	byREST := &sharedContent{cid: InlineCID(c.name)}
+	if err := a.rest(http.MethodPost, "?pin-update="+c.cid)(byREST); err != nil {
+		return err
+	}
+	for _, cid := range []string{byRPC, byREST.cid} {
+		pin, err := a.Allocation(cid)
+		if err != nil {
+			return err
+		}
+		if pin.ReplicationFactorMin != 2 || len(pin.Allocations) < 2 {
+			return fmt.Errorf("the new pin wants %d copies and has %d holders, want 2",
+				pin.ReplicationFactorMin, len(pin.Allocations))
+		}
+	}
+	return nil
+}
+
 func (a claimant) pinInBulk(c *sharedContent) error {
 	lines := 0
 	return a.PinMany(func() (string, bool) {
@@ -171,6 +194,7 @@ func (a claimant) changes() map[string]claimChange {
 		"publish":          {change: a.publish},
 		"put":              {change: a.put},
 		"multipart":        {change: a.putInParts},
+		"update-from":      {[]action{pin}, a.updateFrom},
 		"copy":             {[]action{a.put}, a.copyObject},
 		"delete":           {[]action{a.put}, a.deleteObject},
 		"delete-one":       {[]action{a.put, a.copyObject}, a.deleteObject},
