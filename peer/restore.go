@@ -40,12 +40,17 @@ type RestoreRequest struct {
 
 	Force    bool // replaces what the cluster has
 	PinsOnly bool // leaves the shared values as they are, and with them all resources
-	Filter   RestoreFilter
+	Accounts Accounts
 }
 
-// RestoreFilter returns a function that reports whether a restore writes a key. existing lists the
-// keys of the cluster's accounts and credentials, none of which a restore removes.
-type RestoreFilter func(existing []string, force bool) func(key string) bool
+// Accounts is the part of the feature for accounts that a restore needs.
+type Accounts interface {
+	// RestoreFilter returns a function that reports whether a restore writes a key. existing lists the
+	// keys of the cluster's accounts and credentials, none of which a restore removes.
+	RestoreFilter(existing []string, force bool) func(key string) bool
+	// HasQuota reports whether an account has a quota, including all acknowledged changes.
+	HasQuota(ctx context.Context, account string) (bool, error)
+}
 
 // Restore replaces the pinset and the shared values with a backup, or adds the pins of an export
 // from IPFS Cluster. After an error it may be repeated.
@@ -91,7 +96,7 @@ func (j *restoreJob) run(ctx context.Context) error {
 		return err
 	}
 	// Even after a full restore, because a backup reads its values and its pins at different times.
-	return j.peer.pinset.Repair(ctx)
+	return j.peer.pinset.Repair(ctx, j.Accounts.HasQuota)
 }
 
 // check refuses a restore that would replace pins without force, or that cannot replace them.
@@ -220,7 +225,7 @@ func (j *restoreJob) restoreValues(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := j.writeValues(ctx, j.Filter(credentials, j.Force), gone); err != nil {
+	if err := j.writeValues(ctx, j.Accounts.RestoreFilter(credentials, j.Force), gone); err != nil {
 		return fmt.Errorf("restore the shared values: %w", err)
 	}
 	return nil

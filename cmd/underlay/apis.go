@@ -108,7 +108,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
 		Verify: p.Verify, Consensus: p.Consensus,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
-		Backups: p, RestoreFilter: accounts.RestoreFilter,
+		Backups: p, Accounts: d.guard,
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
 }

@@ -490,7 +490,7 @@ paths:
           schema: { type: boolean, default: false }
         - name: pins-only
           in: query
-          description: Restore the pins only.
+          description: Restore the pins only. All other resources stay, and keep their content.
           schema: { type: boolean, default: false }
       requestBody:
         required: true

@@ -157,7 +157,7 @@ func TestRestoreOfCredentials(t *testing.T) {
 		{accountKeys + "user ann", here, true, false}, {changeKey, here, true, true},
 		{"key/blog", here, true, true},
 	} {
-		if got := RestoreFilter(c.here, c.force)(c.key); got != c.want {
+		if got := new(Guard).RestoreFilter(c.here, c.force)(c.key); got != c.want {
 			t.Errorf("%s, force %t, beside %q: %t, want %t", c.key, c.force, c.here, got, c.want)
 		}
 	}

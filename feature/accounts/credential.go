@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -174,29 +173,6 @@ func (c *credential) administers(now time.Time) bool {
 func (c *credential) succeeds(other *credential, now time.Time) bool {
 	return c.administers(now) &&
 		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))
-}
-
-// RestoreFilter returns a function that reports whether a restore should write a key. here lists
-// the keys the cluster already has, and force means that the cluster may be in use.
-//
-// A restore adds accounts and credentials, but never replaces or removes one. A cluster in use that
-// has credentials gets no more, because they may have been revoked since the backup.
-func RestoreFilter(here []string, force bool) func(key string) bool {
-	isCredential := func(key string) bool {
-		return strings.HasPrefix(key, tokenKeys) || strings.HasPrefix(key, userKeys) ||
-			strings.HasPrefix(key, s3Keys)
-	}
-	closed := force && slices.ContainsFunc(here, isCredential)
-	return func(key string) bool {
-		switch {
-		case space.Of(key).Name != space.Access, key == changeKey:
-			return true
-		case closed && isCredential(key):
-			return false
-		default:
-			return !slices.Contains(here, key)
-		}
-	}
 }
 
 const (

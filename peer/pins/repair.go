@@ -37,14 +37,25 @@ type tally struct {
 	root    Root      // one of them
 }
 
+// HasQuota reports whether an account has a quota.
+type HasQuota func(ctx context.Context, account string) (bool, error)
+
+// repair is a running Repair.
+type repair struct {
+	*Pinset
+	hasQuota HasQuota
+	limited  map[string]bool // the results of hasQuota so far
+}
+
 // Repair makes the counted claims match the records of their resources, as a restore needs. Content
 // of a record gets its claim back. A claim without a record becomes an ordinary pin of its account,
 // so that its content is neither lost nor stuck.
 //
 // Writes may continue. They change a record and its claim together, so a difference is real if the
 // claim is the same before and after the records were read.
-func (p *Pinset) Repair(ctx context.Context) error {
+func (p *Pinset) Repair(ctx context.Context, hasQuota HasQuota) error {
 	ctx = withoutQuota(ctx)
+	r := repair{Pinset: p, hasQuota: hasQuota, limited: make(map[string]bool)}
 	var suspects map[claimID]bool // nil: all
 	for range repairRounds {
 		tallies, err := p.compareClaims(ctx)
@@ -54,8 +65,7 @@ func (p *Pinset) Repair(ctx context.Context) error {
 		maps.DeleteFunc(tallies, func(id claimID, t tally) bool {
 			return t.uses == t.roots || suspects != nil && !suspects[id]
 		})
-		suspects, err = p.repairAll(ctx, tallies)
-		if err != nil || len(suspects) == 0 {
+		if suspects, err = r.repairAll(ctx, tallies); err != nil || len(suspects) == 0 {
 			return err
 		}
 	}
@@ -97,7 +107,7 @@ func (p *Pinset) compareClaims(ctx context.Context) (map[claimID]tally, error) {
 }
 
 // repairAll repairs claims, and returns those that have changed since their tally.
-func (p *Pinset) repairAll(ctx context.Context,
+func (r repair) repairAll(ctx context.Context,
 	tallies map[claimID]tally) (changed map[claimID]bool, err error) {
 	byCid := make(map[api.Cid]map[string]tally)
 	for id, t := range tallies {
@@ -108,9 +118,9 @@ func (p *Pinset) repairAll(ctx context.Context,
 	}
 	changed = make(map[claimID]bool)
 	for batch := range slices.Chunk(slices.Collect(maps.Keys(byCid)), repairBatch) {
-		_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+		_, err := r.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
 			for _, c := range batch {
-				more, err := p.repairOps(ctx, c, byCid[c], changed)
+				more, err := r.repairOps(ctx, c, byCid[c], changed)
 				if err != nil {
 					return nil, fmt.Errorf("repair the pin of %s: %w", c, err)
 				}
@@ -127,13 +137,13 @@ func (p *Pinset) repairAll(ctx context.Context,
 
 // repairOps returns the operations that repair the claims of some owners on a CID. It skips those
 // that have changed since their tally, and adds them to changed.
-func (p *Pinset) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tally,
+func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tally,
 	changed map[claimID]bool) ([]pinset.Op, error) {
-	entry, err := p.o.Consensus.Local().Entry(ctx, c)
+	entry, err := r.o.Consensus.Local().Entry(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	charges, err := p.o.Consensus.Counted(c)
+	charges, err := r.o.Consensus.Counted(c)
 	if err != nil {
 		return nil, err
 	}
@@ -150,12 +160,10 @@ func (p *Pinset) repairOps(ctx context.Context, c api.Cid, byOwner map[string]ta
 			continue
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
-		entry, err = p.addUses(payer, entry, owner, t.root.Name, t.roots-t.uses)
-		if err != nil {
+		if entry, err = r.addUses(payer, entry, owner, t.root.Name, t.roots-t.uses); err != nil {
 			return nil, err
 		}
-		charges, err = p.chargeRepaired(ctx, entry.Pin, t.root.Account, charges)
-		if err != nil {
+		if charges, err = r.chargeRepaired(ctx, entry.Pin, t.root.Account, charges); err != nil {
 			return nil, err
 		}
 	}
@@ -179,15 +187,21 @@ func asAccountPin(e pinset.Entry, owner string, charges []pinset.Counted) pinset
 }
 
 // chargeRepaired adds an account to the charges of a pin, if it has a quota. It may exceed that.
-func (p *Pinset) chargeRepaired(ctx context.Context, pin api.Pin, account string,
+func (r repair) chargeRepaired(ctx context.Context, pin api.Pin, account string,
 	charges []pinset.Counted) ([]pinset.Counted, error) {
 	if account == "" || isCharged(charges, account) {
 		return charges, nil
 	}
-	usage, err := p.o.Consensus.Usage(ctx, account)
-	if err != nil || usage == (pinset.Account{}) { // only accounts with a quota have a usage
-		return charges, err
+	if _, known := r.limited[account]; !known {
+		limited, err := r.hasQuota(ctx, account)
+		if err != nil {
+			return nil, err
+		}
+		r.limited[account] = limited
 	}
-	bytes, _, _ := p.o.Node.Size(ctx, pin, 0) // 0 unless this peer has all blocks
+	if !r.limited[account] {
+		return charges, nil
+	}
+	bytes, _, _ := r.o.Node.Size(ctx, pin, 0) // 0 unless this peer has all blocks
 	return append(charges, pinset.Counted{Account: account, Bytes: bytes}), nil
 }

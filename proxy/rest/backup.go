@@ -57,5 +57,5 @@ func (a *handlers) restore(r *http.Request) (any, error) {
 		return nil, badRequest("the file is empty")
 	}
 	return a.Backups.Restore(r.Context(), peer.RestoreRequest{Open: file.Reader, Summary: summary,
-		Force: force, PinsOnly: pinsOnly, Filter: a.RestoreFilter})
+		Force: force, PinsOnly: pinsOnly, Accounts: a.Accounts})
 }

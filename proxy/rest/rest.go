@@ -43,10 +43,9 @@ type Options struct {
 	Audit         Audit
 	Peers         link.Members
 	// Routes are those of the features, with path parameters as in http.ServeMux.
-	Routes  []access.Route
-	Backups Backups
-	// RestoreFilter protects the accounts and credentials during a restore.
-	RestoreFilter peer.RestoreFilter
+	Routes   []access.Route
+	Backups  Backups
+	Accounts peer.Accounts // for restores
 	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
