@@ -39,7 +39,7 @@ stock: ## build the stock clients bin/ipfs and bin/ipfs-cluster-ctl
 	cd internal/tools/cluster && $(BUILD) -o $(CURDIR)/bin/ipfs-cluster-ctl github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
 
 test: build stock ## run the unit tests and the tests with real clusters
-	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects test-week
+	@$(MAKE) $(LANES) -j2 test-clusters test-units test-objects test-week test-contract
 
 test-more: build stock ## run the rest of make check: browsers, stock programs, deploy-check, and a part of race and fuzz
 	@$(MAKE) $(LANES) -j3 test-browsers test-stock test-comparisons deploy-check race-quick fuzz FUZZ='2 600'
@@ -51,7 +51,7 @@ STOCK := ./test/stock ./test/monitoring
 CLUSTERS := ./test/itest ./test/s3test ./test/week
 CLIENTS := '^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools)$$'
 # These have targets of their own.
-ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./bench
+ELSEWHERE := ./test/docs ./test/deploy ./test/boottest ./test/contract ./bench
 UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(CLUSTERS) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
 
 # Cluster tests mostly wait, so more of them run in parallel than there are CPUs.
@@ -62,7 +62,9 @@ test-objects:
 test-week:
 	$(TEST_PROGRAMS) -parallel 2 ./test/week
 test-units:
-	$(TEST) -p $$(($(CORES) / 2 + 1)) $(UNITS)
+	$(TEST) -p $$(($(CORES) / 2 + 1)) -skip ^TestContract $(UNITS)
+test-contract:
+	$(TEST_PROGRAMS) -run ^TestContract ./test/contract $(addprefix ./,$(dir $(wildcard feature/*/contract_test.go)))
 test-browsers:
 	$(TEST_PROGRAMS) $(BROWSERS)
 test-comparisons:
@@ -95,7 +97,7 @@ RACE := -race -modfile bin/race/go.mod
 race-mod:
 	internal/tools/race-mod.sh bin/race
 race-units: race-mod
-	CGO_ENABLED=1 $(TEST) $(RACE) -short $(UNITS)
+	CGO_ENABLED=1 $(TEST) $(RACE) -short -skip ^TestContract $(UNITS)
 # The part that CI runs: concurrent packages that need neither kubo nor a libp2p host, and so build quickly.
 race-quick:
 	CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/members/genesis \
@@ -152,12 +154,13 @@ test-boot: package ## boot machines with the user data of deploy/aws, and break 
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')
 
-lint: ## check formatting, vet, staticcheck, imports and the links of the docs
+lint: ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
 	go vet ./...
 	cd internal/tools && go build -o ../../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 	bin/staticcheck ./...
 	@internal/tools/layers.sh
+	$(TEST) -run '^Test(ResourcesHaveContracts|ChangesAreAudited)$$' ./cmd/underlay
 	@! LC_ALL=C.UTF-8 git grep -nP "^(?!.*[\`\"']).{101}" -- '*.go' || { echo "wrap these lines at 100 columns"; exit 1; }
 	$(TEST) ./test/docs
 

@@ -80,4 +80,11 @@ if grep -E '^internal/[^ ]+ github.com/(ipfs/kubo|ipfs-cluster)' <<<"$imports" >
 	broken 5 "internal imports neither kubo nor IPFS Cluster"
 fi
 
+# Tests in cmd/underlay check the rest of rule 6, and rule 7.
+for folder in feature/*/; do
+	if git grep --untracked -qE '\.(CommitUses|Keep|Claim)\(' -- "$folder" ':!*_test.go'; then
+		[[ -f ${folder}contract_test.go ]] || broken 6 "$folder claims content, but has no contract_test.go"
+	fi
+done
+
 exit $failed

@@ -1,0 +1,176 @@
+package contract
+
+import (
+	"errors"
+	"fmt"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// This file has the duties towards accounts, their pins and their quotas.
+
+// checkTenants: a tenant can neither see nor delete the resources of another, even with the same
+// content.
+func checkTenants(t *trial) {
+	hers := t.create(t.ann, "hers")
+	t.expectOnly(t.ann, "after its creation", hers)
+	t.expectOnly(t.bob, "after the creation of another tenant's")
+	if hers.cid != "" {
+		if _, err := t.as(t.bob).Client.Allocation(t.Context(), hers.cid); err == nil {
+			t.Error("another tenant sees the pin of its content")
+		}
+	}
+	_ = t.Delete(t.as(t.bob), hers.name, hers.cid) // it may fail, or find nothing to do
+	t.expectOnly(t.ann, "after another tenant has tried to delete it", hers)
+
+	his := t.createItem(t.bob, item{name: unique("his"), content: hers.content})
+	t.expectOnly(t.bob, "with the content of another tenant", his)
+	t.delete(t.bob, his)
+	t.expectOnly(t.ann, "after another tenant has deleted the same content", hers)
+	t.expectKept(hers, "after another tenant has deleted the same content")
+}
+
+// checkCollection: content stays exactly as long as one of its resources.
+func checkCollection(t *trial) {
+	first := t.createWithContent(t.ann, "first")
+	t.expectKept(first, "after its creation")
+	second := t.createItem(t.ann, item{name: unique("second"), content: first.content})
+	if t.lists(t.ann, first) { // an account has only one pin for a CID
+		t.delete(t.ann, first)
+		t.expectKept(second, "after the deletion of another resource with the same content")
+	}
+	t.deleteWholly(t.ann, second)
+}
+
+// checkUnpin: an unpin either leaves a resource its content, or visibly ends the resource. Another
+// tenant's unpin does neither.
+func checkUnpin(t *trial) {
+	for _, who := range []account{t.bob, t.ann, t.operator()} {
+		it := t.createWithContent(t.ann, "unpinned")
+		_, refusal := t.as(who).Client.Unpin(t.Context(), it.cid)
+		switch listed := t.lists(t.ann, it); {
+		case listed:
+			t.expectKept(it, "after an unpin by "+who.name)
+			t.deleteWholly(t.ann, it)
+		case who.id == t.bob.id:
+			t.Error("the unpin of another tenant has ended the resource")
+		case refusal != nil:
+			t.Errorf("the unpin by %s has ended the resource, although it failed: %v", who.name, refusal)
+		default:
+			t.expectCollected(it, "after an unpin that has ended the resource")
+		}
+	}
+}
+
+// checkQuota: content counts toward the quota of its account for as long as the resource exists.
+func checkQuota(t *trial) {
+	t.setQuota(t.ann, contentBytes*3/2)
+	first := t.createWithContent(t.ann, "within")
+
+	beyond := newItem("beyond")
+	if _, err := t.Create(t.as(t.ann), beyond.name, beyond.content); err != nil {
+		t.Logf("the quota refuses: %v", err)
+	}
+	t.eventually(func() error { // the size may become known only later
+		if t.lists(t.ann, beyond) {
+			return errors.New("a resource beyond the quota was accepted")
+		}
+		return nil
+	})
+
+	t.delete(t.ann, first)
+	next := t.create(t.ann, "again")
+	t.expectOnly(t.ann, "after a deletion has made room", next)
+}
+
+func (t *trial) setQuota(a account, bytes uint64) {
+	t.Helper()
+	_, err := t.admin().ChangeAccount(t.Context(), a.name,
+		wire.AccountRequest{MaxBytes: wire.Limit(bytes)})
+	t.must("set a quota", err)
+}
+
+// usage returns the usage of an account with a quota, once the size of its one resource is known.
+func (t *trial) usage(a account) (used wire.Usage) {
+	t.Helper()
+	t.eventually(func() error {
+		used = t.usageNow(a)
+		if used.Pins > 0 && used.Bytes == 0 {
+			return errors.New("the size of a pin is still unknown")
+		}
+		return nil
+	})
+	return used
+}
+
+func (t *trial) usageNow(a account) wire.Usage {
+	t.Helper()
+	self, err := t.as(a).Client.Self(t.Context())
+	t.must("read the usage of "+a.name, err)
+	if self.Used == nil {
+		t.Fatalf("%s has no quota", a.name)
+	}
+	return *self.Used
+}
+
+func (t *trial) expectUsage(a account, want wire.Usage, when string) {
+	t.Helper()
+	t.eventually(func() error {
+		if got := t.usageNow(a); got != want {
+			return fmt.Errorf("%s, %s uses %+v of its quota, want %+v", when, a.name, got, want)
+		}
+		return nil
+	})
+}
+
+// checkAudit: the audit log names the account that has made a change, and no other.
+func checkAudit(t *trial) {
+	var it item
+	t.expectAudited("the creation", t.ann, func() { it = t.create(t.ann, "audited") })
+	t.expectAudited("the deletion", t.ann, func() { t.delete(t.ann, it) })
+	t.create(t.ann, "given")
+	t.expectAudited("the hand-over", t.operator(), func() {
+		_, err := t.admin().Give(t.Context(), t.ann.name, t.bob.name)
+		t.must("hand over", err)
+	})
+}
+
+// expectAudited checks that a change adds an entry with its actor and address to the audit log.
+func (t *trial) expectAudited(what string, actor account, change func()) {
+	t.Helper()
+	before, err := t.admin().AuditLog(t.Context(), wire.AuditQuery{Limit: 1})
+	t.must("read the audit log", err)
+	change()
+	entries, err := t.admin().AuditLog(t.Context(), wire.AuditQuery{Since: before[0].ID, Limit: 100})
+	t.must("read the audit log", err)
+	found := false
+	for _, e := range entries {
+		if e.Account != actor.id && (e.Account == t.ann.id || e.Account == t.bob.id) {
+			t.Errorf("%s by %s is blamed on the account %s: %+v", what, actor.name, e.Account, e)
+		}
+		found = found || e.Account == actor.id && e.From != "" && e.Credential != ""
+	}
+	if !found {
+		t.Errorf("the audit log does not lead from %s to %s and its credential: %+v", what, actor.name,
+			entries)
+	}
+}
+
+// checkHandOver: a resource moves to another account with all its rights and claims.
+func checkHandOver(t *trial) {
+	given, own := t.create(t.ann, "given"), t.create(t.bob, "own")
+	result, err := t.admin().Give(t.Context(), t.ann.name, t.bob.name)
+	t.must("hand over", err)
+	if result.Moved[t.Kind] == 0 {
+		t.Errorf("the hand-over counts no %s: %s", t.Kind, result.Summary())
+	}
+	t.expectOnly(t.ann, "after giving everything away")
+	t.expectOnly(t.bob, "after the hand-over", given, own)
+	t.expectKept(given, "after the hand-over")
+	if given.cid != "" {
+		if _, err := t.as(t.ann).Client.Allocation(t.Context(), given.cid); err == nil {
+			t.Error("the earlier account still has the pin of the content")
+		}
+	}
+	t.deleteWholly(t.bob, given)
+}

@@ -1,0 +1,218 @@
+package contract
+
+import (
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/itest"
+)
+
+// patience bounds the wait for background work. It is long enough for a loaded machine.
+const patience = 30 * time.Second
+
+// contentBytes is the size of the content of each resource.
+const contentBytes = 10_000
+
+// trial is the check of one duty, with two new tenants.
+type trial struct {
+	*testing.T
+	*cluster
+	Subject
+	ann, bob account
+}
+
+// item is a resource that a trial has created.
+type item struct {
+	name    string
+	content []byte
+	cid     string // empty: this kind has no content
+}
+
+func newTrial(t *testing.T, c *cluster, s Subject) *trial {
+	tr := &trial{T: t, cluster: c, Subject: s}
+	tr.ann = tr.newAccount("ann")
+	tr.bob = tr.newAccount("bob")
+	return tr
+}
+
+// unique returns a name that begins with prefix, and that no other trial has.
+func unique(prefix string) string { return prefix + "-" + strings.ToLower(rand.Text()[:8]) }
+
+func (t *trial) newAccount(prefix string) account {
+	t.Helper()
+	name := unique(prefix)
+	grant, err := t.admin().Grant(t.Context(), client.Tokens,
+		wire.GrantRequest{Name: name, Scopes: []string{"add", "pin"}})
+	t.must("create a token", err)
+	key, err := t.admin().CreateS3Key(t.Context(),
+		wire.S3KeyRequest{GrantRequest: wire.GrantRequest{For: name}})
+	t.must("create an S3 key", err)
+	return account{name: name, id: grant.Account, token: grant.Token, key: key}
+}
+
+// must ends the trial if a step has failed.
+func (t *trial) must(step string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("%s: %v", step, err)
+	}
+}
+
+func (t *trial) as(a account) *Caller { return t.caller(t.T, a) }
+
+func (t *trial) operator() account { return account{name: "the operator", token: adminToken} }
+
+func (t *trial) admin() *client.Client { return t.as(t.operator()).Client }
+
+// newItem returns a resource with new content, which is not created yet.
+func newItem(prefix string) item {
+	it := item{name: unique(prefix), content: make([]byte, contentBytes)}
+	_, _ = rand.Read(it.content) // never fails
+	return it
+}
+
+// create makes a resource with new content for an account.
+func (t *trial) create(a account, prefix string) item {
+	t.Helper()
+	return t.createItem(a, newItem(prefix))
+}
+
+// createItem makes a resource, and waits until all peers have its content.
+func (t *trial) createItem(a account, it item) item {
+	t.Helper()
+	var err error
+	it.cid, err = t.Create(t.as(a), it.name, it.content)
+	t.must("create "+it.name, err)
+	if it.cid != "" {
+		t.eventually(func() error { return t.expectCopies(it, len(t.Peers)) })
+	}
+	return it
+}
+
+// createWithContent is create for a duty that concerns only content.
+func (t *trial) createWithContent(a account, prefix string) item {
+	t.Helper()
+	it := t.create(a, prefix)
+	if it.cid == "" {
+		t.Skipf("%s have no content", t.Kind)
+	}
+	return it
+}
+
+func (t *trial) delete(a account, it item) {
+	t.Helper()
+	t.must("delete "+it.name, t.Delete(t.as(a), it.name, it.cid))
+}
+
+func (t *trial) eventually(f func() error) {
+	t.Helper()
+	itest.Eventually(t.T, patience, f)
+}
+
+// lists reports whether an account sees a resource.
+func (t *trial) lists(a account, it item) bool {
+	t.Helper()
+	names, err := t.List(t.as(a))
+	t.must("list the "+t.Kind+" of "+a.name, err)
+	return slices.Contains(names, it.name)
+}
+
+// expectOnly checks that an account sees exactly these resources.
+func (t *trial) expectOnly(a account, when string, items ...item) {
+	t.Helper()
+	got, err := t.List(t.as(a))
+	t.must("list the "+t.Kind+" of "+a.name, err)
+	var want []string
+	for _, it := range items {
+		want = append(want, it.name)
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		t.Fatalf("%s, %s sees the %s %q, want %q", when, a.name, t.Kind, got, want)
+	}
+}
+
+// collect runs garbage collection on all peers. Each first drops the pins that are gone.
+func (t *trial) collect() {
+	t.Helper()
+	t.eventually(func() error {
+		result, err := t.admin().CollectGarbage(t.Context(), false)
+		if err != nil {
+			return err
+		}
+		for id, peer := range result.PeerMap {
+			if peer.Error != "" {
+				return fmt.Errorf("collect garbage on %s: %s", id, peer.Error)
+			}
+		}
+		return nil
+	})
+}
+
+// expectCopies returns nil if exactly so many peers store the content of a resource.
+func (t *trial) expectCopies(it item, want int) error {
+	c, err := cid.Decode(it.cid)
+	if err != nil {
+		return fmt.Errorf("the CID of %s: %w", it.name, err)
+	}
+	copies := 0
+	for _, p := range t.Peers {
+		blocks, err := p.NodeRPC("refs/local")
+		if err != nil {
+			return err
+		}
+		if strings.Contains(blocks, cid.NewCidV1(cid.Raw, c.Hash()).String()) {
+			copies++
+		}
+	}
+	if copies != want {
+		return fmt.Errorf("%d peers store the content of %s, want %d", copies, it.name, want)
+	}
+	return nil
+}
+
+// expectKept checks that the content of a resource survives garbage collection.
+func (t *trial) expectKept(it item, when string) {
+	t.Helper()
+	if it.cid == "" {
+		return
+	}
+	t.collect()
+	if err := t.expectCopies(it, len(t.Peers)); err != nil {
+		t.Fatalf("%s and a garbage collection: %v", when, err)
+	}
+}
+
+// expectCollected checks that garbage collection removes the content of a resource.
+func (t *trial) expectCollected(it item, when string) {
+	t.Helper()
+	if it.cid == "" {
+		return
+	}
+	t.eventually(func() error {
+		t.collect()
+		if err := t.expectCopies(it, 0); err != nil {
+			return fmt.Errorf("%s and a garbage collection: %w", when, err)
+		}
+		return nil
+	})
+}
+
+// deleteWholly deletes a resource, and checks that nothing of it remains.
+func (t *trial) deleteWholly(a account, it item) {
+	t.Helper()
+	t.delete(a, it)
+	if t.lists(a, it) {
+		t.Fatalf("%s still sees %s after deleting it", a.name, it.name)
+	}
+	t.expectCollected(it, "after the deletion of "+it.name)
+}
