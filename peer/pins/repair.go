@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -31,10 +30,10 @@ type claimID struct {
 
 // tally compares a counted claim with the records of its resource.
 type tally struct {
-	uses    int       // of the claim; 0: there is none
-	changed time.Time // the claim's last change
-	roots   int       // in the records
-	root    Root      // one of them
+	uses     int    // of the claim; 0: there is none
+	revision uint64 // of the pin, if there is a claim
+	roots    int    // in the records
+	root     Root   // one of them
 }
 
 // HasQuota reports whether an account has a quota.
@@ -52,7 +51,7 @@ type repair struct {
 // so that its content is neither lost nor stuck.
 //
 // Writes may continue. They change a record and its claim together, so a difference is real if the
-// claim is the same before and after the records were read.
+// pin is the same before and after the records were read.
 func (p *Pinset) Repair(ctx context.Context, hasQuota HasQuota) error {
 	ctx = withoutQuota(ctx)
 	r := repair{Pinset: p, hasQuota: hasQuota, limited: make(map[string]bool)}
@@ -79,7 +78,7 @@ func (p *Pinset) compareClaims(ctx context.Context) (map[claimID]tally, error) {
 	err := p.eachEntry(ctx, func(e pinset.Entry) error {
 		for _, c := range e.Claims {
 			if kind := p.KindOf(c); kind.Counted && kind.ClaimPrefix != "" {
-				tallies[claimID{c.Owner, e.Cid}] = tally{uses: records.Uses(c.Pin), changed: c.Pin.Timestamp}
+				tallies[claimID{c.Owner, e.Cid}] = tally{uses: records.Uses(c.Pin), revision: e.Revision}
 			}
 		}
 		return nil
@@ -149,8 +148,7 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 	}
 	repaired := false
 	for owner, t := range byOwner {
-		now := entry.Of(owner)
-		if records.Uses(now) != t.uses || !now.Timestamp.Equal(t.changed) {
+		if records.Uses(entry.Of(owner)) != t.uses || t.uses > 0 && entry.Revision != t.revision {
 			changed[claimID{owner, c}] = true
 			continue
 		}

@@ -78,11 +78,12 @@ func (w withAlbum) about(content string) withAlbum {
 	return w
 }
 
-// use adds uses of the content to the claim of an owner.
+// use adds uses of the content to the claim of an owner, or releases them.
 func (w withAlbum) use(owner string, n int) {
 	w.t.Helper()
 	ann := consensus.WithOwner(w.ctx, consensus.Owner{Name: "ann", Confined: true})
-	uses := slices.Repeat([]records.Use{{Cid: w.root.Cid, Name: "holiday"}}, n)
+	uses := slices.Repeat([]records.Use{{Cid: w.root.Cid, Name: "holiday", Release: n < 0}},
+		max(n, -n))
 	_, err := w.CommitUses(ann, owner, nil, func(context.Context) ([]records.Use, []pinset.Op, error) {
 		return uses, nil, nil
 	})
@@ -139,6 +140,25 @@ func TestRepairDuringAWrite(t *testing.T) {
 		w.albums.listed = nil
 		w.albums.roots = append(w.albums.roots, w.root)
 		w.use(w.root.Owner, 1)
+	}
+	if err := w.Repair(w.ctx, noQuota); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := w.claims(), "[of albums holiday of ann: 2]"; got != want {
+		t.Errorf("the claims are %s, want %s", got, want)
+	}
+}
+
+// A use that is released and added again leaves the same count, but the records were read between.
+func TestRepairDuringTwoWrites(t *testing.T) {
+	w := startWithAlbum(t)
+	w.use(w.root.Owner, 2)
+	w.albums.roots = []Root{w.root}
+	w.albums.listed = func() {
+		w.albums.listed = nil
+		w.use(w.root.Owner, -1)
+		w.use(w.root.Owner, 1)
+		w.albums.roots = append(w.albums.roots, w.root)
 	}
 	if err := w.Repair(w.ctx, noQuota); err != nil {
 		t.Fatal(err)
