@@ -9,8 +9,9 @@ import (
 // The other credentials of an account are named before a revocation, and after it.
 func TestRevokeNamesRemainingCredentials(t *testing.T) {
 	api := &clusterAPI{t: t, answers: map[string]string{
-		"GET /access/tokens":   `[{"id": "77", "name": "ci", "scopes": ["add"], "account": "token 77"}]`,
-		"GET /access/accounts": `[{"id": "token 77", "name": "ci", "credentials": ["s3 K1", "token 77"]}]`,
+		"GET /access/tokens": `[{"id": "77", "name": "ci", "scopes": ["add"], "account": "token 77"}]`,
+		"GET /access/accounts": `[{"id": "token 77", "name": "ci",
+			"credentials": ["s3 K1", "token 77"]}]`,
 	}}
 	c := newConsole(t, withLeader(api))
 	page := get(c, "/ui/admin").Body.String()

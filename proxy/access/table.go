@@ -70,7 +70,9 @@ func commandTable() []commands {
 }
 
 // routeTable has the rows of the core's other routes. Unknown ones need Admin.
-func routeTable() []Route {
+func routeTable() []Route { return append(clusterRows(), contentRows()...) }
+
+func clusterRows() []Route {
 	return slices.Concat(
 		Row{Needs: Public, On: "this peer", Local: true}.For(
 			"GET /health",
@@ -96,6 +98,30 @@ func routeTable() []Route {
 			"GET /webui",
 			"GET /webui/{rest...}",
 		),
+		Row{Needs: Read, On: "the denylist", Shared: true}.For("GET /deny"),
+		Row{Needs: Admin, On: "the denylist", Audited: true}.For(
+			"POST /deny",
+			"DELETE /deny",
+		),
+		Row{Needs: Read, On: "the IPFS network", Does: Looks}.For("GET /check"),
+		Row{Needs: Admin, On: "the cluster", Audited: true}.For(
+			"POST /restore",
+			"POST /secret",
+		),
+		Row{Needs: Admin, On: "the audit log"}.For("GET /audit"),
+		Row{Needs: Admin, On: "members", Audited: true}.For(
+			"POST /peers",
+			"DELETE /peers/{peer}",
+		),
+		Row{Needs: Admin, On: "this peer", Local: true}.For(
+			"GET /debug/pprof/{name}",
+			"GET /debug/diag",
+		),
+	)
+}
+
+func contentRows() []Route {
+	return slices.Concat(
 		Row{Needs: Read, On: "pins"}.For(
 			"GET /allocations",
 			"GET /allocations/{hash}",
@@ -115,32 +141,13 @@ func routeTable() []Route {
 			"POST /pins/{hash}/recover",
 		),
 		Row{Needs: Add, On: "content"}.For("POST /add"),
-		Row{Needs: Read, On: "the denylist", Shared: true}.For("GET /deny"),
-		Row{Needs: Admin, On: "the denylist", Audited: true}.For(
-			"POST /deny",
-			"DELETE /deny",
-		),
 		Row{Needs: Admin, On: "pins"}.For(
 			"POST /pins/rebalance",
 			"GET /backup",
 		),
-		Row{Needs: Read, On: "the IPFS network", Does: Looks}.For("GET /check"),
 		Row{Needs: Admin, On: "content"}.For(
 			"POST /ipfs/gc",
 			"POST /ipfs/verify",
-		),
-		Row{Needs: Admin, On: "the cluster", Audited: true}.For(
-			"POST /restore",
-			"POST /secret",
-		),
-		Row{Needs: Admin, On: "the audit log"}.For("GET /audit"),
-		Row{Needs: Admin, On: "members", Audited: true}.For(
-			"POST /peers",
-			"DELETE /peers/{peer}",
-		),
-		Row{Needs: Admin, On: "this peer", Local: true}.For(
-			"GET /debug/pprof/{name}",
-			"GET /debug/diag",
 		),
 	)
 }
