@@ -210,7 +210,8 @@ func (c *Certs) Order(ctx context.Context, host string) error {
 	r, err := c.hosts.Get(consensus.WithStale(ctx), host)
 	switch {
 	case r.Revision == 0 || err != nil:
-		err := records.Commit(ctx, c.o.State, c.hosts.Set(r))
+		// Certificates are the cluster's, and a visitor's handshake has no owner.
+		err := records.Commit(consensus.AsOperator(ctx), c.o.State, c.hosts.Set(r))
 		if err != nil && !errors.Is(err, consensus.ErrConflict) {
 			return fmt.Errorf("the certificate cannot be ordered now: %w", err)
 		}

@@ -21,7 +21,8 @@ import (
 const lease = 20 * time.Second
 
 // storage is a certmagic.Storage for the ACME account and the open challenges. Reads are
-// linearizable, so a peer knows a challenge before the authority asks for it.
+// linearizable, so a peer knows a challenge before the authority asks for it. Writes act for the
+// operator, whatever context certmagic passes.
 type storage struct {
 	files records.Table[[]byte]
 	locks records.Table[time.Time] // lease expiry times
@@ -38,7 +39,7 @@ func newStorage(o Options) *storage {
 
 // Store implements certmagic.Storage.
 func (s *storage) Store(ctx context.Context, key string, value []byte) error {
-	return records.Commit(ctx, s.files.State, s.files.Put(key, value))
+	return records.Commit(consensus.AsOperator(ctx), s.files.State, s.files.Put(key, value))
 }
 
 // Load implements certmagic.Storage.
@@ -52,7 +53,7 @@ func (s *storage) Load(ctx context.Context, key string) ([]byte, error) {
 
 // Delete implements certmagic.Storage, for files.
 func (s *storage) Delete(ctx context.Context, key string) error {
-	_, err := s.files.State.Commit(ctx, pinset.DelValueOp(s.files.Prefix+key))
+	_, err := s.files.State.Commit(consensus.AsOperator(ctx), pinset.DelValueOp(s.files.Prefix+key))
 	return err
 }
 
@@ -100,7 +101,7 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 			continue
 		}
 		held.Value = s.now().Add(lease)
-		err = records.Commit(ctx, s.locks.State, s.locks.Set(held))
+		err = records.Commit(consensus.AsOperator(ctx), s.locks.State, s.locks.Set(held))
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
 		}
@@ -110,6 +111,6 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 
 // Unlock implements certmagic.Locker.
 func (s *storage) Unlock(ctx context.Context, name string) error {
-	_, err := s.locks.State.Commit(ctx, pinset.DelValueOp(s.locks.Prefix+name))
+	_, err := s.locks.State.Commit(consensus.AsOperator(ctx), pinset.DelValueOp(s.locks.Prefix+name))
 	return err
 }
