@@ -48,6 +48,8 @@ type Accounts interface {
 	// RestoreFilter returns a function that reports whether a restore writes a key. existing lists the
 	// keys of the cluster's accounts and credentials, none of which a restore removes.
 	RestoreFilter(existing []string, force bool) func(key string) bool
+	// Restored returns when no member trusts the credentials from before the restore any more.
+	Restored(ctx context.Context) error
 	// HasQuota reports whether an account has a quota, including all acknowledged changes.
 	HasQuota(ctx context.Context, account string) (bool, error)
 }
@@ -228,7 +230,7 @@ func (j *restoreJob) restoreValues(ctx context.Context) error {
 	if err := j.writeValues(ctx, j.Accounts.RestoreFilter(credentials, j.Force), gone); err != nil {
 		return fmt.Errorf("restore the shared values: %w", err)
 	}
-	return nil
+	return j.Accounts.Restored(ctx)
 }
 
 // currentValues returns the keys that the restore deletes, and those of accounts and credentials.

@@ -33,6 +33,11 @@ func (*Guard) RestoreFilter(here []string, force bool) func(key string) bool {
 	}
 }
 
+// Restored makes an empty change, and so waits until all members use the restored credentials.
+func (g *Guard) Restored(ctx context.Context) error {
+	return g.registry.change(ctx, func(*edit) error { return nil })
+}
+
 // HasQuota reports whether the account with an ID has a quota. A removed account has none.
 func (g *Guard) HasQuota(ctx context.Context, id string) (bool, error) {
 	b, err := g.registry.refresh(ctx)
