@@ -15,12 +15,16 @@ import (
 // memberTimeout bounds a short call to a member.
 const memberTimeout = 15 * time.Second
 
+// sizeTimeout bounds the measurement of one pin on another member.
+const sizeTimeout = time.Minute
+
 // questions are the calls of IPFS Cluster's API that need every member.
 type questions struct {
 	id         *link.Question[struct{}, api.ID]
 	collect    *link.Question[struct{}, api.RepoGC]
 	recover    *link.Question[api.Cid, api.PinInfo]
 	recoverAll *link.Question[struct{}, []api.PinInfo]
+	size       *link.Question[api.Cid, uint64] // earlier releases return an error
 }
 
 func (p *Peer) openQuestions(context.Context) error {
@@ -39,6 +43,7 @@ func (p *Peer) openQuestions(context.Context) error {
 				})
 				return all, err
 			}),
+		link.NewQuestion(p, "/node/pin/size", sizeTimeout, p.pinset.LocalSize),
 	}
 	p.questions.id.Fallback = compat.Call[struct{}, api.ID](p.host, "Cluster", "ID")
 	p.questions.collect.Fallback = compat.Call[struct{}, api.RepoGC](p.host, "Cluster", "RepoGCLocal")

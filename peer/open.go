@@ -255,6 +255,9 @@ func (p *Peer) openPins(context.Context) error {
 	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
 		ID: p.ID(), Consensus: p.consensus, Node: p.localPins, DAG: p.node.DAG, Reconciler: p.reconciler,
+		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
+			return p.questions.size.Ask(ctx, member, c)
+		},
 		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
 		Holdings: p.holdings, Candidates: p.members.Candidates, Alive: p.members.Alive, Now: p.Now,
 		ReplicationMin: p.opts.ReplicationMin, ReplicationMax: p.opts.ReplicationMax,

@@ -29,8 +29,12 @@ func (s *Service) create(ctx context.Context, pin Pin) (request, error) {
 
 // replace replaces a request atomically. It returns errNoRequest for an unknown ID.
 func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, error) {
+	ctx, err := s.paidByAccountOf(ctx, id)
+	if err != nil {
+		return request{}, fmt.Errorf("replace request %s: %w", id, err)
+	}
 	var made request
-	err := s.change(ctx, func(d *draft) error {
+	err = s.change(ctx, func(d *draft) error {
 		old, err := s.findOwn(d.ctx, id)
 		if err != nil {
 			return err
@@ -45,6 +49,19 @@ func (s *Service) replace(ctx context.Context, id requestID, pin Pin) (request, 
 		return made, fmt.Errorf("replace request %s: %w", id, err)
 	}
 	return made, nil
+}
+
+// paidByAccountOf returns a context whose new claims count toward the quota of a request's account,
+// even if an administrator makes them.
+func (s *Service) paidByAccountOf(ctx context.Context, id requestID) (context.Context, error) {
+	r, err := s.findOwn(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if r.account == consensus.OwnerOf(ctx).Name || r.account == consensus.Anybody {
+		return ctx, nil
+	}
+	return consensus.WithPayer(ctx, s.owner(r.account)), nil
 }
 
 // remove deletes a request and its claim. It returns errNoRequest for an unknown ID.

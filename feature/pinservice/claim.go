@@ -115,11 +115,11 @@ func (on *cidDraft) knownToBeHeld() bool {
 }
 
 // claim adds the claim of a request. It belongs to the account of the request, and counts toward a
-// quota only if that account is the caller's.
+// quota only if that account is the payer.
 func (d *draft) claim(on *cidDraft, r request) (err error) {
 	ctx := d.ctx
-	if r.account != consensus.OwnerOf(ctx).Name {
-		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: r.account})
+	if r.account != consensus.PayerOf(ctx).Name {
+		ctx = consensus.WithPayer(ctx, consensus.Owner{Name: r.account})
 	}
 	on.Entry, err = d.cluster.Claim(ctx, on.Entry, r.owner(), r.wanted())
 	return err

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/peer"
@@ -14,7 +15,9 @@ type Options struct {
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site may.
 	HTTPHeaders map[string][]string
-	Logger      *slog.Logger
+	// Owner returns the account with an ID, with its quota.
+	Owner  func(account string) consensus.Owner
+	Logger *slog.Logger
 }
 
 // Open returns the pinning service of a peer.

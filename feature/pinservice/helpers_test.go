@@ -47,7 +47,8 @@ func newRig(t testing.TB) *rig {
 		t.Fatal("the peer never got ready")
 	}
 	cluster := &fakeCluster{pins: c.Local(), states: make(map[api.Cid]pinstatus.Holder), id: h.ID()}
-	s := newService(c, cluster, Options{Logger: slog.New(slog.DiscardHandler)})
+	s := newService(c, cluster, Options{Logger: slog.New(slog.DiscardHandler),
+		Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
 	return &rig{Service: s, Consensus: c, t: t, cluster: cluster, handler: s.Handler()}
 }
 

@@ -51,6 +51,7 @@ type Service struct {
 	cluster Cluster
 	logger  *slog.Logger
 	headers map[string][]string
+	owner   func(account string) consensus.Owner
 	notes   records.Table[[]byte] // by CID, see waitSpace
 	refused records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
 	orphans orphans
@@ -58,6 +59,7 @@ type Service struct {
 
 func newService(state *consensus.Consensus, cluster Cluster, o Options) *Service {
 	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
+		owner: o.Owner,
 		notes: records.Table[[]byte]{State: state, Prefix: waitSpace, Codec: records.Bytes()},
 		refused: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
 			Codec: records.Bytes()}}

@@ -23,9 +23,13 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 		return 0, err
 	}
 	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every, func(page []api.Pin) error {
+		sizes, err := p.sizesToCharge(ctx, page, from, to)
+		if err != nil {
+			return err
+		}
 		done, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
 			for _, pin := range page {
-				more, err := p.handOverOps(ctx, pin.Cid, from, to)
+				more, err := p.handOverOps(ctx, pin.Cid, sizes[pin.Cid], from, to)
 				if err != nil {
 					return nil, err
 				}
@@ -39,14 +43,78 @@ func (p *Pinset) HandOver(ctx context.Context, from string,
 	return moved, err
 }
 
-// handOverOps returns the operation that hands over the claims on a CID, or none.
-func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, from string,
+// givenBy selects the claims of an account, or of one resource.
+func givenBy(from string) func(pinset.Claim) bool {
+	return func(c pinset.Claim) bool { return consensus.AccountOf(c) == from || c.Owner == from }
+}
+
+// sizesToCharge returns the bytes that the receiver pays for those of the pins that are handed
+// over. Pins that no quota has counted so far are measured.
+func (p *Pinset) sizesToCharge(ctx context.Context, pins []api.Pin, from string,
+	to consensus.Owner) (map[api.Cid]uint64, error) {
+	sizes := make(map[api.Cid]uint64)
+	if !to.Limited() {
+		return sizes, nil
+	}
+	for _, pin := range pins {
+		entry, err := p.o.Consensus.Local().Entry(ctx, pin.Cid)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(entry.Claims, givenBy(from)) {
+			continue
+		}
+		charges, err := p.o.Consensus.Counted(pin.Cid)
+		if err != nil {
+			return nil, err
+		}
+		for _, charge := range charges {
+			sizes[pin.Cid] = max(sizes[pin.Cid], charge.Bytes)
+		}
+		if sizes[pin.Cid] == 0 && to.MaxBytes > 0 {
+			sizes[pin.Cid] = p.sizeOnAnyHolder(ctx, entry.Pin)
+		}
+	}
+	return sizes, nil
+}
+
+// sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.
+func (p *Pinset) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
+	if bytes, known, err := p.o.Node.Size(ctx, pin, 0); known && err == nil {
+		return bytes
+	}
+	for _, member := range p.o.Candidates(ctx) {
+		if member.ID == p.o.ID || pin.IsRemotePin(member.ID) {
+			continue
+		}
+		if bytes, err := p.o.SizeOn(ctx, member.ID, pin.Cid); err == nil && bytes > 0 {
+			return bytes
+		}
+	}
+	return 0
+}
+
+// LocalSize returns the bytes of a pin, or 0 unless this peer has all its blocks.
+func (p *Pinset) LocalSize(ctx context.Context, c api.Cid) (uint64, error) {
+	entry, err := p.o.Consensus.Local().Entry(ctx, c)
+	if err != nil || !entry.Pin.Defined() {
+		return 0, err
+	}
+	bytes, _, err := p.o.Node.Size(ctx, entry.Pin, 0)
+	return bytes, err
+}
+
+// handOverOps returns the operation that hands over the claims on a CID of so many bytes, or none.
+func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from string,
 	to consensus.Owner) ([]pinset.Op, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
-	ofAccount := func(c pinset.Claim) bool { return consensus.AccountOf(c) == from }
-	given := func(c pinset.Claim) bool { return ofAccount(c) || c.Owner == from }
-	if err != nil || !slices.ContainsFunc(entry.Claims, given) {
+	if err != nil {
 		return nil, err
+	}
+	ofAccount := func(c pinset.Claim) bool { return consensus.AccountOf(c) == from }
+	given := givenBy(from)
+	if !slices.ContainsFunc(entry.Claims, given) {
+		return nil, nil
 	}
 	next := entry
 	for _, old := range entry.Claims {
@@ -65,13 +133,5 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, from string,
 	if !to.Limited() {
 		return next.Counting(nil), nil
 	}
-	counted, err := p.o.Consensus.Counted(c)
-	charge := pinset.Counted{Account: to.Name}
-	for _, before := range counted {
-		charge.Bytes = max(charge.Bytes, before.Bytes)
-	}
-	if charge.Bytes == 0 && to.MaxBytes > 0 {
-		charge.Bytes, _, _ = p.o.Node.Size(ctx, next.Pin, 0) // 0 unless this peer has all blocks
-	}
-	return next.Counting([]pinset.Counted{charge}), err
+	return next.Counting([]pinset.Counted{{Account: to.Name, Bytes: bytes}}), nil
 }

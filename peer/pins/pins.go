@@ -49,9 +49,12 @@ type Options struct {
 
 	// EarlyHolders selects the holders that fetch an upload while it runs.
 	EarlyHolders func(holders []peer.ID) []peer.ID
-	Candidates   func(context.Context) []placement.Candidate // connected members
-	Alive        func(context.Context) []peer.ID             // members seen recently
-	Now          func() time.Time                            // by the clocks of all members
+	// SizeOn returns the LocalSize of another member.
+	SizeOn func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error)
+
+	Candidates func(context.Context) []placement.Candidate // connected members
+	Alive      func(context.Context) []peer.ID             // members seen recently
+	Now        func() time.Time                            // by the clocks of all members
 
 	ReplicationMin, ReplicationMax int        // the default for pins; -1: every member
 	AckReplicas                    func() int // number of holders of an acknowledged pin

@@ -200,6 +200,6 @@ func (r repair) chargeRepaired(ctx context.Context, pin api.Pin, account string,
 	if !r.limited[account] {
 		return charges, nil
 	}
-	bytes, _, _ := r.o.Node.Size(ctx, pin, 0) // 0 unless this peer has all blocks
+	bytes := r.sizeOnAnyHolder(ctx, pin)
 	return append(charges, pinset.Counted{Account: account, Bytes: bytes}), nil
 }
