@@ -68,14 +68,16 @@ func checksummedBody(in any, content io.Reader) (checksummed, error) {
 	if trailer, ok := content.(middlewares.ChecksumReader); ok && trailer.Algorithm() != "" {
 		return checksummed{content, strings.ToUpper(trailer.Algorithm()), trailer.Checksum}, nil
 	}
-	for _, want := range checksumsIn(in) {
-		r, err := utils.NewHashReader(content, want.Value, hashType(want.Algorithm))
-		if err != nil {
-			return checksummed{}, err
-		}
-		return checksummed{r, want.Algorithm, r.Sum}, nil
+	sent := checksumsIn(in)
+	if len(sent) == 0 {
+		return checksummed{Reader: content}, nil
 	}
-	return checksummed{Reader: content}, nil
+	want := sent[0]
+	r, err := utils.NewHashReader(content, want.Value, hashType(want.Algorithm))
+	if err != nil {
+		return checksummed{}, err
+	}
+	return checksummed{r, want.Algorithm, r.Sum}, nil
 }
 
 // source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
