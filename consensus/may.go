@@ -19,7 +19,7 @@ const (
 // Thing is a kind of resource that accounts own.
 type Thing int
 
-// The kinds of resources.
+// The kinds of resources. Any other that only its account may see and change counts as AClaim.
 const (
 	APin    Thing = iota // a pinned CID
 	AClaim               // an account's options for a CID that it has pinned or requested

@@ -2,8 +2,7 @@
 // below this one, and one line in cmd/underlay/features.go.
 //
 // A feature has a function Open(*peer.Peer, Options), whose result has the method Feature. It may
-// import the core, and the features before it in this order: accounts, pinservice, sites, s3,
-// moves, console. The core imports no feature.
+// import the core, and the features before it in that list. The core imports no feature.
 package feature
 
 import (

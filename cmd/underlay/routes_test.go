@@ -60,7 +60,7 @@ func TestRoutesAreDescribed(t *testing.T) {
 	}
 	for _, route := range restPatterns(openDaemon(t)) {
 		if !described[route] && !slices.Contains(stock, route) {
-			t.Errorf("%s is not described", route)
+			t.Errorf("%s is not described in docs/reference/openapi.yaml", route)
 		}
 		delete(described, route)
 	}

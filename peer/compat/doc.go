@@ -10,9 +10,9 @@
 //
 // Some readers of old data need the private state of their package, and stay there:
 //
-//	upgradeSpec in peer/ipfs        repositories of format 1            before 68e77c9
-//	peer/pins/sharded.go            content that was added in shards    before 68e77c9
-//	Files.kuboRoot in peer/shared/files    the root of the node's own files    before db60209
-//	feature/pinservice/earlier.go            pin requests without claims         before 3cfca05
-//	cmd/underlay/gatewaydefault.go  gateways that are public by default before 46713bc
+//	upgradeSpec in peer/ipfs             repositories of format 1             before 68e77c9
+//	peer/pins/sharded.go                 content that was added in shards     before 68e77c9
+//	Files.kuboRoot in peer/shared/files  the root of the node's own files     before db60209
+//	feature/pinservice/earlier.go        pin requests without claims          before 3cfca05
+//	cmd/underlay/gatewaydefault.go       gateways that are public by default  before 46713bc
 package compat

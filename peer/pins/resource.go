@@ -20,6 +20,7 @@ import (
 // test/contract checks each one.
 //
 // Its records are replicated values, which backups include. Its methods act for the operator.
+// HandOver must refuse a context without an owner, see consensus.CheckOwner.
 type Resource interface {
 	Kind() Kind
 	// Roots calls f for each reference from a record to content, in all accounts. It includes every

@@ -3,11 +3,61 @@ package contract
 import (
 	"errors"
 	"fmt"
+	"net/http"
 
 	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
 )
 
 // This file has the duties towards accounts, their pins and their quotas.
+
+// checkRegistration: the core knows the kind of resource.
+func checkRegistration(t *trial) {
+	result, err := t.admin().Give(t.Context(), t.ann.name, t.bob.name)
+	t.must("hand over an empty account", err)
+	if _, known := result.Moved[t.Kind]; !known {
+		t.Fatalf("the peers know no %s, only these kinds: %s", t.Kind, result.Summary())
+	}
+}
+
+// checkCreation: every peer lists a new resource at once, and gets its content.
+func checkCreation(t *trial) {
+	it := t.create(t.ann, "new")
+	for range t.Peers {
+		t.expectOnly(t.ann, "after its creation", it)
+	}
+}
+
+// checkScopes: a credential that may only read changes nothing, even in its own account.
+func checkScopes(t *trial) {
+	it := t.create(t.ann, "kept")
+	grant, err := t.admin().Grant(t.Context(), client.Tokens,
+		wire.GrantRequest{Name: unique("reader"), For: t.ann.name, Scopes: []string{"read"}})
+	t.must("create a token", err)
+	reader := account{token: grant.Token, key: wire.S3Key{Region: t.ann.key.Region}}
+	refused := newItem("refused")
+	if _, err := t.Create(t.as(reader), refused.name, refused.content); err == nil {
+		t.Error("a token with the scope read has created a resource")
+	}
+	if err := t.Delete(t.as(reader), it.name, it.cid); err == nil {
+		t.Error("a token with the scope read has deleted a resource")
+	}
+	t.expectOnly(t.ann, "after the attempts of a reader", it)
+}
+
+// checkAccounts: without tenants an account may see the resources of another, but not delete them.
+func checkAccounts(t *trial) {
+	if t.Shared {
+		t.Skipf("all accounts share the %s", t.Kind)
+	}
+	t.setTenants(t.T, false)
+	defer t.setTenants(t.T, true)
+	hers := t.create(t.ann, "hers")
+	_ = t.Delete(t.as(t.bob), hers.name, hers.cid) // it may fail, or find nothing to do
+	if !t.lists(t.ann, hers) {
+		t.Error("another account has deleted the resource")
+	}
+}
 
 // checkTenants: a tenant can neither see nor delete the resources of another, even with the same
 // content.
@@ -22,6 +72,14 @@ func checkTenants(t *trial) {
 	}
 	_ = t.Delete(t.as(t.bob), hers.name, hers.cid) // it may fail, or find nothing to do
 	t.expectOnly(t.ann, "after another tenant has tried to delete it", hers)
+
+	namesake := newItem("namesake")
+	namesake.name = hers.name
+	if cid, err := t.Create(t.as(t.bob), namesake.name, namesake.content); err == nil {
+		t.expectOnly(t.ann, "after another tenant has used the same name", hers)
+		namesake.cid = cid
+		t.delete(t.bob, namesake)
+	}
 
 	his := t.createItem(t.bob, item{name: unique("his"), content: hers.content})
 	t.expectOnly(t.bob, "with the content of another tenant", his)
@@ -48,6 +106,10 @@ func checkUnpin(t *trial) {
 	for _, who := range []account{t.bob, t.ann, t.operator()} {
 		it := t.createWithContent(t.ann, "unpinned")
 		_, refusal := t.as(who).Client.Unpin(t.Context(), it.cid)
+		e, ok := errors.AsType[*client.Error](refusal)
+		if ok && e.Status >= http.StatusInternalServerError {
+			t.Errorf("the unpin by %s gets the status %d: %v", who.name, e.Status, e)
+		}
 		switch listed := t.lists(t.ann, it); {
 		case listed:
 			t.expectKept(it, "after an unpin by "+who.name)

@@ -29,13 +29,23 @@ type cluster struct {
 func startCluster(t *testing.T, dir string, peers int) *cluster {
 	t.Helper()
 	settings := filepath.Join(t.TempDir(), "settings.yaml")
-	text := "api: {admin_token: " + adminToken + "}\naccess: {tenants: true}\n"
+	text := "api: {admin_token: " + adminToken + "}\n"
 	if err := os.WriteFile(settings, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c := itest.Start(t, "--dir", dir, "--peers", strconv.Itoa(peers), "--config", settings)
 	c.As(adminToken)
-	return &cluster{Cluster: c}
+	running := &cluster{Cluster: c}
+	running.setTenants(t, true)
+	return running
+}
+
+func (c *cluster) setTenants(t *testing.T, on bool) {
+	t.Helper()
+	if _, err := c.caller(t, account{token: adminToken}).Client.SetTenants(t.Context(),
+		on); err != nil {
+		t.Fatalf("switch the tenants: %v", err)
+	}
 }
 
 // account has the credentials of a tenant, or of the operator.

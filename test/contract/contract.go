@@ -6,7 +6,8 @@
 //
 //	go test -count 1 -run TestContract ./feature/sites
 //
-// Start reading at duties below. Each duty says what a resource that fails it probably lacks.
+// Start reading at basics and duties below. Each duty says what a resource that fails it probably
+// lacks.
 package contract
 
 import (
@@ -18,13 +19,18 @@ import (
 type Subject struct {
 	// Kind is the Name in the resource's pins.Kind.
 	Kind string
-	// Create makes a resource with content, which fits into one block. It returns the CID of the
-	// content, or "" if this kind has none. [Caller.Store] helps an API that takes a CID.
+	// Create makes a resource with content, which fits into one block, and returns the CID of the
+	// content. [Caller.Store] helps an API that takes a CID, and [Caller.JSON] calls any route.
 	Create func(c *Caller, name string, content []byte) (cid string, err error)
 	// List returns the names of the resources that the caller sees, except those that have failed.
 	List func(c *Caller) ([]string, error)
 	// Delete removes a resource, whose content has this CID.
 	Delete func(c *Caller, name, cid string) error
+
+	// NoContent is for a kind that refers to no content, such as keys. Its Create returns "".
+	NoContent bool
+	// Shared is for a kind that all accounts share while the cluster has no tenants, such as files.
+	Shared bool
 }
 
 // duty is one thing that the core promises for every resource.
@@ -34,26 +40,47 @@ type duty struct {
 	hint  string // for the author of a resource that fails
 }
 
-func duties() []duty {
+// basics are the duties that all others build on.
+func basics() []duty {
 	return []duty{
-		{"tenants", checkTenants, "check each record's account with consensus.OwnerOf(ctx).May"},
-		{"garbage collection", checkCollection, "commit each record together with its use of the " +
-			"content, with Pinset.CommitUses or Pinset.Keep, and release the use with the record"},
-		{"unpin", checkUnpin, "Resource.Needs must refuse while a record has the content"},
-		{"quota", checkQuota, "claim the content with the context of the request"},
-		{"audit", checkAudit, "set Audited in the rows of the routes that change something, and " +
-			"commit with the context of the request"},
-		{"hand-over", checkHandOver, "set Feature.Resource; its HandOver must change the account of " +
-			"each record, and count them"},
-		{"export", checkExport, "Resource.Roots must list all content, with its account"},
-		{"backup", checkBackup, "store records as replicated values, in a space that is not Unsaved"},
-		{"full restore", checkFullRestore, "read records from the replicated state, and keep no copy " +
-			"in memory that a restore leaves behind"},
-		{"restore of pins only", checkPinsOnlyRestore, "Kind.ClaimPrefix must begin the owners of its " +
-			"claims, and Resource.Roots must name the same owners"},
-		{"repair", checkRepair, "set Kind.Counted, and list each use in Resource.Roots"},
+		{"registration", checkRegistration, "implement pins.Resource with this Kind, and set it as " +
+			"Feature.Resource"},
+		{"creation", checkCreation, "read records from the replicated state, without WithStale. " +
+			"Commit each one with Pinset.CommitUses or Pinset.Keep, with a use of its content, and then " +
+			"wait for the holders"},
 	}
 }
+
+func duties() []duty {
+	return []duty{
+		{"scopes", checkScopes, "a route that changes something needs more than access.Read"},
+		{"accounts", checkAccounts, "before a change, check the record's account with " +
+			"consensus.OwnerOf(ctx).May(consensus.Change, consensus.AClaim, account)"},
+		{"tenants", checkTenants, "list only the records that the owner of ctx may see, and check the " +
+			"account of an existing record before replacing it"},
+		{"garbage collection", checkCollection, "release the use of the content in the commit that " +
+			"deletes the record"},
+		{"unpin", checkUnpin, "Resource.Needs must refuse with the status 409 while a record has the " +
+			"content"},
+		{"quota", checkQuota, "claim the content with the context of the request"},
+		{"audit", checkAudit, "commit with the context of the request. If the change claims no " +
+			"content, set Audited in its row"},
+		{"hand-over", checkHandOver, "Resource.HandOver must change the account in exactly the " +
+			"records of the giver, and count them"},
+		{"export", checkExport, "claim the content for the record's account, or list it in " +
+			"Resource.Roots without an owner"},
+		{"backup", checkBackup, restoreHint},
+		{"full restore", checkFullRestore, restoreHint},
+		{"restore of pins only", checkPinsOnlyRestore, "Kind.ClaimPrefix must begin the owners of its " +
+			"claims, and Resource.Roots must list each use with that owner and its account"},
+		{"repair", checkRepair, "set Kind.Counted, and list each use in Resource.Roots with its owner " +
+			"and its account"},
+	}
+}
+
+const restoreHint = "if the resource is missing, its records must be replicated values that " +
+	"backups include, without a copy in memory. If its content stays too long, Resource.Roots must " +
+	"list each use with the owner of its claim"
 
 // Run starts a cluster with tenants, and checks each duty in a subtest.
 func Run(t *testing.T, s Subject) {
@@ -67,9 +94,14 @@ func Run(t *testing.T, s Subject) {
 		}
 	})
 	shared := startCluster(t, t.TempDir(), 3)
-	for _, d := range duties() { // one after the other, because restores change the whole cluster
-		if !t.Run(d.name, func(t *testing.T) { d.check(newTrial(t, shared, s)) }) {
-			failed = append(failed, d)
+	for _, stage := range [][]duty{basics(), duties()} {
+		for _, d := range stage { // one after the other, because restores change the whole cluster
+			if !t.Run(d.name, func(t *testing.T) { d.check(newTrial(t, shared, s)) }) {
+				failed = append(failed, d)
+			}
+		}
+		if len(failed) > 0 {
+			return
 		}
 	}
 }

@@ -38,7 +38,7 @@ func TestContractOfPins(t *testing.T) {
 func TestContractOfFiles(t *testing.T) {
 	t.Parallel()
 	contract.Run(t, contract.Subject{
-		Kind: "files",
+		Kind: "files", Shared: true,
 		Create: func(c *contract.Caller, name string, content []byte) (string, error) {
 			return c.Add(content, "cid-version=1&pin=false&to-files=/"+name)
 		},
@@ -57,7 +57,7 @@ func TestContractOfFiles(t *testing.T) {
 func TestContractOfKeys(t *testing.T) {
 	t.Parallel()
 	contract.Run(t, contract.Subject{
-		Kind: "keys",
+		Kind: "keys", NoContent: true,
 		Create: func(c *contract.Caller, name string, _ []byte) (string, error) {
 			_, err := c.RPC("key/gen", name)
 			return "", err

@@ -91,6 +91,9 @@ func (t *trial) createItem(a account, it item) item {
 	var err error
 	it.cid, err = t.Create(t.as(a), it.name, it.content)
 	t.must("create "+it.name, err)
+	if t.NoContent != (it.cid == "") {
+		t.Fatalf("Create returns the CID %q, although Subject.NoContent is %t", it.cid, t.NoContent)
+	}
 	if it.cid != "" {
 		t.eventually(func() error { return t.expectCopies(it, len(t.Peers)) })
 	}
@@ -100,11 +103,10 @@ func (t *trial) createItem(a account, it item) item {
 // createWithContent is create for a duty that concerns only content.
 func (t *trial) createWithContent(a account, prefix string) item {
 	t.Helper()
-	it := t.create(a, prefix)
-	if it.cid == "" {
+	if t.NoContent {
 		t.Skipf("%s have no content", t.Kind)
 	}
-	return it
+	return t.create(a, prefix)
 }
 
 func (t *trial) delete(a account, it item) {
