@@ -116,7 +116,8 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 		}
 		data := fmt.Appendf(nil, `{"version":1,"name":"ci","scopes":["pin"],"hash":%s,"max_pins":%d}`,
 			hash, limit)
-		_, err = r.values.CommitAtomic(t.Context(), pinset.SetValueOp(tokenKeys+made.ID, data),
+		_, err = r.values.CommitAtomic(consensus.AsOperator(t.Context()),
+			pinset.SetValueOp(tokenKeys+made.ID, data),
 			pinset.SetValueOp(changeKey, nil))
 		if err != nil {
 			t.Fatal(err)
@@ -131,7 +132,7 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 	if got := owner(made.Token); got != "token "+made.ID+"5" {
 		t.Errorf("after a change by an earlier release: %s", got)
 	}
-	if _, err := r.values.CommitAtomic(t.Context(),
+	if _, err := r.values.CommitAtomic(consensus.AsOperator(t.Context()),
 		pinset.DelValueOp(accountKeys+made.Account)); err != nil {
 		t.Fatal(err)
 	}

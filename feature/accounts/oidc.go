@@ -16,6 +16,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/seal"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -122,10 +123,12 @@ func (g *Guard) FinishLogin(r *http.Request) (next string, session *http.Cookie,
 	if err != nil {
 		return "", nil, err
 	}
+	// The person has no account yet. The operator has entrusted that decision to the provider.
+	ctx := consensus.AsOperator(r.Context())
 	if who.scopes == 0 {
-		return "", nil, g.refusePerson(r.Context(), who)
+		return "", nil, g.refusePerson(ctx, who)
 	}
-	c, err := g.admitPerson(r.Context(), who)
+	c, err := g.admitPerson(ctx, who)
 	if err != nil {
 		return "", nil, err
 	}

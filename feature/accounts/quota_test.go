@@ -76,7 +76,8 @@ func TestUsageIsShown(t *testing.T) {
 	}
 	pin := pinset.PinOp(api.PinCid(api.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
 		MaxPins: 3, Bytes: 12, Known: true})
-	if done, err := r[0].values.CommitAtomic(t.Context(), pin); err != nil || done.Errs[0] != nil {
+	if done, err := r[0].values.CommitAtomic(consensus.AsOperator(t.Context()),
+		pin); err != nil || done.Errs[0] != nil {
 		t.Fatal(err, done.Errs)
 	}
 	const want = `"max_pins":3,"used":{"pins":1,"bytes":12}`

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
@@ -164,7 +165,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	for key, data := range map[string]string{tokenKeys + "a": "{",
 		tokenKeys + "b": `{"version": 2}`} {
 		op := pinset.SetValueOp(key, []byte(data))
-		if _, err := r.values.CommitAtomic(t.Context(), op); err != nil {
+		if _, err := r.values.CommitAtomic(consensus.AsOperator(t.Context()), op); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -117,7 +117,10 @@ func (m *Member) Usage(_ context.Context, account string) (pinset.Account, error
 }
 
 // CommitAtomic is consensus.Consensus.CommitAtomic.
-func (m *Member) CommitAtomic(_ context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+func (m *Member) CommitAtomic(ctx context.Context, ops ...pinset.Op) (consensus.Commit, error) {
+	if err := consensus.CheckOwner(ctx); err != nil {
+		return consensus.Commit{}, err
+	}
 	body, err := pinset.EncodeCall(true, ops...)
 	if err != nil {
 		return consensus.Commit{}, err
