@@ -40,10 +40,8 @@ func (g *Guard) Restored(ctx context.Context) error {
 
 // HasQuota reports whether the account with an ID has a quota. A removed account has none.
 func (g *Guard) HasQuota(ctx context.Context, id string) (bool, error) {
-	b, err := g.registry.refresh(ctx)
-	if err != nil {
+	if _, err := g.registry.refresh(ctx); err != nil {
 		return false, err
 	}
-	a := b.accounts[id]
-	return a != nil && (a.limits.MaxPins > 0 || a.limits.MaxBytes > 0), nil
+	return g.Owner(id).Limited(), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // This file implements pins.Resource.
@@ -22,6 +23,21 @@ func (*Sites) Kind() pins.Kind {
 
 // Roots implements pins.Resource. A name has one root for each CID among its versions.
 func (s *Sites) Roots(ctx context.Context, f func(pins.Root) error) error {
+	return s.eachSite(ctx, func(id, account string, site keys.Site) error {
+		for c := range contentOf(site) {
+			root := pins.Root{Cid: c, Account: account, Owner: consensus.ForName + id, Name: site.Label}
+			if err := f(root); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// eachSite calls f with each stored name, its IPNS name and its account. It fails if one is
+// unreadable.
+func (s *Sites) eachSite(ctx context.Context,
+	f func(id, account string, site keys.Site) error) error {
 	all, err := s.published.All(ctx)
 	if err != nil {
 		return err
@@ -31,12 +47,8 @@ func (s *Sites) Roots(ctx context.Context, f func(pins.Root) error) error {
 		if err != nil {
 			return err
 		}
-		for c := range contentOf(r.Value) {
-			root := pins.Root{Cid: c, Account: account, Owner: consensus.ForName + r.ID,
-				Name: r.Value.Label}
-			if err := f(root); err != nil {
-				return err
-			}
+		if err := f(r.ID, account, r.Value); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -71,18 +83,14 @@ func (s *Sites) HandOver(ctx context.Context, from string, _ consensus.Owner) (n
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
-	all, err := s.published.All(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for _, r := range all {
-		account, err := s.accountOf(ctx, r.ID)
-		if err != nil {
-			return 0, err
-		}
-		if account == from && !r.Value.Plain {
+	err = s.eachSite(ctx, func(_, account string, site keys.Site) error {
+		if account == from && !site.Plain {
 			n++
 		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
 	}
 	return n, nil
 }

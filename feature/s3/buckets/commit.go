@@ -5,8 +5,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -28,11 +26,7 @@ func (c *change) add(op pinset.Op) { c.ops = append(c.ops, op) }
 
 // use applies u to each CID of a record.
 func (c *change) use(content Content, u records.Use) {
-	for _, text := range []string{content.Cid, content.Imported} {
-		if text == "" {
-			continue
-		}
-		id, err := api.DecodeCid(text)
+	for id, err := range content.cids() {
 		if err != nil {
 			c.err = errors.Join(c.err, err)
 			continue

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -27,6 +29,17 @@ type Content struct {
 
 // Root returns the CID that is reported to clients.
 func (c Content) Root() string { return cmp.Or(c.Imported, c.Cid) }
+
+// cids yields each CID that the content needs a claim on.
+func (c Content) cids() iter.Seq2[api.Cid, error] {
+	return func(yield func(api.Cid, error) bool) {
+		for _, text := range []string{c.Cid, c.Imported} {
+			if text != "" && !yield(api.DecodeCid(text)) {
+				return
+			}
+		}
+	}
+}
 
 // Checksum is an S3 checksum.
 type Checksum struct {

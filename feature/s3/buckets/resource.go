@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
-
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
@@ -42,14 +40,11 @@ func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
 		if err != nil {
 			return err
 		}
-		for _, text := range []string{o.Cid, o.Imported} {
-			if text == "" {
-				continue
-			}
-			root.Cid, err = api.DecodeCid(text)
+		for c, err := range o.cids() {
 			if err != nil {
 				return err
 			}
+			root.Cid = c
 			if err := f(root); err != nil {
 				return err
 			}
