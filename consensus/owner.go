@@ -31,7 +31,7 @@ func WithOwner(ctx context.Context, o Owner) context.Context {
 	return context.WithValue(ctx, ownerKey{}, o)
 }
 
-// AsOperator returns a context for work on behalf of the cluster's operator, who may do everything.
+// AsOperator returns a context with the operator's unrestricted authority.
 func AsOperator(ctx context.Context) context.Context { return WithOwner(ctx, Owner{}) }
 
 // nobody is the name of the owner of a context that has none. No account has this ID. Because it is
@@ -42,7 +42,7 @@ const nobody = "nobody"
 var ErrNoOwner = errors.New("this work acts neither for an account nor for the operator, so it " +
 	"was refused; please report this as a bug")
 
-// OwnerOf returns the owner set by WithOwner. Without one it returns nobody, who may do nothing.
+// OwnerOf returns the owner set by WithOwner. The default is nobody, an owner without any rights.
 func OwnerOf(ctx context.Context) Owner {
 	if o, ok := ctx.Value(ownerKey{}).(Owner); ok {
 		return o

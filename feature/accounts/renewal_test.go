@@ -65,7 +65,7 @@ func TestRenewedTokenBesideOtherCredentials(t *testing.T) {
 	}
 }
 
-// The account of an S3 key is not that of a token, whatever its name.
+// A token never takes over an S3 key's account, even with the same name.
 func TestTokenDoesNotGetTheAccountOfAKey(t *testing.T) {
 	r := newRigWithS3(t)
 	key := r.grant("s3keys", `{"for": "backups"}`)

@@ -131,7 +131,7 @@ func (s *selection) addObjects(ctx context.Context) error {
 	return nil
 }
 
-// addClaims adds the claims of a pin, except those that addObjects and addNames cover.
+// addClaims adds a pin's claims. It skips current objects and names, which have their own entries.
 func (s *selection) addClaims(saved backup.Pin) error {
 	if saved.Type != api.DataType && saved.Type != api.MetaType { // a shard; its root covers it
 		return nil

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Revoking and creating a credential tell the user what happens to its account.
+// The commands that revoke and create a credential print the effect on its account.
 func TestNotesAboutAccounts(t *testing.T) {
 	answers := map[string]string{
 		"GET /access/accounts": `[
