@@ -43,12 +43,15 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 		"received after the removal": {"cy", func(ctx context.Context, name string) {
 			must(t, other.put(ctx, name, name))
 			remove(ctx, name)
-			must(t, r.system("").storeHeld(ctx, 0, []cid.Cid{leaf(name).Cid()}, nil))
+			own, err := r.of(ctx)
+			must(t, err)
+			must(t, own.storeHeld(ctx, 0, []cid.Cid{leaf(name).Cid()}, nil))
 		}},
 	} {
 		ctx := consensus.WithOwner(t.Context(),
 			consensus.Owner{Name: test.tenant, Confined: test.tenant != "", Apart: test.tenant != ""})
-		if test.run(ctx, name); r.spares(name) {
+		test.run(ctx, name)
+		if r.spares(name) {
 			t.Errorf("a removed file that was %s is still protected", name)
 		}
 	}
