@@ -16,7 +16,7 @@ func execute(t *testing.T, g *globals, cmd *cobra.Command, args ...string) (stri
 	t.Helper()
 	var out bytes.Buffer
 	g.env.Stdout = &out
-	cmd.SetArgs(args)
+	cmd.SetArgs(append([]string{}, args...)) // with nil, cobra reads the arguments of the test
 	cmd.SetOut(&out)
 	cmd.SetErr(&out)
 	err := cmd.Execute()
