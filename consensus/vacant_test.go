@@ -2,10 +2,13 @@ package consensus
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A cluster is vacant only without other members, pins and unknown values. VacantOffline gives the
@@ -66,10 +69,15 @@ func TestVacantAfterACrash(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	peer := tc.peers[0]
 	mustCommit(t, peer, pinset.PinOp(plainPin(1)))
-	left := t.TempDir() // the files of a dead process
-	if err := os.CopyFS(left, os.DirFS(peer.opts.Dir)); err != nil {
-		t.Fatal(err)
-	}
+	var left string // the files of a dead process
+	testkit.Eventually(t, time.Minute, "a copy of the files", func() bool {
+		left = t.TempDir()
+		err := os.CopyFS(left, os.DirFS(peer.opts.Dir))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the running peer removes files
+			t.Fatal(err)
+		}
+		return err == nil
+	})
 	if err := VacantOffline(left, peer.id, testLogger(t)); !errors.Is(err, ErrOccupied) {
 		t.Errorf("a pin was acknowledged: %v", err)
 	}
