@@ -100,6 +100,13 @@ func (p *Peer) stores(bytes int) error {
 
 const slowSize = 64 << 20
 
+// startWithRoom starts peers whose room is a size. By default it is a share of the machine's disk,
+// and on a nearly full one they would fetch nothing before it is pinned.
+func startWithRoom(t *testing.T, settings string) *Cluster {
+	t.Helper()
+	return Start(t, "--config", settingsFile(t, "storage: {max: 1GiB}\n"+settings))
+}
+
 // awaitHelper waits until another peer than the first has fetched most blocks of an add. It returns
 // that peer and the remaining one.
 func (c *Cluster) awaitHelper(t *testing.T) (helper, other *Peer) {
@@ -120,7 +127,7 @@ func (c *Cluster) awaitHelper(t *testing.T) (helper, other *Peer) {
 // blocks.
 func TestPeersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
-	c := Start(t, "--config", settingsFile(t, "cluster: {ack_replicas: 3}\n"))
+	c := startWithRoom(t, "cluster: {ack_replicas: 3}\n")
 	for i, route := range addRoutes {
 		c.expectFetchDuringAdd(t, route, i+1)
 	}
@@ -149,7 +156,7 @@ func (c *Cluster) expectFetchDuringAdd(t *testing.T, route string, n int) {
 // A cancelled add leaves no pin, and a garbage collection removes its blocks on every peer.
 func TestCancelledAddLeavesNoPin(t *testing.T) {
 	t.Parallel()
-	c := Start(t)
+	c := startWithRoom(t, "")
 	start := c.startBlocks()
 	add := c.Peers[0].beginAdd(t, addRoutes[0], randomContent(2, slowSize))
 	c.awaitHelper(t)
@@ -165,7 +172,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 // Only the future holders of a pin fetch its blocks during the add.
 func TestOnlyHoldersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
-	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 2, replication_max: 2}\n"))
+	c := startWithRoom(t, "cluster: {replication_min: 2, replication_max: 2}\n")
 	content := randomContent(3, slowSize)
 	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize-1])
 	helper, other := c.awaitHelper(t)
