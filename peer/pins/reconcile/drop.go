@@ -3,6 +3,8 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
@@ -18,20 +20,38 @@ const dropTimeout = 3 * time.Second
 // the next collection frees their blocks. The copy of an existing pin stays until enough holders
 // confirm theirs. The caller must not hold the node's pin lock.
 func (r *Reconciler) DropUnwanted(ctx context.Context) error {
-	err := r.pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
+	if err := r.dropAllUnwanted(ctx); err != nil {
+		return fmt.Errorf("drop local pins that the pinset does not want: %w", err)
+	}
+	return nil
+}
+
+func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
+	check := func(c cid.Cid) error {
 		_, wanted, err := r.wanted(ctx, c)
 		if wanted || err != nil {
 			return err
 		}
 		return r.dropUnwanted(ctx, c)
-	})
-	if err == nil {
-		err = r.dropSurplus(ctx)
 	}
+	// These come first. An attempt may have read a pin before its removal, and not pinned it yet.
+	for _, c := range r.unsettledCids() {
+		if err := check(c); err != nil {
+			return err
+		}
+	}
+	err := r.pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error { return check(c) })
 	if err != nil {
-		return fmt.Errorf("drop local pins that the pinset does not want: %w", err)
+		return err
 	}
-	return nil
+	return r.dropSurplus(ctx)
+}
+
+// unsettledCids lists the CIDs with outstanding work.
+func (r *Reconciler) unsettledCids() []cid.Cid {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Collect(maps.Keys(r.unsettled.operations))
 }
 
 // dropUnwanted checks again under the locks, because a new pin exists here before its commit.

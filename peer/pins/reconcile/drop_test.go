@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -48,5 +49,37 @@ func TestDropsNothingThatIsBeingPinned(t *testing.T) {
 	}
 	if got := g.local(tr.pin(0)); got != api.IPFSPinStatusRecursive {
 		t.Errorf("the new pin is %v", got)
+	}
+}
+
+// An attempt that has read a pin just before its removal makes the local pin a moment later.
+func TestDropsWhatAnAttemptIsStillPinning(t *testing.T) {
+	g := newRig(t)
+	pin := g.addTree("removed").pin(api.PinModeDirect)
+	var reads atomic.Int64
+	read, resume := make(chan struct{}), make(chan struct{})
+	g.feed.afterGet = func() {
+		if reads.Add(1) == 1 {
+			close(read)
+			<-resume
+		}
+	}
+	close(g.feed.ready)
+	g.serve()
+	g.feed.set(pin)
+	<-read
+	g.eventually("the scan is over", func() bool { return !g.scanning.Load() })
+	g.feed.change(func() { clear(g.feed.pins) }) // the reconciler has not heard of it yet
+	done := make(chan error, 1)
+	go func() { done <- g.DropUnwanted(t.Context()) }()
+	g.eventually("it has looked at the pin, or has missed it",
+		func() bool { return reads.Load() > 1 || len(done) > 0 })
+	missed := len(done) > 0
+	close(resume)
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	if got := g.local(pin); missed || got != api.IPFSPinStatusUnpinned {
+		t.Errorf("the removed pin is %v; the call has missed the attempt: %t", got, missed)
 	}
 }

@@ -52,6 +52,8 @@ type feed struct {
 	changes pinset.Changes
 	applied uint64
 	news    chan struct{} // closed by the next change
+
+	afterGet func() // may be nil. Set it before the reconciler runs
 }
 
 func newFeed(t testing.TB) *feed {
@@ -142,6 +144,9 @@ func (f *feed) WaitApplied(ctx context.Context, index uint64) error {
 }
 
 func (f *feed) Get(_ context.Context, c api.Cid) (api.Pin, error) {
+	if f.afterGet != nil {
+		defer f.afterGet()
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.broken != nil {
