@@ -64,12 +64,13 @@ func skipToContent(b *browser.Tab, url string) {
 	}
 }
 
-// says waits until an element contains a text.
+// says waits until an element contains a text, and the rest of its page has arrived too.
 func says(b *browser.Tab, within time.Duration, selector, want string) {
 	b.T.Helper()
 	itest.Eventually(b.T, within, func() error {
-		text := browser.Evaluate[string](b,
-			fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector))
+		text := browser.Evaluate[string](b, fmt.Sprintf(
+			"document.readyState === 'loading' ? '' : document.querySelector(%q)?.innerText ?? ''",
+			selector))
 		if !strings.Contains(text, want) {
 			return fmt.Errorf("%s says %q, want %q", selector, text, want)
 		}
