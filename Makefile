@@ -89,6 +89,7 @@ fault: build ## run the long fault tests: kills, outages, fuzzing and, as root, 
 	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 180m ./test/itest
 	UNDERLAY_FAULT=1 go test -v -count 1 -parallel 1 -timeout 90m ./test/week
 	UNDERLAY_FAULT=1 go test -v -count 1 -timeout 180m ./consensus/...
+	UNDERLAY_FAULT=1 go test -count 1 -timeout 30m ./peer/pins/mover
 	internal/tools/fuzz.sh 600 7200
 
 race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)

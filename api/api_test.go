@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"reflect"
@@ -10,13 +11,15 @@ import (
 	"time"
 )
 
+var update = flag.Bool("update", false, "write testdata/types.txt")
+
 // Names, order and omission of the fields are as clients of earlier releases know them. Each type
 // has two lines in the file: without values, and with all of them.
 func TestJSON(t *testing.T) {
 	var got strings.Builder
 	for _, v := range []any{&BlockCheck{}, &BulkResult{}, &Consensus{}, &DenyRequest{}, &DenyRule{},
 		&Event{}, &Grant{}, &GrantRequest{}, &Links{}, &Move{}, &Outage{}, &Overview{}, &PeerRequest{},
-		&Progress{}, &Restored{}, &Self{}} {
+		&Progress{}, &Replication{}, &ReplicationChange{}, &Restored{}, &Self{}} {
 		for range 2 {
 			text, err := json.Marshal(v)
 			if err != nil {
@@ -24,6 +27,11 @@ func TestJSON(t *testing.T) {
 			}
 			fmt.Fprintf(&got, "%T %s\n", v, text)
 			fill(reflect.ValueOf(v).Elem())
+		}
+	}
+	if *update {
+		if err := os.WriteFile("testdata/types.txt", []byte(got.String()), 0o644); err != nil {
+			t.Fatal(err)
 		}
 	}
 	want, err := os.ReadFile("testdata/types.txt")

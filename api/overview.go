@@ -15,9 +15,11 @@ type Overview struct {
 	Pins   uint64         `json:"pins"`  // in the pinset
 	Peers  []PeerOverview `json:"peers"` // all members, sorted by name
 	// Copies counts the pins with too few reachable copies; nil: not counted yet.
-	Copies  *Copies `json:"copies,omitempty"`
-	Alerts  []Alert `json:"alerts"` // the worst first
-	Verdict Verdict `json:"verdict"`
+	Copies *Copies `json:"copies,omitempty"`
+	// Transfers is the leader's work on the holders of pins; nil: not counted yet.
+	Transfers *Transfers `json:"transfers,omitempty"`
+	Alerts    []Alert    `json:"alerts"` // the worst first
+	Verdict   Verdict    `json:"verdict"`
 }
 
 // PeerOverview is the state of one member.

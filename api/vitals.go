@@ -15,6 +15,9 @@ type Vitals struct {
 	Memory    MemoryVitals    `json:"memory"`
 	Pins      PinVitals       `json:"pins"`
 
+	// Transfers is set on the leader, once it has counted the pins.
+	Transfers *Transfers `json:"transfers,omitempty"`
+
 	// Public is the node's state in the public IPFS network; nil: it does not join that network.
 	Public *PublicVitals `json:"public,omitempty"`
 

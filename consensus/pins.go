@@ -57,6 +57,7 @@ type appliedState interface {
 	Applied() uint64
 	WaitApplied(ctx context.Context, index uint64) error
 	Len(context.Context) (uint64, error)
+	Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error)
 	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
 	Counted(api.Cid) ([]pinset.Counted, error)
 	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)

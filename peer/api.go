@@ -17,7 +17,6 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
-	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
@@ -28,7 +27,6 @@ type API struct {
 	*holdings.Holdings
 	*reconcile.Reconciler
 	*members.Membership
-	*placement.Placement
 	*secrets.Secrets
 	peer *Peer
 }

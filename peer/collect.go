@@ -48,6 +48,7 @@ func (p *Peer) Collection(
 	return countingStore{p.localPins.Sparing(store), &p.collections.freed}, func() {
 		p.collections.nanoseconds.Add(int64(time.Since(began)))
 		p.collections.runs.Add(1)
+		p.keeper.Collected()
 		p.NoteRemoval()
 	}
 }

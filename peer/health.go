@@ -34,10 +34,11 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 			Term: status.Term, Voter: status.Voter, Applied: status.Applied,
 			LastContactMs: status.LastContact.Milliseconds(),
 		},
-		Memory: memory(),
-		Pins:   p.reconciler.Unfinished(),
-		Apart:  p.members.Apart(),
-		Unmet:  p.members.UnreachableNodes(ctx),
+		Memory:    memory(),
+		Pins:      p.reconciler.Unfinished(),
+		Transfers: p.transfers(),
+		Apart:     p.members.Apart(),
+		Unmet:     p.members.UnreachableNodes(ctx),
 	}
 	if status.Leader != "" {
 		v.Consensus.Leader = status.Leader.String()

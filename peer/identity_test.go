@@ -94,10 +94,10 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 		return err == nil && len(members) == 3 && slices.Contains(members, again.ID()) &&
 			!slices.Contains(members, old)
 	})
-	if now, err := again.committed(root.Cid()); err != nil ||
-		!slices.Equal(now.Allocations, []peer.ID{again.ID()}) {
-		t.Errorf("the pin is held by %v, %v", now.Allocations, err)
-	}
+	eventually(t, "the new member is the holder", func() bool {
+		now, err := again.committed(root.Cid())
+		return err == nil && slices.Equal(now.Allocations, []peer.ID{again.ID()})
+	})
 	again.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
 	if v, err := again.Vitals(consensus.AsOperator(t.Context())); err != nil || len(v.SetAside) != 1 {
 		t.Errorf("set aside: %v, %v", v.SetAside, err)

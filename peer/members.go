@@ -46,9 +46,7 @@ func (p *Peer) openMembers(context.Context) error {
 		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
 		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity,
 		Waiting: func(why error) { p.waiting.Store(&why) },
-		Inherit: func(ctx context.Context, from, to peer.ID) error {
-			return p.placement.Inherit(ctx, from, to)
-		},
+		Tags:    p.tags(), Copies: p.opts.copies(),
 		Logger: p.logger,
 	})
 	if err != nil {
@@ -100,19 +98,6 @@ func (p *Peer) whyOutside() error {
 		return nil
 	}
 	return *why
-}
-
-// capacity returns the part of this peer's greeting that decides how many pins it gets.
-func (p *Peer) capacity(ctx context.Context) members.Capacity {
-	s := members.Capacity{Queue: p.reconciler.Queued(), Fetching: p.isFetching(p.ID()),
-		Tags: p.opts.Tags}
-	if len(s.Tags) == 0 {
-		s.Tags = map[string]string{"group": "default"} // as in IPFS Cluster
-	}
-	if repo, err := p.connector.RepoStat(ctx); err == nil && repo.StorageMax > repo.RepoSize {
-		s.Room = repo.StorageMax - repo.RepoSize
-	}
-	return s
 }
 
 // Calls returns the listener and the handler for HTTP requests of the members, this peer included.

@@ -25,8 +25,8 @@ import (
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/holdings"
-	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/files"
 	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -76,7 +76,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
 		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
-		p.openPlacement, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
+		p.openMover, p.listenToMembers, p.openAnnouncements, p.openFiles, p.openQuestions,
 		p.openRemovals, p.registerResources, p.openLeaving, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
@@ -236,7 +236,7 @@ func (p *Peer) openSettings(context.Context) error {
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
-		Workers: p.opts.PinWorkers, Logger: p.logger,
+		Workers: p.opts.PinWorkers, Released: p.keeper.Release, Logger: p.logger,
 		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
@@ -249,6 +249,7 @@ func (p *Peer) openReconciler(context.Context) error {
 func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
 		Host: p.host, Pinset: p.consensus, Local: p.reconciler, LastKnown: p.members.LastKnown,
+		Alive:   p.members.Alive,
 		Stalled: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:  p.requests, Tracer: p.opts.Tracer,
 	})
@@ -259,23 +260,9 @@ func (p *Peer) openPins(context.Context) error {
 			return p.questions.size.Ask(ctx, member, c)
 		},
 		Locker: p.node.Blockstore, Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
-		Holdings: p.holdings, Candidates: p.members.Candidates, Alive: p.members.Alive, Now: p.Now,
-		ReplicationMin: p.opts.ReplicationMin, ReplicationMax: p.opts.ReplicationMax,
+		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Alive, Now: p.Now,
+		Promise: p.members.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
-	})
-	return nil
-}
-
-func (p *Peer) openPlacement(context.Context) error {
-	p.placement = placement.New(placement.Options{
-		ID: p.ID(), Pinset: p.consensus, Connected: p.members.Connected,
-		Candidates: p.members.Candidates, Room: p.members.Room,
-		NearlyFull: p.keeper.NearlyFull,
-		RepinAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
-		Await: func(ctx context.Context, id peer.ID, pin api.Pin, index uint64) (gone bool, err error) {
-			return p.holdings.Wait(ctx, id, holdings.Receipt{Pin: pin, Index: index})
-		},
-		Logger: p.logger,
 	})
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/files"
 )
 
@@ -90,4 +91,8 @@ func (p *Peer) Tune(t Tuning) {
 	if p.keeper != nil {
 		p.keeper.Limit(t.Space)
 	}
+}
+
+func (o Options) copies() replication.Copies {
+	return replication.Copies{Min: o.ReplicationMin, Max: o.ReplicationMax}
 }

@@ -25,7 +25,7 @@ import (
 
 // API returns the cluster's Go API. It belongs to the peer.
 func (p *Peer) API() API {
-	return API{p.pinset, p.holdings, p.reconciler, p.members, p.placement, p.secrets, p}
+	return API{p.pinset, p.holdings, p.reconciler, p.members, p.secrets, p}
 }
 
 // Replicated returns the state that all members share. It belongs to the peer.

@@ -28,7 +28,7 @@ import (
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/holdings"
-	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/mover"
 	"github.com/underlay/underlay/peer/pins/prefetch"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/publicnet"
@@ -66,7 +66,7 @@ type Peer struct {
 	prefetcher    *prefetch.Prefetcher
 	holdings      *holdings.Holdings
 	pinset        *pins.Pinset
-	placement     *placement.Placement
+	mover         *mover.Mover
 	members       *members.Membership
 	questions     questions
 	removals      removals
@@ -109,7 +109,6 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.awaitForeign(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })
-	g.Go(func() error { return p.placement.Serve(ctx) })
 	g.Go(func() error { return p.watchOutages(ctx) })
 	g.Go(func() error { return p.servePublic(ctx) })
 	g.Go(func() error { return p.settings.Serve(ctx) })
@@ -117,9 +116,8 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.files.Serve(ctx) })
 	g.Go(func() error { return p.keeper.WatchRoom(ctx, p.reconciler.RetryFull) })
 	g.Go(func() error {
-		return p.keeper.Serve(ctx, p.DropUnwanted, func() time.Duration {
-			return p.tuning.Load().VerifyEvery
-		})
+		return p.keeper.Serve(ctx, ipfs.Upkeep{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
+			VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery }})
 	})
 	return g.Wait()
 }
@@ -127,7 +125,8 @@ func (p *Peer) Serve(ctx context.Context) error {
 // Duties returns the work that this peer does while it leads. The caller runs it alongside Serve.
 func (p *Peer) Duties() []duty.Duty {
 	return []duty.Duty{
-		p.ipns.Republishing(), p.pinset.Expiring(), p.placement.Repinning(), p.secrets.Settling(),
+		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
+		p.mover.Duty(p.consensus.Leads), p.pinset.Policy().Adopting(p.members.CommonCopies),
 		p.Audit().Trimming(), p.ipns.RecordingNodes(),
 		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
 	}

@@ -31,9 +31,12 @@ func (p *Peer) openPrefetcher(context.Context) error {
 // earlyHolders selects the holders that fetch an upload while it runs. It takes only as many as an
 // acknowledgement needs, because more of them would slow it down.
 func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
-	needed := p.tuning.Load().AckReplicas - 1
+	needed := p.tuning.Load().AckReplicas
+	if slices.Contains(holders, p.ID()) {
+		needed--
+	}
 	others := slices.DeleteFunc(slices.Clone(holders),
-		func(id peer.ID) bool { return id == p.ID() || !p.members.Connected(id) })
+		func(id peer.ID) bool { return id == p.ID() || !p.members.Alive(id) })
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	return others[:max(0, min(needed, len(others)))]
 }

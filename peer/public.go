@@ -89,6 +89,6 @@ func (p *Peer) announces(c cid.Cid) bool {
 		len(pin.Allocations) > 0 {
 		holders = pin.Allocations
 	}
-	order := placement.Rank(c.KeyString(), placement.Equal(holders))
+	order := placement.Rank(c.KeyString(), holders)
 	return slices.Contains(order[:min(announcers, len(order))], p.ID())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -50,9 +51,13 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 			return r.API().CommitPins(consensus.AsOperator(t.Context()), pintest.Unowned(api.PinCid(c)), nil)
 		}, true},
 		"only the cluster, for other holders,": {func(c api.Cid) error {
-			_, _, err := r.placement.Reassign(consensus.AsOperator(t.Context()), []api.Cid{c},
-				func(api.Pin) []peer.ID { return []peer.ID{r.ID()} })
-			return err
+			ctx := consensus.WithMaintenance(consensus.AsOperator(t.Context()))
+			entry, err := r.consensus.Local().Entry(ctx, c)
+			if err != nil {
+				return err
+			}
+			entry.Pin.Allocations = []peer.ID{r.ID()}
+			return records.Commit(ctx, r.consensus, entry.Op())
 		}, false},
 	} {
 		root, _ := tree(t, name) // not stored, so that nobody knows the size

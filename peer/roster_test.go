@@ -35,15 +35,13 @@ func TestMembersTellHowTheyStand(t *testing.T) {
 		if alerts := p.API().Alerts(); len(alerts) > 0 {
 			t.Errorf("alerts at %s: %v", p.opts.Name, alerts)
 		}
-		if all := p.members.Candidates(t.Context()); len(all) != 2 || all[0].Group == all[1].Group {
-			t.Errorf("candidates at %s: %+v", p.opts.Name, all)
+		c, err := p.members.Cluster(t.Context())
+		if err != nil || len(c.Members) != 2 || c.Members[0].Zone == c.Members[1].Zone {
+			t.Errorf("members at %s: %+v, %v", p.opts.Name, c, err)
 		}
 	}
 	b.stop()
-	eventually(t, "the one that left is no candidate", func() bool {
-		all := a.members.Candidates(consensus.AsOperator(t.Context()))
-		return len(all) == 1 && all[0].ID == a.ID()
-	})
+	eventually(t, "the one that left is not alive", func() bool { return !a.members.Alive(b.ID()) })
 }
 
 func TestPlaceOfAnUpload(t *testing.T) {

@@ -108,7 +108,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Announcements(),
 		Verify: p.Verify, Consensus: p.Consensus,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
-		Backups: p, Accounts: d.guard,
+		Backups: p, Accounts: d.guard, Replicator: p,
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
 }
@@ -128,7 +128,7 @@ func (d *daemon) rpcOptions() rpc.Options {
 		Files:    p.Files(),
 		Size:     p.RepoStat,
 		Prefetch: p.Prefetcher(),
-		Copies:   c.Cluster.ReplicationMax,
+		Copies:   p.DefaultCopies,
 		Dials:    reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		Listener: d.listeners.api,
 		Logger:   d.log(logging.API),

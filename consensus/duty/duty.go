@@ -36,6 +36,8 @@ type Duty struct {
 	Every time.Duration
 	// First is the pause before the first run of a new leader.
 	First time.Duration
+	// Paced duties bound their own load, so a long run does not lengthen the pause after it.
+	Paced bool
 	// Space, if set, names the values that the duty works on. When nothing is left to do, the duty
 	// sleeps until one of them changes.
 	Space string
@@ -128,6 +130,9 @@ func (r *runner) run(ctx context.Context) (time.Duration, error) {
 	r.failures = 0
 	if !more {
 		r.seen = changed
+	}
+	if r.Paced {
+		return r.Every, nil
 	}
 	return max(r.Every, share*time.Since(began)), nil
 }

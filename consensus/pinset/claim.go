@@ -1,7 +1,7 @@
 package pinset
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -19,7 +19,8 @@ type Claim struct {
 	// Account is the account that the claim is charged to; empty: none.
 	Account string
 	// Pin has the owner's options, without holders.
-	Pin api.Pin
+	Pin    api.Pin
+	Copies Copies
 }
 
 // Entry is a pin with its claims. Its methods return changed copies. Op stores an entry if the
@@ -30,21 +31,26 @@ type Entry struct {
 	Pin      api.Pin
 	Claims   []Claim // the cluster's first, then in order of creation
 	Revision uint64  // 0: nothing is stored
+	Layout
 
-	recount bool // storing it must recount the accounts of its claims
+	recount bool   // storing it must recount the accounts of its claims
+	implied Copies // of the cluster's claim, while Claims lacks it; see withImpliedClaim
 }
 
 // maxOrigins bounds the origins that all claims of a pin have together.
 const maxOrigins = 20
 
 // Of returns the pin with an owner's options, undefined if the owner has no claim.
-func (e Entry) Of(owner string) api.Pin {
+func (e Entry) Of(owner string) api.Pin { return e.ClaimOf(owner).Pin }
+
+// ClaimOf returns an owner's claim. Its Pin is undefined if there is none.
+func (e Entry) ClaimOf(owner string) Claim {
 	for _, c := range e.Claims {
 		if c.Owner == owner {
-			return c.Pin
+			return c
 		}
 	}
-	return api.Pin{}
+	return Claim{}
 }
 
 // As returns the pin as an owner sees it. If the owner has a claim that has not expired, it has the
@@ -62,11 +68,13 @@ func (e Entry) As(owner string, now time.Time) api.Pin {
 	return own
 }
 
-// With returns the entry with a claim added. It replaces the same owner's earlier claim.
+// With returns the entry with a claim added. It replaces the same owner's earlier claim, and keeps
+// its Copies unless the new one has any.
 func (e Entry) With(c Claim) Entry {
 	claims := slices.Clone(e.Claims)
 	switch i := slices.IndexFunc(claims, func(old Claim) bool { return old.Owner == c.Owner }); {
 	case i >= 0:
+		c.Copies = cmp.Or(c.Copies, claims[i].Copies)
 		claims[i] = c
 	case c.Owner == "":
 		claims = slices.Insert(claims, 0, c)
@@ -110,8 +118,11 @@ func (e Entry) Op() Op {
 	}
 	op := PinOp(e.Pin).IfRevision(e.Revision)
 	op.recount = e.recount
+	op.layout = e.Layout
 	if len(e.Claims) > 1 || e.Claims[0].Owner != "" {
 		op.claims = e.Claims
+	} else {
+		op.implied = e.Claims[0].Copies
 	}
 	return op
 }
@@ -206,49 +217,6 @@ func union[T any](a, b []T, equal func(T, T) bool) []T {
 	return all
 }
 
-// Entry returns a pin with its claims; without a pin there are none. A pin stored without claims
-// gets one, owned by the account it is charged to or otherwise by the cluster. Builds that predate
-// claims stored all pins this way.
-func (s *Store) Entry(_ context.Context, c api.Cid) (Entry, error) {
-	stored, err := s.lookUp(pinKey(c))
-	if err != nil || stored == nil {
-		return Entry{Cid: c}, err
-	}
-	e, err := decodeStoredEntry(stored)
-	if err != nil {
-		return Entry{Cid: c}, fmt.Errorf("read pin %s: %w", c, err)
-	}
-	if len(e.Claims) == 0 {
-		counted, err := s.Counted(c)
-		if err != nil {
-			return Entry{Cid: c}, err
-		}
-		e.Claims = []Claim{{Pin: e.Pin}}
-		if len(counted) > 0 {
-			e.Claims[0].Owner = counted[0].Account
-			e.Claims[0].Account = counted[0].Account
-		}
-	}
-	return e, nil
-}
-
-// decodeStoredEntry decodes a stored pin. If the pin names no claims, Claims is empty.
-func decodeStoredEntry(stored []byte) (Entry, error) {
-	revision, data, err := splitStored(stored)
-	if err != nil {
-		return Entry{}, err
-	}
-	pin, err := decodePin(data)
-	if err != nil {
-		return Entry{}, err
-	}
-	claims, err := decodeClaims(data)
-	if err != nil {
-		return Entry{}, err
-	}
-	return Entry{Cid: pin.Cid, Pin: pin, Claims: claims, Revision: revision}, nil
-}
-
 // Claims are in a field of a pin's protobuf form that earlier builds do not know. They keep the
 // field unchanged and read only the resulting pin. Each claim is
 //
@@ -261,7 +229,7 @@ const claimsField protowire.Number = 100
 func appendClaims(proto []byte, claims []Claim) ([]byte, error) {
 	for _, c := range claims {
 		c.Pin.Allocations = nil
-		pin, err := encodePin(c.Pin, nil)
+		pin, err := encodePin(Op{Pin: c.Pin})
 		if err != nil {
 			return nil, fmt.Errorf("claim of %q: %w", c.Owner, err)
 		}
@@ -271,36 +239,54 @@ func appendClaims(proto []byte, claims []Claim) ([]byte, error) {
 	return proto, nil
 }
 
-// decodeClaims reads the claims of a pin in its log entry form.
-func decodeClaims(pin []byte) ([]Claim, error) {
+// decodeAdditions reads the claims and the layout of a pin in its log entry form.
+func decodeAdditions(pin []byte) (e Entry, err error) {
 	r := reader{buf: pin}
-	proto := r.bytes()
-	var claims []Claim
+	var copies []byte
+	err = eachField(r.bytes(), func(number protowire.Number, field []byte) (err error) {
+		switch number {
+		case claimsField:
+			var c Claim
+			c, err = decodeClaim(field)
+			e.Claims = append(e.Claims, c)
+		case layoutField:
+			e.Layout, copies, err = decodeLayout(field)
+		}
+		return err
+	})
+	if err != nil {
+		return Entry{}, err
+	}
+	for i, c := range copies {
+		if i < len(e.Claims) {
+			e.Claims[i].Copies = Copies(c)
+		} else if i == 0 {
+			e.implied = Copies(c)
+		}
+	}
+	return e, nil
+}
+
+// eachField calls f with the fields of a protobuf that hold bytes.
+func eachField(proto []byte, f func(protowire.Number, []byte) error) error {
 	for len(proto) > 0 {
 		number, kind, n := protowire.ConsumeTag(proto)
 		if n < 0 {
-			return nil, fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(n))
+			return fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(n))
 		}
-		if number != claimsField || kind != protowire.BytesType {
-			m := protowire.ConsumeFieldValue(number, kind, proto[n:])
-			if m < 0 {
-				return nil, fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(m))
-			}
-			proto = proto[n+m:]
-			continue
-		}
-		field, m := protowire.ConsumeBytes(proto[n:])
+		m := protowire.ConsumeFieldValue(number, kind, proto[n:])
 		if m < 0 {
-			return nil, fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(m))
+			return fmt.Errorf("%w: claims: %w", ErrCorrupt, protowire.ParseError(m))
+		}
+		if kind == protowire.BytesType {
+			field, _ := protowire.ConsumeBytes(proto[n:]) // its length is checked
+			if err := f(number, field); err != nil {
+				return err
+			}
 		}
 		proto = proto[n+m:]
-		c, err := decodeClaim(field)
-		if err != nil {
-			return nil, err
-		}
-		claims = append(claims, c)
 	}
-	return claims, nil
+	return nil
 }
 
 func decodeClaim(b []byte) (c Claim, err error) {

@@ -212,9 +212,11 @@ func (op *Op) decode(payload []byte) (err error) {
 	case OpPin:
 		op.encoded = payload
 		op.Pin, err = decodePin(payload)
-		if err == nil {
-			op.claims, err = decodeClaims(payload)
+		if err != nil {
+			return err
 		}
+		more, err := decodeAdditions(payload)
+		op.claims, op.layout, op.implied = more.Claims, more.Layout, more.implied
 		return err
 	case OpUnpin:
 		op.Pin.Cid, err = api.CastCid(payload)

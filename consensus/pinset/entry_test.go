@@ -48,7 +48,7 @@ func TestPinKeepsEveryField(t *testing.T) {
 		"plain":               plainPin(1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			b, err := encodePin(p, nil)
+			b, err := encodePin(PinOp(p))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -65,6 +65,8 @@ type Op struct {
 	revision     uint64
 	charge       *Charge
 	claims       []Claim
+	layout       Layout
+	implied      Copies // of the cluster's claim, if that is the only one
 	recount      bool
 	failure      error  // see FailedOp
 	encoded      []byte // of Pin with its claims, in a decoded operation
@@ -155,7 +157,7 @@ func (o Op) payload() ([]byte, error) {
 	}
 	switch o.Kind {
 	case OpPin:
-		return encodePin(o.Pin, o.claims)
+		return encodePin(o)
 	case OpSettle:
 		if !o.Pin.Cid.Defined() {
 			return nil, fmt.Errorf("%w: size without CID", ErrInvalid)

@@ -18,10 +18,12 @@ import (
 //	uvarint count, then for each user allocation: uvarint length, peer ID
 //
 // The protobuf derives the mode from MaxDepth, turns an unset type into a bad one and drops user
-// allocations. Claims are in the protobuf (claim.go). Times keep whole seconds only.
+// allocations. Claims and the layout are in the protobuf (claim.go, layout.go). Times keep whole
+// seconds only.
 
-// encodePin encodes p with its claims for a log entry. Errors match ErrInvalid.
-func encodePin(p api.Pin, claims []Claim) ([]byte, error) {
+// encodePin encodes the pin of an operation for a log entry. Errors match ErrInvalid.
+func encodePin(o Op) ([]byte, error) {
+	p, claims := o.Pin, o.claims
 	if err := checkPin(p); err != nil {
 		return nil, err
 	}
@@ -33,6 +35,10 @@ func encodePin(p api.Pin, claims []Claim) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(claims) == 0 {
+		claims = []Claim{{Copies: o.implied}}
+	}
+	proto = appendLayout(proto, o.layout, claims)
 	b := make([]byte, 0, len(proto)+8)
 	b = appendBytes(b, proto)
 	b = binary.AppendUvarint(b, uint64(p.Type))

@@ -19,12 +19,14 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	var before []Claim
 	if stored != nil {
 		_, data, err := splitStored(stored)
-		if err == nil {
-			before, err = decodeClaims(data)
-		}
 		if err != nil {
 			return nil, err
 		}
+		old, err := decodeAdditions(data)
+		if err != nil {
+			return nil, err
+		}
+		before = old.Claims
 	}
 	switch {
 	case len(before) == 0 && len(op.claims) == 0:

@@ -16,6 +16,9 @@ type Use struct {
 	// Uploaded removes the caller's claim on the content if it expires within an hour anyway: it only
 	// protected an upload.
 	Uploaded bool
+	// Previous, if defined, is the version before this content. They share most of their blocks, so
+	// they stay with the same holders.
+	Previous api.Cid
 }
 
 // UsesKey is the metadata key for a claim's reference count, set if there are several references.

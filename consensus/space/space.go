@@ -22,7 +22,7 @@ type Space struct {
 	Unsaved bool
 	// Sealed values are encrypted again when the data key changes. Their table needs a Sealer.
 	Sealed bool
-	// Urgent values take content down. They can be changed on a full disk.
+	// Urgent values take content down, or make room. They can be changed on a full disk.
 	Urgent bool
 }
 
@@ -38,12 +38,14 @@ const (
 	Files     = "files"      // the roots of `ipfs files`
 	IPNS      = "ipns"       // IPNS records that the cluster has published
 	Key       = "key"        // private keys, by name
+	Member    = "member"     // drains and heirs of members, and the copies in their settings
 	Move      = "move"       // adoptions and exports
 	Name      = "name"       // published names with their versions
 	NameLog   = "name-log"   // the history of published names
 	NameOwner = "name-owner" // the owners of IPNS names
 	Node      = "node"       // IDs of nodes, which are aliases of the key called self
 	Object    = "object"     // objects and uploads in buckets
+	Policy    = "policy"     // default numbers of copies, and balancing
 	PSA       = "psa"        // requests of the pinning service
 	Public    = "public"     // public network nodes that members have seen
 	Purge     = "purge"      // changed names that the CDN may still have cached
@@ -68,12 +70,14 @@ func All() []Space {
 		{Name: Files},
 		{Name: IPNS},
 		{Name: Key, Sealed: true},
+		{Name: Member, Overwritten: true, Initial: true, Unsaved: true, Urgent: true},
 		{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
 		{Name: Name, Urgent: true},
 		{Name: NameLog, Overwritten: true},
 		{Name: NameOwner},
 		{Name: Node, Overwritten: true},
 		{Name: Object},
+		{Name: Policy, Overwritten: true, Initial: true, Urgent: true},
 		{Name: PSA},
 		{Name: Public},
 		{Name: Purge, Overwritten: true, Unsaved: true},

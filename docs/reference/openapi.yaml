@@ -87,7 +87,8 @@ paths:
     post:
       operationId: rebalance
       summary: >-
-        Move pins from the fullest peers to the emptiest. Each move is reported when it is done.
+        Move pins from the fullest peers to the emptiest now, without a limit on the rate. Each move
+        is reported when it is done.
       parameters:
         - name: dry-run
           in: query
@@ -100,6 +101,52 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Move" } }
         "204": { description: Nothing is to be moved. }
         "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /replication:
+    get:
+      operationId: replication
+      summary: Show the default number of copies, and the pace of transfers between peers.
+      responses:
+        "200":
+          description: The cluster's decisions.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Replication" } }
+        "503": { $ref: "#/components/responses/Error" }
+    post:
+      operationId: changeReplication
+      summary: Change the fields that the request sets. Existing content follows in the background.
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/Replication" } }
+      responses:
+        "200":
+          description: All fields after the change. It is committed.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Replication" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /peers/{peer}/drain:
+    parameters:
+      - { name: peer, in: path, required: true, schema: { type: string }, description: A member's ID. }
+    post:
+      operationId: drain
+      summary: Make a member give its pins to the others. The overview has the progress.
+      responses:
+        "204": { description: The drain has begun. }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: cancelDrain
+      summary: Let a member hold pins again.
+      responses:
+        "204": { description: The member is not draining. }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
   /events:
     get:
@@ -1157,6 +1204,51 @@ components:
         from: { type: string }
         to: { type: string }
         error: { type: string, description: Reason why `from` still holds the pin; `to` may hold it too. }
+    CopyRange:
+      type: object
+      description: The least and the greatest number of holders. Both are -1 for every peer.
+      required: [min, max]
+      additionalProperties: false
+      properties: { min: { type: integer }, max: { type: integer } }
+    Replication:
+      type: object
+      additionalProperties: false
+      properties:
+        copies: { $ref: "#/components/schemas/CopyRange" }
+        balance: { type: boolean, description: Whether pins move from fuller to emptier peers. }
+        balance_rate: { type: integer, description: "Bytes per second for that; 0: no limit." }
+        drain_rate: { type: integer, description: "Bytes per second for drains and missing copies; 0: no limit." }
+    Transfers:
+      type: object
+      description: The leader's work on the holders of pins. Absent until it has counted them.
+      required: [pins, bytes, copied, rate]
+      additionalProperties: false
+      properties:
+        reason: { type: string, enum: [copies, drain, zones, balance], description: Absent while none run. }
+        pins: { type: integer, description: Pins that are left. }
+        bytes: { type: integer, description: Bytes that are left to copy. }
+        copied: { type: integer }
+        rate: { type: integer, description: Bytes per second since the work began. }
+        seconds_left: { type: integer }
+        outdated:
+          type: array
+          description: Members that must be upgraded before anything but missing copies is transferred.
+          items: { type: string }
+        unplaced: { type: integer, description: Pins below their minimum that no other member can take. }
+        crowded: { type: integer, description: "Pins with several holders in one zone, because other zones have no room." }
+        drains:
+          type: array
+          items:
+            type: object
+            required: [peer, done, pins, bytes]
+            additionalProperties: false
+            properties:
+              peer: { type: string }
+              done: { type: boolean, description: No pin lists it any more. }
+              pins: { type: integer, description: Pins that still list it. }
+              bytes: { type: integer }
+              no_room: { type: integer, description: Pins that fit on no other member that answers. }
+              no_peer: { type: integer, description: Pins that need more copies than there are other members. }
     Event:
       type: object
       required: [type, at]
@@ -1234,6 +1326,7 @@ components:
             incomplete: { type: integer, description: Pins that no peer has fetched completely yet. }
             single: { type: integer, description: Pins with one copy. }
             below_minimum: { type: integer, description: "Pins with fewer copies than their minimum, except new ones that are being fetched." }
+        transfers: { $ref: "#/components/schemas/Transfers" }
         verdict:
           type: object
           required: [grade, text, next]

@@ -223,11 +223,12 @@ func (st *step) unchanged() bool { return reflect.DeepEqual(st.before.Site, st.a
 func (st *step) uses() (uses []records.Use) {
 	had, has := contentOf(st.before.stored.Value), contentOf(st.after)
 	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label
+	previous, _ := api.DecodeCid(st.before.Current().Cid) // undefined for a new name
 	for c := range has {
 		uploaded := st.request.Uploaded && slices.Contains(st.gained, c)
 		if !had[c] || anew || uploaded {
 			uses = append(uses, records.Use{Cid: c, Name: st.after.Label, Relabel: had[c],
-				Uploaded: uploaded})
+				Uploaded: uploaded, Previous: previous})
 		}
 	}
 	for c := range had {

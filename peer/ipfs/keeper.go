@@ -24,6 +24,7 @@ type Keeper struct {
 
 	emptySearch emptySearch
 	ages        ages
+	garbage     garbage
 	repairs     repairs
 	urgent      atomic.Bool // makes the next repair skip its backoff
 	checking    retrySchedule
@@ -88,28 +89,41 @@ const (
 	generationEvery = 15 * time.Minute
 )
 
-// Serve maintains the blocks until ctx ends. dropUnwanted removes local pins that the pinset no
-// longer wants. verifyEvery returns the period in which all blocks are verified once.
-func (k *Keeper) Serve(ctx context.Context, dropUnwanted func(context.Context) error,
-	verifyEvery func() time.Duration) error {
+// Upkeep connects a Keeper with its peer. All fields are required.
+type Upkeep struct {
+	// DropUnwanted removes local pins that the pinset no longer wants.
+	DropUnwanted func(context.Context) error
+	// Shared reports whether the members share the storage, so that their use of it matters.
+	Shared func(context.Context) bool
+	// VerifyEvery returns the period in which all blocks are verified once.
+	VerifyEvery func() time.Duration
+}
+
+// Serve maintains the blocks until ctx ends.
+func (k *Keeper) Serve(ctx context.Context, u Upkeep) error {
 	if k.store == nil {
 		return nil
 	}
 	relief := &k.store.Relief
 	full := relief.Open()
 	defer relief.Close()
-	makeRoom := func() error { return k.makeRoom(ctx, dropUnwanted) }
+	makeRoom := func() error { return k.makeRoom(ctx, u.DropUnwanted) }
 	tasks := []struct {
 		pause time.Duration
 		now   <-chan struct{} // ends the pause early; may be nil
 		do    func() error
 	}{
-		{checkEvery, full, func() error { return relief.Work(makeRoom) }},
-		{checkEvery, nil, func() error { return k.checkPins(ctx, dropUnwanted) }},
+		{checkEvery, full, func() error {
+			if err := relief.Work(makeRoom); err != nil {
+				return err
+			}
+			return k.tidy(ctx, u)
+		}},
+		{checkEvery, nil, func() error { return k.checkPins(ctx, u.DropUnwanted) }},
 		{checkEvery, nil, func() error { return k.repair(ctx) }},
 		{checkEvery, nil, func() error { return k.store.Merge(ctx) }},
 		{findLostEvery, nil, k.store.FindLost},
-		{checkEvery, nil, func() error { return k.scrub(ctx, verifyEvery()) }},
+		{checkEvery, nil, func() error { return k.scrub(ctx, u.VerifyEvery()) }},
 		{generationEvery, nil, func() error { _, err := k.locks.next(); return err }},
 	}
 	var running sync.WaitGroup

@@ -140,8 +140,9 @@ func TestAddMakesRoom(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	go func() {
-		served <- k.Serve(ctx, func(context.Context) error { return nil },
-			func() time.Duration { return time.Hour })
+		served <- k.Serve(ctx, Upkeep{DropUnwanted: func(context.Context) error { return nil },
+			Shared:      func(context.Context) bool { return false },
+			VerifyEvery: func() time.Duration { return time.Hour }})
 	}()
 	defer func() { cancel(); <-served }()
 	testkit.Eventually(t, 3*time.Second, "an add finds room", func() bool { return add(n) == nil })

@@ -62,6 +62,10 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 	if err != nil {
 		return err
 	}
+	if k.store.Relief.Wanted() { // one write may need more than the room that counts as enough
+		lack.Least = max(lack.Least, 1)
+		lack.Most = max(lack.Most, 1)
+	}
 	short := lack.Least
 	if short <= 0 {
 		return nil
@@ -99,18 +103,15 @@ func (k *Keeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
 // number of freed bytes. Unless all is true, it keeps recent blocks. It never stalls uploads.
 func (k *Keeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
-	generation, err := k.locks.next()
-	if err != nil {
-		return 0, err
-	}
-	if err := k.markNeeded(ctx); err != nil {
-		return 0, fmt.Errorf("find out which blocks are needed: %w", err)
-	}
-	old := k.ages.note(time.Now(), generation)
-	if !all {
-		generation = old
-	}
-	return k.store.Sweep(ctx, generation, bytes)
+	err = k.withMarks(ctx, func(generation uint32) (err error) {
+		old := k.ages.note(time.Now(), generation)
+		if !all {
+			generation = old
+		}
+		freed, err = k.store.Sweep(ctx, generation, bytes)
+		return err
+	})
+	return freed, err
 }
 
 // markNeeded marks all blocks of pins and files as needed in this generation, and absent ones as

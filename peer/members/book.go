@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/secrets"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // The intervals at which a peer compares its record in the address book with its actual state, and
@@ -43,6 +44,9 @@ type member struct {
 	Secret  string         `json:"secret,omitempty"`
 	Removed bool           `json:"removed,omitempty"` // by an operator; it cannot rejoin on its own
 	Addrs   []ma.Multiaddr `json:"addrs"`
+	// Tags and Copies are from the peer's settings; earlier releases omit them.
+	Tags   map[string]string   `json:"tags,omitempty"`
+	Copies *replication.Copies `json:"copies,omitempty"`
 }
 
 // encode returns equal bytes for equal records.
@@ -182,6 +186,7 @@ func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
+		Tags: p.o.Tags, Copies: &p.o.Copies,
 	}
 }
 

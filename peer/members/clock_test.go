@@ -23,7 +23,8 @@ func TestClockInTheMiddle(t *testing.T) {
 		now := right.Add(c.ahead[0])
 		clocks := []time.Time{now}
 		for _, ahead := range c.ahead[1:] { // greeted half a minute ago
-			greeting := greeting{Hello{Time: right.Add(ahead - 30*time.Second)}, now.Add(-30 * time.Second)}
+			greeting := greeting{Hello: Hello{Time: right.Add(ahead - 30*time.Second)},
+				at: now.Add(-30 * time.Second)}
 			clocks = append(clocks, greeting.clock(now))
 		}
 		if got := median(clocks).Sub(right); got != c.want {

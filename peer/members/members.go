@@ -21,16 +21,20 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // Options describe this peer and its cluster.
 type Options struct {
 	Name, Version string
-	Slot          string    // the place in the cluster that this peer fills; empty: none in particular
-	Machines      Machines  // may be nil
-	Discovery     Discovery // nil: this peer is a cluster of one
-	Expect        int       // how many first members a new cluster has; 0: one at each address
-	Stays         bool      // this peer never leaves an empty cluster, see ErrJoinsOther
+	Slot          string   // the place in the cluster that this peer fills; empty: none in particular
+	Machines      Machines // may be nil
+	Tags          map[string]string
+	Copies        replication.Copies // in this peer's settings
+
+	Discovery Discovery // nil: this peer is a cluster of one
+	Expect    int       // how many first members a new cluster has; 0: one at each address
+	Stays     bool      // this peer never leaves an empty cluster, see ErrJoinsOther
 
 	Host      host.Host // of the private network
 	Key       crypto.PrivKey
@@ -46,8 +50,6 @@ type Options struct {
 	FoundingReached func(context.Context) error
 
 	Capacity func(context.Context) Capacity // of this peer
-	// Inherit gives the pins of one member to another.
-	Inherit func(ctx context.Context, from, to peer.ID) error
 	// Waiting receives the reason why this peer is in no cluster yet, nil when there is none.
 	Waiting func(why error)
 	Logger  *slog.Logger
@@ -100,7 +102,7 @@ func (p *Membership) Listen() (end func() error, err error) {
 func (p *Membership) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, serve := range []func(context.Context) error{
-		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce,
+		p.discover, p.redialMembers, p.foundOrWait, p.stayMember, p.announce, p.pulse,
 	} {
 		g.Go(func() error { return serve(ctx) })
 	}

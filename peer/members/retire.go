@@ -41,7 +41,7 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
 		return RetireReply{}, err
 	}
-	if err := p.o.Inherit(ctx, caller, in.Successor); err != nil {
+	if err := p.bequeath(ctx, caller, in.Successor); err != nil {
 		return RetireReply{}, err
 	}
 	if err := p.o.Consensus.RmPeer(ctx, caller); err != nil {

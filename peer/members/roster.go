@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,18 +10,19 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
-
-	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// greetingTTL is how long a greeting shows that a member is alive. Members greet each other more
-// often.
+// greetingTTL is how long the facts in a greeting are valid.
 const greetingTTL = 2*greetInterval + greetTimeout
 
 // Capacity decides how many new pins a member gets. Each greeting carries it.
 type Capacity struct {
 	Room  uint64 // bytes of blocks that it could still store
 	Queue int    // pins that wait to be fetched
+	// Size is its space for blocks, and Used the part that its pins and the files need. Stuck reports
+	// pins that do not fit. Earlier releases omit them.
+	Size, Used uint64
+	Stuck      bool
 	// Fetching is set while a new member fetches its pins. Earlier releases omit it.
 	Fetching bool
 	Tags     map[string]string // such as its zone
@@ -31,7 +31,8 @@ type Capacity struct {
 // greeting is the latest greeting of a peer.
 type greeting struct {
 	Hello
-	at time.Time
+	at       time.Time
+	promised uint64 // bytes of the pins that this peer has given it since
 }
 
 // expiry returns when the greeting is no longer recent.
@@ -50,7 +51,18 @@ func (r *roster) note(id peer.ID, hello Hello) {
 	if r.greetings == nil {
 		r.greetings = make(map[peer.ID]greeting)
 	}
-	r.greetings[id] = greeting{hello, time.Now()}
+	r.greetings[id] = greeting{Hello: hello, at: time.Now()}
+}
+
+func (r *roster) promise(ids []peer.ID, bytes uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range ids {
+		if s, known := r.greetings[id]; known {
+			s.promised += bytes
+			r.greetings[id] = s
+		}
+	}
 }
 
 func (r *roster) latest(id peer.ID) (greeting, bool) {
@@ -73,7 +85,7 @@ func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
 // greetingOf returns the latest greeting of a member, which may be this peer.
 func (p *Membership) greetingOf(ctx context.Context, id peer.ID) (_ greeting, known bool) {
 	if id == p.o.Host.ID() {
-		return greeting{p.hello(ctx), time.Now()}, true
+		return greeting{Hello: p.hello(ctx), at: time.Now()}, true
 	}
 	return p.roster.latest(id)
 }
@@ -93,44 +105,6 @@ func (p *Membership) memberGreetings(ctx context.Context) (ids []peer.ID, greeti
 func (p *Membership) Fetching(id peer.ID) bool {
 	s, _ := p.roster.latest(id)
 	return s.Capacity.Fetching
-}
-
-// Alive lists the members with a recent greeting.
-func (p *Membership) Alive(ctx context.Context) (ids []peer.ID) {
-	members, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
-		if time.Now().Before(s.expiry()) {
-			ids = append(ids, members[i])
-		}
-	}
-	return ids
-}
-
-// Candidates lists the connected members. A member has no share if it is full, or has not reported
-// its room yet.
-func (p *Membership) Candidates(ctx context.Context) []placement.Candidate {
-	var all []placement.Candidate
-	for _, id := range p.sortedMembers(ctx) {
-		if !p.Connected(id) {
-			continue
-		}
-		s, _ := p.greetingOf(ctx, id)
-		all = append(all, placement.Candidate{
-			ID: id, Group: fmt.Sprint(s.Capacity.Tags), // sorted by name
-			Share: placement.Share(s.Capacity.Room, s.Capacity.Queue),
-		})
-	}
-	return all
-}
-
-// Room returns the free bytes of each member, from its latest greeting.
-func (p *Membership) Room(ctx context.Context) map[peer.ID]int64 {
-	free := make(map[peer.ID]int64)
-	ids, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
-		free[ids[i]] = int64(s.Capacity.Room) // no disk overflows it
-	}
-	return free
 }
 
 // LastKnown describes a member from its latest greeting, or by name only if there was none since

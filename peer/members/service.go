@@ -16,7 +16,7 @@ import (
 // serviceProtocol carries greetings, and the requests to join and to be removed.
 const serviceProtocol = "/underlay/peer/1"
 
-// Hello is a greeting. Peers exchange it when they connect, and every 15 seconds.
+// Hello is a greeting. Peers exchange it when they connect, and every two seconds.
 type Hello struct {
 	Name      string
 	Version   string

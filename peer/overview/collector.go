@@ -121,8 +121,12 @@ func (o *draft) complete() {
 		o.Pins = max(o.Pins, p.Pins.Total)
 	}
 	leader, _ := o.Peer(o.Leader)
+	if leader.Answers() {
+		o.Transfers = leader.Transfers
+	}
 	for i := range o.Peers {
 		p := &o.Peers[i]
+		p.Transfers = nil
 		p.Behind = furthest - min(furthest, p.Consensus.Applied)
 		p.Waiting = leader.Consensus.Waiting[p.ID]
 	}

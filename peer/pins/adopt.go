@@ -29,7 +29,11 @@ func (p *Pinset) Adopt(ctx context.Context, pins []api.Pin, dry bool) (refused [
 			if err != nil {
 				return nil, err
 			}
-			if old := entry.Of(who); old.Defined() && (old.MaxDepth != 0 || pin.MaxDepth == 0) {
+			old, err := p.asked(ctx, entry.ClaimOf(who))
+			if err != nil {
+				return nil, err
+			}
+			if old.Defined() && (old.MaxDepth != 0 || pin.MaxDepth == 0) {
 				if !extends(pin, old) {
 					refused[i] = ErrPinned
 					continue

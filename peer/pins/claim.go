@@ -3,17 +3,15 @@ package pins
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // Claim adds a claim to an entry, for the owner of ctx or for one of its requests. It chooses the
@@ -26,11 +24,11 @@ func (p *Pinset) Claim(ctx context.Context, e pinset.Entry, owner string,
 
 func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	wanted api.Pin) (pinset.Entry, error) {
-	low, high, err := p.factors(ctx, wanted.PinOptions)
+	copies, origin, err := p.copiesFor(ctx, made.Owner, wanted.PinOptions)
 	if err != nil {
 		return e, err
 	}
-	wanted.ReplicationFactorMin, wanted.ReplicationFactorMax = low, high
+	copies.SetIn(&wanted.PinOptions)
 	switch {
 	case !wanted.ExpireAt.IsZero() && wanted.ExpireAt.Before(p.o.Now()):
 		return e, badPin("the pin of %s would expire in the past", wanted.Cid)
@@ -40,20 +38,22 @@ func (p *Pinset) claim(ctx context.Context, e pinset.Entry, made pinset.Claim,
 	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
 		return e, err
 	}
-	preferred := wanted.UserAllocations
-	if len(preferred) == 0 {
-		preferred = wanted.Allocations
+	e, err = p.withFamily(ctx, e, wanted.PinUpdate)
+	if err != nil {
+		return e, err
 	}
+	w := p.wishFor(e, max(0, copies.Min), wanted.Allocations)
+	w.Prefer = slices.Concat(w.Prefer, prefetch.Holders(ctx))
+	w.chosen = wanted.UserAllocations
 	wanted.Timestamp, wanted.Allocations = p.o.Now(), nil
-	made.Pin = wanted
-	next := e.With(made)
-	preferred = slices.Concat(preferred, prefetch.Holders(ctx))
-	next.Pin.Allocations, err = p.holdersFor(ctx, next.Pin, low, preferred)
+	made.Pin, made.Copies = wanted, origin
+	next, err := p.withHolders(ctx, e.With(made), e.Pin, w)
 	if err != nil && lowers(wanted, e.WithoutExpired(p.o.Now()).Of(made.Owner)) {
-		next.Pin.Allocations, err = p.holdersFor(ctx, next.Pin, 0, preferred)
+		w.Need = 0
+		next, err = p.withHolders(ctx, e.With(made), e.Pin, w)
 	}
 	if err != nil {
-		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", wanted.Cid, err)}
+		return e, err
 	}
 	if !e.Pin.Defined() {
 		prefetch.Offer(ctx, e.Cid.Cid, next.Pin.Allocations)
@@ -71,22 +71,22 @@ func lowers(claim, old api.Pin) bool {
 			claim.ReplicationFactorMax < old.ReplicationFactorMax
 }
 
-// inherited returns the pin that an update from an entry copies. It has the copies of the owner's
-// own claim, and no holders if a stricter claim has chosen them.
-func (p *Pinset) inherited(ctx context.Context, from pinset.Entry) api.Pin {
+// inherited returns the pin that an update from an entry copies. It has the copies that the owner
+// has asked for, and the holders of the entry, which have most of the blocks.
+func (p *Pinset) inherited(ctx context.Context, from pinset.Entry) (api.Pin, error) {
 	pin := p.shown(ctx, from)
-	own := from.WithoutExpired(p.o.Now()).Of(consensus.OwnerOf(ctx).Name)
-	if own.Defined() && !sameCopies(own, from.Pin) {
-		pin.ReplicationFactorMin = own.ReplicationFactorMin
-		pin.ReplicationFactorMax = own.ReplicationFactorMax
-		pin.Allocations = nil
+	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
+	if !source.Pin.Defined() && len(from.Claims) == 1 {
+		source = from.Claims[0]
 	}
-	return pin
-}
-
-func sameCopies(a, b api.Pin) bool {
-	return a.ReplicationFactorMin == b.ReplicationFactorMin &&
-		a.ReplicationFactorMax == b.ReplicationFactorMax
+	asked, err := p.asked(ctx, source)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	if asked.Defined() {
+		replication.CopiesOf(asked.PinOptions).SetIn(&pin.PinOptions)
+	}
+	return pin, nil
 }
 
 // mergeAdd returns the pin of an add. If the caller has pinned the content before, the pin keeps
@@ -114,47 +114,4 @@ func (p *Pinset) mergeAdd(ctx context.Context, pin, before, held api.Pin) api.Pi
 		pin.Metadata = metadata
 	}
 	return pin
-}
-
-// holdersFor returns the holders of a pin after a change that needs so many connected ones. If a
-// claim asks for more, the change neither fails for that claim nor replaces its absent holders.
-func (p *Pinset) holdersFor(ctx context.Context, pin api.Pin, need int,
-	preferred []peer.ID) ([]peer.ID, error) {
-	if pin.IsPinEverywhere() || need >= pin.ReplicationFactorMin {
-		return p.allocate(ctx, pin, preferred)
-	}
-	members, err := p.o.Consensus.Peers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return placement.Extend(pin, need, preferred, p.candidatesFor(ctx, pin), members)
-}
-
-// candidatesFor returns the connected members, without the full holders that a pin did not fit on.
-func (p *Pinset) candidatesFor(ctx context.Context, pin api.Pin) []placement.Candidate {
-	return slices.DeleteFunc(p.o.Candidates(ctx), func(c placement.Candidate) bool {
-		return c.Share == 0 && slices.Contains(pin.Allocations, c.ID) &&
-			p.o.Holdings.Lacks(ctx, c.ID, pin.Cid)
-	})
-}
-
-// allocate returns the holders of a pin. The current ones stay while there are enough of them.
-func (p *Pinset) allocate(ctx context.Context, pin api.Pin,
-	preferred []peer.ID) ([]peer.ID, error) {
-	if pin.ReplicationFactorMin < 0 {
-		return []peer.ID{}, nil // everywhere; clients need a list
-	}
-	return placement.Choose(pin.Cid.KeyString(), pin.PinOptions, pin.Allocations, preferred,
-		p.candidatesFor(ctx, pin))
-}
-
-// TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
-// cannot choose.
-func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
-	if e.Pin.Defined() {
-		if holders, err := p.holdersFor(ctx, e.Pin, 0, nil); err == nil {
-			e.Pin.Allocations = holders
-		}
-	}
-	return e
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // badPin returns the error for an invalid request.
@@ -76,10 +77,16 @@ func (p *Pinset) decide(ctx context.Context, entry pinset.Entry,
 	if !who.Sees(entry) {
 		held = api.Pin{}
 	}
-	mine := entry.Of(who.Name)
+	mine, err := p.asked(ctx, entry.ClaimOf(who.Name))
+	if err != nil {
+		return entry, err
+	}
 	pin, err := decide(mine)
 	if err != nil {
 		return entry, err
+	}
+	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
+		mine = entry.Of(who.Name) // a number of the request is compared with the promised one
 	}
 	return p.Claim(ctx, entry, who.Name, p.mergeAdd(ctx, pin, mine, held))
 }
@@ -136,28 +143,6 @@ func (p *Pinset) awaitApplied(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// factors returns the replication factors of a pin with these options.
-func (p *Pinset) factors(ctx context.Context, o api.PinOptions) (low, high int, err error) {
-	low, high = o.ReplicationFactorMin, o.ReplicationFactorMax
-	if low == 0 {
-		low = p.o.ReplicationMin
-	}
-	if high == 0 {
-		high = p.o.ReplicationMax
-	}
-	if (low < 0) != (high < 0) || low > high || low < -1 {
-		return low, high, badPin("replication of %d to %d peers is impossible", low, high)
-	}
-	if o.ReplicationFactorMin <= 1 { // defaults are not checked against the cluster's size
-		return low, high, nil
-	}
-	members, err := p.o.Consensus.Peers(ctx)
-	if err == nil && low > len(members) {
-		err = badPin("replication-min is %d, and the cluster has %d peers", low, len(members))
-	}
-	return low, high, err
-}
-
 // checkMode refuses to turn a recursive pin into a direct one, because the blocks below it would be
 // lost.
 func checkMode(pin, old api.Pin) error {
@@ -182,7 +167,10 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 		if !consensus.OwnerOf(ctx).Sees(source) {
 			return pin, state.ErrNotFound
 		}
-		from := p.inherited(ctx, source)
+		from, err := p.inherited(ctx, source)
+		if err != nil {
+			return pin, err
+		}
 		if from.Type != api.DataType {
 			return pin, badPin("a pin of type %s cannot be updated", from.Type)
 		}

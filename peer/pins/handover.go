@@ -83,11 +83,12 @@ func (p *Pinset) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
 	if bytes, known, err := p.o.Node.Size(ctx, pin, 0); known && err == nil {
 		return bytes
 	}
-	for _, member := range p.o.Candidates(ctx) {
-		if member.ID == p.o.ID || pin.IsRemotePin(member.ID) {
+	members, _ := p.o.Consensus.Peers(ctx) // none outside a cluster
+	for _, id := range members {
+		if id == p.o.ID || pin.IsRemotePin(id) || !p.o.Alive(id) {
 			continue
 		}
-		if bytes, err := p.o.SizeOn(ctx, member.ID, pin.Cid); err == nil && bytes > 0 {
+		if bytes, err := p.o.SizeOn(ctx, id, pin.Cid); err == nil && bytes > 0 {
 			return bytes
 		}
 	}
@@ -126,6 +127,7 @@ func (p *Pinset) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from 
 		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)
 			claim.Pin = pinset.Strictest(entry.Of(to.Name), old.Pin)
+			claim.Copies = max(entry.ClaimOf(to.Name).Copies, old.Copies) // an own number prevails
 		}
 		next = next.With(claim)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -38,6 +39,7 @@ func start(t *testing.T) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
+	alive := func(id peer.ID) bool { return id == h.ID() }
 	var status *holdings.Holdings
 	follows := reconcile.New(reconcile.Options{ID: h.ID(), Node: node, Pins: local, Feed: c,
 		Workers: 1, Logger: log,
@@ -45,6 +47,7 @@ func start(t *testing.T) *running {
 			return status.Confirmed(ctx, pin, index)
 		}})
 	status = holdings.Open(holdings.Options{Host: h, Pinset: c, Local: follows, Logger: log,
+		Alive:   alive,
 		Stalled: func() time.Duration { return 100 * time.Millisecond }})
 	t.Cleanup(func() {
 		if err := status.Close(); err != nil {
@@ -53,7 +56,9 @@ func start(t *testing.T) *running {
 	})
 	return &running{node: node, t: t, Pinset: New(Options{
 		ID: h.ID(), Consensus: c, Node: local, DAG: node.DAG, Reconciler: follows, Holdings: status,
-		Candidates:  func(context.Context) []placement.Candidate { return nil },
+		Cluster: func(context.Context) (placement.Cluster, error) { return placement.Cluster{}, nil },
+		Alive:   alive, Promise: func([]peer.ID, uint64) {},
+		Policy:      replication.New(c, replication.Copies{Min: -1, Max: -1}),
 		AckReplicas: func() int { return 2 }, Now: time.Now, Logger: log,
 	})}
 }

@@ -2,35 +2,113 @@ package pins
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// awaitHolders returns the function that waits for the holders of a pin whose blocks are pinned
-// here. If this peer is not a holder, the reconciler keeps its copy until the holders have theirs.
-// claim has the options of the change that waits. The caller must not hold the node's pin lock
-// during the wait.
-func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64) func(context.Context) error {
-	receipt := holdings.Receipt{Pin: pin, Index: index, Here: !pin.IsRemotePin(p.o.ID)}
-	return func(ctx context.Context) error {
-		return p.o.Holdings.WaitForCopies(ctx, receipt, p.copiesToAck(ctx, pin, claim))
-	}
+// wish is what a request knows about the holders that its pin should get.
+type wish struct {
+	placement.Write
+	chosen  []peer.ID // by this request; they come before those of other claims
+	failing []peer.ID // holders that cannot get the pin
 }
 
-// copiesToAck returns the number of copies that acknowledge a claim on a pin. The holders that only
-// a stricter claim asks for do not raise it.
-func (p *Pinset) copiesToAck(ctx context.Context, pin, claim api.Pin) int {
-	if !claim.Defined() || sameCopies(claim, pin) {
-		return p.o.AckReplicas()
-	}
-	connected := 0
-	for _, c := range p.o.Candidates(ctx) {
-		if !pin.IsRemotePin(c.ID) {
-			connected++
+// wishFor returns the wish of a request that names some members with the blocks of an entry. If
+// this peer is among them, it has received an upload. A family stays with its holders in any case.
+func (p *Pinset) wishFor(e pinset.Entry, need int, withBlocks []peer.ID) wish {
+	w := wish{Write: placement.Write{Need: need}}
+	for _, id := range withBlocks {
+		if id == p.o.ID && e.Family == "" {
+			w.Here = id
+		} else {
+			w.Prefer = append(w.Prefer, id)
 		}
 	}
-	low, high := claim.ReplicationFactorMin, claim.ReplicationFactorMax
-	return min(p.o.AckReplicas(), max(1, low, min(high, connected)))
+	return w
+}
+
+// withFamily returns a new entry in the family of the pin that it updates.
+func (p *Pinset) withFamily(ctx context.Context, e pinset.Entry,
+	updated api.Cid) (pinset.Entry, error) {
+	if e.Pin.Defined() || !updated.Defined() {
+		return e, nil
+	}
+	old, err := p.o.Consensus.Local().Entry(ctx, updated)
+	if err == nil && old.Pin.Defined() {
+		e.Family = placement.PinOf(old).Key
+	}
+	return e, err
+}
+
+// withHolders returns an entry with the holders that placement.Next gives it. before is the pin
+// before the change.
+func (p *Pinset) withHolders(ctx context.Context, e pinset.Entry, before api.Pin,
+	w wish) (pinset.Entry, error) {
+	if e.Pin.IsPinEverywhere() {
+		e.Pin.Allocations = []peer.ID{} // clients need a list
+		return e, nil
+	}
+	cluster, err := p.o.Cluster(ctx)
+	if err != nil {
+		return e, err
+	}
+	if before.Defined() && before.IsPinEverywhere() {
+		e.Pin.Allocations = cluster.Stores()
+	}
+	if w.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
+		e.Bytes, err = p.o.Node.Weigh(ctx, e.Pin)
+		if err != nil {
+			return e, err
+		}
+	}
+	pin := placement.PinOf(e)
+	pin.Chosen = slices.Concat(w.chosen, pin.Chosen)
+	pin.Write = &w.Write
+	if w.Need > 0 {
+		pin.Failing = slices.Concat(w.failing, p.fullAndLacking(ctx, e.Pin, cluster))
+	}
+	step := placement.Next(pin, cluster)
+	if err := placement.CheckWrite(pin, cluster, step); err != nil {
+		return e, tooFewPeers{fmt.Errorf("choose holders of %s: %w", e.Cid, err)}
+	}
+	p.o.Promise(step.Add, e.Bytes)
+	e.Pin.Allocations = step.Done(pin.Holders)
+	return e, nil
+}
+
+// fullAndLacking lists the full holders that a pin did not fit on.
+func (p *Pinset) fullAndLacking(ctx context.Context, pin api.Pin,
+	cluster placement.Cluster) (ids []peer.ID) {
+	for _, id := range pin.Allocations {
+		m, _ := cluster.Member(id)
+		if m.Presence == placement.Alive && (m.Room == 0 || m.Stuck) &&
+			p.o.Holdings.Lacks(ctx, id, pin.Cid) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// TrimHolders removes surplus holders from an entry that has lost claims. It keeps them when it
+// cannot choose.
+func (p *Pinset) TrimHolders(ctx context.Context, e pinset.Entry) pinset.Entry {
+	if !e.Pin.Defined() {
+		return e
+	}
+	before := api.Pin{}
+	if len(e.Pin.Allocations) == 0 && e.Revision > 0 { // it has been on every peer
+		before = api.PinWithOpts(e.Cid, api.PinOptions{ReplicationFactorMin: -1,
+			ReplicationFactorMax: -1})
+	}
+	trimmed, err := p.withHolders(ctx, e, before, wish{})
+	if err != nil {
+		return e
+	}
+	return trimmed
 }

@@ -73,6 +73,7 @@ func TestAwaitHolders(t *testing.T) {
 		t.Errorf("a cancelled wait: %v", err)
 	}
 	pin.Allocations = append(pin.Allocations, r.o.ID)
+	pin.ReplicationFactorMin, pin.ReplicationFactorMax = 2, 2
 	if err := r.awaitHolders(pin, pin, 0)(consensus.AsOperator(t.Context())); !errors.Is(err,
 		holdings.ErrTooFewHolders) ||
 		!strings.Contains(err.Error(), "1 of 2") {

@@ -159,10 +159,12 @@ func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
 func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 	pause func(context.Context) (resume func())) (await func(context.Context) error, err error) {
 	old, err := p.currentEntry(ctx, api.NewCid(from))
+	if err != nil {
+		return nil, fmt.Errorf("read pin of %s: %w", from, err)
+	}
+	pin, err := p.inherited(ctx, old)
 	who := consensus.OwnerOf(ctx)
-	now := p.o.Now()
-	pin := p.inherited(ctx, old)
-	if err == nil && (!who.Sees(old) || pin.ExpiredAt(now)) { // the new pin would expire immediately
+	if err == nil && (!who.Sees(old) || pin.ExpiredAt(p.o.Now())) { // the new pin would expire at once
 		err = state.ErrNotFound
 	}
 	if err != nil {
@@ -180,12 +182,12 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		}
 		ops = append(ops, rest.Op())
 	}
-	pin.Cid, pin.PinUpdate, pin.Timestamp = api.NewCid(to), api.NewCid(from), now
-	claim := who.ClaimOf(who.Name)
-	claim.Pin = pin
-	entry = entry.With(claim)
-	entry.Pin.Allocations = p.holdersOfUpdate(ctx, entry, pin)
-	if err := p.fetchMissing(ctx, entry.Pin, pause); err != nil {
+	pin.Cid, pin.PinUpdate = api.NewCid(to), api.NewCid(from)
+	if err := p.fetchMissing(ctx, pinset.Strictest(pin, entry.Pin), pause); err != nil {
+		return nil, err
+	}
+	entry, err = p.claim(ctx, entry, who.ClaimOf(who.Name), pin)
+	if err != nil {
 		return nil, err
 	}
 	defer p.o.Node.Lock(to)()
@@ -198,24 +200,11 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid, unpin bool,
 		return nil, fmt.Errorf("commit update of pin %s to %s: %w", from, to, err)
 	}
 	p.o.Reconciler.Hint(to) // other peers may be the holders
-	return p.awaitHolders(entry.Pin, pin, done.Index), nil
-}
-
-// holdersOfUpdate returns the holders of an entry that an update has given a claim. A new pin
-// inherits those of the claim. If too few peers are connected, the wait for the holders says so.
-func (p NodePinset) holdersOfUpdate(ctx context.Context, e pinset.Entry, claim api.Pin) []peer.ID {
-	if len(e.Claims) == 1 && (len(claim.Allocations) > 0 || claim.IsPinEverywhere()) {
-		return claim.Allocations
-	}
-	holders, err := p.holdersFor(ctx, e.Pin, claim.ReplicationFactorMin, []peer.ID{p.o.ID})
-	if err != nil {
-		return p.TrimHolders(ctx, e).Pin.Allocations
-	}
-	return holders
+	return p.awaitHolders(entry.Pin, entry.Of(who.Name), done.Index), nil
 }
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an
-// existing pin except name, mode and expiry. This peer becomes a holder, because it has the blocks.
+// existing pin except name, mode and expiry. This peer is preferred, because it has the blocks.
 func (p NodePinset) keepOptions(c api.Cid, mode api.PinMode, name string) decision {
 	return func(old api.Pin) (api.Pin, error) {
 		opts := old.PinOptions // empty without a pin
@@ -223,9 +212,7 @@ func (p NodePinset) keepOptions(c api.Cid, mode api.PinMode, name string) decisi
 		opts.ExpireAt = time.Time{}
 		opts.PinUpdate = api.CidUndef
 		pin := api.PinWithOpts(c, opts)
-		if len(opts.UserAllocations) == 0 {
-			pin.Allocations = []peer.ID{p.o.ID}
-		}
+		pin.Allocations = []peer.ID{p.o.ID}
 		return pin, nil
 	}
 }

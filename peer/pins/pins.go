@@ -5,7 +5,7 @@
 // stay on this peer until its outcome is known.
 //
 // Not promised: that members follow the pinset. Package reconcile ensures that, and package
-// placement transfers pins to other holders.
+// mover transfers pins to other holders.
 //
 // Start reading at commitClaim in commit.go; claim.go has the rules. nodepinset.go serves
 // kubo's commands, and keep.go the features.
@@ -34,6 +34,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/prefetch"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // Options configure a Pinset. All are required.
@@ -52,13 +53,15 @@ type Options struct {
 	// SizeOn returns the LocalSize of another member.
 	SizeOn func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error)
 
-	Candidates func(context.Context) []placement.Candidate // connected members
-	Alive      func(context.Context) []peer.ID             // members seen recently
-	Now        func() time.Time                            // by the clocks of all members
+	Policy  *replication.Policy
+	Cluster func(context.Context) (placement.Cluster, error)
+	Alive   func(peer.ID) bool // reports whether a member answers
+	// Promise counts the bytes of a pin against the room of its new holders.
+	Promise func(holders []peer.ID, bytes uint64)
+	Now     func() time.Time // by the clocks of all members
 
-	ReplicationMin, ReplicationMax int        // the default for pins; -1: every member
-	AckReplicas                    func() int // number of holders of an acknowledged pin
-	Logger                         *slog.Logger
+	AckReplicas func() int // number of holders of an acknowledged pin
+	Logger      *slog.Logger
 }
 
 // Pinset changes pins on behalf of the owner of each call's context, see consensus.OwnerOf. Its

@@ -234,7 +234,11 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 		if e.Of(claim.Owner).Defined() {
 			return e, ErrPinned
 		}
-		return p.claim(ctx, e, claim, api.PinWithOpts(c, claim.Pin.PinOptions))
+		asked, err := p.asked(ctx, claim)
+		if err != nil {
+			return e, err
+		}
+		return p.claim(ctx, e, claim, api.PinWithOpts(c, asked.PinOptions))
 	})
 	if errors.Is(err, ErrPinned) {
 		return nil

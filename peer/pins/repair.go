@@ -158,7 +158,8 @@ func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tal
 			continue
 		}
 		payer := consensus.WithPayer(ctx, consensus.Owner{Name: t.root.Account})
-		if entry, err = r.addUses(payer, entry, owner, t.root.Name, t.roots-t.uses); err != nil {
+		entry, err = r.addUses(payer, entry, owner, useChange{name: t.root.Name, more: t.roots - t.uses})
+		if err != nil {
 			return nil, err
 		}
 		if charges, err = r.chargeRepaired(ctx, entry.Pin, t.root.Account, charges); err != nil {
@@ -178,6 +179,7 @@ func asAccountPin(e pinset.Entry, owner string, charges []pinset.Counted) pinset
 	old.Pin.Metadata = nil // the count of uses
 	claim := pinset.Claim{Owner: consensus.AccountOf(old)}
 	claim.Pin = pinset.Strictest(e.Of(claim.Owner), old.Pin)
+	claim.Copies = max(e.ClaimOf(claim.Owner).Copies, old.Copies) // an own number prevails
 	if isCharged(charges, claim.Owner) {
 		claim.Account = claim.Owner
 	}

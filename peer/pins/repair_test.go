@@ -63,7 +63,6 @@ type withAlbum struct {
 
 func startWithAlbum(t *testing.T) withAlbum {
 	r := start(t)
-	r.o.ReplicationMin, r.o.ReplicationMax = -1, -1
 	w := withAlbum{running: r, albums: &albums{}, ctx: consensus.AsOperator(t.Context())}
 	if err := r.Register(w.albums); err != nil {
 		t.Fatal(err)

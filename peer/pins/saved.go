@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // savedPage is the number of pins that are read together for a backup.
@@ -53,9 +54,9 @@ func (p *Pinset) eachEntry(ctx context.Context, f func(pinset.Entry) error) erro
 }
 
 func saved(e pinset.Entry, counted []pinset.Counted) backup.Pin {
-	s := backup.Pin{Pin: e.Pin}
+	s := backup.Pin{Pin: e.Pin, Bytes: e.Bytes, Family: []byte(e.Family)}
 	for _, c := range e.Claims {
-		claim := backup.Claim{Owner: c.Owner, Account: c.Account}
+		claim := backup.Claim{Owner: c.Owner, Account: c.Account, Copies: byte(c.Copies)}
 		if len(e.Claims) > 1 {
 			claim.Pin = &c.Pin
 		}
@@ -138,13 +139,15 @@ func (p *Pinset) restoreOps(ctx context.Context, pin backup.Pin, members []peer.
 	}
 	for _, c := range pin.Claims {
 		if !kept.Of(c.Owner).Defined() {
-			claim := pinset.Claim{Owner: c.Owner, Account: c.Account, Pin: *cmp.Or(c.Pin, &pin.Pin)}
+			claim := pinset.Claim{Owner: c.Owner, Account: c.Account, Pin: *cmp.Or(c.Pin, &pin.Pin),
+				Copies: pinset.Copies(c.Copies)}
 			entry = entry.With(claim)
 		}
 	}
 	if kept.Pin.Defined() { // the current holders have the content
 		entry = p.TrimHolders(ctx, entry)
 	} else {
+		entry.Layout = pinset.Layout{Bytes: pin.Bytes, Family: string(pin.Family)}
 		entry.Pin.Allocations, err = p.holdersOf(ctx, pin, entry, members)
 		if err != nil {
 			return nil, fmt.Errorf("choose new holders for %s: %w", pin.Cid, err)
@@ -199,5 +202,7 @@ func (p *Pinset) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Ent
 		return p.TrimHolders(ctx, entry).Pin.Allocations, nil
 	}
 	entry.Pin.Allocations = slices.DeleteFunc(slices.Clone(pin.Allocations), stranger)
-	return p.allocate(ctx, entry.Pin, nil)
+	entry, err := p.withHolders(ctx, entry, api.Pin{},
+		wish{Write: placement.Write{Need: max(0, entry.Pin.ReplicationFactorMin)}})
+	return entry.Pin.Allocations, err
 }

@@ -3,6 +3,7 @@ package pins
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -13,23 +14,24 @@ import (
 
 // Place chooses the holders of an upload before its CID is known. It refuses impossible options.
 func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error) {
-	low, high, err := p.factors(ctx, o)
+	copies, _, err := p.copiesFor(ctx, "", o)
 	if err != nil {
 		return nil, err
 	}
-	if low < 0 {
-		return p.o.Alive(ctx), nil
-	}
-	o.ReplicationFactorMin, o.ReplicationFactorMax = low, high
-	preferred := o.UserAllocations
-	if len(preferred) == 0 {
-		preferred = []peer.ID{p.o.ID} // because it stores the blocks
-	}
-	holders, err := placement.Choose(rand.Text(), o, nil, preferred, p.o.Candidates(ctx))
+	cluster, err := p.o.Cluster(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if copies.Min < 0 {
+		return slices.DeleteFunc(cluster.Stores(), func(id peer.ID) bool { return !p.o.Alive(id) }), nil
+	}
+	pin := placement.Pin{Key: rand.Text(), Min: copies.Min, Max: copies.Max, Chosen: o.UserAllocations,
+		Write: &placement.Write{Need: copies.Min, Here: p.o.ID}}
+	step := placement.Next(pin, cluster)
+	if err := placement.CheckWrite(pin, cluster, step); err != nil {
 		return nil, tooFewPeers{err}
 	}
-	return holders, nil
+	return step.Add, nil
 }
 
 // Whole reports whether this peer's node has the whole DAG below a CID.

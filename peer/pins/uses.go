@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/peer/pins/placement"
 )
 
 // Decide returns the operations of a change, and the uses of content that they add or release. It
@@ -120,6 +121,7 @@ type useChange struct {
 	more                int // the change of the use count
 	name                string
 	relabeled, uploaded bool
+	previous            api.Cid // see records.Use
 }
 
 // sumUses returns one change for each CID. Decrements come first, to free their bytes.
@@ -143,6 +145,7 @@ func sumUses(uses []records.Use) []*useChange {
 			change.more++
 		}
 		change.name, change.uploaded = u.Name, u.Uploaded
+		change.previous = u.Previous
 	}
 	slices.SortStableFunc(changes, func(a, b *useChange) int { return cmp.Compare(a.more, b.more) })
 	return changes
@@ -159,7 +162,7 @@ func (p *Pinset) claimUses(ctx context.Context, owner string,
 		if err != nil {
 			return nil, err
 		}
-		next, err := p.addUses(ctx, entry, owner, change.name, change.more)
+		next, err := p.addUses(ctx, entry, owner, *change)
 		if err != nil {
 			return nil, err
 		}
@@ -184,9 +187,10 @@ func temporary(owner string, now time.Time) func(pinset.Claim) bool {
 
 // addUses returns an entry with its owner's use count changed by the given number. Only a
 // new use needs holders.
-func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name string,
-	more int) (pinset.Entry, error) {
+func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner string,
+	change useChange) (pinset.Entry, error) {
 	pin := entry.Of(owner)
+	name, more := change.name, change.more
 	count := records.Uses(pin) + more
 	if count <= 0 {
 		rest := entry.Without(func(c pinset.Claim) bool { return c.Owner == owner })
@@ -194,7 +198,6 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name st
 	}
 	if !pin.Defined() {
 		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
-		pin.Allocations = []peer.ID{p.o.ID} // preferred, because it has the blocks
 	} else if more == 0 {
 		pin.Name = cmp.Or(name, pin.Name)
 	}
@@ -206,10 +209,34 @@ func (p *Pinset) addUses(ctx context.Context, entry pinset.Entry, owner, name st
 		}
 		pin.Metadata[records.UsesKey] = strconv.Itoa(count)
 	}
-	if more > 0 {
-		return p.Claim(ctx, entry, owner, pin)
-	}
 	claim := consensus.PayerOf(ctx).ClaimOf(owner)
 	claim.Pin = pin
+	if more > 0 {
+		return p.claimUse(ctx, entry, claim, change)
+	}
 	return entry.With(claim), nil
+}
+
+// claimUse is Claim for content that has arrived here. A version stays with the holders of the one
+// before it.
+func (p *Pinset) claimUse(ctx context.Context, entry pinset.Entry, claim pinset.Claim,
+	change useChange) (pinset.Entry, error) {
+	claim.Copies = entry.ClaimOf(claim.Owner).Copies
+	pin, err := p.asked(ctx, claim)
+	if err != nil {
+		return entry, err
+	}
+	pin.Allocations = []peer.ID{p.o.ID}
+	if change.previous.Defined() && entry.Family == "" && len(entry.Pin.UserAllocations) == 0 {
+		previous, err := p.o.Consensus.Local().Entry(ctx, change.previous)
+		if err != nil {
+			return entry, err
+		}
+		if len(previous.Pin.Allocations) > 0 {
+			entry.Family = placement.PinOf(previous).Key
+			entry.Pin.Allocations = nil // those of its upload keep their copies until the others confirm
+			pin.Allocations = previous.Pin.Allocations
+		}
+	}
+	return p.claim(ctx, entry, claim, pin)
 }

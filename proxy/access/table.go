@@ -98,6 +98,7 @@ func clusterRows() []Route {
 			"GET /webui",
 			"GET /webui/{rest...}",
 		),
+		Row{Needs: Read, On: "the cluster", Shared: true}.For("GET /replication"),
 		Row{Needs: Read, On: "the denylist", Shared: true}.For("GET /deny"),
 		Row{Needs: Admin, On: "the denylist", Audited: true}.For(
 			"POST /deny",
@@ -107,11 +108,14 @@ func clusterRows() []Route {
 		Row{Needs: Admin, On: "the cluster", Audited: true}.For(
 			"POST /restore",
 			"POST /secret",
+			"POST /replication",
 		),
 		Row{Needs: Admin, On: "the audit log"}.For("GET /audit"),
 		Row{Needs: Admin, On: "members", Audited: true}.For(
 			"POST /peers",
 			"DELETE /peers/{peer}",
+			"POST /peers/{peer}/drain",
+			"DELETE /peers/{peer}/drain",
 		),
 		Row{Needs: Admin, On: "this peer", Local: true}.For(
 			"GET /debug/pprof/{name}",

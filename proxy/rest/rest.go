@@ -34,6 +34,7 @@ import (
 // Options configure the REST API. All fields are required unless noted.
 type Options struct {
 	Cluster       Cluster
+	Replicator    Replicator
 	Events        Events
 	Ending        context.Context // ends all event streams
 	Overview      *overview.Collector
@@ -131,6 +132,10 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "GET /peers", Handle: a.peers},
 		{Pattern: "POST /peers", Handle: Returns(a.peerAdd)},
 		{Pattern: "DELETE /peers/{peer}", Handle: NoContent(a.peerRemove)},
+		{Pattern: "POST /peers/{peer}/drain", Handle: NoContent(a.drain)},
+		{Pattern: "DELETE /peers/{peer}/drain", Handle: NoContent(a.drain)},
+		{Pattern: "GET /replication", Handle: Returns(a.replication)},
+		{Pattern: "POST /replication", Handle: Returns(a.changeReplication)},
 		{Pattern: "POST /add", Handle: a.add},
 		{Pattern: "GET /allocations", Handle: a.allocations},
 		{Pattern: "GET /allocations/{hash}", Handle: WithParam(cidParam, a.allocation)},

@@ -33,11 +33,12 @@ type Options struct {
 	Files    Files          // of the cluster
 	Size     Sizer          // of Node's repository
 	Prefetch Prefetcher     // replicates uploads while they run
-	Copies   int            // holders of each pin; all peers if it is not positive
 	Dials    reach.Rule     // addresses that clients may make Node connect to
 	Listener net.Listener   // for clients
 	Logger   *slog.Logger
 	Logs     Logs // for log/tail; nil: kubo's own
+	// Copies returns the usual number of holders of a pin; all peers if it is not positive.
+	Copies func(context.Context) (int, error)
 	// ForReads marks the context of commands that only read content. May be nil.
 	ForReads func(context.Context) context.Context
 }

@@ -87,6 +87,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 		Node: node, Repo: dir, Pinset: pinset, Keys: r.keys, Peers: r.self, Collect: r,
 		Settings: r.settings, Files: r.files,
 		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: noPrefetch{http.NotFoundHandler()},
+		Copies:   func(context.Context) (int, error) { return -1, nil },
 		Listener: l, Logger: slog.New(slog.DiscardHandler),
 	}
 	rpc, err := New(r.options)

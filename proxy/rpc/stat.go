@@ -66,7 +66,11 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 		"/node/api/v0/repo/stat?size-only=true",
 		link.QuestionTimeout, nil)
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
-		sizes, err := askSizes(r.Context(), size, o.Copies)
+		copies, err := o.Copies(r.Context())
+		if err != nil {
+			return nil, err
+		}
+		sizes, err := askSizes(r.Context(), size, copies)
 		if err != nil {
 			return nil, err
 		}

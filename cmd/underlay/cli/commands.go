@@ -48,7 +48,8 @@ func Complete(root *cobra.Command, env Environment) {
 		&cobra.Group{ID: GroupRepair, Title: "Back up and repair:"})
 	AddToGroup(root, GroupUse, statusCommand(g), addCommand(g), publishCommand(g), namesCommand(g),
 		lsCommand(g), getCommand(g), catCommand(g), pinCommand(g), s3Command(g),
-		peersCommand(g), idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
+		peersCommand(g), copiesCommand(g), balanceCommand(g),
+		idCommand(g), healthCommand(g), gcCommand(g), eventsCommand(g), auditCommand(g),
 		tokenCommand(g), userCommand(g), denyCommand(g), useCommand(g),
 		secretCommand(g), accountCommand(g))
 	AddToGroup(root, GroupRepair, backupCommand(g), restoreCommand(g), importCommand(g),

@@ -16,11 +16,11 @@ import (
 func peersCommand(g *globals) *cobra.Command {
 	return commandGroup(&cobra.Command{
 		Use:   "peers",
-		Short: "List, add and remove members of the cluster",
+		Short: "List, add, drain and remove members of the cluster",
 	}, g.reading(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
-	}, listPeers), peersAddCommand(g), peersRemoveCommand(g))
+	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g))
 }
 
 func listPeers(ctx context.Context, s *session, _ []string) error {
@@ -137,23 +137,25 @@ func peersRemoveCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm NAME|ID",
 		Short: "Remove a member from the cluster",
-		Long: "Remove a member from the cluster. Its process ends, and cannot join again before " +
-			"\"underlay peers add\" readmits it. The other peers fetch the content that it held. A " +
-			"running member stays if it has the last copy of some content.",
+		Long: "Remove a member from the cluster. A running member is drained first, so that no pin " +
+			"lacks a copy at any time. Its process then ends, and cannot join again before " +
+			"\"underlay peers add\" readmits it. The pins of a member that is down get new holders " +
+			"afterwards.",
 		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "remove it even if content is lost with it")
+	cmd.Flags().BoolVar(&force, "force", false, "remove it at once, even if content is lost with it")
 	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
 		id, err := findPeer(ctx, s, args[0])
 		if err != nil {
 			return err
 		}
 		self, _ := s.api.ID(ctx) // first, because this peer may be the removed one
-		remove := s.api.RemovePeer
 		if force {
-			remove = s.api.ForceRemovePeer
+			err = s.api.ForceRemovePeer(ctx, id)
+		} else {
+			err = removeDrained(ctx, s, id)
 		}
-		if err := remove(ctx, id); err != nil {
+		if err != nil {
 			return err
 		}
 		left := slices.DeleteFunc(self.ClusterPeers, func(p peer.ID) bool { return p.String() == id })

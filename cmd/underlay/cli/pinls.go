@@ -105,14 +105,7 @@ func pinRows(s *session, limit int) func(api.Pin) error {
 
 // copies returns the requested number of copies.
 func copies(pin api.Pin) string {
-	low, high := pin.ReplicationFactorMin, pin.ReplicationFactorMax
-	switch {
-	case high < 0:
-		return "all"
-	case low == high || low == 0:
-		return strconv.Itoa(high)
-	}
-	return strconv.Itoa(low) + "-" + strconv.Itoa(high)
+	return human.Copies(pin.ReplicationFactorMin, pin.ReplicationFactorMax)
 }
 
 func listStatuses(ctx context.Context, s *session, selection client.Selection,

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/multiformats/go-multihash"
 )
 
 // Evict removes the oldest packs of cached blocks until the given bytes are free. It returns the
@@ -77,6 +78,22 @@ func (s *Store) Sweep(ctx context.Context, generation uint32,
 		freed += waste
 	}
 	return freed, nil
+}
+
+// Unused returns the bytes of the kept blocks that were last needed before a generation.
+func (s *Store) Unused(ctx context.Context, generation uint32) (bytes int64, err error) {
+	x, release, err := s.acquire()
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	err = eachPlace(x.db, func(hash multihash.Multihash, at place) error {
+		if at.class == Kept && !at.damaged && at.used < generation {
+			bytes += weight(hash, at.length)
+		}
+		return ctx.Err()
+	})
+	return bytes, err
 }
 
 // ForgetMissing forgets damaged and lost blocks that were last needed before a generation.

@@ -9,6 +9,9 @@ type Pin struct {
 	Claims []Claim `json:"claims,omitempty"`
 	// Counted lists the accounts whose quotas include the pin.
 	Counted []Counted `json:"counted,omitempty"`
+	// Bytes and Family serve for choosing holders, see pinset.Layout.
+	Bytes  uint64 `json:"bytes,omitempty"`
+	Family []byte `json:"family,omitempty"`
 }
 
 // Claim is one owner's claim on a pin. Owner is empty for the cluster's own claim.
@@ -16,6 +19,8 @@ type Claim struct {
 	Owner   string   `json:"owner,omitempty"`
 	Account string   `json:"account,omitempty"`
 	Pin     *api.Pin `json:"pin,omitempty"` // with the options of the claim; nil: the pin's
+	// Copies is 1 if the claim follows the default number of copies, and 2 if it has its own.
+	Copies byte `json:"copies,omitempty"`
 }
 
 // Counted is an account whose quota includes a pin.

@@ -23,7 +23,8 @@ const awaitProtocol protocol.ID = "/underlay/await/2"
 const (
 	awaitHeld = 1 << iota // a flag of an answer
 	awaitGone
-	awaitSurplus // earlier releases neither set nor read it
+	awaitSurplus // earlier releases neither set nor read this and the following
+	awaitLacks
 )
 
 type awaitQuestion struct {
@@ -64,6 +65,9 @@ func (a awaitAnswer) append(to []byte) []byte {
 	if a.Surplus {
 		flags |= awaitSurplus
 	}
+	if a.Lacks {
+		flags |= awaitLacks
+	}
 	to = binary.AppendUvarint(to, a.number)
 	to = binary.AppendUvarint(to, flags)
 	to = binary.AppendUvarint(to, uint64(a.Blocks))
@@ -77,6 +81,7 @@ func readAnswer(r *bufio.Reader) (a awaitAnswer, err error) {
 	a.Held = flags&awaitHeld != 0
 	a.Gone = flags&awaitGone != 0
 	a.Surplus = flags&awaitSurplus != 0
+	a.Lacks = flags&awaitLacks != 0
 	a.Blocks = int(f.number("blocks") & math.MaxInt32)
 	a.Error = f.errorText()
 	return a, f.err

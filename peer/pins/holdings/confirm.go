@@ -20,7 +20,7 @@ func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) boo
 	need := max(pin.ReplicationFactorMin, 1)
 	var others []peer.ID
 	for _, id := range pin.Allocations {
-		if id != h.o.Host.ID() && h.connected(id) && h.o.Pinset.IsMember(id) {
+		if id != h.o.Host.ID() && h.o.Alive(id) && h.o.Pinset.IsMember(id) {
 			others = append(others, id)
 		}
 	}

@@ -46,6 +46,8 @@ type Options struct {
 	Local  Local
 	// LastKnown describes an unresponsive member.
 	LastKnown func(context.Context, peer.ID) api.PinInfoShort
+	// Alive reports whether a member answers.
+	Alive func(peer.ID) bool
 	// Stalled is how long a holder may make no progress before a wait for it fails.
 	Stalled func() time.Duration
 	Logger  *slog.Logger // logs the questions of other members
@@ -112,9 +114,4 @@ func (h *Holdings) answerAwait(ctx context.Context,
 	reply, err := h.o.Local.Await(ctx, r)
 	span.Done(err)
 	return reply, err
-}
-
-// connected reports whether another member is connected.
-func (h *Holdings) connected(id peer.ID) bool {
-	return h.o.Host.Network().Connectedness(id) == network.Connected
 }

@@ -23,6 +23,8 @@ const (
 	awaitRound = 2 * time.Second
 	// retryInterval is the least time between two questions, because a failure may come at once.
 	retryInterval = 500 * time.Millisecond
+	// failingAfter is how long a holder that answers may fail before it gets a substitute.
+	failingAfter = 5 * time.Second
 )
 
 // ErrTooFewHolders reports a pin that is committed, but that too few members hold yet.
@@ -34,6 +36,9 @@ type Receipt struct {
 	Pin   api.Pin
 	Index uint64 // log index of the commit, or a later one
 	Here  bool   // this peer is one of the holders and has the blocks
+	// Substitute, unless nil, gives the pin more holders, because some cannot get it. It reports
+	// whether it has found any.
+	Substitute func(ctx context.Context, failing []peer.ID) bool
 }
 
 // WaitForCopies waits until need of the pin's holders have it, or all if there are fewer. If the
@@ -46,8 +51,9 @@ type Receipt struct {
 func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err error) {
 	ctx, span := request.Start(ctx, "wait for holders")
 	defer func() { span.Done(err) }()
+	var failing substitutes
 	for {
-		err := h.waitForHolders(ctx, r, need)
+		err := h.waitForHolders(ctx, r, need, &failing)
 		if !errors.Is(err, errChanged) {
 			return err
 		}
@@ -64,8 +70,25 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 	}
 }
 
-// errChanged reports a holder that has been taken off a pin.
+// errChanged reports a holder that has been taken off a pin, or has got a substitute.
 var errChanged = errors.New("it is no longer a holder")
+
+// substitutes lists the holders that have failed during one wait.
+type substitutes struct {
+	mu      sync.Mutex
+	failing []peer.ID
+}
+
+// find reports whether the pin has got other holders because one is failing.
+func (s *substitutes) find(ctx context.Context, r Receipt, id peer.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.Substitute == nil || slices.Contains(s.failing, id) {
+		return false
+	}
+	s.failing = append(s.failing, id)
+	return r.Substitute(ctx, s.failing)
+}
 
 // currentReceipt returns the receipt for the latest revision of a pin. The pin is undefined if it
 // was removed.
@@ -78,13 +101,16 @@ func (h *Holdings) currentReceipt(ctx context.Context, r Receipt) (Receipt, erro
 	if err != nil {
 		return Receipt{}, err
 	}
-	here := r.Here && !entry.Pin.IsRemotePin(h.o.Host.ID())
-	return Receipt{Pin: entry.Pin, Index: max(entry.Revision, r.Index), Here: here}, nil
+	r.Here = r.Here && !entry.Pin.IsRemotePin(h.o.Host.ID())
+	r.Pin = entry.Pin
+	r.Index = max(entry.Revision, r.Index)
+	return r, nil
 }
 
 // waitForHolders is WaitForCopies for the holders in the receipt. The error wraps errChanged if one
 // of them is no longer a holder.
-func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int) error {
+func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
+	failing *substitutes) error {
 	holders, err := h.holders(ctx, r.Pin)
 	if err != nil {
 		return err
@@ -97,11 +123,7 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int) erro
 			func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
 	holds := func(ctx context.Context, id peer.ID) error {
-		gone, err := h.Wait(ctx, id, r)
-		if gone {
-			return fmt.Errorf("peer %s: %w", id, errChanged)
-		}
-		return err
+		return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
 	}
 	held, failure := countCopies(ctx, holders, held, need, holds)
 	if held < need {
@@ -143,38 +165,46 @@ func (h *Holdings) holders(ctx context.Context, pin api.Pin) ([]peer.ID, error) 
 	return h.o.Pinset.Peers(ctx)
 }
 
-// Wait waits until one member holds the pin, as long as it makes progress. gone reports that the
+// wait waits until one member holds the pin, as long as it makes progress. It calls substituted if
+// the member is down, full or failing. The error wraps errChanged if that returns true, or if the
 // pinset no longer wants the pin there.
-func (h *Holdings) Wait(ctx context.Context, id peer.ID, r Receipt) (gone bool, err error) {
+func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted func() bool) error {
 	req := reconcile.AwaitRequest{Cid: r.Pin.Cid, Index: r.Index, Timeout: awaitRound}
 	blocks := -1
 	since := time.Now()
-	var failure error
 	for {
 		asked := time.Now()
 		reply, err := h.Await(ctx, id, req)
+		failure := err
 		switch {
 		case ctx.Err() != nil:
-			return false, ctx.Err()
+			return ctx.Err()
 		case err != nil:
-			failure = fmt.Errorf("peer %s: %w", id, err)
 		case reply.Error != "": // first, because earlier releases set Gone after a failed read
-			failure = fmt.Errorf("peer %s: %s", id, reply.Error)
-		case reply.Held || reply.Gone:
-			return reply.Gone, nil
-		default:
-			failure = fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
+			failure = errors.New(reply.Error)
+		case reply.Held:
+			return nil
+		case reply.Gone:
+			return fmt.Errorf("peer %s: %w", id, errChanged)
 		}
 		if err == nil && reply.Blocks != blocks {
 			blocks = reply.Blocks
 			since = time.Now()
 		}
+		idle := time.Since(since)
+		failing := reply.Full() || failure != nil && (!h.o.Alive(id) || idle > failingAfter)
+		if failing && substituted() {
+			return fmt.Errorf("peer %s: %w", id, errChanged)
+		}
 		// A full holder gets one more round, because its error may be from an earlier attempt.
-		if idle := time.Since(since); idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {
-			return false, failure
+		if idle > h.o.Stalled() || reply.Full() && idle > awaitRound/2 {
+			if failure == nil {
+				return fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
+			}
+			return fmt.Errorf("peer %s: %w", id, failure)
 		}
 		if !syncs.Sleep(ctx, retryInterval-time.Since(asked)) {
-			return false, ctx.Err()
+			return ctx.Err()
 		}
 	}
 }

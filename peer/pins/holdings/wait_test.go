@@ -34,7 +34,7 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), time.Minute)
 	defer cancel()
-	_, err := h.Wait(ctx, here.ID(), Receipt{Pin: api.PinCid(someCID(t))})
+	err := h.wait(ctx, here.ID(), Receipt{Pin: api.PinCid(someCID(t))}, func() bool { return false })
 	if err == nil || !strings.Contains(err.Error(), "no room") {
 		t.Errorf("got %v, want the holder's error", err)
 	}
@@ -84,7 +84,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 				patience = 100 * time.Millisecond
 			}
 			h := Open(Options{Host: here, Pinset: state, Local: settled{}, Logger: log,
-				Stalled: func() time.Duration { return patience }})
+				Alive: func(peer.ID) bool { return true }, Stalled: func() time.Duration { return patience }})
 			defer h.Close()
 
 			pin := api.PinWithOpts(someCID(t), api.PinOptions{ReplicationFactorMin: 2,

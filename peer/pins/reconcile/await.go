@@ -28,8 +28,10 @@ type AwaitReply struct {
 	Gone bool // the pinset no longer wants the pin on the peer
 	// Surplus comes with Gone: other members should hold the pin, but the peer still has a copy.
 	Surplus bool
-	Blocks  int    // blocks that it has fetched or checked so far
-	Error   string // the error of the latest attempt
+	// Lacks reports that the peer has applied the index, and does not hold the pin yet.
+	Lacks  bool
+	Blocks int    // blocks that it has fetched or checked so far
+	Error  string // the error of the latest attempt
 }
 
 // Full reports whether the latest attempt found no room. Only the text of its error is sent.
@@ -66,9 +68,17 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 			if ctx.Err() != nil {
 				return AwaitReply{}, ctx.Err()
 			}
-			return r.progress(c), nil
+			reply := r.progress(c)
+			reply.Lacks = r.lacks(ctx, c)
+			return reply, nil
 		}
 	}
+}
+
+// lacks reports whether this node is sure that it does not hold c. A busy CID may be held already.
+func (r *Reconciler) lacks(ctx context.Context, c cid.Cid) bool {
+	reply, err := r.lookUp(ctx, c)
+	return err == nil && !reply.Held && !reply.Gone
 }
 
 // lookUp reports whether the pinset wants c here, and whether this node holds it. It does not take

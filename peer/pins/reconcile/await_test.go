@@ -115,11 +115,12 @@ func TestAwaitWaitsForTheIndex(t *testing.T) {
 func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	g := startRig(t)
 	pin := g.pinWithoutLeaf(makeTree(t, "stuck"))
-	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != (AwaitReply{Blocks: 2}) {
+	stuck := AwaitReply{Lacks: true, Blocks: 2}
+	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
 		t.Errorf("reply is %+v", reply)
 	}
 	g.Hint(pin.Cid.Cid) // the progress of the running attempt stays visible
-	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != (AwaitReply{Blocks: 2}) {
+	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
 		t.Errorf("reply after a hint is %+v", reply)
 	}
 	if got := g.status(pin).Status; got != api.TrackerStatusPinning {

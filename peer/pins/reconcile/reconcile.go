@@ -52,7 +52,9 @@ type Options struct {
 	Workers int // number of concurrent fetches, excluding parked ones
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin api.Pin, index uint64) bool
-	Logger    *slog.Logger
+	// Released, unless nil, is called with each complete copy that this peer gives up to them.
+	Released func(root cid.Cid, bytes uint64)
+	Logger   *slog.Logger
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
@@ -70,6 +72,7 @@ type Reconciler struct {
 
 	surplus   *surplus
 	confirmed func(context.Context, api.Pin, uint64) bool
+	released  func(cid.Cid, uint64) // may be nil
 	// dropping is held from the decision to remove a copy until it is removed, so that lookUp does
 	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
 	dropping sync.RWMutex
@@ -112,6 +115,9 @@ func (o operation) shown() api.TrackerStatus {
 	return o.status
 }
 
+// full reports whether the latest attempt has found no room.
+func (o operation) full() bool { return errors.Is(o.err, syscall.ENOSPC) }
+
 // begin returns the operation with a new current step.
 func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressTracker) operation {
 	before := o.shown()
@@ -127,7 +133,7 @@ func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressT
 func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, node: o.Node, pins: o.Pins, feed: o.Feed,
-		surplus: newSurplus(), confirmed: o.Confirmed, log: o.Logger,
+		surplus: newSurplus(), confirmed: o.Confirmed, released: o.Released, log: o.Logger,
 		failures: failureLog{log: o.Logger}, check: newStartCheck(),
 		queue:     newQueue(),
 		slots:     make(chan struct{}, o.Workers),
@@ -264,7 +270,7 @@ func (r *Reconciler) RetryFull() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for c, op := range r.unsettled.operations {
-		if errors.Is(op.err, syscall.ENOSPC) {
+		if op.full() {
 			r.queue.add(c, false)
 		}
 	}

@@ -31,10 +31,12 @@ type surplus struct {
 
 	mu     sync.Mutex
 	copies map[cid.Cid]*surplusCopy
+	bytes  uint64 // of all copies
 }
 
 type surplusCopy struct {
 	release   func() // ends the protection of its blocks
+	bytes     uint64 // 0 if it is incomplete, or its size is unknown
 	questions int    // so far, without a confirmation
 }
 
@@ -43,11 +45,12 @@ func newSurplus() *surplus {
 }
 
 // add records a copy. It calls protect if the copy is new.
-func (s *surplus) add(c cid.Cid, protect func(cid.Cid) (release func())) {
+func (s *surplus) add(c cid.Cid, bytes uint64, protect func(cid.Cid) (release func())) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.copies[c] == nil {
-		s.copies[c] = &surplusCopy{release: protect(c)}
+		s.copies[c] = &surplusCopy{release: protect(c), bytes: bytes}
+		s.bytes += bytes
 	}
 	s.queue.add(c, true)
 }
@@ -58,6 +61,7 @@ func (s *surplus) remove(c cid.Cid) {
 	defer s.mu.Unlock()
 	if kept := s.copies[c]; kept != nil {
 		kept.release()
+		s.bytes -= kept.bytes
 		delete(s.copies, c)
 	}
 }
@@ -78,6 +82,13 @@ func (s *surplus) list() []cid.Cid {
 	return slices.Collect(maps.Keys(s.copies))
 }
 
+// SurplusBytes returns the size of the copies that this peer gives up once their holders confirm.
+func (r *Reconciler) SurplusBytes() uint64 {
+	r.surplus.mu.Lock()
+	defer r.surplus.mu.Unlock()
+	return r.surplus.bytes
+}
+
 // heldElsewhere reports whether a pin has blocks, and is assigned to other members only. An
 // undefined pin is one that the pinset lacks.
 func (r *Reconciler) heldElsewhere(pin api.Pin) bool {
@@ -87,12 +98,8 @@ func (r *Reconciler) heldElsewhere(pin api.Pin) bool {
 // hasCopy reports whether this peer has a local pin of c, or at least its root block. A power cut
 // may have removed the local pin.
 func (r *Reconciler) hasCopy(ctx context.Context, c cid.Cid) (bool, error) {
-	status, err := r.pins.Status(ctx, c)
-	if err != nil {
-		return false, fmt.Errorf("read the local pin of %s: %w", c, err)
-	}
-	if status != api.IPFSPinStatusUnpinned {
-		return true, nil
+	if pinned, err := r.isPinned(ctx, c); pinned || err != nil {
+		return pinned, err
 	}
 	stored, err := r.node.Blockstore.Has(blocks.ForVisitor(ctx), c) // a cached block stays cached
 	if err != nil {
@@ -101,16 +108,33 @@ func (r *Reconciler) hasCopy(ctx context.Context, c cid.Cid) (bool, error) {
 	return stored, nil
 }
 
+func (r *Reconciler) isPinned(ctx context.Context, c cid.Cid) (bool, error) {
+	status, err := r.pins.Status(ctx, c)
+	if err != nil {
+		return false, fmt.Errorf("read the local pin of %s: %w", c, err)
+	}
+	return status != api.IPFSPinStatusUnpinned, nil
+}
+
 // keepSurplus protects this peer's copy of a pin that is held elsewhere, if there is one. The
 // caller holds the pin lock and the CID's lock.
 func (r *Reconciler) keepSurplus(ctx context.Context, c cid.Cid) error {
 	here, err := r.hasCopy(ctx, c)
+	if err != nil || !here {
+		return err
+	}
+	entry, err := r.feed.Local().Entry(ctx, api.NewCid(c))
+	if err != nil {
+		return fmt.Errorf("read pin %s: %w", c, err)
+	}
+	whole, err := r.isPinned(ctx, c)
 	if err != nil {
 		return err
 	}
-	if here {
-		r.surplus.add(c, r.pins.HoldPart)
+	if !whole {
+		entry.Bytes = 0
 	}
+	r.surplus.add(c, entry.Bytes, r.pins.HoldPart)
 	return nil
 }
 
@@ -158,7 +182,17 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	if now.Revision != asked.Revision {
 		return nil // the change has queued c again
 	}
-	return r.unpin(ctx, c)
+	whole, err := r.isPinned(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err := r.unpin(ctx, c); err != nil {
+		return err
+	}
+	if whole && r.released != nil {
+		r.released(c, now.Bytes)
+	}
+	return nil
 }
 
 // unpin removes the local pin of c and the protection of its surplus copy. The caller holds the pin

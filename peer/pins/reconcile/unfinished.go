@@ -59,3 +59,22 @@ func (r *Reconciler) UnfinishedPins(filter api.TrackerStatus, from api.Cid, back
 	}
 	return cids, r.scanning.Load()
 }
+
+// AnyStuck reports whether a pin has found no room here.
+func (r *Reconciler) AnyStuck() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.unsettled.full > 0
+}
+
+// Stuck lists up to limit of the pins that have found no room here.
+func (r *Reconciler) Stuck(limit int) (cids []api.Cid) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c, op := range r.unsettled.operations {
+		if op.full() && len(cids) < limit {
+			cids = append(cids, api.NewCid(c))
+		}
+	}
+	return cids
+}

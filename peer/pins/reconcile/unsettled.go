@@ -13,6 +13,7 @@ import (
 type unsettled struct {
 	operations map[cid.Cid]operation
 	by         map[api.TrackerStatus]int // by the shown status
+	full       int                       // operations that have found no room
 	// order holds the time.Time at which each CID became unsettled, oldest first.
 	order list.List
 }
@@ -28,20 +29,27 @@ func (u *unsettled) at(c cid.Cid) operation { return u.operations[c] }
 func (u *unsettled) set(c cid.Cid, op operation) {
 	old, known := u.operations[c]
 	if known {
-		u.by[old.shown()]--
+		u.count(old, -1)
 		op.place = old.place
 	} else {
 		op.place = u.order.PushBack(time.Now())
 	}
-	u.by[op.shown()]++
+	u.count(op, 1)
 	u.operations[c] = op
 }
 
 func (u *unsettled) remove(c cid.Cid) {
 	if old, known := u.operations[c]; known {
-		u.by[old.shown()]--
+		u.count(old, -1)
 		u.order.Remove(old.place)
 		delete(u.operations, c)
+	}
+}
+
+func (u *unsettled) count(op operation, more int) {
+	u.by[op.shown()] += more
+	if op.full() {
+		u.full += more
 	}
 }
 

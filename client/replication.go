@@ -1,0 +1,35 @@
+package client
+
+import (
+	"context"
+
+	wire "github.com/underlay/underlay/api"
+)
+
+// Replication returns the cluster's default number of copies, and the pace of its transfers.
+func (c *Client) Replication(ctx context.Context) (wire.Replication, error) {
+	return call[wire.Replication](ctx, c, route("GET /replication"))
+}
+
+// ChangeReplication changes them, and returns the result. Existing content follows in the
+// background; Overview has the progress.
+func (c *Client) ChangeReplication(ctx context.Context,
+	change wire.ReplicationChange) (wire.Replication, error) {
+	return call[wire.Replication](ctx, c, route("POST /replication").with(change))
+}
+
+// Drain makes a member give its pins to the others. It does not wait; Overview has the progress.
+func (c *Client) Drain(ctx context.Context, id string) error {
+	return c.do(ctx, route("POST /peers/{}/drain", id))
+}
+
+// CancelDrain lets a member hold pins again.
+func (c *Client) CancelDrain(ctx context.Context, id string) error {
+	return c.do(ctx, route("DELETE /peers/{}/drain", id))
+}
+
+// Rebalance levels the disks of the members now, and calls f with each transfer. With dry it only
+// lists them.
+func (c *Client) Rebalance(ctx context.Context, dry bool, f func(wire.Move) error) error {
+	return stream(ctx, c, route("POST /pins/rebalance").flag("dry-run", dry), f)
+}

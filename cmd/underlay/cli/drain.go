@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// drainPoll is the pause between two questions about a drain.
+	drainPoll = 250 * time.Millisecond
+	// drainPatience is how long a drain may lack room before the command stops waiting. Members
+	// need a moment to report the room that they have freed.
+	drainPatience = 15 * time.Second
+)
+
+// errTooFewOthers reports a drain that has done all it can.
+var errTooFewOthers = errors.New("too few other peers")
+
+func peersDrainCommand(g *globals) *cobra.Command {
+	var cancel, wait bool
+	cmd := &cobra.Command{
+		Use:   "drain NAME|ID",
+		Short: "Give the pins of a member to the others",
+		Long: "Give the pins of a member to the others, and no new ones to it. It stays a member and " +
+			"answers requests. It keeps the pins that are on every peer. The drain goes on if this " +
+			"command is interrupted.",
+		ValidArgsFunction: onlyFirst(g.completing(offerPeers)),
+	}
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the drain, so that the member holds pins again")
+	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the others hold its pins")
+	return g.command(cmd, func(ctx context.Context, s *session, args []string) error {
+		id, err := findPeer(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		if cancel {
+			if err := s.api.CancelDrain(ctx, id); err != nil {
+				return err
+			}
+			return s.result(wire.Drain{Peer: id}, "", args[0]+" holds pins again")
+		}
+		if err := s.api.Drain(ctx, id); err != nil {
+			return err
+		}
+		if !wait {
+			return s.result(wire.Drain{Peer: id}, "", args[0]+" is draining; see \"underlay status\"")
+		}
+		drain, err := awaitDrain(ctx, s, id)
+		if err != nil {
+			return fmt.Errorf("%s is not drained yet: %w", args[0], err)
+		}
+		return s.result(drain, "", args[0]+" is drained")
+	})
+}
+
+// awaitDrain waits until a drain is done or cannot go on.
+func awaitDrain(ctx context.Context, s *session, id string) (wire.Drain, error) {
+	defer s.bar.hide()
+	var most uint64
+	for moving := time.Now(); ; {
+		o, err := s.api.Overview(ctx)
+		if err != nil {
+			return wire.Drain{}, err
+		}
+		drain, found := drainOf(o, id)
+		switch _, member := o.Peer(id); {
+		case drain.Done:
+			return drain, nil
+		case !member:
+			return drain, errors.New("it is no longer a member")
+		case !found && o.Transfers != nil && time.Since(moving) > drainPatience:
+			return drain, errors.New("somebody has cancelled the drain")
+		case !found && o.Transfers != nil:
+		case drain.Pins == 0 || drain.Pins > drain.NoRoom+drain.NoPeer:
+			moving = time.Now()
+		case drain.NoRoom == 0:
+			return drain, fmt.Errorf("%w for the copies of %s; add a peer, or lower their copies",
+				errTooFewOthers, human.Plural(drain.NoPeer, "pin"))
+		case time.Since(moving) > drainPatience:
+			return drain, fmt.Errorf("no other peer that answers has room for %s; add a peer or make "+
+				"room, and the drain goes on by itself", human.Plural(drain.NoRoom, "pin"))
+		}
+		most = max(most, drain.Bytes)
+		s.bar.show("draining", most-drain.Bytes, most, human.Transfers(o.Transfers))
+		if !syncs.Sleep(ctx, drainPoll) {
+			return drain, ctx.Err()
+		}
+	}
+}
+
+func drainOf(o wire.Overview, id string) (_ wire.Drain, found bool) {
+	if o.Transfers == nil {
+		return wire.Drain{}, false
+	}
+	i := slices.IndexFunc(o.Transfers.Drains, func(d wire.Drain) bool { return d.Peer == id })
+	if i < 0 {
+		return wire.Drain{}, false
+	}
+	return o.Transfers.Drains[i], true
+}
+
+// removeDrained drains a member as far as that is possible, and removes it. A member that is down
+// is removed at once, and so is any during an upgrade. The removal itself guards the last copies.
+func removeDrained(ctx context.Context, s *session, id string) error {
+	o, err := s.api.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	if p, member := o.Peer(id); !member || !p.Answers() {
+		return s.api.RemovePeer(ctx, id)
+	}
+	_, wasDraining := drainOf(o, id)
+	err = s.api.Drain(ctx, id)
+	if refusal, ok := errors.AsType[*client.Error](err); ok &&
+		(refusal.Status == http.StatusNotFound || refusal.Status == http.StatusConflict) {
+		return s.api.RemovePeer(ctx, id)
+	}
+	if err != nil {
+		return err
+	}
+	drain, err := awaitDrain(ctx, s, id)
+	if err != nil && !errors.Is(err, errTooFewOthers) {
+		return fmt.Errorf("it is not drained yet: %w; --force removes it anyway", err)
+	}
+	if err := s.api.RemovePeer(ctx, id); err != nil {
+		if !wasDraining {
+			return errors.Join(err, s.api.CancelDrain(ctx, id))
+		}
+		return err
+	}
+	if drain.NoPeer > 0 {
+		s.note("too few peers are left for the copies of %s; add a peer",
+			human.Plural(drain.NoPeer, "pin"))
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+func copiesCommand(g *globals) *cobra.Command {
+	var changes bool
+	cmd := &cobra.Command{
+		Use:   "copies [N|MIN-MAX|all]",
+		Short: "Show or change the cluster's number of copies",
+		Long: "Show or change the number of peers that hold each pin, object and published name, " +
+			"unless it has its own. Existing content follows in the background, and a copy is " +
+			"removed only when enough others are confirmed. \"underlay status\" has the progress.",
+		Example: "  underlay copies\n  underlay copies 2\n  underlay copies all",
+		PreRun:  func(_ *cobra.Command, args []string) { changes = len(args) > 0 },
+	}
+	return g.withSession(cmd, &changes, func(ctx context.Context, s *session, args []string) error {
+		var change wire.ReplicationChange
+		if len(args) > 0 {
+			low, high, err := human.ParseCopies(args[0])
+			if err != nil {
+				return usagef("%w", err)
+			}
+			change.Copies = &wire.CopyRange{Min: low, Max: high}
+		}
+		r, err := changeReplication(ctx, s, change)
+		if err != nil {
+			return err
+		}
+		if r.Copies.Min == 1 && changes {
+			s.note("with one copy, content is lost with the disk that holds it")
+		}
+		text := human.Copies(r.Copies.Min, r.Copies.Max)
+		return s.result(r.Copies, text, "Copies  "+text)
+	})
+}
+
+// changeReplication makes a change unless it is empty, and returns the result.
+func changeReplication(ctx context.Context, s *session,
+	change wire.ReplicationChange) (wire.Replication, error) {
+	if change == (wire.ReplicationChange{}) {
+		return s.api.Replication(ctx)
+	}
+	return s.api.ChangeReplication(ctx, change)
+}
+
+// balanceOptions are the flags of the balance command.
+type balanceOptions struct {
+	rate, drainRate string
+	dry             bool
+}
+
+func balanceCommand(g *globals) *cobra.Command {
+	var o balanceOptions
+	var changes bool
+	cmd := &cobra.Command{
+		Use:   "balance [on|off|now]",
+		Short: "Show or change how pins move between peers",
+		Long: "Show or change how pins move between peers. While balancing is on, the leader " +
+			"transfers pins from fuller to emptier disks. With \"now\" it does so at once and without " +
+			"a limit, even if it is off, and the command lists the transfers.",
+		Example:   "  underlay balance --rate 100MB\n  underlay balance off\n  underlay balance now",
+		ValidArgs: []string{"on", "off", "now"},
+		PreRun: func(_ *cobra.Command, args []string) {
+			changes = len(args) > 0 && !o.dry || o.rate != "" || o.drainRate != ""
+		},
+	}
+	cmd.Flags().StringVar(&o.rate, "rate", "", "`size` per second for balancing; 0: no limit")
+	cmd.Flags().StringVar(&o.drainRate, "drain-rate", "",
+		"`size` per second for drains and missing copies; 0: no limit")
+	cmd.Flags().BoolVar(&o.dry, "dry-run", false, "with now: only list the transfers")
+	return g.withSession(cmd, &changes, func(ctx context.Context, s *session, args []string) error {
+		change, err := o.change(strings.Join(args, ""))
+		if err != nil {
+			return err
+		}
+		if len(args) > 0 && args[0] == "now" {
+			return balanceNow(ctx, s, o.dry)
+		}
+		r, err := changeReplication(ctx, s, change)
+		if err != nil {
+			return err
+		}
+		state := "off"
+		if r.Balance {
+			state = "on"
+		}
+		return s.result(r, state, fmt.Sprintf("Balancing  %s, %s\nDrains     %s", state,
+			human.Rate(r.BalanceRate), human.Rate(r.DrainRate)))
+	})
+}
+
+// change returns the change that the flags and the argument ask for.
+func (o balanceOptions) change(arg string) (change wire.ReplicationChange, err error) {
+	switch {
+	case arg == "on" || arg == "off":
+		change.Balance = new(arg == "on")
+	case arg != "" && arg != "now":
+		return change, usagef("%q is none of on, off and now", arg)
+	}
+	if o.dry && arg != "now" {
+		return change, usagef("--dry-run needs \"now\"")
+	}
+	if arg == "now" && o.rate+o.drainRate != "" {
+		return change, usagef("\"now\" has no limit; set the rates in a command of their own")
+	}
+	change.BalanceRate, err = parseRate("--rate", o.rate)
+	if err != nil {
+		return change, err
+	}
+	change.DrainRate, err = parseRate("--drain-rate", o.drainRate)
+	return change, err
+}
+
+// parseRate returns nil for an empty text.
+func parseRate(flag, text string) (*uint64, error) {
+	if text == "" {
+		return nil, nil
+	}
+	bytes, err := human.ParseSize(strings.TrimSuffix(text, "/s"))
+	if err != nil {
+		return nil, usagef("%s: %w", flag, err)
+	}
+	return &bytes, nil
+}
+
+func balanceNow(ctx context.Context, s *session, dry bool) error {
+	ids, err := members(ctx, s)
+	if err != nil {
+		return err
+	}
+	name := func(id string) string {
+		if found := named(ids, id); len(found) > 0 {
+			return nameOf(found[0])
+		}
+		return id
+	}
+	failed := 0
+	s.columns("CID", "FROM", "TO", "ERROR")
+	err = s.api.Rebalance(ctx, dry, func(t wire.Move) error {
+		if t.Error != "" {
+			failed++
+		}
+		s.row(t, t.Cid, t.Cid, name(t.From), name(t.To), brief(t.Error))
+		return s.out.err
+	})
+	if err == nil && failed > 0 {
+		return fmt.Errorf("%s failed; the pins keep their copies", human.Plural(failed, "transfer"))
+	}
+	return err
+}

@@ -1,0 +1,80 @@
+package pinset
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// Layout describes the blocks of a pin, for choosing its holders.
+type Layout struct {
+	Bytes uint64 // about the size of its distinct blocks; 0: unknown
+	// Family is the same for pins that share most of their blocks, such as the versions of a website;
+	// empty: none.
+	Family string
+}
+
+// Copies says where the number of copies in a claim comes from. The numbers are part of the log
+// format.
+type Copies byte
+
+const (
+	// UnknownCopies marks the claims that earlier releases have stored.
+	UnknownCopies Copies = 0
+	// DefaultCopies follow the default. The claim has its value at the last change of the pin.
+	DefaultCopies Copies = 1
+	// OwnCopies are those that the owner has asked for.
+	OwnCopies Copies = 2
+)
+
+// WithCopies returns the entry after change has set the number of copies in each claim. Owners and
+// charges stay as they are.
+func (e Entry) WithCopies(change func(*Claim)) Entry {
+	claims := slices.Clone(e.Claims)
+	for i := range claims {
+		change(&claims[i])
+	}
+	next := e.withClaims(claims)
+	next.recount = e.recount
+	return next
+}
+
+// The layout is in a field of a pin's protobuf form that earlier builds do not know. They store it
+// unchanged, and leave it out when they change the pin. It is
+//
+//	uvarint bytes
+//	uvarint length, family
+//	uvarint length, one byte of Copies for each claim
+//
+// Later releases may append to it.
+const layoutField protowire.Number = 101
+
+// appendLayout appends a layout to the protobuf form of its pin, unless nothing is known.
+func appendLayout(proto []byte, l Layout, claims []Claim) []byte {
+	copies := make([]byte, len(claims))
+	known := l != Layout{}
+	for i, c := range claims {
+		copies[i] = byte(c.Copies)
+		known = known || c.Copies != UnknownCopies
+	}
+	if !known {
+		return proto
+	}
+	b := appendBytes(binary.AppendUvarint(nil, l.Bytes), []byte(l.Family))
+	proto = protowire.AppendTag(proto, layoutField, protowire.BytesType)
+	return protowire.AppendBytes(proto, appendBytes(b, copies))
+}
+
+// decodeLayout reads the layout field. It also returns the Copies of the claims.
+func decodeLayout(field []byte) (l Layout, copies []byte, err error) {
+	r := reader{buf: field}
+	l.Bytes = r.uvarint()
+	l.Family = string(r.bytes())
+	copies = r.bytes()
+	if r.err != nil {
+		return Layout{}, nil, fmt.Errorf("layout: %w", r.err)
+	}
+	return l, copies, nil
+}

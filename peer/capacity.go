@@ -1,0 +1,35 @@
+package peer
+
+import (
+	"context"
+
+	"github.com/underlay/underlay/peer/members"
+)
+
+// capacity returns the part of this peer's greeting that decides how many pins it gets.
+func (p *Peer) capacity(ctx context.Context) members.Capacity {
+	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
+		Fetching: p.isFetching(p.ID()), Tags: p.tags()}
+	repo, err := p.connector.RepoStat(ctx)
+	if err != nil {
+		return s // without room
+	}
+	s.Size = max(1, repo.StorageMax)
+	kept := repo.RepoSize - min(repo.RepoSize, p.keeper.Garbage())
+	s.Room = repo.StorageMax - min(kept, repo.StorageMax)
+	s.Used = kept - min(kept, p.reconciler.SurplusBytes()) // they leave once others confirm theirs
+	return s
+}
+
+func (p *Peer) tags() map[string]string {
+	if len(p.opts.Tags) == 0 {
+		return map[string]string{"group": "default"} // as in IPFS Cluster
+	}
+	return p.opts.Tags
+}
+
+// sharesStorage reports whether pins are on some members only, unless they ask for more.
+func (p *Peer) sharesStorage(ctx context.Context) bool {
+	copies, err := p.DefaultCopies(ctx)
+	return err == nil && copies > 0
+}

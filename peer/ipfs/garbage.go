@@ -1,0 +1,229 @@
+package ipfs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// Holders are chosen by the space that members need, so a member must know how much of its store is
+// garbage. Only a walk over all its pins can tell, because pins share blocks.
+
+const (
+	// A walk is due when the released copies, or the growth of the store, reach these shares of the
+	// space. Both are below the band within which members count as level.
+	releasedShare = 0.005
+	growthShare   = 0.03
+	// maxReleased and releasedFor bound the number and the age of released copies.
+	maxReleased = 1 << 17
+	releasedFor = time.Hour
+	// walkShare is the least pause after a walk, as a multiple of its duration.
+	walkShare = 20
+	// A running upload protects all blocks of its generation. A release of so many bytes therefore
+	// begins a new one, though not more often than this.
+	generationBytes = 1 << 20
+	generationPause = 100 * time.Millisecond
+)
+
+// garbage estimates the kept blocks that nothing needs.
+type garbage struct {
+	mu       sync.Mutex
+	found    int64          // bytes, at the last walk
+	released []releasedCopy // since then, oldest first
+	bytes    int64          // of those, unless other pins share their blocks
+	since    time.Time      // of the first one
+	// recent is the bytes released since the generation that a release began at renewed.
+	recent  int64
+	renewed time.Time
+
+	// Only the goroutine that frees space uses these. They describe the last walk.
+	kept    int64
+	removed uint64 // the number of removed pins
+	next    time.Time
+}
+
+// releasedCopy is a pin that other members have taken over.
+type releasedCopy struct {
+	root       cid.Cid
+	bytes      int64
+	generation uint32 // of the release
+}
+
+// Release notes that other members hold a pin of about so many bytes, which this node has unpinned.
+// Unlike other unreferenced blocks, its blocks are removed before their space is needed.
+func (k *Keeper) Release(root cid.Cid, bytes uint64) {
+	if k.store == nil || !k.garbage.add(releasedCopy{root, int64(bytes), k.store.Generation()}) {
+		return
+	}
+	if _, err := k.locks.next(); err != nil {
+		k.log.Warn("cannot begin a generation of blocks", "error", err)
+	}
+}
+
+// add reports whether a new generation is due.
+func (g *garbage) add(c releasedCopy) (renew bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.released) == 0 {
+		g.since = time.Now()
+	}
+	if len(g.released) < maxReleased { // the others are found as garbage
+		g.released = append(g.released, c)
+		g.bytes += c.bytes
+	}
+	g.recent += c.bytes
+	if g.recent < generationBytes || time.Since(g.renewed) < generationPause {
+		return false
+	}
+	g.recent, g.renewed = 0, time.Now()
+	return true
+}
+
+// Garbage estimates the bytes that would be freed if space were needed, besides cached blocks.
+func (k *Keeper) Garbage() uint64 {
+	g := &k.garbage
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return uint64(g.found + g.bytes)
+}
+
+// Collected notes a garbage collection, which has removed all that Garbage counts.
+func (k *Keeper) Collected() {
+	g := &k.garbage
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.found, g.released, g.bytes = 0, nil, 0
+}
+
+// releasedBefore returns the copies that were released before a generation.
+func (g *garbage) releasedBefore(generation uint32) (roots []cid.Cid) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, c := range g.released {
+		if c.generation < generation {
+			roots = append(roots, c.root)
+		}
+	}
+	return roots
+}
+
+// releasesDue reports whether the released copies are worth a walk.
+func (g *garbage) releasesDue(space float64) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return float64(g.bytes) > releasedShare*space || len(g.released) >= maxReleased ||
+		len(g.released) > 0 && time.Since(g.since) > releasedFor
+}
+
+// walked stores the result of a walk, which has removed the copies released before a generation.
+func (g *garbage) walked(found int64, generation uint32) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.found = found
+	g.since = time.Now()
+	g.released = slices.DeleteFunc(g.released, func(c releasedCopy) bool {
+		if c.generation < generation {
+			g.bytes -= c.bytes
+		}
+		return c.generation < generation
+	})
+}
+
+// tidy removes released copies and measures the other garbage, if that is due.
+func (k *Keeper) tidy(ctx context.Context, u Upkeep) error {
+	due, err := k.tidyIsDue(u.Shared(ctx))
+	if err != nil || !due {
+		return err
+	}
+	began := time.Now()
+	defer func() { k.garbage.next = time.Now().Add(walkShare * time.Since(began)) }()
+	if err := u.DropUnwanted(ctx); err != nil {
+		return fmt.Errorf("compare the pins: %w", err)
+	}
+	return k.withMarks(ctx, func(uint32) error { return nil })
+}
+
+func (k *Keeper) tidyIsDue(shared bool) (bool, error) {
+	g := &k.garbage
+	if time.Now().Before(g.next) {
+		return false, nil
+	}
+	room, err := k.store.Room()
+	if err != nil {
+		return false, err
+	}
+	kept := k.store.Stats().Kept
+	space := float64(room + kept)
+	if g.releasesDue(space) {
+		return true, nil
+	}
+	changed := float64(kept-g.kept) > growthShare*space ||
+		k.pins.pinner.table.removed.Load() != g.removed
+	return shared && changed && float64(kept) > growthShare*space, nil
+}
+
+// withMarks marks the needed blocks, removes the released ones, and calls sweep. Blocks that were
+// last needed before its generation are garbage. withMarks then measures what is left of that.
+func (k *Keeper) withMarks(ctx context.Context, sweep func(generation uint32) error) error {
+	g := &k.garbage
+	removed := k.pins.pinner.table.removed.Load()
+	generation, err := k.locks.next()
+	if err != nil {
+		return err
+	}
+	roots := g.releasedBefore(generation)
+	if err := k.markNeeded(ctx); err != nil {
+		return fmt.Errorf("find out which blocks are needed: %w", err)
+	}
+	if err := k.removeReleased(ctx, roots, generation); err != nil {
+		return fmt.Errorf("remove the copies that other members have taken over: %w", err)
+	}
+	if err := sweep(generation); err != nil {
+		return err
+	}
+	found, err := k.store.Unused(ctx, generation)
+	if err != nil {
+		return fmt.Errorf("measure the unreferenced blocks: %w", err)
+	}
+	g.walked(found, generation)
+	g.kept, g.removed = k.store.Stats().Kept, removed
+	return nil
+}
+
+// removeReleased removes the blocks below some roots that were last needed before a generation.
+func (k *Keeper) removeReleased(ctx context.Context, roots []cid.Cid, generation uint32) error {
+	if len(roots) == 0 {
+		return nil
+	}
+	ctx = blocks.ForVisitor(ctx) // so that reading them is no use
+	unused := func(c cid.Cid) bool {
+		is, err := k.store.UnusedSince(c.Hash(), generation)
+		return is && err == nil // each block is visited once, because it is gone afterwards
+	}
+	remove := func(c cid.Cid) (links []cid.Cid, err error) {
+		if c.Type() != cid.Raw {
+			node, err := k.pins.local.Get(ctx, c)
+			if ipld.IsNotFound(err) {
+				return nil, nil
+			}
+			if err != nil {
+				return nil, err
+			}
+			links = Links(node)
+		}
+		return links, k.store.DeleteUnused(c.Hash(), generation)
+	}
+	for _, root := range roots {
+		if err := Walk(ctx, root, unused, remove); err != nil {
+			return err
+		}
+	}
+	return k.store.CollectGarbage(ctx)
+}

@@ -1,0 +1,50 @@
+package ipfs
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+)
+
+// trustedLink is the largest size in a link that Weigh does not check. It includes every leaf.
+const trustedLink = 2 << 20
+
+// Weigh estimates the bytes of a pin's distinct blocks; 0: unknown, because blocks are not local.
+// Unlike Size it reads no leaves, and believes the links to small parts. Those may be wrong, so the
+// result serves for choosing holders, but not for quotas.
+func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err error) {
+	ctx = blocks.ForVisitor(ctx) // a cached block stays cached
+	seen := cid.NewSet()
+	err = Walk(ctx, pin.Cid.Cid, seen.Visit, func(c cid.Cid) (large []cid.Cid, err error) {
+		if c.Type() == cid.Raw || pin.MaxDepth == 0 {
+			size, err := p.node.Blockstore.GetSize(ctx, c)
+			bytes += uint64(max(0, size))
+			return nil, err
+		}
+		node, err := p.local.Get(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		bytes += uint64(len(node.RawData()))
+		for _, link := range node.Links() {
+			if link.Size == 0 || link.Size > trustedLink {
+				large = append(large, link.Cid)
+			} else if seen.Visit(link.Cid) {
+				bytes += link.Size
+			}
+		}
+		return large, nil
+	})
+	switch {
+	case ipld.IsNotFound(err):
+		return 0, nil
+	case err != nil:
+		return 0, fmt.Errorf("estimate the size of %s: %w", pin.Cid, err)
+	}
+	return max(1, bytes), nil
+}

@@ -1,0 +1,92 @@
+package members
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// departure says how a member gives up its pins. It is apart from the member's record, which the
+// member itself overwrites.
+type departure struct {
+	Since time.Time `json:"since"`
+	// Heir has the member's disk under a new identity. Without an heir, the member is draining.
+	Heir peer.ID `json:"heir,omitempty"`
+}
+
+// departures returns the table of departures, by the IDs of members.
+func (p *Membership) departures() records.Table[departure] {
+	return records.NewTable[departure](p.o.Consensus, space.Member+"/leaving/")
+}
+
+// SetDraining makes a member give its pins to the others, or ends that.
+func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
+	verb := "drain"
+	if !draining {
+		verb = "stop draining"
+	}
+	consensus.Describe(ctx, "%s the member %s", verb, id)
+	table := p.departures()
+	_, err := p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+		if !p.o.Consensus.IsMember(id) {
+			return nil, httperr.With(http.StatusNotFound, fmt.Errorf("%s is not a member", id))
+		}
+		r, err := table.Get(ctx, id.String())
+		switch {
+		case err != nil:
+			return nil, err
+		case draining && r.Revision == 0:
+			r.Value.Since = p.Now()
+		case !draining && r.Revision == 0: // this conflicts if the state is outdated
+			return []pinset.Op{table.Set(r), pinset.DelValueOp(table.Prefix + r.ID)}, nil
+		case !draining:
+			return []pinset.Op{table.Delete(r)}, nil
+		}
+		return []pinset.Op{table.Set(r)}, nil
+	})
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", verb, id, err)
+	}
+	return nil
+}
+
+// bequeath records that a member's pins belong to its heir.
+func (p *Membership) bequeath(ctx context.Context, id, heir peer.ID) error {
+	op := p.departures().Put(id.String(), departure{Since: p.Now(), Heir: heir})
+	if err := records.Commit(ctx, p.o.Consensus, op); err != nil {
+		return fmt.Errorf("record the heir of %s: %w", id, err)
+	}
+	return nil
+}
+
+// ForgetDeparted deletes the departures of former members, except those of the listed ones, which
+// still hold pins. A peer that is added again thus is no longer draining.
+func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
+	table := p.departures()
+	all, err := table.All(consensus.WithStale(ctx))
+	if err != nil {
+		return err
+	}
+	var ops []pinset.Op
+	for _, r := range all {
+		id, err := peer.Decode(r.ID)
+		if err == nil && !p.o.Consensus.IsMember(id) &&
+			(r.Value.Heir == "" || !slices.Contains(listed, id)) {
+			ops = append(ops, table.Delete(r))
+		}
+	}
+	if len(ops) == 0 {
+		return nil
+	}
+	return records.Commit(consensus.WithMaintenance(ctx), p.o.Consensus, ops...)
+}

@@ -1,0 +1,114 @@
+package peer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/peer/pins/mover"
+)
+
+// rebalancePath is where the leader serves rebalances: a POST that streams rebalanceLines.
+const rebalancePath = "/node/rebalance"
+
+// rebalanceLine is a transfer, or the end of a rebalance.
+type rebalanceLine struct {
+	Transfer *wire.Move `json:"transfer,omitempty"`
+	Error    string     `json:"error,omitempty"`
+	Status   int        `json:"status,omitempty"` // of the error
+}
+
+func (p *Peer) openMover(context.Context) error {
+	p.mover = mover.New(mover.NewLive(mover.LiveOptions{
+		Link: p, Consensus: p.consensus, Members: p.members, Policy: p.pinset.Policy(),
+		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins,
+		LostAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
+	}), p.logger)
+	p.Handle("POST "+rebalancePath, http.HandlerFunc(p.serveRebalance))
+	return nil
+}
+
+// transfers returns the mover's progress if this peer leads, and otherwise nil.
+func (p *Peer) transfers() *wire.Transfers {
+	if !p.consensus.Leads() {
+		return nil
+	}
+	return p.mover.Status()
+}
+
+// Rebalance has the leader level the disks now, see [mover.Mover.Rebalance].
+func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error {
+	p := a.peer
+	if err := p.consensus.Barrier(ctx); err != nil { // it waits for a leader
+		return fmt.Errorf("rebalance: %w", err)
+	}
+	target := "http://" + p.consensus.Status().Leader.String() + rebalancePath + "?dry=" +
+		strconv.FormatBool(dry)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target, nil)
+	if err != nil {
+		return fmt.Errorf("rebalance: %w", err)
+	}
+	response, err := p.Transport().RoundTrip(request)
+	if err != nil {
+		return httperr.With(http.StatusServiceUnavailable,
+			fmt.Errorf("ask the leader to rebalance: %w", err))
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusNotFound {
+		return httperr.With(http.StatusConflict,
+			errors.New("pins are not transferred during an upgrade; upgrade the leader first"))
+	}
+	return readRebalance(response.Body, each)
+}
+
+func readRebalance(body io.Reader, each func(wire.Move) error) error {
+	for lines := json.NewDecoder(body); ; {
+		var line rebalanceLine
+		if err := lines.Decode(&line); err != nil {
+			return httperr.With(http.StatusServiceUnavailable,
+				fmt.Errorf("the leader has stopped the rebalance: %w; call again to continue", err))
+		}
+		switch {
+		case line.Error != "":
+			return httperr.With(line.Status, errors.New(line.Error))
+		case line.Transfer == nil:
+			return nil
+		}
+		if err := each(*line.Transfer); err != nil {
+			return err
+		}
+	}
+}
+
+func (p *Peer) serveRebalance(w http.ResponseWriter, r *http.Request) {
+	lines := json.NewEncoder(w)
+	send := func(line rebalanceLine) error {
+		if err := lines.Encode(line); err != nil {
+			return err
+		}
+		return http.NewResponseController(w).Flush()
+	}
+	err := p.adoptCopies(r.Context())
+	if err == nil {
+		err = p.mover.Rebalance(r.Context(), p.consensus.Leads, r.URL.Query().Get("dry") == "true",
+			func(transfer wire.Move) error { return send(rebalanceLine{Transfer: &transfer}) })
+	}
+	var last rebalanceLine
+	if err != nil {
+		last = rebalanceLine{Error: "rebalance: " + err.Error(), Status: httperr.Status(err)}
+	}
+	_ = send(last) // the member is gone if this fails
+}
+
+// adoptCopies makes sure that the default number of copies includes a change of the settings.
+func (p *Peer) adoptCopies(ctx context.Context) error {
+	return p.pinset.Policy().Adopt(consensus.AsOperator(ctx), p.members.CommonCopies)
+}

@@ -1,0 +1,79 @@
+package pins
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+// awaitHolders returns the function that waits for the holders of a pin whose blocks are pinned
+// here. If this peer is not a holder, the reconciler keeps its copy until the holders have theirs.
+// claim has the options of the change that waits. The caller must not hold the node's pin lock
+// during the wait.
+func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64) func(context.Context) error {
+	receipt := holdings.Receipt{Pin: pin, Index: index, Here: !pin.IsRemotePin(p.o.ID)}
+	return func(ctx context.Context) error {
+		need := p.copiesToAck(pin, claim)
+		if !pin.IsPinEverywhere() {
+			receipt.Substitute = func(ctx context.Context, failing []peer.ID) bool {
+				return p.substitute(ctx, pin.Cid, need, failing) == nil
+			}
+		}
+		return p.o.Holdings.WaitForCopies(ctx, receipt, need)
+	}
+}
+
+// copiesToAck returns the number of copies that acknowledge a claim on a pin. Absent holders that
+// the claim does not need, and those that only a stricter claim asks for, do not raise it.
+func (p *Pinset) copiesToAck(pin, claim api.Pin) int {
+	if !claim.Defined() {
+		claim = pin
+	}
+	if claim.IsPinEverywhere() {
+		return p.o.AckReplicas()
+	}
+	holders := pin.Allocations
+	if pin.IsPinEverywhere() {
+		holders, _ = p.o.Consensus.Peers(context.Background()) // none outside a cluster
+	}
+	alive := 0
+	for _, id := range holders {
+		if p.o.Alive(id) {
+			alive++
+		}
+	}
+	copies := replication.CopiesOf(claim.PinOptions)
+	return min(p.o.AckReplicas(), max(1, copies.Min, min(copies.Max, alive)))
+}
+
+var errNoSubstitute = errors.New("no other member can hold the pin")
+
+// substitute adds holders to a pin, so that need of them can get it. The failing ones stay listed
+// until the mover drops them.
+func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, failing []peer.ID) error {
+	ctx = consensus.WithMaintenance(consensus.AsOperator(consensus.AsSideEffect(ctx)))
+	_, err := p.update(ctx, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
+		if !e.Pin.Defined() || e.Pin.IsPinEverywhere() {
+			return e, errNoSubstitute
+		}
+		w := p.wishFor(e, need, []peer.ID{p.o.ID})
+		w.failing = failing
+		next, err := p.withHolders(ctx, e, e.Pin, w)
+		if err != nil {
+			return e, err
+		}
+		if slices.Equal(next.Pin.Allocations, e.Pin.Allocations) {
+			return e, errNoSubstitute
+		}
+		return next, nil
+	})
+	return err
+}

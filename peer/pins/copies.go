@@ -1,0 +1,59 @@
+package pins
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+// copiesFor returns the copies of an owner's claim with these options, and where they come from.
+func (p *Pinset) copiesFor(ctx context.Context, owner string,
+	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
+	rules, err := p.o.Policy.For(consensus.WithStale(ctx), owner)
+	if err != nil {
+		return replication.Copies{}, 0, err
+	}
+	asked, usual := replication.CopiesOf(o), rules.DefaultOf(owner)
+	if asked == (replication.Copies{}) { // defaults are not checked against the cluster's size
+		return usual, pinset.DefaultCopies, nil
+	}
+	copies := replication.Copies{Min: cmp.Or(asked.Min, usual.Min), Max: cmp.Or(asked.Max, usual.Max)}
+	if err := copies.Check(); err != nil {
+		return replication.Copies{}, 0, err
+	}
+	if asked.Min > 1 {
+		members, err := p.o.Consensus.Peers(ctx)
+		if err != nil {
+			return replication.Copies{}, 0, err
+		}
+		if asked.Min > len(members) {
+			return replication.Copies{}, 0,
+				badPin("replication-min is %d, and the cluster has %d peers", asked.Min, len(members))
+		}
+	}
+	return copies, pinset.OwnCopies, nil
+}
+
+// asked returns the pin of a claim as its owner has asked for it: without a number of copies if it
+// follows the default.
+func (p *Pinset) asked(ctx context.Context, c pinset.Claim) (api.Pin, error) {
+	if !c.Pin.Defined() {
+		return api.Pin{}, nil
+	}
+	rules, err := p.o.Policy.For(consensus.WithStale(ctx), c.Owner)
+	if err != nil {
+		return api.Pin{}, err
+	}
+	if rules.Follows(c) {
+		replication.Copies{}.SetIn(&c.Pin.PinOptions)
+	}
+	return c.Pin, nil
+}
+
+// Policy returns the cluster's decisions about copies.
+func (p *Pinset) Policy() *replication.Policy { return p.o.Policy }

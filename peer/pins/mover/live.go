@@ -1,0 +1,212 @@
+package mover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/peer/pins/holdings"
+	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+const (
+	// askRound is how long a member may take to complete its copy before it answers.
+	askRound = 250 * time.Millisecond
+	// weighTimeout bounds the measurement of one page of pins.
+	weighTimeout = 5 * time.Minute
+	// maxStuck bounds the answer about the pins that do not fit on a member.
+	maxStuck = 4096
+)
+
+// LiveOptions name the parts of a peer. All are required.
+type LiveOptions struct {
+	Link       link.Members
+	Consensus  *consensus.Consensus
+	Members    *members.Membership
+	Policy     *replication.Policy
+	Holdings   *holdings.Holdings
+	Reconciler *reconcile.Reconciler
+	Node       *ipfs.LocalPins
+	LostAfter  func() time.Duration // see Situation
+}
+
+// Live is the World of a running peer. Look must not be called concurrently.
+type Live struct {
+	o     LiveOptions
+	weigh *link.Question[[]api.Cid, []uint64]
+	size  *link.Question[[]api.Cid, []uint64]
+	stuck *link.Question[struct{}, []api.Cid]
+
+	known Situation // has the policy at its revision
+}
+
+// NewLive returns the world of a peer, and answers the questions of other members' movers.
+func NewLive(o LiveOptions) *Live {
+	w := &Live{o: o}
+	w.weigh = link.NewQuestion(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.Weigh))
+	w.size = link.NewQuestion(o.Link, "/node/pins/sizes", weighTimeout,
+		w.each(func(ctx context.Context, pin api.Pin) (uint64, error) {
+			bytes, _, err := o.Node.Size(ctx, pin, 0)
+			return bytes, err
+		}))
+	w.stuck = link.NewQuestion(o.Link, "/node/pins/stuck", link.QuestionTimeout,
+		func(context.Context, struct{}) ([]api.Cid, error) { return o.Reconciler.Stuck(maxStuck), nil })
+	return w
+}
+
+// each returns the answer that measures those of some pins that this peer holds.
+func (w *Live) each(measure func(context.Context, api.Pin) (uint64, error)) func(context.Context,
+	[]api.Cid) ([]uint64, error) {
+	return func(ctx context.Context, cids []api.Cid) ([]uint64, error) {
+		sizes := make([]uint64, len(cids))
+		for i, c := range cids {
+			status, err := w.o.Node.Status(ctx, c.Cid)
+			if err != nil {
+				return nil, err
+			}
+			pin := api.PinCid(c)
+			switch status {
+			case api.IPFSPinStatusUnpinned:
+				continue
+			case api.IPFSPinStatusDirect:
+				pin.MaxDepth = 0
+			}
+			sizes[i], err = measure(ctx, pin)
+			if err != nil {
+				return nil, err
+			}
+		}
+		return sizes, nil
+	}
+}
+
+// Now implements World.
+func (w *Live) Now() time.Time { return time.Now() }
+
+// Look implements World.
+func (w *Live) Look(ctx context.Context) (Situation, error) {
+	if _, err := w.o.Consensus.Peers(ctx); err != nil { // otherwise all holders would seem gone
+		return Situation{}, err
+	}
+	if err := w.readPolicy(consensus.WithStale(ctx)); err != nil {
+		return Situation{}, err
+	}
+	s := w.known
+	s.LostAfter = w.o.LostAfter()
+	var err error
+	s.Cluster, err = w.o.Members.Cluster(ctx)
+	if err != nil {
+		return Situation{}, err
+	}
+	s.Outdated, err = w.o.Members.Outdated(ctx)
+	if err != nil {
+		return Situation{}, err
+	}
+	return s, nil
+}
+
+// readPolicy reads the policy if it has changed.
+func (w *Live) readPolicy(ctx context.Context) error {
+	past, cancel := context.WithCancel(ctx)
+	cancel() // so that NextValues does not wait
+	revision, err := w.o.Consensus.NextValues(past, space.Policy, w.known.Revision)
+	unchanged := errors.Is(err, context.Canceled)
+	if unchanged && w.known.Revision > 0 {
+		return nil
+	}
+	if err != nil && !unchanged {
+		return err
+	}
+	rules, err := w.o.Policy.All(ctx)
+	if err != nil {
+		return err
+	}
+	pace, err := w.o.Policy.Pace(ctx)
+	if err != nil {
+		return err
+	}
+	w.known = Situation{Rules: rules, Pace: pace, Revision: revision}
+	return nil
+}
+
+// Barrier implements World.
+func (w *Live) Barrier(ctx context.Context) error { return w.o.Consensus.Barrier(ctx) }
+
+// Entries implements World.
+func (w *Live) Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error) {
+	return w.o.Consensus.Entries(ctx, after, limit)
+}
+
+// Commit implements World.
+func (w *Live) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
+	ops := make([]pinset.Op, len(entries))
+	for i, e := range entries {
+		ops[i] = e.Op()
+	}
+	return w.o.Consensus.Commit(consensus.WithMaintenance(ctx), ops...)
+}
+
+// Ask implements World.
+func (w *Live) Ask(ctx context.Context, questions []Question) []Answer {
+	began := time.Now()
+	answers := syncs.Parallel(questions, func(q Question) Answer {
+		reply, err := w.o.Holdings.Await(ctx, q.Member,
+			reconcile.AwaitRequest{Cid: q.Cid, Index: q.Revision, Timeout: askRound})
+		switch {
+		case err != nil:
+			return Answer{}
+		case reply.Held:
+			return Answer{Copy: Held}
+		case reply.Full():
+			return Answer{Copy: Full}
+		case reply.Gone && reply.Error == "":
+			return Answer{Copy: Unlisted}
+		case !reply.Lacks:
+			return Answer{Blocks: reply.Blocks}
+		}
+		return Answer{Copy: Fetching, Blocks: reply.Blocks}
+	})
+	for _, answer := range answers {
+		if answer.Copy == Unknown { // a failure may come at once, and the mover would spin
+			syncs.Sleep(ctx, askRound-time.Since(began))
+			break
+		}
+	}
+	return answers
+}
+
+// Weigh implements World.
+func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []api.Cid,
+	exact bool) ([]uint64, error) {
+	question := w.weigh
+	if exact {
+		question = w.size
+	}
+	sizes, err := question.Ask(ctx, member, cids)
+	if err == nil && len(sizes) != len(cids) {
+		err = fmt.Errorf("%s has sent %d sizes for %d pins", member, len(sizes), len(cids))
+	}
+	return sizes, err
+}
+
+// Stuck implements World.
+func (w *Live) Stuck(ctx context.Context, member peer.ID) ([]api.Cid, error) {
+	return w.stuck.Ask(ctx, member, struct{}{})
+}
+
+// Tidy implements World.
+func (w *Live) Tidy(ctx context.Context, listed []peer.ID) error {
+	return w.o.Members.ForgetDeparted(ctx, listed)
+}

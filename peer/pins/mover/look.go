@@ -1,0 +1,130 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// look returns the situation with what only the mover knows: who is lost, and the bytes in flight.
+func (m *Mover) look(ctx context.Context) (Situation, error) {
+	s, err := m.world.Look(ctx)
+	if err != nil {
+		return Situation{}, err
+	}
+	s.Members = slices.Clone(s.Members)
+	s.Outdated = maps.Clone(s.Outdated)
+	m.markLost(s)
+	m.ledger = m.ledger.unreported(s.Cluster)
+	for _, e := range m.ledger {
+		project(s.Cluster, e.member, e.bytes)
+	}
+	for _, mv := range m.pending.moves {
+		mv.project(s.Cluster)
+	}
+	lasting := m.staysUneven(s.Cluster)
+	switch {
+	case len(m.listeners) > 0:
+		s.Pace.BalanceRate = 0
+	case !s.Pace.Balance || !lasting:
+		s.Band = math.Inf(1)
+	}
+	return s, nil
+}
+
+// unevenFor is how long the disks must differ before they are levelled. Uploads that pass through a
+// member, and the rewriting of its packs, raise its use for a moment.
+const unevenFor = 10 * time.Second
+
+func (m *Mover) staysUneven(c placement.Cluster) bool {
+	now := m.world.Now()
+	if !c.Uneven() || m.level.IsZero() {
+		m.level = now
+	}
+	return now.Sub(m.level) > unevenFor
+}
+
+// markLost marks the members that have not answered for too long. A new leader counts from its
+// election.
+func (m *Mover) markLost(s Situation) {
+	now := m.world.Now()
+	missing := make(map[peer.ID]time.Time)
+	for i, member := range s.Members {
+		if member.Presence == placement.Alive {
+			continue
+		}
+		since, known := m.missing[member.ID]
+		if !known {
+			since = now
+		}
+		missing[member.ID] = since
+		if s.LostAfter > 0 && now.Sub(since) > s.LostAfter {
+			s.Members[i].Presence = placement.Lost
+			delete(s.Outdated, member.ID)
+		}
+	}
+	m.missing = missing
+}
+
+// signature changes when pins may need other holders.
+func (s Situation) signature() string {
+	var b strings.Builder
+	fmt.Fprint(&b, s.Revision, len(s.Outdated), len(s.Heirs), s.Uneven())
+	for _, m := range s.Members {
+		fmt.Fprint(&b, []any{string(m.ID), m.Tags, m.Presence == placement.Alive, m.Stores(),
+			m.Draining, m.Stuck, m.Room > 0})
+	}
+	return b.String()
+}
+
+// reportLag is how long a member may take until its reports include a change of holders.
+const reportLag = time.Second
+
+// ledger has the finished transfers that the members' reports may lack.
+type ledger []effect
+
+type effect struct {
+	member peer.ID
+	bytes  int64 // negative if it has given them up
+	at     time.Time
+}
+
+func (l ledger) unreported(c placement.Cluster) ledger {
+	return slices.DeleteFunc(l, func(e effect) bool {
+		m, member := c.Member(e.member)
+		return !member || m.Measured.After(e.at.Add(reportLag))
+	})
+}
+
+// with returns the ledger with a change of a member's use.
+func (l ledger) with(member peer.ID, bytes int64, now time.Time) ledger {
+	for i := len(l) - 1; i >= 0 && l[i].at.Equal(now); i-- {
+		if l[i].member == member {
+			l[i].bytes += bytes
+			return l
+		}
+	}
+	return append(l, effect{member, bytes, now})
+}
+
+// project changes the use of a member.
+func project(c placement.Cluster, id peer.ID, bytes int64) {
+	i := slices.IndexFunc(c.Members, func(m placement.Member) bool { return m.ID == id })
+	if i < 0 {
+		return
+	}
+	m := &c.Members[i]
+	if bytes > 0 {
+		m.Coming += uint64(bytes)
+	} else {
+		m.Used -= min(m.Used, uint64(-bytes))
+	}
+}

@@ -1,0 +1,137 @@
+package mover
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// The reasons why a move fails. A later round tries again.
+var (
+	errOvertaken = errors.New("the pin has changed meanwhile")
+	errFull      = errors.New("the new holder has no room for it")
+	errAway      = errors.New("a holder does not answer")
+	errNowhere   = errors.New("no holder has all its blocks")
+	errStalled   = errors.New("its holders make no progress")
+)
+
+// move is a step on one pin.
+type move struct {
+	// Entry has the current number of copies, and the holders before the step.
+	pinset.Entry
+	step       placement.Step
+	renumbered bool      // its number of copies differs from the stored one
+	weight     uint64    // the bytes that it adds to a member, or frees
+	failing    []peer.ID // holders on which it does not fit
+
+	answers map[peer.ID]Answer // the latest ones
+	polls   int
+}
+
+func (mv *move) empty() bool { return mv.step.Why == placement.Nothing && !mv.renumbered }
+
+func (mv *move) why() placement.Reason {
+	if mv.step.Why == placement.Nothing {
+		return placement.Trim
+	}
+	return mv.step.Why
+}
+
+// copies returns the bytes that the move copies.
+func (mv *move) copies() uint64 { return mv.weight * uint64(len(mv.step.Add)) }
+
+// eachEffect calls f with the change of each member's use.
+func (mv *move) eachEffect(f func(id peer.ID, bytes int64)) {
+	for _, id := range mv.step.Add {
+		f(id, int64(mv.weight))
+	}
+	for _, id := range mv.step.Drop {
+		if !slices.Contains(mv.failing, id) {
+			f(id, -int64(mv.weight))
+		}
+	}
+}
+
+// project counts the move as made.
+func (mv *move) project(c placement.Cluster) {
+	mv.eachEffect(func(id peer.ID, bytes int64) { project(c, id, bytes) })
+}
+
+// staying returns the holders after the move.
+func (mv *move) staying() []peer.ID { return mv.step.Done(mv.Pin.Allocations) }
+
+// unconfirmed lists the members that must be asked. The leaving ones matter only if the others are
+// slow.
+func (mv *move) unconfirmed(c placement.Cluster) []peer.ID {
+	ids := mv.staying()
+	if mv.polls > 0 {
+		ids = append(ids, mv.step.Drop...)
+	}
+	return slices.DeleteFunc(ids, func(id peer.ID) bool {
+		m, _ := c.Member(id)
+		return m.Presence != placement.Alive || mv.answers[id].Copy == Held
+	})
+}
+
+// verdict returns the holders that may be dropped now. ended is false while the move must wait.
+func (mv *move) verdict(c placement.Cluster) (drop []peer.ID, ended bool, err error) {
+	held, fetching := 0, 0
+	for _, id := range mv.staying() {
+		m, _ := c.Member(id)
+		added := slices.Contains(mv.step.Add, id)
+		switch state := mv.answers[id].Copy; {
+		case state == Unlisted:
+			return nil, true, errOvertaken
+		case m.Presence != placement.Alive && added:
+			return nil, true, errAway
+		case state == Full && added:
+			return nil, true, errFull
+		case m.Presence != placement.Alive, state == Full:
+		case state == Held:
+			held++
+		default:
+			fetching++
+		}
+	}
+	arrived := !slices.ContainsFunc(mv.step.Add,
+		func(id peer.ID) bool { return mv.answers[id].Copy != Held })
+	switch {
+	case arrived && (len(mv.step.Drop) == 0 || held >= max(1, mv.Pin.ReplicationFactorMin)):
+		return mv.step.Drop, true, nil
+	case mv.polls > 1 && mv.nowhere():
+		return mv.withoutCopy(c), true, errNowhere
+	case fetching == 0:
+		return nil, true, errAway
+	}
+	return nil, false, nil
+}
+
+// nowhere reports whether no holder that answers has the pin.
+func (mv *move) nowhere() bool {
+	if mv.Pin.IsPinEverywhere() {
+		return mv.Bytes == 0
+	}
+	for _, id := range mv.step.Begun(mv.Pin.Allocations) {
+		if answer, asked := mv.answers[id]; asked && (answer.Copy == Held || answer.Copy == Unknown) {
+			return false
+		}
+	}
+	return true
+}
+
+// withoutCopy lists the leaving holders that have nothing to lose. Full ones stay, so that a pin
+// that fits nowhere does not return to them.
+func (mv *move) withoutCopy(c placement.Cluster) []peer.ID {
+	if !mv.step.Why.Needed() {
+		return nil // a later round drops a holder, and this move does not count as progress
+	}
+	return slices.DeleteFunc(slices.Clone(mv.step.Drop), func(id peer.ID) bool {
+		m, member := c.Member(id)
+		state := mv.answers[id].Copy
+		return member && state != Fetching && (state != Full || !m.Draining)
+	})
+}

@@ -1,0 +1,105 @@
+package mover
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// lookInterval is how often an idle mover looks at the members.
+const lookInterval = time.Second
+
+// Mover changes the holders of pins. Its methods may be called from any goroutine.
+type Mover struct {
+	world  World
+	logger *slog.Logger
+	status atomic.Pointer[wire.Transfers]
+	totals totals
+
+	mu        sync.Mutex            // held for a whole step
+	missing   map[peer.ID]time.Time // when each member stopped answering
+	level     time.Time             // when the disks were last seen level
+	ledger    ledger
+	schedule  schedule
+	round     *round // nil between rounds
+	pending   pending
+	budget    budget
+	progress  progress
+	listeners map[*listener]bool // calls of Rebalance
+}
+
+// New returns a mover. It holds no resources.
+func New(w World, logger *slog.Logger) *Mover {
+	m := &Mover{world: w, logger: logger, listeners: make(map[*listener]bool)}
+	m.reset()
+	return m
+}
+
+// reset forgets everything from an earlier leadership.
+func (m *Mover) reset() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.missing = make(map[peer.ID]time.Time)
+	m.level = time.Time{}
+	m.ledger = nil
+	m.schedule = schedule{}
+	m.round = nil
+	m.pending = pending{}
+	m.progress = progress{}
+	m.status.Store(nil)
+}
+
+// Duty returns the duty that runs the mover while leads returns true.
+func (m *Mover) Duty(leads func() bool) duty.Duty {
+	return duty.Duty{Name: "change the holders of pins", Every: lookInterval, Paced: true,
+		Begin: m.reset,
+		Do: func(ctx context.Context) (more bool, err error) {
+			for leads() {
+				pause, err := m.Step(ctx)
+				if err != nil || pause >= lookInterval || !syncs.Sleep(ctx, pause) {
+					return false, err
+				}
+			}
+			return false, nil
+		}}
+}
+
+// Step does the next piece of work, and returns the pause before the next step. After an error,
+// a later step continues.
+func (m *Mover) Step(ctx context.Context) (pause time.Duration, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err := m.finishSome(ctx); err != nil {
+		return 0, err
+	}
+	s, err := m.look(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer m.publish(s)
+	now := m.world.Now()
+	if m.schedule.notice(s.signature(), now) {
+		m.round = nil
+	}
+	switch {
+	case m.round == nil && now.Before(m.schedule.due) && len(m.pending.moves) > 0:
+		return 0, nil
+	case m.round == nil && now.Before(m.schedule.due):
+		return min(lookInterval, m.schedule.due.Sub(now)), nil
+	case m.round == nil:
+		return 0, m.beginRound(ctx)
+	case !m.round.scanned:
+		return m.beginSome(ctx, s)
+	case len(m.pending.moves) == 0:
+		m.endRound(s)
+	}
+	return 0, nil
+}

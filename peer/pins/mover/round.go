@@ -1,0 +1,192 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// pagesPerStep bounds the pins that one step reads, so that it soon looks at the members again.
+const pagesPerStep = 32
+
+// round is one pass over all pins that makes their moves.
+type round struct {
+	*planner
+	survey
+	rest    []pinset.Entry // of the current page
+	after   api.Cid        // the last pin of that page
+	scanned bool           // all moves have begun
+	done    int            // moves
+}
+
+// beginRound counts the work of the stage that is due.
+func (m *Mover) beginRound(ctx context.Context) error {
+	if err := m.world.Barrier(ctx); err != nil {
+		return err
+	}
+	s, err := m.look(ctx)
+	if err != nil {
+		return err
+	}
+	began := m.world.Now()
+	p := planner{world: m.world, stage: m.schedule.stage, weighAll: len(m.listeners) > 0,
+		stuck: stuckPins(ctx, m.world, s), listed: maps.Clone(m.progress.last.listed)}
+	found, err := takeSurvey(ctx, p.fresh(), s, func(move) error { return nil })
+	if err != nil {
+		return fmt.Errorf("count the pins that need other holders: %w", err)
+	}
+	m.schedule.began = began
+	m.schedule.took = m.world.Now().Sub(began)
+	m.round = &round{planner: p.fresh(), survey: found, scanned: found.pins == 0}
+	m.noteSurvey(found, s)
+	return m.world.Tidy(ctx, slices.Collect(maps.Keys(found.listed)))
+}
+
+// beginSome begins as many moves as the window and the rate allow.
+func (m *Mover) beginSome(ctx context.Context, s Situation) (pause time.Duration, err error) {
+	rate := s.Pace.BalanceRate
+	if m.round.stage == stageCopies {
+		rate = s.Pace.DrainRate
+	}
+	if wait := m.budget.refill(rate, m.world.Now()); wait > 0 && len(m.pending.moves) == 0 {
+		return wait, nil
+	}
+	moves, err := m.takeMoves(ctx, m.round.view(s), rate > 0)
+	if err != nil {
+		return 0, err
+	}
+	return 0, m.commitAdditions(ctx, moves)
+}
+
+// takeMoves plans the next moves of the round.
+func (m *Mover) takeMoves(ctx context.Context, s Situation, limited bool) ([]*move, error) {
+	r := m.round
+	var moves []*move
+	window := m.pending.window()
+	for pages := 0; window.open() && m.budget.bytes >= 0; {
+		if len(r.rest) == 0 {
+			if pages == pagesPerStep {
+				break
+			}
+			pages++
+			if err := r.nextPage(ctx, s); err != nil || r.scanned {
+				return moves, err
+			}
+		}
+		e := r.rest[0]
+		r.rest = r.rest[1:]
+		if m.pending.has(e.Cid) {
+			continue
+		}
+		mv := r.take(e, s)
+		if mv.empty() {
+			continue
+		}
+		moves = append(moves, &mv)
+		window.add(&mv)
+		r.relist(mv)
+		if limited {
+			m.budget.bytes -= float64(max(overhead, mv.copies()))
+		}
+	}
+	return moves, nil
+}
+
+func (r *round) nextPage(ctx context.Context, s Situation) error {
+	page, err := r.page(ctx, r.after, s)
+	if err != nil {
+		return fmt.Errorf("find the pins that need other holders: %w", err)
+	}
+	r.rest = page
+	r.scanned = len(page) == 0
+	if len(page) > 0 {
+		r.after = page[len(page)-1].Cid
+	}
+	return nil
+}
+
+// relist counts a move in the listed bytes of the members.
+func (p *planner) relist(mv move) {
+	if p.stage != stageListed {
+		return
+	}
+	for _, id := range mv.step.Add {
+		p.listed[id] += mv.weight
+	}
+	for _, id := range mv.step.Drop {
+		p.listed[id] -= min(p.listed[id], mv.weight)
+	}
+}
+
+// commitAdditions commits the first half of moves. A pin that has changed meanwhile waits for the
+// next round.
+func (m *Mover) commitAdditions(ctx context.Context, moves []*move) error {
+	var changed []*move
+	var entries []pinset.Entry
+	for _, mv := range moves {
+		if len(mv.step.Add) == 0 && !mv.renumbered {
+			m.pending.add(mv, m.world.Now())
+			continue
+		}
+		e := mv.Entry
+		if !e.Pin.IsPinEverywhere() {
+			e.Pin.Allocations = mv.step.Begun(e.Pin.Allocations)
+		}
+		changed = append(changed, mv)
+		entries = append(entries, e)
+	}
+	if len(entries) == 0 {
+		return nil
+	}
+	done, err := m.world.Commit(ctx, entries)
+	if err != nil {
+		return fmt.Errorf("commit new holders of %d pins: %w", len(entries), err)
+	}
+	for i, mv := range changed {
+		if done.Errs[i] != nil {
+			m.noteEnd(mv, errOvertaken)
+			continue
+		}
+		mv.Revision = done.Index
+		m.pending.add(mv, m.world.Now())
+	}
+	return nil
+}
+
+// endRound schedules the next round.
+func (m *Mover) endRound(s Situation) {
+	r, now := m.round, m.world.Now()
+	m.round = nil
+	next, found := r.nextStage(s, len(m.listeners) > 0)
+	switch {
+	case r.done > 0 && r.stage != stageListed:
+		m.schedule.restart(now)
+	case found:
+		m.schedule.stage = next
+	default:
+		m.schedule.rest(now, r.blocked())
+		m.noteRest(s)
+	}
+}
+
+// nextStage returns a later stage that may find work.
+func (r *round) nextStage(s Situation, requested bool) (_ stage, found bool) {
+	if !r.movable || !s.Settled() || len(s.Outdated) > 0 {
+		return 0, false
+	}
+	switch {
+	case r.stage < stageSpread && (s.Uneven() || r.crowded > 0 || r.strayed > 0):
+		return stageSpread, true
+	case r.stage < stageLevel && s.Uneven():
+		return stageLevel, true
+	case r.stage < stageListed && requested && !s.Uneven():
+		return stageListed, true
+	}
+	return 0, false
+}

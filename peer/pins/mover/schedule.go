@@ -1,0 +1,88 @@
+package mover
+
+import (
+	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// Rounds without work follow each other after growing pauses. The first ones find the writes that
+	// were decided before a change of the members, and committed after it.
+	firstPause = 2 * time.Second
+	lastPause  = time.Hour
+	// blockedPause replaces lastPause while pins wait for room.
+	blockedPause = 30 * time.Second
+	// share is the least pause after such a round, as a multiple of the time that it took to read the
+	// pins.
+	share = 10
+)
+
+// stage is the kind of a round. A stage begins when the one before it finds nothing to do.
+type stage int
+
+const (
+	stageCopies stage = iota // see placement.Aim
+	stageSpread
+	stageLevel
+	stageListed // only on request: levels the bytes that the pinset lists, without a band
+)
+
+// schedule says when the next round begins, and of which stage.
+type schedule struct {
+	due   time.Time
+	stage stage
+
+	signature string        // of the situation at the last restart
+	began     time.Time     // of the last round
+	took      time.Duration // to read all pins
+	idle      int           // rounds without work in a row
+}
+
+// notice starts over if the situation has changed, and reports whether it did. A round may first
+// work for as long as its survey took, so that a flapping member cannot stop all work.
+func (s *schedule) notice(signature string, now time.Time) (restarted bool) {
+	if signature == s.signature || now.Before(s.began.Add(2*s.took)) {
+		return false
+	}
+	s.signature = signature
+	s.restart(now)
+	return true
+}
+
+func (s *schedule) restart(due time.Time) {
+	s.due = due
+	s.stage = stageCopies
+	s.idle = 0
+}
+
+// rest pauses after the last stage.
+func (s *schedule) rest(now time.Time, blocked bool) {
+	longest := lastPause
+	if blocked {
+		longest = blockedPause
+	}
+	s.due = now.Add(max(syncs.Backoff(firstPause, longest, s.idle), share*s.took))
+	s.stage = stageCopies
+	s.idle++
+}
+
+// budget bounds the bytes per second. A pin larger than the budget makes it negative.
+type budget struct {
+	bytes float64
+	at    time.Time
+}
+
+// refill returns how long it takes until bytes may be spent. A rate of 0 is no limit.
+func (b *budget) refill(rate uint64, now time.Time) time.Duration {
+	perSecond := float64(rate)
+	b.bytes = min(perSecond, b.bytes+perSecond*now.Sub(b.at).Seconds())
+	b.at = now
+	if rate == 0 {
+		b.bytes = 0
+	}
+	if b.bytes >= 0 {
+		return 0
+	}
+	return time.Duration(-b.bytes/perSecond*float64(time.Second)) + time.Millisecond
+}

@@ -1,0 +1,136 @@
+package mover
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// progress describes the work since the mover last rested.
+type progress struct {
+	last    survey // less the moves that have ended since
+	counted bool   // there has been a survey
+	crowded int    // at the last rest
+	began   time.Time
+	moves   int
+	copied  uint64
+	failed  int
+	failure error // the latest one
+}
+
+type totals struct{ moves, failures, bytes atomic.Uint64 }
+
+// Totals counts the moves since this peer started.
+type Totals struct{ Moves, Failures, Bytes uint64 }
+
+// Totals returns the counts for the metrics.
+func (m *Mover) Totals() Totals {
+	return Totals{m.totals.moves.Load(), m.totals.failures.Load(), m.totals.bytes.Load()}
+}
+
+// Status returns the progress at the latest step, or nil if the pins have not been counted since
+// this peer became the leader. It never waits.
+func (m *Mover) Status() *wire.Transfers { return m.status.Load() }
+
+func (m *Mover) noteSurvey(found survey, s Situation) {
+	p := &m.progress
+	if found.unplaced > p.last.unplaced {
+		m.logger.Warn("too few peers have room to replace the lost holders of pins", "pins",
+			found.unplaced)
+	}
+	p.last = found
+	p.counted = true
+	if found.pins > 0 && p.began.IsZero() {
+		p.began = m.world.Now()
+	}
+}
+
+// noteEnd counts a move that has ended, well or not.
+func (m *Mover) noteEnd(mv *move, err error) {
+	m.tell(mv, err)
+	p := &m.progress
+	p.last.pins = max(0, p.last.pins-1)
+	p.last.bytes -= min(p.last.bytes, mv.copies())
+	if err != nil {
+		p.failed++
+		p.failure = err
+		m.totals.failures.Add(1)
+		return
+	}
+	if m.round != nil {
+		m.round.done++
+	}
+	p.moves++
+	p.copied += mv.copies()
+	m.totals.moves.Add(1)
+	m.totals.bytes.Add(mv.copies())
+	for _, id := range mv.step.Drop {
+		if d := p.last.drains[id]; d != nil {
+			d.Pins = max(0, d.Pins-1)
+			d.Bytes -= min(d.Bytes, mv.Bytes)
+		}
+	}
+}
+
+// noteRest logs the work that is over.
+func (m *Mover) noteRest(s Situation) {
+	p := m.progress
+	if p.moves > 0 {
+		m.logger.Info("changed the holders of pins", "pins", p.moves, "copied", human.Size(p.copied),
+			"took", m.world.Now().Sub(p.began).Round(time.Millisecond))
+	}
+	if p.failed > 0 {
+		m.logger.Info("could not change the holders of some pins; trying again later", "pins", p.failed,
+			"error", p.failure)
+	}
+	p.last.pins, p.last.bytes = 0, 0
+	m.progress = progress{last: p.last, counted: true, crowded: p.last.crowded}
+	for l := range m.listeners {
+		l.done = true
+	}
+}
+
+// publish stores the result of Status.
+func (m *Mover) publish(s Situation) {
+	p := m.progress
+	if !p.counted {
+		return
+	}
+	t := &wire.Transfers{Pins: p.last.pins, Bytes: p.last.bytes, Copied: p.copied,
+		Outdated: slices.Sorted(maps.Values(s.Outdated)), Unplaced: p.last.unplaced,
+		Crowded: min(p.crowded, p.last.crowded)}
+	if t.Pins > 0 {
+		t.Reason = reasonOf(p.last.why)
+	}
+	if took := m.world.Now().Sub(p.began).Seconds(); p.copied > 0 && took > 0 {
+		t.Rate = uint64(float64(p.copied) / took)
+		t.SecondsLeft = int64(float64(t.Bytes)/float64(p.copied)*took + 0.999)
+	}
+	for _, member := range s.Members {
+		if member.Draining {
+			uncounted := &wire.Drain{Peer: member.ID.String()}
+			t.Drains = append(t.Drains, *cmp.Or(p.last.drains[member.ID], uncounted))
+		} else {
+			delete(p.last.drains, member.ID) // it may get pins before it is drained again
+		}
+	}
+	m.status.Store(t)
+}
+
+func reasonOf(why placement.Reason) string {
+	switch why {
+	case placement.Drain:
+		return wire.ForDrain
+	case placement.Zones:
+		return wire.ForZones
+	case placement.Balance:
+		return wire.ForBalance
+	}
+	return wire.ForCopies
+}

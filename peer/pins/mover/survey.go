@@ -1,0 +1,128 @@
+package mover
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// pageSize is the number of pins that are read together.
+const pageSize = 512
+
+// survey is the result of planning a whole pass without committing anything.
+type survey struct {
+	pins  int    // that have a move
+	bytes uint64 // that those moves copy
+	why   placement.Reason
+
+	listed   map[peer.ID]uint64 // bytes of the pins that name a peer, with their overhead
+	drains   map[peer.ID]*wire.Drain
+	movable  bool // some pins are not on every peer
+	unplaced int  // see wire.Transfers
+	crowded  int  // pins whose holders share a zone, and that this pass does not separate
+	strayed  int  // pins that a chosen member does not hold
+}
+
+// takeSurvey plans all moves of a pass, and calls each with them.
+func takeSurvey(ctx context.Context, p *planner, s Situation,
+	each func(move) error) (survey, error) {
+	s = p.view(s)
+	found := survey{listed: make(map[peer.ID]uint64), drains: make(map[peer.ID]*wire.Drain)}
+	for _, m := range s.Members {
+		if m.Draining {
+			found.drains[m.ID] = &wire.Drain{Peer: m.ID.String(), Done: true}
+		}
+	}
+	for after := api.CidUndef; ; {
+		page, err := p.page(ctx, after, s)
+		if err != nil || len(page) == 0 {
+			return found, err
+		}
+		after = page[len(page)-1].Cid
+		for _, e := range page {
+			mv := p.take(e, s)
+			found.count(e, mv, s)
+			if mv.empty() {
+				continue
+			}
+			if err := each(mv); err != nil {
+				return found, err
+			}
+		}
+	}
+}
+
+// count adds a pin and its move.
+func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
+	if !mv.empty() {
+		v.pins++
+		v.bytes += mv.copies()
+		if v.why == placement.Nothing || mv.why() < v.why {
+			v.why = mv.why()
+		}
+	}
+	if stored.Pin.Type == api.MetaType || mv.Pin.IsPinEverywhere() {
+		return
+	}
+	v.movable = true
+	after := placement.PinOf(mv.Entry)
+	after.Holders = mv.step.Done(mv.Pin.Allocations)
+	for _, id := range mv.Pin.Allocations {
+		v.listed[id] += stored.Bytes + overhead
+		if drain := v.drains[id]; drain != nil {
+			countDrain(drain, after, slices.Contains(after.Holders, id), s)
+		}
+	}
+	counting := 0
+	for _, id := range after.Holders {
+		if m, _ := s.Member(id); m.Presence != placement.Lost && !slices.Contains(mv.failing, id) {
+			counting++
+		}
+	}
+	if counting < after.Min {
+		v.unplaced++
+	}
+	if placement.Crowded(after, s.Cluster) {
+		v.crowded++
+	}
+	if slices.ContainsFunc(after.Chosen, func(id peer.ID) bool { return mv.Pin.IsRemotePin(id) }) {
+		v.strayed++
+	}
+}
+
+// countDrain adds a pin to the drain of one of its holders.
+func countDrain(d *wire.Drain, pin placement.Pin, stays bool, s Situation) {
+	d.Done = false
+	d.Pins++
+	d.Bytes += pin.Size
+	if !stays || len(s.Outdated) > 0 {
+		return
+	}
+	others := 0
+	for _, m := range s.Members {
+		if !m.Edge && !m.Draining {
+			others++
+		}
+	}
+	if others < pin.Min {
+		d.NoPeer++
+	} else {
+		d.NoRoom++
+	}
+}
+
+// blocked reports whether pins wait for room or for members.
+func (v survey) blocked() bool {
+	for _, d := range v.drains {
+		if !d.Done {
+			return true
+		}
+	}
+	return v.pins > 0 || v.unplaced > 0 || v.crowded > 0
+}

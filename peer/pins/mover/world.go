@@ -1,0 +1,72 @@
+package mover
+
+import (
+	"context"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+// World is all that the mover sees and does. [Live] is a real cluster.
+type World interface {
+	Now() time.Time
+	// Look describes the cluster, from local knowledge.
+	Look(ctx context.Context) (Situation, error)
+	// Barrier returns when later reads include every acknowledged change.
+	Barrier(ctx context.Context) error
+	// Entries returns the first limit pins after a CID.
+	Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error)
+	// Commit stores each entry that still has its revision.
+	Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error)
+	// Ask asks members whether they hold pins. It waits briefly for those that are fetching.
+	Ask(ctx context.Context, questions []Question) []Answer
+	// Weigh returns the bytes of pins on a member; 0: it lacks blocks. Unless exact is set, they are
+	// estimates.
+	Weigh(ctx context.Context, member peer.ID, cids []api.Cid, exact bool) ([]uint64, error)
+	// Stuck lists some of the pins that do not fit on a member.
+	Stuck(ctx context.Context, member peer.ID) ([]api.Cid, error)
+	// Tidy forgets former members. listed are those that pins still name.
+	Tidy(ctx context.Context, listed []peer.ID) error
+}
+
+// Situation is the state of the members and of the policy.
+type Situation struct {
+	placement.Cluster
+	Rules    replication.Rules
+	Pace     replication.Pace
+	Revision uint64             // changes with Rules and Pace
+	Outdated map[peer.ID]string // names of the members that run a release without a mover
+	// LostAfter is how long a member may be away before its pins get other holders; 0: forever.
+	LostAfter time.Duration
+}
+
+// Question asks whether a member holds a pin, as of a revision.
+type Question struct {
+	Member   peer.ID
+	Cid      api.Cid
+	Revision uint64
+}
+
+// Answer answers a Question.
+type Answer struct {
+	Copy   Copy
+	Blocks int // that the member has fetched so far
+}
+
+// Copy is the state of a pin on a member.
+type Copy int
+
+// The states of a copy.
+const (
+	Unknown  Copy = iota // the member has not answered
+	Fetching             // it lacks blocks
+	Full                 // it lacks blocks, and has no room for them
+	Unlisted             // the pin has changed, and no longer lists it
+	Held
+)

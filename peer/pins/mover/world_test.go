@@ -1,0 +1,388 @@
+package mover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+const (
+	mib = 1 << 20
+	// The simulated members report every reportEvery, and fetch fetchRate bytes per second.
+	reportEvery = 2 * time.Second
+	fetchRate   = 200 * mib
+	lostAfter   = 30 * time.Second
+)
+
+// host is a simulated member. Unlike a real one it deletes a copy as soon as it is not listed, so
+// only the mover stands between a pin and its loss.
+type host struct {
+	id             peer.ID
+	zone           string
+	size           uint64
+	up, draining   bool
+	copies         map[api.Cid]uint64 // the bytes that it has
+	full           map[api.Cid]bool
+	report         placement.Member
+	used, received uint64
+}
+
+// world is a simulated cluster with its own clock.
+type world struct {
+	t        *testing.T
+	rand     *rand.Rand
+	now      time.Time
+	hosts    []*host
+	joined   int
+	pins     []pinset.Entry     // sorted by CID
+	sizes    map[api.Cid]uint64 // the real ones
+	index    uint64
+	policy   Situation
+	commits  int
+	fetching bool   // a host may lack a pin
+	meddle   func() // runs before each commit of a mover, unless nil
+	failing  bool   // some commits fail, or hide their outcome
+}
+
+func newWorld(t *testing.T, seed uint64, copies int) *world {
+	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0),
+		sizes: make(map[api.Cid]uint64), policy: Situation{Pace: replication.DefaultPace()}}
+	w.setCopies(copies, copies)
+	return w
+}
+
+func (w *world) newMover() *Mover { return New(w, slog.New(slog.DiscardHandler)) }
+
+func (w *world) setCopies(low, high int) {
+	w.policy.Rules = replication.Rules{Default: replication.Copies{Min: low, Max: high}, Agreed: true}
+	w.policy.Revision++
+}
+
+func (w *world) join(zone string, size uint64) *host {
+	w.joined++
+	h := &host{id: peer.ID(fmt.Sprint("host ", w.joined)), zone: zone, size: size, up: true,
+		copies: make(map[api.Cid]uint64), full: make(map[api.Cid]bool)}
+	w.hosts = append(w.hosts, h)
+	h.tell(w.now)
+	w.fetching = true
+	return h
+}
+
+func (w *world) remove(h *host) {
+	w.hosts = slices.DeleteFunc(w.hosts, func(other *host) bool { return other == h })
+}
+
+func (w *world) host(id peer.ID) *host {
+	for _, h := range w.hosts {
+		if h.id == id {
+			return h
+		}
+	}
+	return nil
+}
+
+func (h *host) room() uint64 { return h.size - min(h.size, h.used) }
+
+func (h *host) fill() float64 { return float64(h.used) / float64(h.size) }
+
+func (h *host) tell(now time.Time) {
+	h.report = placement.Member{ID: h.id, Zone: h.zone, Tags: h.zone, Size: h.size, Used: h.used,
+		Room: h.room(), Stuck: len(h.full) > 0, Measured: now}
+}
+
+func (h *host) discard(c api.Cid) {
+	h.used -= h.copies[c]
+	delete(h.copies, c)
+	delete(h.full, c)
+}
+
+func (w *world) holds(h *host, c api.Cid) bool { return h != nil && h.copies[c] == w.sizes[c] }
+
+// realCopies counts the listed hosts that have a pin, whether they run or not.
+func (w *world) realCopies(pin api.Pin) (n int) {
+	for _, h := range w.hosts {
+		if !pin.IsRemotePin(h.id) && w.holds(h, pin.Cid) {
+			n++
+		}
+	}
+	return n
+}
+
+// upload stores a pin as a request through a host would, and reports whether it is acknowledged.
+// told is the size that the pinset gets.
+func (w *world) upload(via *host, size, told uint64) bool {
+	sum, err := multihash.Sum(fmt.Append(nil, w.rand.Uint64()), multihash.SHA2_256, -1)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	c := api.NewCid(cid.NewCidV1(cid.Raw, sum))
+	claim := pinset.Claim{Pin: api.PinCid(c), Copies: pinset.DefaultCopies}
+	w.policy.Rules.Default.SetIn(&claim.Pin.PinOptions)
+	e := pinset.Entry{Cid: c, Layout: pinset.Layout{Bytes: told}}.With(claim)
+	if !e.Pin.IsPinEverywhere() && !w.choose(&e, via, size) {
+		return false
+	}
+	var holders []*host
+	for _, h := range w.hosts {
+		if !e.Pin.IsRemotePin(h.id) && h.up && h.room() >= size {
+			holders = append(holders, h)
+		}
+	}
+	if len(holders) < max(1, e.Pin.ReplicationFactorMin) {
+		return false
+	}
+	for _, h := range holders {
+		h.copies[c] = size
+		h.used += size
+		h.report.Coming += told
+	}
+	w.sizes[c] = size
+	w.index++
+	e.Revision = w.index
+	i, _ := w.find(c)
+	w.pins = slices.Insert(w.pins, i, e)
+	w.fetching = true
+	return true
+}
+
+// choose gives a new pin its holders, and substitutes those on which it does not fit.
+func (w *world) choose(e *pinset.Entry, via *host, size uint64) bool {
+	pin := placement.PinOf(*e)
+	pin.Write = &placement.Write{Need: pin.Min, Here: via.id}
+	for {
+		step := placement.Next(pin, w.cluster())
+		if placement.CheckWrite(pin, w.cluster(), step) != nil {
+			return false
+		}
+		pin.Holders = step.Done(pin.Holders)
+		failing := len(pin.Failing)
+		for _, id := range step.Add {
+			if w.host(id).room() < size {
+				pin.Failing = append(pin.Failing, id)
+			}
+		}
+		if len(pin.Failing) == failing {
+			e.Pin.Allocations = pin.Holders
+			return true
+		}
+	}
+}
+
+func (w *world) find(c api.Cid) (int, bool) {
+	return slices.BinarySearchFunc(w.pins, c.KeyString(),
+		func(e pinset.Entry, key string) int { return strings.Compare(e.Cid.KeyString(), key) })
+}
+
+func (w *world) unpin(i int) {
+	for _, h := range w.hosts {
+		h.discard(w.pins[i].Cid)
+	}
+	w.pins = slices.Delete(w.pins, i, i+1)
+	w.fetching = true
+}
+
+// pass lets time pass. The hosts follow the pinset meanwhile.
+func (w *world) pass(d time.Duration) {
+	w.now = w.now.Add(d)
+	follow := w.fetching
+	w.fetching = false
+	for _, h := range w.hosts {
+		if h.up && follow {
+			w.follow(h, uint64(d.Seconds()*fetchRate))
+		}
+		if h.up && w.now.Sub(h.report.Measured) >= reportEvery {
+			h.tell(w.now)
+		}
+	}
+}
+
+func (w *world) follow(h *host, budget uint64) {
+	for _, e := range w.pins {
+		c := e.Cid
+		switch lacking := w.sizes[c] - h.copies[c]; {
+		case e.Pin.IsRemotePin(h.id):
+			h.discard(c)
+		case lacking == 0:
+		case !slices.ContainsFunc(w.hosts, func(o *host) bool { return o.up && w.holds(o, c) }):
+		case lacking > h.room():
+			h.discard(c)
+			h.full[c] = true
+		default:
+			got := min(lacking, budget)
+			budget -= got
+			h.copies[c] += got
+			h.used += got
+			h.received += got
+			delete(h.full, c)
+			w.fetching = true
+		}
+	}
+}
+
+func (w *world) cluster() placement.Cluster {
+	c := placement.Cluster{Band: placement.Band}
+	for _, h := range w.hosts {
+		m := h.report
+		m.Draining = h.draining
+		if !h.up {
+			m.Presence = placement.Away
+		}
+		c.Members = append(c.Members, m)
+	}
+	return c
+}
+
+func (w *world) Now() time.Time                        { return w.now }
+func (w *world) Barrier(context.Context) error         { return nil }
+func (w *world) Tidy(context.Context, []peer.ID) error { return nil }
+
+func (w *world) Look(context.Context) (Situation, error) {
+	s := w.policy
+	s.Cluster = w.cluster()
+	s.LostAfter = lostAfter
+	return s, nil
+}
+
+func (w *world) Entries(_ context.Context, after api.Cid, limit int) ([]pinset.Entry, error) {
+	first := 0
+	if after.Defined() {
+		var found bool
+		if first, found = w.find(after); found {
+			first++
+		}
+	}
+	return slices.Clone(w.pins[first:min(len(w.pins), first+limit)]), nil
+}
+
+var errOutcome = errors.New("the leader has changed")
+
+func (w *world) Commit(_ context.Context, entries []pinset.Entry) (consensus.Commit, error) {
+	if w.meddle != nil {
+		w.meddle()
+	}
+	if w.failing && w.rand.IntN(20) == 0 {
+		return consensus.Commit{}, errOutcome
+	}
+	w.index++
+	w.commits++
+	done := consensus.Commit{Index: w.index, Errs: make([]error, len(entries))}
+	for n, e := range entries {
+		i, found := w.find(e.Cid)
+		if !found || w.pins[i].Revision != e.Revision {
+			done.Errs[n] = consensus.ErrConflict
+			continue
+		}
+		before, after := w.realCopies(w.pins[i].Pin), w.realCopies(e.Pin)
+		if after < before && after < max(1, e.Pin.ReplicationFactorMin) {
+			w.t.Fatalf("a move from %q to %q leaves %d of %d copies, with a minimum of %d",
+				w.pins[i].Pin.Allocations, e.Pin.Allocations, after, before, e.Pin.ReplicationFactorMin)
+		}
+		e.Revision = w.index
+		w.pins[i] = e
+	}
+	w.fetching = true
+	w.pass(5 * time.Millisecond)
+	if w.failing && w.rand.IntN(20) == 0 {
+		return consensus.Commit{}, errOutcome
+	}
+	return done, nil
+}
+
+func (w *world) Ask(_ context.Context, questions []Question) []Answer {
+	if slices.ContainsFunc(questions, func(q Question) bool { return w.answer(q).Copy != Held }) {
+		w.pass(askRound)
+	}
+	answers := make([]Answer, len(questions))
+	for i, q := range questions {
+		answers[i] = w.answer(q)
+	}
+	return answers
+}
+
+func (w *world) answer(q Question) Answer {
+	h := w.host(q.Member)
+	switch i, found := w.find(q.Cid); {
+	case h == nil || !h.up:
+		return Answer{}
+	case !found || w.pins[i].Pin.IsRemotePin(h.id):
+		return Answer{Copy: Unlisted}
+	case w.holds(h, q.Cid):
+		return Answer{Copy: Held}
+	case h.full[q.Cid]:
+		return Answer{Copy: Full}
+	}
+	return Answer{Copy: Fetching, Blocks: int(h.copies[q.Cid] >> 10)}
+}
+
+func (w *world) Weigh(_ context.Context, id peer.ID, cids []api.Cid, _ bool) ([]uint64, error) {
+	sizes := make([]uint64, len(cids))
+	for i, c := range cids {
+		if w.holds(w.host(id), c) {
+			sizes[i] = w.sizes[c]
+		}
+	}
+	return sizes, nil
+}
+
+func (w *world) Stuck(_ context.Context, id peer.ID) ([]api.Cid, error) {
+	return slices.Collect(maps.Keys(w.host(id).full)), nil
+}
+
+// step makes one step of a mover, and lets its pause pass.
+func (w *world) step(m *Mover) {
+	pause, err := m.Step(w.t.Context())
+	if err != nil && !errors.Is(err, errOutcome) {
+		w.t.Fatal(err)
+	}
+	w.pass(max(pause, time.Millisecond))
+}
+
+// settle runs a mover until it has committed nothing for longer than a member takes to be lost.
+func (w *world) settle(m *Mover) {
+	w.t.Helper()
+	limit := w.now.Add(time.Hour)
+	for commits, since := -1, w.now; w.now.Sub(since) < lostAfter+blockedPause+10*time.Second; {
+		if commits != w.commits {
+			commits, since = w.commits, w.now
+		}
+		if w.now.After(limit) {
+			w.t.Fatalf("the mover still works after an hour: %+v", m.Status())
+		}
+		w.step(m)
+	}
+}
+
+// spread returns the difference between the fullest and the emptiest host.
+func (w *world) spread() float64 {
+	var fills []float64
+	for _, h := range w.hosts {
+		if !h.draining {
+			fills = append(fills, h.fill())
+		}
+	}
+	return slices.Max(fills) - slices.Min(fills)
+}
+
+func (w *world) received() (bytes uint64) {
+	for _, h := range w.hosts {
+		bytes += h.received
+	}
+	return bytes
+}

@@ -1,0 +1,68 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+)
+
+// improve replaces one holder of a pin that has its copies, if another member suits it better.
+func (d *draft) improve() {
+	fullestFirst := slices.SortedStableFunc(slices.Values(d.kept),
+		func(a, b Member) int { return cmp.Compare(b.fill(0), a.fill(0)) })
+	movable := slices.DeleteFunc(fullestFirst,
+		func(m Member) bool { return slices.Contains(d.Chosen, m.ID) })
+	if len(movable) == 0 {
+		return
+	}
+	chosen := func(to, _ Member, _ []Member) bool { return slices.Contains(d.Chosen, to.ID) }
+	if d.replace([]Member{d.worst()}, Zones, chosen) || d.replace(movable, Zones, separates) {
+		return
+	}
+	if !d.replace(movable, Balance, d.follows) {
+		d.replace(movable, Balance, d.levels)
+	}
+}
+
+// replace gives the copy of the first possible holder to a member that is better for it, beside the
+// rest of the holders. It reports whether it has found one.
+func (d *draft) replace(holders []Member, why Reason,
+	better func(to, from Member, rest []Member) bool) bool {
+	for _, from := range holders {
+		rest := slices.DeleteFunc(slices.Clone(d.kept), func(m Member) bool { return m.ID == from.ID })
+		to, found := d.best(rest, func(m Member) bool { return d.hasRoom(m) && better(m, from, rest) })
+		if found {
+			d.add(to, why)
+			d.drop(from.ID, why)
+			return true
+		}
+	}
+	return false
+}
+
+// separates reports whether a transfer puts the holders into more zones.
+func separates(to, from Member, rest []Member) bool {
+	return crowding(to, rest).less(crowding(from, rest))
+}
+
+// follows reports whether a transfer keeps the pin with others that share its blocks.
+func (d *draft) follows(to, from Member, rest []Member) bool {
+	return d.Along == Transfer{from.ID, to.ID} && !separates(from, to, rest)
+}
+
+// overshoot is the share of a pin's size by which a transfer must not reverse the order of two
+// members. With one half, every transfer lowers the sum of used bytes times fill over all members,
+// so the transfers come to an end. The rest is a margin for errors of measurement.
+const overshoot = 0.75
+
+// levels reports whether a transfer brings the fill of two members closer, and keeps the zones.
+func (d *draft) levels(to, from Member, rest []Member) bool {
+	if from.fill(0)-to.fill(0) <= d.cluster.Band || separates(from, to, rest) {
+		return false
+	}
+	moved := overshoot * float64(d.Size)
+	if to.fill(moved) >= from.fill(-moved) {
+		return false
+	}
+	mean := d.cluster.meanFill()
+	return d.cluster.Aim == Level || from.fill(0) > mean && to.fill(0) < mean
+}

@@ -1,0 +1,134 @@
+package placement
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// crowd counts the holders that are like a member.
+type crowd struct{ zone, tags int }
+
+func crowding(m Member, holders []Member) (c crowd) {
+	for _, other := range holders {
+		if other.ID == m.ID {
+			continue
+		}
+		if other.Zone == m.Zone {
+			c.zone++
+		}
+		if other.Tags == m.Tags {
+			c.tags++
+		}
+	}
+	return c
+}
+
+func (c crowd) compare(other crowd) int {
+	return cmp.Or(cmp.Compare(c.zone, other.zone), cmp.Compare(c.tags, other.tags))
+}
+
+func (c crowd) less(other crowd) bool { return c.compare(other) < 0 }
+
+// hasRoom selects the members that can take the pin now.
+func (d *draft) hasRoom(m Member) bool {
+	if !m.Stores() || m.Presence != Alive {
+		return false
+	}
+	if w := d.Write; w != nil && (m.ID == w.Here || slices.Contains(w.Prefer, m.ID)) {
+		return m.Room > 0
+	}
+	return m.fits(d.Size)
+}
+
+// best returns the eligible member that suits the pin best, beside some holders.
+func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, found bool) {
+	var all []Member
+	for _, m := range d.cluster.Members {
+		if !d.lists(m.ID) && eligible(m) {
+			all = append(all, m)
+		}
+	}
+	if len(all) == 0 {
+		return Member{}, false
+	}
+	preferred := d.preferred()
+	return slices.MinFunc(all, func(a, b Member) int {
+		order := cmp.Or(
+			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
+			cmp.Compare(a.Presence, b.Presence),
+			crowding(a, beside).compare(crowding(b, beside)),
+			cmp.Compare(place(preferred, a.ID), place(preferred, b.ID)))
+		if order != 0 {
+			return order
+		}
+		return byScore(d.Key, a.ID, b.ID, appetite(a), appetite(b))
+	}), true
+}
+
+// preferred lists the members that save a transfer, the best first.
+func (d *draft) preferred() []peer.ID {
+	if d.Write == nil {
+		return nil
+	}
+	here, member := d.cluster.Member(d.Write.Here)
+	if !member || here.fill(0) > d.cluster.meanFill()+d.cluster.Band/2 {
+		return d.Write.Prefer
+	}
+	return append(slices.Clip(d.Write.Prefer), here.ID)
+}
+
+// place returns the position of a peer in a list. Peers that are not in it come last.
+func place(list []peer.ID, id peer.ID) int {
+	if i := slices.Index(list, id); i >= 0 {
+		return i
+	}
+	return math.MaxInt
+}
+
+// longQueue is the number of waiting pins that halves a member's appetite. It is more than a brief
+// burst leaves, because members learn each other's queues only periodically.
+const longQueue = 1000
+
+// appetite is a member's weight for new pins. Members with equal fill get pins in proportion to
+// their size. An emptier one gets more than that, so that fill levels converge without transfers.
+func appetite(m Member) float64 {
+	room := float64(m.Room - min(m.Room, m.Coming))
+	free := 1 - min(1, m.fill(0))
+	return max(1, room*free*free/(1+float64(m.Queue)/longQueue))
+}
+
+// worst returns the holder that the pin needs least.
+func (d *draft) worst() Member { return d.worstOf(d.kept) }
+
+func (d *draft) worstOf(holders []Member) Member {
+	return slices.MaxFunc(holders, func(a, b Member) int {
+		return cmp.Or(
+			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
+			cmp.Compare(a.Presence, b.Presence),
+			compareBool(a.Draining, b.Draining),
+			crowding(a, holders).compare(crowding(b, holders)),
+			compareFill(a, b, d.cluster.Band),
+			byScore(d.Key, a.ID, b.ID, float64(max(1, a.Size)), float64(max(1, b.Size))))
+	})
+}
+
+// compareFill compares the fill of two members. Those within the band count as equal.
+func compareFill(a, b Member, band float64) int {
+	if math.Abs(a.fill(0)-b.fill(0)) <= band {
+		return 0
+	}
+	return cmp.Compare(a.fill(0), b.fill(0))
+}
+
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}

@@ -1,0 +1,136 @@
+package placement
+
+import (
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+)
+
+// Presence says whether a member answers.
+type Presence int
+
+// The kinds of presence, the best first.
+const (
+	Alive  Presence = iota
+	Silent          // connected, but it has not answered for some seconds
+	Away            // not connected
+	Lost            // away for so long that its copies no longer count
+)
+
+// Member is what placement knows about a member.
+type Member struct {
+	ID       peer.ID
+	Zone     string // its tag "zone"
+	Tags     string // all its tags. Holders differ in their zones first, and then in these
+	Presence Presence
+	Edge     bool // it never holds a pin
+	Draining bool // it gives its pins to others
+
+	// Size is its space for blocks in bytes; 0: unknown. Used is the part that pins and files need,
+	// and Room the part that they may still take.
+	Size, Used, Room uint64
+	Coming           uint64    // bytes of new pins that Used does not include yet
+	Queue            int       // pins that wait to be fetched
+	Stuck            bool      // it has pins that do not fit
+	Measured         time.Time // when it reported these figures
+}
+
+// Stores reports whether the member is meant to hold pins.
+func (m Member) Stores() bool { return !m.Edge && !m.Draining && m.Presence != Lost }
+
+// Connected reports whether a request can wait for the member.
+func (m Member) Connected() bool { return m.Presence <= Silent }
+
+// fill returns the used share of its space, after a change by so many bytes.
+func (m Member) fill(change float64) float64 {
+	if m.Size == 0 {
+		return 0
+	}
+	return (float64(m.Used+m.Coming) + change) / float64(m.Size)
+}
+
+func (m Member) fits(bytes uint64) bool { return m.Room > 0 && m.Room >= m.Coming+bytes }
+
+// Cluster is what placement knows about the cluster.
+type Cluster struct {
+	Members []Member
+	// Heirs maps former members to the members that have their disks under a new identity.
+	Heirs map[peer.ID]peer.ID
+	Aim   Aim
+	// Band is the largest difference between two members' fill that needs no balancing.
+	Band float64
+}
+
+// Aim says which steps Next may take. Each aim includes those before it.
+type Aim int
+
+// The aims.
+const (
+	// Copies gives a pin its number of copies, on members that store pins.
+	Copies Aim = iota
+	// Spread also separates holders in one zone, returns a pin to its chosen holders, and transfers
+	// pins from members above the mean fill to members below it. No byte moves twice that way.
+	Spread
+	// Level also transfers pins between any members whose fill differs. Zones or chosen holders may
+	// keep some members away from the mean.
+	Level
+)
+
+// Band is the usual value of [Cluster.Band]. Measurements lag and pins share blocks, so closer
+// levels would make pins travel back and forth.
+const Band = 0.04
+
+// Member finds a member. A peer that is not a member is Lost.
+func (c Cluster) Member(id peer.ID) (_ Member, found bool) {
+	for _, m := range c.Members {
+		if m.ID == id {
+			return m, true
+		}
+	}
+	return Member{ID: id, Presence: Lost}, false
+}
+
+// Stores lists the members that hold the pins that are on every peer.
+func (c Cluster) Stores() (ids []peer.ID) {
+	for _, m := range c.Members {
+		if !m.Edge {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// meanFill returns the fill that all members would have if they were level.
+func (c Cluster) meanFill() float64 {
+	var used, size uint64
+	for _, m := range c.Members {
+		if m.Stores() && m.Size > 0 {
+			used += m.Used + m.Coming
+			size += m.Size
+		}
+	}
+	return Member{Used: used, Size: size}.fill(0)
+}
+
+// Uneven reports whether the fill of two members differs by more than the band.
+func (c Cluster) Uneven() bool {
+	lowest, highest := 1.0, 0.0
+	for _, m := range c.Members {
+		if m.Stores() && m.Size > 0 {
+			lowest = min(lowest, m.fill(0))
+			highest = max(highest, m.fill(0))
+		}
+	}
+	return highest-lowest > c.Band
+}
+
+// Settled reports whether all members that store pins answer. Otherwise only needed steps are
+// taken, because a restart must not set pins in motion.
+func (c Cluster) Settled() bool {
+	for _, m := range c.Members {
+		if m.Stores() && (m.Presence != Alive || m.Size == 0) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,84 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// Pin is what placement knows about a pin that is not on every peer.
+type Pin struct {
+	// Key gives the pin its own order of the members. Pins that share blocks have the same key.
+	Key      string
+	Size     uint64 // bytes; 0: unknown
+	Min, Max int    // copies
+	Holders  []peer.ID
+	Chosen   []peer.ID // holders that a user has asked for
+	Failing  []peer.ID // holders that cannot get the pin, for example because it does not fit
+	// Along is the transfer that a pin with the same key has made. This one makes it too.
+	Along Transfer
+	// Write is set while a request changes the pin.
+	Write *Write
+}
+
+// Write describes a request that changes a pin. It cannot wait for absent members, so they stay
+// listed, and others join them.
+type Write struct {
+	Need   int       // holders that must be connected
+	Prefer []peer.ID // members that have some of the blocks
+	// Here is the member that has received all blocks. It saves a transfer, so it becomes a holder
+	// unless it is fuller than the others.
+	Here peer.ID
+}
+
+// Transfer takes the copy of a pin from one member to another.
+type Transfer struct{ From, To peer.ID }
+
+// PinOf describes an entry of the pinset.
+func PinOf(e pinset.Entry) Pin {
+	return Pin{
+		Key: cmp.Or(e.Family, e.Cid.KeyString()), Size: e.Bytes,
+		Min: e.Pin.ReplicationFactorMin, Max: e.Pin.ReplicationFactorMax,
+		Holders: e.Pin.Allocations, Chosen: e.Pin.UserAllocations,
+	}
+}
+
+// Step is a change of a pin's holders. The zero value changes nothing.
+type Step struct {
+	Add  []peer.ID // first these get the pin
+	Drop []peer.ID // then these may give it up
+	Why  Reason
+}
+
+// Reason is the purpose of a step.
+type Reason int
+
+// The reasons, the most urgent first.
+const (
+	Nothing Reason = iota
+	Repair         // the pin has too few copies
+	Drain          // a holder is leaving
+	Trim           // the pin has too many holders
+	Zones          // holders share a zone, or are not the chosen ones
+	Balance        // a holder is fuller than another member
+)
+
+// Needed reports whether a step belongs to the aim Copies.
+func (r Reason) Needed() bool { return r != Nothing && r < Zones }
+
+// Begun returns the holders after the additions of a step.
+func (s Step) Begun(holders []peer.ID) []peer.ID { return slices.Concat(holders, s.Add) }
+
+// Done returns the holders after a step. It never returns nil.
+func (s Step) Done(holders []peer.ID) []peer.ID {
+	rest := make([]peer.ID, 0, len(holders)+len(s.Add))
+	for _, id := range s.Begun(holders) {
+		if !slices.Contains(s.Drop, id) && !slices.Contains(rest, id) {
+			rest = append(rest, id)
+		}
+	}
+	return rest
+}

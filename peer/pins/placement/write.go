@@ -1,0 +1,64 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+)
+
+// forWrite gives a pin enough holders that answer. It drops holders only if the request has lowered
+// the number of copies.
+func (d *draft) forWrite() {
+	need := d.Write.Need
+	want := need // absent holders are not replaced for the sake of another claim
+	if need >= d.Min || len(d.kept) < d.Min && need > 0 {
+		want = d.Max
+	}
+	if d.count(Alive) < need || len(d.kept) < d.Min && need > 0 {
+		d.addUntil(want, Alive, d.hasRoom)
+	}
+	// The figures may be outdated, so any member that may have room is better than a refusal.
+	d.addUntil(need, Silent, func(m Member) bool { return d.hasSomeRoom(m) && !m.Draining })
+	d.addUntil(need, Silent, d.hasSomeRoom)
+	for d.count(Alive) > d.Max {
+		answering := slices.DeleteFunc(slices.Clone(d.kept),
+			func(m Member) bool { return m.Presence != Alive })
+		d.drop(d.worstOf(answering).ID, Trim)
+	}
+}
+
+// count returns the number of holders with a presence, or a better one.
+func (d *draft) count(least Presence) (n int) {
+	for _, m := range d.kept {
+		if m.Presence <= least {
+			n++
+		}
+	}
+	return n
+}
+
+// addUntil adds eligible members until so many holders have a presence, or none is left.
+func (d *draft) addUntil(want int, least Presence, eligible func(Member) bool) {
+	for d.count(least) < want {
+		present := slices.DeleteFunc(slices.Clone(d.kept), func(m Member) bool {
+			return m.Presence > least
+		})
+		m, found := d.best(present, eligible)
+		if !found {
+			return
+		}
+		d.add(m, Repair)
+	}
+}
+
+// hasSomeRoom selects the connected members that are not known to be full.
+func (d *draft) hasSomeRoom(m Member) bool { return m.Connected() && !m.Edge && m.Room > 0 }
+
+// CheckWrite returns an error if a step leaves fewer connected holders than a request needs.
+func CheckWrite(pin Pin, c Cluster, s Step) error {
+	pin.Holders = s.Done(pin.Holders)
+	if have := newDraft(pin, c).count(Silent); have < pin.Write.Need {
+		return fmt.Errorf("%d peers must hold it, but only %d are connected and have room",
+			pin.Write.Need, have)
+	}
+	return nil
+}

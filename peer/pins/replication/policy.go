@@ -1,0 +1,205 @@
+// Package replication keeps the cluster's replicated decisions about placement: the default number
+// of copies, the numbers of single resources such as buckets, and the pace of transfers.
+//
+// Promise: a claim that has no number of its own follows the default, also after that changes. An
+// upgrade alone changes the number of no claim.
+//
+// Not promised: that pins have these numbers at once. Package mover brings them there.
+//
+// Start reading at [Rules]; settings.go connects the default with the peers' settings.
+package replication
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/internal/httperr"
+)
+
+// Copies is the least and the greatest number of holders of a pin. Both are -1 for every peer. The
+// zero value names no number.
+type Copies struct {
+	Min int `json:"min"`
+	Max int `json:"max"`
+}
+
+// Check returns an error unless a pin can have these copies.
+func (c Copies) Check() error {
+	if (c.Min < 0) != (c.Max < 0) || c.Min > c.Max || c.Min < -1 || c.Min == 0 {
+		return httperr.With(http.StatusBadRequest,
+			fmt.Errorf("replication of %d to %d peers is impossible", c.Min, c.Max))
+	}
+	return nil
+}
+
+// defaults is the record of the cluster's default.
+type defaults struct {
+	Copies Copies `json:"copies"`
+	// First is the default when the record was made. Earlier releases stored it in their claims.
+	First   Copies `json:"first"`
+	Changed bool   `json:"changed,omitempty"` // since the record was made
+}
+
+// Pace bounds the transfers between members. Rates are in bytes per second; 0: no limit.
+type Pace struct {
+	Balance     bool   `json:"balance"`      // pins are transferred to level the disks
+	BalanceRate uint64 `json:"balance_rate"` // for that, and for separating zones
+	DrainRate   uint64 `json:"drain_rate"`   // for drains, and for missing copies
+}
+
+// DefaultPace holds until an operator changes it. Its rate is about a quarter of what a small cloud
+// volume can write.
+func DefaultPace() Pace { return Pace{Balance: true, BalanceRate: 32 << 20} }
+
+// Policy reads and changes the decisions. Its methods may be called from any goroutine. Reads are
+// linearizable unless their context allows stale ones.
+type Policy struct {
+	state    records.State
+	setting  Copies // of this peer; it holds until the cluster has a default
+	defaults records.Table[defaults]
+	owners   records.Table[Copies] // by the owner of claims
+	pace     records.Table[Pace]
+	adopted  records.Table[Copies] // the members' setting when it last became the default
+}
+
+// New returns the policy of a peer with these copies in its settings.
+func New(state records.State, setting Copies) *Policy {
+	return &Policy{state: state, setting: setting,
+		defaults: records.NewTable[defaults](state, space.Policy+"/copies"),
+		owners:   records.NewTable[Copies](state, space.Policy+"/of/"),
+		pace:     records.NewTable[Pace](state, space.Policy+"/pace"),
+		adopted:  records.NewTable[Copies](state, space.Member+"/copies"),
+	}
+}
+
+// For returns the rules for the claims of one owner.
+func (p *Policy) For(ctx context.Context, owner string) (Rules, error) {
+	rules, err := p.withoutOwners(ctx)
+	if err != nil || !consensus.IsResource(owner) {
+		return rules, err
+	}
+	own, err := p.Own(ctx, owner)
+	if err != nil {
+		return Rules{}, err
+	}
+	if own != (Copies{}) {
+		rules.Owners = map[string]Copies{owner: own}
+	}
+	return rules, nil
+}
+
+// All returns the rules for all claims.
+func (p *Policy) All(ctx context.Context) (Rules, error) {
+	rules, err := p.withoutOwners(ctx)
+	if err != nil {
+		return Rules{}, err
+	}
+	all, err := p.owners.All(ctx)
+	if err != nil {
+		return Rules{}, fmt.Errorf("read the copies of buckets and names: %w", err)
+	}
+	rules.Owners = make(map[string]Copies, len(all))
+	for _, r := range all {
+		rules.Owners[r.ID] = r.Value
+	}
+	return rules, nil
+}
+
+func (p *Policy) withoutOwners(ctx context.Context) (Rules, error) {
+	r, err := p.defaults.Get(ctx, "")
+	if err != nil {
+		return Rules{}, fmt.Errorf("read the default number of copies: %w", err)
+	}
+	if r.Revision == 0 {
+		return Rules{Default: p.setting, First: p.setting}, nil
+	}
+	return Rules{Default: r.Value.Copies, First: r.Value.First, Agreed: true,
+		Changed: r.Value.Changed}, nil
+}
+
+// Own returns the copies that a resource has instead of the default, or the zero value. owner is
+// the owner of its claims.
+func (p *Policy) Own(ctx context.Context, owner string) (Copies, error) {
+	r, err := p.owners.Get(ctx, owner)
+	if err != nil {
+		return Copies{}, fmt.Errorf("read the number of copies of %s: %w", owner, err)
+	}
+	return r.Value, nil
+}
+
+// SetOwn returns the operations that give a resource its own copies, for a transaction. With the
+// zero value it follows the default again, which a resource must commit when it is removed.
+func (p *Policy) SetOwn(ctx context.Context, owner string, c Copies) ([]pinset.Op, error) {
+	r, err := p.owners.Get(ctx, owner)
+	if err != nil || r.Value == c {
+		return nil, err
+	}
+	if c == (Copies{}) {
+		return []pinset.Op{p.owners.Delete(r)}, nil
+	}
+	if err := c.Check(); err != nil {
+		return nil, err
+	}
+	r.Value = c
+	return []pinset.Op{p.owners.Set(r)}, nil
+}
+
+// Pace returns the bounds of transfers.
+func (p *Policy) Pace(ctx context.Context) (Pace, error) {
+	r, err := p.readPace(ctx)
+	return r.Value, err
+}
+
+func (p *Policy) readPace(ctx context.Context) (records.Record[Pace], error) {
+	r, err := p.pace.Get(ctx, "")
+	if err != nil {
+		return r, fmt.Errorf("read the pace of transfers: %w", err)
+	}
+	if r.Revision == 0 {
+		r.Value = DefaultPace()
+	}
+	return r, nil
+}
+
+// Change changes the pace, and the default unless copies is the zero value: both or neither. pace
+// may be called several times.
+func (p *Policy) Change(ctx context.Context, copies Copies, pace func(*Pace)) error {
+	_, err := p.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
+		r, err := p.readPace(ctx)
+		if err != nil {
+			return nil, err
+		}
+		pace(&r.Value)
+		ops := []pinset.Op{p.pace.Set(r)}
+		if copies == (Copies{}) {
+			return ops, nil
+		}
+		op, err := p.setDefault(ctx, copies)
+		return append(ops, op), err
+	})
+	if err != nil {
+		return fmt.Errorf("change the replication: %w", err)
+	}
+	return nil
+}
+
+func (p *Policy) setDefault(ctx context.Context, c Copies) (pinset.Op, error) {
+	if err := c.Check(); err != nil {
+		return pinset.Op{}, err
+	}
+	r, err := p.defaults.Get(ctx, "")
+	if err != nil {
+		return pinset.Op{}, err
+	}
+	if r.Revision == 0 {
+		r.Value.First = p.setting
+	}
+	r.Value.Copies = c
+	r.Value.Changed = true
+	return p.defaults.Set(r), nil
+}

@@ -1,0 +1,70 @@
+package replication
+
+import (
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// Rules give claims their number of copies.
+type Rules struct {
+	Default Copies
+	// Agreed is false while Default is only this peer's setting. Existing claims then keep their
+	// number.
+	Agreed bool
+	// First is the cluster's first default, and Changed reports whether it has had another one.
+	First   Copies
+	Changed bool
+	Owners  map[string]Copies // resources with their own number, by the owner of their claims
+}
+
+// CopiesOf returns the copies in the options of a pin.
+func CopiesOf(o api.PinOptions) Copies {
+	return Copies{o.ReplicationFactorMin, o.ReplicationFactorMax}
+}
+
+// SetIn sets the copies in the options of a pin.
+func (c Copies) SetIn(o *api.PinOptions) {
+	o.ReplicationFactorMin = c.Min
+	o.ReplicationFactorMax = c.Max
+}
+
+// DefaultOf returns the copies of an owner's claims that have no number of their own.
+func (r Rules) DefaultOf(owner string) Copies {
+	if own, found := r.Owners[owner]; found {
+		return own
+	}
+	return r.Default
+}
+
+// Follows reports whether a claim has no number of its own. Earlier releases did not record that.
+// Their claims follow if they have the first default. Resources could never ask for a number, so
+// their claims follow as soon as somebody has changed it.
+func (r Rules) Follows(c pinset.Claim) bool {
+	if c.Copies != pinset.UnknownCopies {
+		return c.Copies == pinset.DefaultCopies
+	}
+	_, own := r.Owners[c.Owner]
+	return CopiesOf(c.Pin.PinOptions) == r.First || own || r.Changed && consensus.IsResource(c.Owner)
+}
+
+// Apply returns an entry with the current numbers in its claims, and whether any has changed.
+func (r Rules) Apply(e pinset.Entry) (_ pinset.Entry, changed bool) {
+	if e.Pin.Type != api.DataType || !slices.ContainsFunc(e.Claims, r.outdated) {
+		return e, false
+	}
+	return e.WithCopies(func(c *pinset.Claim) {
+		if r.outdated(*c) {
+			r.DefaultOf(c.Owner).SetIn(&c.Pin.PinOptions)
+			c.Copies = pinset.DefaultCopies
+		}
+	}), true
+}
+
+func (r Rules) outdated(c pinset.Claim) bool {
+	_, own := r.Owners[c.Owner]
+	return (r.Agreed || own) && CopiesOf(c.Pin.PinOptions) != r.DefaultOf(c.Owner) && r.Follows(c)
+}

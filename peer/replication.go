@@ -1,0 +1,127 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/pins/replication"
+)
+
+// Replication returns the cluster's decisions about the holders of pins.
+func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
+	rules, err := p.pinset.Policy().For(ctx, "")
+	if err != nil {
+		return wire.Replication{}, err
+	}
+	pace, err := p.pinset.Policy().Pace(ctx)
+	if err != nil {
+		return wire.Replication{}, err
+	}
+	return wire.Replication{Copies: wire.CopyRange(rules.Default), Balance: pace.Balance,
+		BalanceRate: pace.BalanceRate, DrainRate: pace.DrainRate}, nil
+}
+
+// ChangeReplication changes those decisions, all or none.
+func (p *Peer) ChangeReplication(ctx context.Context, change wire.ReplicationChange) error {
+	var copies replication.Copies
+	if change.Copies != nil {
+		copies = replication.Copies(*change.Copies)
+		if err := p.CheckCopies(ctx, copies); err != nil {
+			return err
+		}
+	}
+	consensus.Describe(ctx, "set %s", describeChange(change))
+	return p.pinset.Policy().Change(ctx, copies, func(pace *replication.Pace) {
+		setFrom(&pace.Balance, change.Balance)
+		setFrom(&pace.BalanceRate, change.BalanceRate)
+		setFrom(&pace.DrainRate, change.DrainRate)
+	})
+}
+
+func setFrom[T any](field, value *T) {
+	if value != nil {
+		*field = *value
+	}
+}
+
+func describeChange(c wire.ReplicationChange) string {
+	var parts []string
+	if c.Copies != nil {
+		parts = append(parts, "the copies to "+human.Copies(c.Copies.Min, c.Copies.Max))
+	}
+	if c.Balance != nil {
+		parts = append(parts, fmt.Sprint("balancing to ", *c.Balance))
+	}
+	if c.BalanceRate != nil {
+		parts = append(parts, "the rate of balancing to "+human.Rate(*c.BalanceRate))
+	}
+	if c.DrainRate != nil {
+		parts = append(parts, "the rate of drains to "+human.Rate(*c.DrainRate))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// CheckCopies returns an error unless the cluster can give existing content these copies.
+func (p *Peer) CheckCopies(ctx context.Context, c replication.Copies) error {
+	if err := c.Check(); err != nil {
+		return err
+	}
+	if err := p.checkUpgraded(ctx, "change the number of copies"); err != nil {
+		return err
+	}
+	cluster, err := p.members.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	stores := 0
+	for _, m := range cluster.Members {
+		if m.Stores() {
+			stores++
+		}
+	}
+	if c.Min > stores {
+		return httperr.With(http.StatusBadRequest, fmt.Errorf("%d copies need as many peers that "+
+			"store pins, and the cluster has %d; add peers first", c.Min, stores))
+	}
+	return nil
+}
+
+// SetDraining makes a member give its pins to the others, or ends that.
+func (p *Peer) SetDraining(ctx context.Context, id peer.ID, draining bool) error {
+	if draining {
+		if err := p.checkUpgraded(ctx, "drain a member"); err != nil {
+			return err
+		}
+	}
+	return p.members.SetDraining(ctx, id, draining)
+}
+
+// checkUpgraded refuses an action that members of earlier releases would ignore.
+func (p *Peer) checkUpgraded(ctx context.Context, action string) error {
+	if err := p.consensus.Barrier(ctx); err != nil {
+		return err
+	}
+	outdated, err := p.members.Outdated(ctx)
+	if err != nil || len(outdated) == 0 {
+		return err
+	}
+	return httperr.With(http.StatusConflict,
+		fmt.Errorf("cannot %s during an upgrade; upgrade %s first",
+			action, strings.Join(slices.Sorted(maps.Values(outdated)), ", ")))
+}
+
+// DefaultCopies returns the greatest number of holders of a pin that names none; -1: every peer.
+func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
+	rules, err := p.pinset.Policy().For(consensus.WithStale(ctx), "")
+	return rules.Default.Max, err
+}

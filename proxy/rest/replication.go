@@ -1,0 +1,47 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/proxy/fault"
+)
+
+// Replicator decides about the holders of pins. peer.Peer implements it.
+type Replicator interface {
+	Replication(ctx context.Context) (wire.Replication, error)
+	ChangeReplication(ctx context.Context, change wire.ReplicationChange) error
+	SetDraining(ctx context.Context, id peer.ID, draining bool) error
+}
+
+func (a *handlers) replication(r *http.Request) (any, error) {
+	return a.Replicator.Replication(r.Context())
+}
+
+func (a *handlers) changeReplication(r *http.Request) (any, error) {
+	var change wire.ReplicationChange
+	if err := fault.ReadJSON(r, maxBody, &change); err != nil {
+		return nil, fmt.Errorf("error decoding request body: %w", err)
+	}
+	if change == (wire.ReplicationChange{}) {
+		return nil, badRequest("the request changes nothing; set copies, balance, balance_rate or " +
+			"drain_rate")
+	}
+	if err := a.Replicator.ChangeReplication(r.Context(), change); err != nil {
+		return nil, err
+	}
+	return a.Replicator.Replication(r.Context())
+}
+
+// drain begins the drain of a member, or with DELETE ends it.
+func (a *handlers) drain(r *http.Request) error {
+	id, err := peer.Decode(r.PathValue("peer"))
+	if err != nil {
+		return badRequest("error decoding Peer ID: %w", err)
+	}
+	return a.Replicator.SetDraining(r.Context(), id, r.Method != http.MethodDelete)
+}
