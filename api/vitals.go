@@ -8,6 +8,7 @@ type Vitals struct {
 	Name    string            `json:"name"`
 	Version string            `json:"version"`
 	Tags    map[string]string `json:"tags,omitempty"` // its configured tags, such as its zone
+	Edge    bool              `json:"edge,omitempty"` // it neither votes nor holds pins
 	Started time.Time         `json:"started"`        // start of the process
 
 	Consensus ConsensusVitals `json:"consensus"`

@@ -133,6 +133,7 @@ type Cluster struct {
 	PinWorkers     int
 	Slot           string
 	Tags           map[string]string
+	Edge           bool
 }
 
 // Log configures the log, which goes to standard error.

@@ -12,6 +12,7 @@ import (
 // BindFlags registers a flag for every setting. [Load] checks the values together with those of
 // other sources, so parsing the command line never fails because of an invalid value.
 func BindFlags(fs *pflag.FlagSet) {
+	fs.SetNormalizeFunc(expandShortName)
 	for _, s := range Settings() {
 		v := &flagValue{def: s.Default, kind: "string"}
 		usage := s.Doc
@@ -42,6 +43,14 @@ func BindFlags(fs *pflag.FlagSet) {
 			flag.NoOptDefVal = "true"
 		}
 	}
+}
+
+// expandShortName lets --edge stand for --cluster-edge.
+func expandShortName(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	if name == "edge" {
+		return "cluster-edge"
+	}
+	return pflag.NormalizedName(name)
 }
 
 // flagValue keeps the occurrences of a flag in order, for Load to parse.

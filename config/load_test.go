@@ -248,3 +248,10 @@ func TestWhichFile(t *testing.T) {
 		t.Errorf("missing file hides other faults: %v", err)
 	}
 }
+
+func TestEdgeHasAShortFlag(t *testing.T) {
+	c, err := Load(LoadOptions{Flags: flags(t, "--edge", "--data-dir=/data")})
+	if err != nil || !c.Cluster.Edge {
+		t.Errorf("--edge gives cluster.edge %v, %v", c.Cluster.Edge, err)
+	}
+}

@@ -241,6 +241,9 @@ func (c *Config) clusterRows() []Setting {
 		fixed(&c.Cluster.Tags, "cluster.tags", "", checkTags,
 			"Tags of this peer, such as zone: eu-1a. The holders of a pin differ in them as far as "+
 				"possible."),
+		fixed(&c.Cluster.Edge, "cluster.edge", "false", nil,
+			"Serve the gateway and the APIs, but neither vote nor hold pins, as suits a distant peer. The "+
+				"flag may be shortened to --edge."),
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // capacity returns the part of this peer's greeting that decides how many pins it gets.
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
-		Fetching: p.isFetching(p.ID()), Tags: p.tags()}
+		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {
 		return s // without room

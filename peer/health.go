@@ -29,7 +29,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	status := p.consensus.Status()
 	v := wire.Vitals{
 		ID: p.ID().String(), Name: p.opts.Name, Version: p.opts.Version, Tags: p.opts.Tags,
-		Started: p.started,
+		Edge: p.opts.Edge, Started: p.started,
 		Consensus: wire.ConsensusVitals{
 			Term: status.Term, Voter: status.Voter, Applied: status.Applied,
 			LastContactMs: status.LastContact.Milliseconds(),

@@ -1344,6 +1344,7 @@ components:
         name: { type: string }
         version: { type: string }
         tags: { type: object, additionalProperties: { type: string } }
+        edge: { type: boolean, description: It neither votes nor holds pins. }
         started: { type: string, format: date-time }
         consensus:
           type: object

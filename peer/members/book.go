@@ -47,6 +47,8 @@ type member struct {
 	// Tags and Copies are from the peer's settings; earlier releases omit them.
 	Tags   map[string]string   `json:"tags,omitempty"`
 	Copies *replication.Copies `json:"copies,omitempty"`
+	// Edge marks a member that neither votes nor holds pins.
+	Edge bool `json:"edge,omitempty"`
 }
 
 // encode returns equal bytes for equal records.
@@ -186,7 +188,7 @@ func (p *Membership) self(ctx context.Context) member {
 	return member{
 		ID: p.o.Host.ID(), Name: p.o.Name, Version: p.o.Version, Addrs: p.o.Host.Addrs(), Slot: p.o.Slot,
 		Machine: p.machine.name(ctx), Secret: link.Mark(p.o.Secrets.Current()),
-		Tags: p.o.Tags, Copies: &p.o.Copies,
+		Tags: p.o.Tags, Copies: &p.o.Copies, Edge: p.o.Edge,
 	}
 }
 

@@ -31,6 +31,7 @@ type Options struct {
 	Machines      Machines // may be nil
 	Tags          map[string]string
 	Copies        replication.Copies // in this peer's settings
+	Edge          bool               // this peer neither votes nor holds pins
 
 	Discovery Discovery // nil: this peer is a cluster of one
 	Expect    int       // how many first members a new cluster has; 0: one at each address

@@ -30,6 +30,7 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 		}
 		if !greeted {
 			s.Capacity.Tags = book[id].Tags
+			s.Capacity.Edge = book[id].Edge
 		}
 		m := s.forPlacement()
 		m.ID = id
@@ -52,7 +53,7 @@ func (s greeting) forPlacement() placement.Member {
 	return placement.Member{
 		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags), // sorted by name
 		Size: c.Size, Used: c.Used, Room: c.Room, Coming: s.promised, Queue: c.Queue, Stuck: c.Stuck,
-		Measured: s.at,
+		Edge: c.Edge, Measured: s.at,
 	}
 }
 

@@ -26,6 +26,7 @@ type Capacity struct {
 	// Fetching is set while a new member fetches its pins. Earlier releases omit it.
 	Fetching bool
 	Tags     map[string]string // such as its zone
+	Edge     bool              // it neither votes nor holds pins
 }
 
 // greeting is the latest greeting of a peer.
