@@ -10,11 +10,14 @@ type Consensus struct {
 	ID            string `json:"id"`
 	Leader        string `json:"leader"` // its ID; empty while there is none
 	State         string `json:"state"`
-	Voter         bool   `json:"voter"` // false for a new member that has not caught up yet
+	Voter         bool   `json:"voter"` // false for a spare, and for a new member
 	Term          uint64 `json:"term"`
 	Applied       uint64 `json:"applied"`
 	LastIndex     uint64 `json:"last_index"`
 	LastContactMs int64  `json:"last_contact_ms"` // since the leader's last message; negative: never
+	// Spare marks a member that lacks a vote by design: the cluster has enough voters, or it is an
+	// edge. A member that is neither voter nor spare is new.
+	Spare bool `json:"spare,omitempty"`
 	// Waiting lists, on the leader, the new members that have caught up but have no vote, with the
 	// reasons.
 	Waiting map[string]string `json:"waiting,omitempty"`

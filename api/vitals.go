@@ -74,6 +74,7 @@ type ConsensusVitals struct {
 	Leader string `json:"leader"` // its ID; empty while there is none
 	Term   uint64 `json:"term"`
 	Voter  bool   `json:"voter"`
+	Spare  bool   `json:"spare,omitempty"` // as in Consensus
 	// Applied is the last applied log entry that holds operations.
 	Applied uint64 `json:"applied"`
 	// LastContactMs is the time since the leader's last message; negative if there never was one.

@@ -1281,6 +1281,7 @@ components:
         leader: { type: string }
         state: { type: string }
         voter: { type: boolean }
+        spare: { type: boolean, description: "It lacks a vote by design: there are enough voters, or it is an edge." }
         term: { type: integer }
         applied: { type: integer }
         last_index: { type: integer }
@@ -1354,6 +1355,7 @@ components:
             leader: { type: string }
             term: { type: integer }
             voter: { type: boolean }
+            spare: { type: boolean, description: "It lacks a vote by design: there are enough voters, or it is an edge." }
             applied: { type: integer }
             last_contact_ms: { type: integer }
             waiting:
