@@ -209,9 +209,9 @@ func (c *Config) clusterRows() []Setting {
 		fixed(&c.Cluster.Peers, "cluster.peers", "", checkPeers,
 			"Where to find other peers: host:port, dns:NAME:PORT, srv:NAME, file:PATH, "+
 				"ec2:TAG=VALUE,...:PORT; empty: a cluster of one."),
-		fixed(&c.Cluster.BootstrapExpect, "cluster.bootstrap_expect", "0", checkNotNegative,
+		fixed(&c.Cluster.BootstrapExpect, "cluster.bootstrap_expect", "0", atLeast(-1),
 			"Number of first members of a new cluster; 0: one for each of cluster.peers, which then must "+
-				"be host:port."),
+				"be host:port; -1: this peer only joins an existing cluster."),
 		fixed(&c.Cluster.Genesis, "cluster.genesis", "", optional(genesisProblem),
 			"Shared record of the first members, ssm:NAME for a parameter of AWS Systems Manager; empty: "+
 				"the peers agree among themselves."),

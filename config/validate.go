@@ -55,7 +55,7 @@ func (c Config) checkCombinations(fs *faults) {
 		{cluster.BootstrapExpect == 0 && searches,
 			"cluster.bootstrap_expect", "must be the number of first members of a new cluster, " +
 				"because cluster.peers are not all host:port"},
-		{cluster.BootstrapExpect > 1 && len(cluster.Peers) == 0,
+		{(cluster.BootstrapExpect > 1 || cluster.BootstrapExpect == -1) && len(cluster.Peers) == 0,
 			"cluster.bootstrap_expect", "needs cluster.peers to find the others"},
 	} {
 		if rule.broken {

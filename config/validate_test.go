@@ -137,8 +137,10 @@ func TestValidate(t *testing.T) {
 				"cluster.peers are not all host:port"}},
 		{"number without places", func(c *Config) { c.Cluster.BootstrapExpect = 3 },
 			[]string{"cluster.bootstrap_expect: needs cluster.peers to find the others"}},
-		{"number below", func(c *Config) { c.Cluster.BootstrapExpect = -1 },
-			[]string{"cluster.bootstrap_expect: must not be negative, is -1"}},
+		{"number below", func(c *Config) { c.Cluster.BootstrapExpect = -2 },
+			[]string{"cluster.bootstrap_expect: must be -1 or above, is -2"}},
+		{"joining without places", func(c *Config) { c.Cluster.BootstrapExpect = -1 },
+			[]string{"cluster.bootstrap_expect: needs cluster.peers to find the others"}},
 		{"places and number", func(c *Config) {
 			c.Cluster.Peers, c.Cluster.BootstrapExpect, c.Cluster.Genesis = []string{"ec2:role=peer:9096"},
 				3, "ssm:/underlay/genesis"

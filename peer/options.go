@@ -29,6 +29,7 @@ type Options struct {
 
 	Discovery members.Discovery // where other peers may be; nil: this one is a cluster of one
 	// Expect is the number of first members of a new cluster; 0: one at each address of Discovery.
+	// With members.NeverFound, the peer only joins.
 	Expect int
 	Record *genesis.Record // decides the first members; if nil, they vote
 

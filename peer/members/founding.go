@@ -15,6 +15,9 @@ import (
 	"github.com/underlay/underlay/peer/members/genesis"
 )
 
+// NeverFound is the Expect of a peer that only joins an existing cluster.
+const NeverFound = -1
+
 const (
 	// secretGrace is how long all responding peers must refuse the secret before a first start fails.
 	// It is longer than a peer takes to start or stop.

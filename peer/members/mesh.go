@@ -241,7 +241,7 @@ func (p *Membership) founders() ([]peer.ID, error) {
 			return nil, fmt.Errorf("%w: waiting for the cluster of %s to find a leader and admit this "+
 				"peer; it needs \"underlay recover-majority\" only if most of its members have lost "+
 				"their data (see docs/operate/backup.md)", errWaiting, addr)
-		default:
+		case !a.hello.OnlyJoins:
 			ids = append(ids, a.id)
 		}
 	}
@@ -252,10 +252,13 @@ func (p *Membership) founders() ([]peer.ID, error) {
 		expect = len(ids) + len(silent)
 	}
 	switch {
-	case len(ids) >= expect:
+	case len(ids) >= expect && expect != NeverFound:
 		return ids[:expect], nil
 	case refused != nil && len(ids) == 1:
 		return nil, refused
+	case expect == NeverFound:
+		return nil, fmt.Errorf("%w: waiting for a cluster to join, because cluster.bootstrap_expect "+
+			"is -1%s", errWaiting, noAnswer(silent))
 	case !counted && !p.triedAll():
 		return nil, fmt.Errorf("%w: trying the addresses of cluster.peers", errWaiting)
 	}

@@ -91,6 +91,36 @@ func TestFounders(t *testing.T) {
 	}
 }
 
+// A peer that only joins is no first member, neither in its own proposal nor in that of another.
+func TestFoundersWithoutJoiners(t *testing.T) {
+	h := newHost(t)
+	one, two := testID(t), testID(t)
+	founder := func(id peer.ID) contact { return contact{id: id, hello: Hello{Node: "node"}} }
+	joiner := contact{id: two, hello: Hello{Node: "node", OnlyJoins: true}}
+	for _, r := range []struct {
+		name   string
+		expect int
+		second contact
+		want   []peer.ID // or else
+		says   string
+	}{
+		{"it only joins", NeverFound, founder(two), nil, "waiting for a cluster to join"},
+		{"too few without the joiner", 3, joiner, nil, "waiting for 3 peers, have 2"},
+		{"enough without the joiner", 2, joiner, []peer.ID{h.ID(), one}, ""},
+		{"one at each other address", 0, joiner, []peer.ID{h.ID(), one}, ""},
+	} {
+		t.Run(r.name, func(t *testing.T) {
+			m := &Membership{o: Options{Host: h, Expect: r.expect}, addrs: []string{"b:1", "c:1"},
+				peers: map[string]contact{"b:1": founder(one), "c:1": r.second}}
+			got, err := m.founders()
+			slices.Sort(r.want)
+			if !slices.Equal(got, r.want) || !strings.Contains(fmt.Sprint(err), r.says) {
+				t.Errorf("got %v, %v; want %v, or an error with %q", got, err, r.want, r.says)
+			}
+		})
+	}
+}
+
 // A peer joins a cluster with a leader that lacks it. Without a leader, the greeting may only be
 // out of date.
 func TestStranger(t *testing.T) {

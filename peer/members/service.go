@@ -37,6 +37,8 @@ type Hello struct {
 	// Addrs are the addresses of the sender, and of the peers that it knows, on the private network.
 	Addrs []api.Multiaddr
 	Twin  *Twin // a twin of the receiver, if one is known
+	// OnlyJoins says that the sender is never among the first members.
+	OnlyJoins bool
 }
 
 // Life identifies a process among those with the same identity.
