@@ -29,6 +29,8 @@ type devCluster struct {
 	dir, config    string
 	size, basePort int
 	public         bool
+	copies         string
+	zones          int
 
 	peers     []*devPeer
 	drain     time.Duration // drain_delay of the peers
@@ -51,11 +53,16 @@ func devCommand(env environment) *cobra.Command {
 		Short: "Run a cluster of three peers on this machine",
 		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process " +
 			"of its own. They listen only on loopback and stay out of the public IPFS network.",
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
+		Example: "  underlay dev\n  underlay dev --peers 5 --copies 2 --zones 3",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	cmd.Flags().StringVar(&c.dir, "dir", "", "data `directory` (default: a temporary one, removed at "+
 		"the end)")
 	cmd.Flags().IntVar(&c.size, "peers", 3, "`number` of peers")
+	cmd.Flags().StringVar(&c.copies, "copies", "", "`number` of peers that hold each pin, such as 2, "+
+		"2-3 or all (default: all)")
+	cmd.Flags().IntVar(&c.zones, "zones", 0, "put the peers in this `number` of zones, in turn: "+
+		"zone1, zone2 and so on")
 	cmd.Flags().IntVar(&c.basePort, "base-port", 0, "use other ports, from `P` upwards. Peer n "+
 		"listens on P+100(n-1)+80 (gateway), +95 (API), +94 (REST API), +97 (pinning service), +98 "+
 		"(S3), +96 and +1 (peers)")

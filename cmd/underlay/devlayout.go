@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -77,8 +78,15 @@ func (c *devCluster) prepare() error {
 		return cli.UsageError{Err: errors.New("--peers must be at least 1, and all ports " +
 			"from --base-port on must be below 65536")}
 	}
+	if c.zones < 0 || c.zones > c.size {
+		return cli.UsageError{Err: fmt.Errorf("--zones must be from 0 to %d, the number of peers",
+			c.size)}
+	}
 	settings, err := c.givenSettings()
 	if err != nil {
+		return err
+	}
+	if err := c.applyCopies(settings); err != nil {
 		return err
 	}
 	scheme := "http://"
@@ -98,13 +106,33 @@ func (c *devCluster) prepare() error {
 	if err != nil {
 		return err
 	}
-	for _, p := range c.peers {
+	for n, p := range c.peers {
 		p.apply(settings, members, secret, c.public)
+		if c.zones > 0 {
+			section(section(settings, "cluster"), "tags")["zone"] = fmt.Sprint("zone", n%c.zones+1)
+		}
 		if err := p.writeSettings(settings); err != nil {
 			return err
 		}
 	}
 	return c.removeFile() // left over from an earlier run
+}
+
+// applyCopies puts the flag --copies into the settings.
+func (c *devCluster) applyCopies(settings map[string]any) error {
+	if c.copies == "" {
+		return nil
+	}
+	low, high, err := human.ParseCopies(c.copies)
+	if err != nil {
+		return cli.UsageError{Err: fmt.Errorf("--copies: %w", err)}
+	}
+	if low > c.size {
+		return cli.UsageError{Err: fmt.Errorf("--copies %s needs --peers %d or more", c.copies, low)}
+	}
+	section(settings, "cluster")["replication_min"] = low
+	section(settings, "cluster")["replication_max"] = high
+	return nil
 }
 
 // givenSettings returns the settings of the user's file, which must be valid on its own. It sets

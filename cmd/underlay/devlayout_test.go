@@ -1,11 +1,16 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/underlay/underlay/cmd/underlay/cli"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/itest"
 )
 
 // The peers of a development cluster get the exact values of the user's file.
@@ -29,5 +34,51 @@ func TestDevKeepsTexts(t *testing.T) {
 	if err != nil || got.Cluster.Slot != "010" || got.Cluster.Tags["zone"] != "1.10" ||
 		got.Cluster.PinWorkers != 3 {
 		t.Errorf("slot %q, tags %v, %v", got.Cluster.Slot, got.Cluster.Tags, err)
+	}
+}
+
+// Bad copies and zones are refused before anything is written.
+func TestDevRefusesImpossibleLayouts(t *testing.T) {
+	for want, c := range map[string]devCluster{
+		"--copies 4 needs --peers 4": {size: 3, copies: "4"},
+		"not a number of copies":     {size: 3, copies: "0"},
+		"from 0 to 3":                {size: 3, zones: 4},
+		"from 0 to 5":                {size: 5, zones: -1},
+	} {
+		c.dir = filepath.Join(t.TempDir(), "cluster")
+		err := c.prepare()
+		if _, usage := errors.AsType[cli.UsageError](err); !usage ||
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want wrong usage with %q", err, want)
+		}
+		if _, err := os.Stat(c.dir); err == nil {
+			t.Errorf("%s: the directory was created", want)
+		}
+	}
+}
+
+// The flags take precedence over the user's file, whose other tags stay.
+func TestDevCopiesAndZones(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "user.yaml")
+	given := "cluster: {replication_min: 1, replication_max: 1, tags: {zone: x, rack: r}}\n"
+	if err := os.WriteFile(file, []byte(given), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	env := environment{lookup: func(name string) (string, bool) { return dir, name == "HOME" }}
+	c := &devCluster{env: env, dir: dir, config: file, size: 5, copies: "2-3", zones: 3,
+		basePort: itest.FreePorts(t)}
+	if err := c.prepare(); err != nil {
+		t.Fatal(err)
+	}
+	for n, zone := range []string{"zone1", "zone2", "zone3", "zone1", "zone2"} {
+		conf, err := config.Load(config.LoadOptions{File: c.peers[n].configFile(), Getenv: env.lookup})
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := fmt.Sprint(conf.Cluster.ReplicationMin, conf.Cluster.ReplicationMax, conf.Cluster.Tags)
+		if want := "2 3 map[rack:r zone:" + zone + "]"; got != want {
+			t.Errorf("%s: got copies and tags %s, want %s", conf.Name, got, want)
+		}
 	}
 }
