@@ -6,7 +6,7 @@ data "aws_subnet" "peers" {
 }
 
 locals {
-  slots   = ["a", "b", "c", "d", "e"]
+  slots   = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"]
   outputs = aws_cloudformation_stack.cluster.outputs
 }
 
@@ -31,6 +31,7 @@ resource "aws_cloudformation_stack" "cluster" {
     ApiName               = var.api_name
     ApiCertificateArn     = var.api_certificate_arn
     Peers                 = var.peers
+    Copies                = var.copies
     InstanceType          = var.instance_type
     ImageParameter        = var.image_parameter
     RootDevice            = var.root_device
@@ -41,8 +42,8 @@ resource "aws_cloudformation_stack" "cluster" {
     AlarmEmail            = var.alarm_email
   }
   timeouts { # the stack waits up to half an hour for each machine
-    create = "2h"
-    update = "3h"
+    create = "7h"
+    update = "7h"
   }
 }
 

@@ -93,13 +93,19 @@ variable "api_certificate_arn" {
 }
 
 variable "peers" {
-  description = "Number of peers. You can change it at any time."
+  description = "Number of peers. Before you lower it, remove the last ones with underlay peers rm."
   type        = number
   default     = 3
   validation {
-    condition     = contains([3, 4, 5], var.peers)
-    error_message = "Three to five."
+    condition     = contains(range(3, 13), var.peers)
+    error_message = "Three to twelve."
   }
+}
+
+variable "copies" {
+  description = "Number of peers that hold each pin: all, or 2 to 5 and less than peers. A change replaces the machines one by one."
+  type        = string
+  default     = "all"
 }
 
 variable "instance_type" {

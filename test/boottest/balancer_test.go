@@ -50,8 +50,11 @@ func startBalancer(t *testing.T) *balancer {
 		conf = strings.Replace(conf, old, replaced, 1)
 	}
 	const off = " 127.0.0.1:1 disabled"
-	for n, servers := range []string{"server a" + off, "server b" + off,
-		"server c" + off + "\n\tserver d" + off + "\n\tserver e" + off} {
+	last := "server c" + off
+	for _, slot := range addedSlots() {
+		last += "\n\tserver " + slot + off
+	}
+	for n, servers := range []string{"server a" + off, "server b" + off, last} {
 		for _, port := range []string{"80", "95"} {
 			conf = strings.Replace(conf, fmt.Sprintf("server peer%d 127.0.0.1:7%d%s", n+1, n, port),
 				servers, 1)

@@ -137,7 +137,8 @@ func (r *region) query(by *instance, req *http.Request) (any, error) {
 func (r *region) signal(by *instance, req *http.Request) (any, error) {
 	resource := req.FormValue("LogicalResourceId")
 	if req.FormValue("StackName") != by.stack ||
-		!slices.Contains([]string{"SlotA", "SlotB", "SlotC", "SlotD", "SlotE", "Formed"}, resource) {
+		!slices.Contains([]string{"SlotA", "SlotB", "SlotC", "SlotD", "SlotE", "SlotF", "Formed"},
+			resource) {
 		return nil, refuse("ValidationError", "stack %s does not wait for %s", req.FormValue("StackName"),
 			resource)
 	}

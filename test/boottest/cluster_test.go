@@ -14,8 +14,17 @@ import (
 // patience is the timeout for events that take seconds on an idle machine.
 const patience = 4 * time.Minute
 
-// slots returns the slots of a new cluster. TestGrowToFiveSlots adds d and e.
+// everyPeer is the default of the stack's parameter Copies.
+const everyPeer = "all"
+
+// slots returns the slots of a new cluster.
 func slots() []string { return []string{"a", "b", "c"} }
+
+// addedSlots returns the slots that tests may add.
+func addedSlots() []string { return []string{"d", "e", "f"} }
+
+// zoneOf returns the availability zone of a slot. The slots take three zones in turn.
+func zoneOf(slot string) string { return regionName + slots()[(slot[0]-'a')%3] }
 
 // cluster has the resources of the template: a volume and an instance for each slot, behind load
 // balancers.
@@ -25,6 +34,7 @@ type cluster struct {
 	name     string // the name of the stack
 	balancer *balancer
 	client   *http.Client
+	copies   string // the stack's parameter; release applies it
 	userData string
 	image    string // the root file system of new instances
 
@@ -40,8 +50,9 @@ func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	need(t)
 	c := &cluster{
-		t: t, region: openRegion(t), name: clusterName, balancer: startBalancer(t),
-		client: &http.Client{Timeout: 30 * time.Second}, image: os.Getenv(imageVar),
+		t: t, region: openRegion(t), name: clusterName, copies: everyPeer,
+		balancer: startBalancer(t),
+		client:   &http.Client{Timeout: 30 * time.Second}, image: os.Getenv(imageVar),
 		volumeOf: make(map[string]*volume), has: make(map[string]*instance),
 		contents: make(map[string][]byte),
 	}
@@ -56,6 +67,13 @@ func newCluster(t *testing.T) *cluster {
 func formCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := newCluster(t)
+	c.form()
+	return c
+}
+
+// form boots the first slots and waits until the balancers use them.
+func (c *cluster) form() {
+	c.t.Helper()
 	for _, slot := range slots() {
 		c.launch(slot)
 	}
@@ -63,7 +81,6 @@ func formCluster(t *testing.T) *cluster {
 		c.awaitSignal("Formed", c.has[slot])
 	}
 	c.awaitBalanced(slots()...)
-	return c
 }
 
 // release sets the package that new instances install.
@@ -74,7 +91,7 @@ func (c *cluster) release(file string) {
 	c.region.mu.Lock()
 	defer c.region.mu.Unlock()
 	c.packages[path] = file
-	c.userData = userData(c.t, c.name, "http://"+regionAddr+path, sum)
+	c.userData = userData(c.t, c.name, "http://"+regionAddr+path, sum, c.copies)
 }
 
 // launch boots a new instance for a slot, with the slot's volume.

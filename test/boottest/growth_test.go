@@ -15,13 +15,7 @@ func TestGrowToFiveSlots(t *testing.T) {
 	c := formCluster(t)
 	c.fill(50, 64<<10)
 	reads, writes := c.reads(), c.writes()
-	for _, slot := range []string{"d", "e"} {
-		c.volumeOf[slot] = c.volume(slot, nil)
-		i := c.launch(slot)
-		ready := c.awaitSignal("Slot"+strings.ToUpper(slot), i)
-		c.awaitBalanced(slot)
-		c.figure("new slot %s: %s from launch to ready", slot, seconds(ready.Sub(i.booted)))
-	}
+	c.grow("d", "e")
 	reads.end()
 	writes.end()
 	c.isOneCluster()
@@ -39,6 +33,44 @@ func TestGrowToFiveSlots(t *testing.T) {
 		_, err := c.add(c.has["e"].api(""), []byte("three of five"))
 		return err
 	})
+}
+
+// grow adds slots with new volumes, one after the other, as an update of the stack does.
+func (c *cluster) grow(added ...string) {
+	c.t.Helper()
+	for _, slot := range added {
+		c.volumeOf[slot] = c.volume(slot, nil)
+		i := c.launch(slot)
+		ready := c.awaitSignal("Slot"+strings.ToUpper(slot), i)
+		c.awaitBalanced(slot)
+		c.figure("new slot %s: %s from launch to ready", slot, seconds(ready.Sub(i.booted)))
+	}
+}
+
+// TestSixSlotsFormOneCluster boots the added slots before the first three. They must not form a
+// cluster, although they are enough and no first members are recorded. Then all six must form one.
+func TestSixSlotsFormOneCluster(t *testing.T) {
+	c := newCluster(t)
+	for _, slot := range addedSlots() {
+		c.volumeOf[slot] = c.volume(slot, nil)
+		c.launch(slot)
+	}
+	for _, i := range c.has {
+		itest.Eventually(t, patience, func() error {
+			// The reason ends here once all peers have answered.
+			const want = `waiting for a cluster to join, because cluster.bootstrap_expect is -1"`
+			_, err := c.get(i.api("/health"))
+			if err == nil || !strings.Contains(err.Error(), want) {
+				return fmt.Errorf("health of slot %s: got %v, want %s", i.slot, err, want)
+			}
+			return nil
+		})
+	}
+	c.formed(c.launch("a"), c.launch("b"), c.launch("c"))
+	for slot, i := range c.has { // the sixth member has no vote
+		c.awaitSignal("Slot"+strings.ToUpper(slot), i)
+	}
+	c.awaitSignal("SlotA", c.replace("a"))
 }
 
 // votes returns nil if an instance is a voter.

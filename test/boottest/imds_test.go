@@ -61,7 +61,7 @@ func (i *instance) metadata() map[string]string {
 		"meta-data/local-ipv4":                  i.addr,
 		"meta-data/local-hostname":              "ip-" + strings.ReplaceAll(i.addr, ".", "-"),
 		"meta-data/placement/region":            regionName,
-		"meta-data/placement/availability-zone": regionName + i.slot,
+		"meta-data/placement/availability-zone": zoneOf(i.slot),
 		"meta-data/iam/security-credentials/peer": fmt.Sprintf(
 			`{"Code":"Success","Type":"AWS-HMAC","AccessKeyId":"%s","SecretAccessKey":"secret","Token":"token","Expiration":"%s"}`,
 			i.accessKey(), time.Now().Add(6*time.Hour).UTC().Format(time.RFC3339)),

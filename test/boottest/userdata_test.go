@@ -11,8 +11,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// userData returns the template's user data for a stack. url and sum are those of the package.
-func userData(t *testing.T, stack, url, sum string) string {
+// rawUserData returns the template's user data with its variables, and the text that it gains with
+// a number of copies.
+func rawUserData(t *testing.T) (text, copiesFile string) {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join(root, "deploy/aws/cluster.yaml"))
 	if err != nil {
@@ -24,7 +25,7 @@ func userData(t *testing.T, stack, url, sum string) string {
 				Properties struct {
 					LaunchTemplateData struct {
 						UserData struct {
-							Text string `yaml:"Fn::Base64"`
+							Sub [2]yaml.Node `yaml:"Fn::Base64"` // the text and its variables
 						} `yaml:"UserData"`
 					} `yaml:"LaunchTemplateData"`
 				} `yaml:"Properties"`
@@ -34,7 +35,24 @@ func userData(t *testing.T, stack, url, sum string) string {
 	if err := yaml.Unmarshal(raw, &template); err != nil {
 		t.Fatal(err)
 	}
-	text := template.Resources.Machine.Properties.LaunchTemplateData.UserData.Text
+	sub := template.Resources.Machine.Properties.LaunchTemplateData.UserData.Sub
+	var variables struct {
+		If [3]string `yaml:"CopiesFile"` // the condition and its two values
+	}
+	if err := sub[1].Decode(&variables); err != nil {
+		t.Fatal(err)
+	}
+	return sub[0].Value, variables.If[1]
+}
+
+// userData returns the template's user data for a stack. url and sum are those of the package.
+func userData(t *testing.T, stack, url, sum, copies string) string {
+	t.Helper()
+	text, copiesFile := rawUserData(t)
+	if copies == everyPeer {
+		copiesFile = ""
+	}
+	text = strings.Replace(text, "${CopiesFile}", copiesFile, 1)
 	region := "AWS_REGION='${AWS::Region}'\n"
 	if !strings.HasPrefix(text, "#cloud-config\n") || !strings.Contains(text, region) {
 		t.Fatalf("got user data\n%s\nwant a cloud-config with the region", text)
@@ -49,7 +67,7 @@ func userData(t *testing.T, stack, url, sum string) string {
 		"${AWS::StackName}", stack, "${AWS::Region}", regionName, "${PackageUrl}", url,
 		"${PackageSha256}", sum,
 		"${SecretParameter}", secretName, "${AdminTokenParameter}", "", "${MetricsTokenParameter}", "",
-		"${Backups}", "backups",
+		"${Backups}", "backups", "${Copies}", copies,
 		"${Renewal}", "", "${GatewayName}", "gateway.test", "${GatewayKind}", "subdomain",
 	).Replace(text)
 	if strings.Contains(text, "${") {

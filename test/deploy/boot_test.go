@@ -114,8 +114,8 @@ func TestFirstBoot(t *testing.T) {
 		"mount "+data, "resize2fs /dev/nvme1n1", "underlay aws get /secret",
 		"systemctl restart underlay.service", "systemctl enable --quiet --now underlay-backup.timer",
 		"http://127.0.0.1:8080/readyz",
-		"http://127.0.0.1:9095/health", "underlay aws signal prod SlotB",
-		"underlay aws signal prod Formed")
+		"http://127.0.0.1:9095/health", "underlay aws signal prod Formed",
+		"underlay aws signal prod SlotB")
 	if got := m.read("var/lib/underlay/member.json"); got != `{"cluster":"prod","slot":"b"}`+"\n" {
 		t.Errorf("got member.json %s, want cluster prod and slot b", got)
 	}
@@ -263,12 +263,12 @@ func TestBootCannotSignal(t *testing.T) {
 	m.add("underlay", fakeProgram+`
 [ "$2" != signal ]`)
 	commands, output, err := m.boot()
-	if err == nil || !strings.Contains(output, "could not signal to the stack: SlotB Formed") {
+	if err == nil || !strings.Contains(output, "could not signal to the stack: Formed SlotB") {
 		t.Errorf("boot: got %v, want an error that names SlotB and Formed\n%s", err, output)
 	}
-	inOrder(t, commands, "systemctl restart underlay.service", "signal prod SlotB", "sleep 5\n",
+	inOrder(t, commands, "systemctl restart underlay.service", "signal prod Formed", "sleep 5\n",
 		"sleep 10\n", "sleep 20\n", "sleep 40\n", "sleep 80\n", "sleep 160\n",
-		"signal prod SlotB", "signal prod Formed", "sleep 160\n")
+		"signal prod Formed", "signal prod SlotB", "sleep 160\n")
 	if n := strings.Count(commands, "aws signal prod"); n != 14 {
 		t.Errorf("got %d signals, want 14", n)
 	}

@@ -79,9 +79,6 @@ func TestBalancerTimeouts(t *testing.T) {
 	}
 }
 
-// slots returns all possible slots of a cluster.
-func slots() []string { return []string{"a", "b", "c", "d", "e"} }
-
 // TestVolumes checks that volumes are encrypted, of the type gp3, tagged, and in their slot's zone.
 func TestVolumes(t *testing.T) {
 	volumes := readTemplate(t, "cluster.yaml").of("AWS::EC2::Volume")
@@ -108,12 +105,15 @@ func TestVolumes(t *testing.T) {
 }
 
 // TestRetainedResources checks that volumes and backups stay when their stack is deleted, except
-// after a failed creation.
+// after a failed creation. An added volume may have pins by then, so it always stays.
 func TestRetainedResources(t *testing.T) {
 	for name, r := range readTemplate(t, "cluster.yaml").Resources {
 		deletion, replacement := "", ""
 		if r.Type == "AWS::EC2::Volume" || r.Type == "AWS::S3::Bucket" {
 			deletion, replacement = "RetainExceptOnCreate", "Retain"
+		}
+		if r.Type == "AWS::EC2::Volume" && name > "VolumeC" {
+			deletion = "Retain"
 		}
 		if r.DeletionPolicy != deletion || r.UpdateReplacePolicy != replacement {
 			t.Errorf("%s: got DeletionPolicy %q and UpdateReplacePolicy %q, want %q and %q", name,
@@ -129,8 +129,7 @@ func TestSlotsChangeOneByOne(t *testing.T) {
 	if found := tmpl.of("AWS::AutoScaling::AutoScalingGroup"); len(found) != len(slots()) {
 		t.Fatalf("got %d slots, want %d", len(found), len(slots()))
 	}
-	// The fourth slot waits until the first three have formed the cluster.
-	after := map[string]any{"B": "SlotA", "C": "SlotB", "D": []any{"SlotC", "Formed"}, "E": "SlotD"}
+	var previous any
 	for i, slot := range slots() {
 		slot = strings.ToUpper(slot)
 		r := tmpl.Resources["Slot"+slot]
@@ -143,16 +142,17 @@ func TestSlotsChangeOneByOne(t *testing.T) {
 				t.Errorf("slot %s: got %s %v, want %v", slot, key, got, want)
 			}
 		}
-		if !equal(r.DependsOn, after[slot]) {
-			t.Errorf("slot %s: got DependsOn %v, want %v", slot, r.DependsOn, after[slot])
+		if !equal(r.DependsOn, previous) {
+			t.Errorf("slot %s: got DependsOn %v, want %v", slot, r.DependsOn, previous)
 		}
+		previous = "Slot" + slot
 		if later := i >= 3; later != (r.Condition != "") || later != (r.CreationPolicy != nil) {
 			t.Errorf("slot %s: got Condition %q and CreationPolicy %v, want both or neither: both %t", slot,
 				r.Condition, r.CreationPolicy, later)
 		}
 		update := at(r.UpdatePolicy, "AutoScalingRollingUpdate")
 		if !equal(at(update, "WaitOnResourceSignals"), true) ||
-			!equal(at(update, "MinInstancesInService"), 0) || at(update, "PauseTime") == nil {
+			at(update, "MinInstancesInService") != nil || at(update, "PauseTime") == nil {
 			t.Errorf("slot %s: got the update policy %v, want it to wait for signals", slot, update)
 		}
 		// A terminating machine drains first, which takes at most as long as its service may stop.

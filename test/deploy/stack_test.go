@@ -43,7 +43,7 @@ func everyStack(t *testing.T, e emulator, tmpl template) stack {
 	network := e.create("net", readTemplate(t, "network.yaml"), nil)
 	return e.create("prod", tmpl, map[string]string{
 		"VpcId": network.outputs["VpcId"], "SubnetIds": network.outputs["SubnetIds"],
-		"Zones": network.outputs["Zones"], "Peers": "5",
+		"Zones": network.outputs["Zones"], "Peers": "12", "Copies": "2",
 		"PackageUrl": "s3://packages/underlay_0.1.0_amd64.deb", "PackageSha256": strings.Repeat("0", 64),
 		"SecretParameter": "/underlay/secret", "MetricsTokenParameter": "/underlay/metrics-token",
 		"AlarmEmail":     "ops@example.org",
@@ -324,7 +324,7 @@ func machineUserData(t *testing.T, e emulator, made stack) {
 		t.Fatalf("got user data of %d bytes, want 1 to 16384: %v", len(raw), err)
 	}
 	t.Logf("user data: %d bytes", len(raw))
-	boot, _ := cloudConfig(t, string(raw))
+	boot := cloudConfig(t, string(raw))[bootFile]
 	for _, line := range []string{"CLUSTER='prod'", "AWS_REGION='us-east-1'",
 		"SECRET_PARAMETER='/underlay/secret'", "METRICS_TOKEN_PARAMETER='/underlay/metrics-token'",
 		"BACKUPS='" + made.resources["Backups"] + "'"} {

@@ -17,11 +17,14 @@ const root = "../.."
 type template struct {
 	body       string
 	Parameters map[string]struct {
-		Type    string `yaml:"Type"`
-		Default any    `yaml:"Default"`
+		Type          string   `yaml:"Type"`
+		Default       any      `yaml:"Default"`
+		AllowedValues []string `yaml:"AllowedValues"`
 	} `yaml:"Parameters"`
-	Resources map[string]resource `yaml:"Resources"`
-	Outputs   map[string]any      `yaml:"Outputs"`
+	Rules      map[string]any      `yaml:"Rules"`
+	Conditions map[string]any      `yaml:"Conditions"`
+	Resources  map[string]resource `yaml:"Resources"`
+	Outputs    map[string]any      `yaml:"Outputs"`
 }
 
 type resource struct {
@@ -37,20 +40,31 @@ type resource struct {
 
 func readTemplate(t *testing.T, name string) template {
 	t.Helper()
-	body, err := os.ReadFile(filepath.Join(root, "deploy/aws", name))
+	return readTemplateFile(t, filepath.Join(root, "deploy/aws", name))
+}
+
+func readTemplateFile(t *testing.T, file string) template {
+	t.Helper()
+	body, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+	tmpl := template{body: string(body)}
+	decode(t, body, &tmpl)
+	return tmpl
+}
+
+// decode decodes a template, with its functions in their long form.
+func decode(t *testing.T, body []byte, into any) {
+	t.Helper()
 	var node yaml.Node
 	if err := yaml.Unmarshal(body, &node); err != nil {
 		t.Fatal(err)
 	}
 	spellOut(&node)
-	tmpl := template{body: string(body)}
-	if err := node.Decode(&tmpl); err != nil {
+	if err := node.Decode(into); err != nil {
 		t.Fatal(err)
 	}
-	return tmpl
 }
 
 // spellOut replaces the short forms of functions, such as !Ref X, with the long form {Ref: X}.
@@ -124,13 +138,6 @@ func tagsOf(r resource) map[string]string {
 		tags[fmt.Sprint(at(tag, "Key"))] = fmt.Sprint(at(tag, "Value"))
 	}
 	return tags
-}
-
-// userData returns the user data in the template, with its variables.
-func (t template) userData() string {
-	text, _ := at(t.Resources["Machine"].Properties, "LaunchTemplateData", "UserData", "Fn::Base64",
-		"Fn::Sub").(string)
-	return text
 }
 
 func TestTemplatesAreRead(t *testing.T) {

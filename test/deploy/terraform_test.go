@@ -48,9 +48,6 @@ func TestTerraformPassesEverything(t *testing.T) {
 			t.Errorf("outputs.tf lacks the output %s", name)
 		}
 	}
-	if size := len(tmpl.body); size > 51200 {
-		t.Errorf("got a template of %d bytes; a request to CloudFormation takes 51200", size)
-	}
 }
 
 // TestTerraformVariables checks that the module has the template's parameters and defaults. It

@@ -67,7 +67,8 @@ func TestScripts(t *testing.T) {
 	if len(scripts) < 8 {
 		t.Errorf("got %d scripts, want at least 8: %v", len(scripts), scripts)
 	}
-	_, install := cloudConfig(t, readTemplate(t, "cluster.yaml").userData())
+	install := cloudConfig(t, evaluate(t, readTemplate(t, "cluster.yaml"),
+		nil).userData())[installFile]
 	embedded := filepath.Join(t.TempDir(), "underlay-install")
 	if err := os.WriteFile(embedded, []byte(install), 0o600); err != nil {
 		t.Fatal(err)

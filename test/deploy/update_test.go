@@ -25,7 +25,8 @@ func TestStackUpdates(t *testing.T) {
 		adds   []string
 	}{
 		{"a fourth peer", map[string]string{"Peers": "4"}, []string{"SlotD", "VolumeD"}},
-		{"a fifth peer", map[string]string{"Peers": "5"}, []string{"SlotE", "VolumeE"}},
+		{"two more peers", map[string]string{"Peers": "6"},
+			[]string{"SlotE", "VolumeE", "SlotF", "VolumeF"}},
 		{"another certificate", map[string]string{"CertificateArn": e.certificate()}, nil},
 		{"other machines", map[string]string{"InstanceType": "m7i.large", "Renewal": "2"}, nil},
 	} {

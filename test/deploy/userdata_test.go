@@ -9,8 +9,15 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// cloudConfig returns the two files that the user data writes.
-func cloudConfig(t *testing.T, text string) (boot, install string) {
+// The files that the user data writes.
+const (
+	bootFile    = "/etc/underlay/boot.env"
+	installFile = "/usr/local/sbin/underlay-install"
+	copiesFile  = "/etc/systemd/system/underlay.service.d/copies.conf"
+)
+
+// cloudConfig returns the contents of the files that the user data writes, by their paths.
+func cloudConfig(t *testing.T, text string) map[string]string {
 	t.Helper()
 	if !strings.HasPrefix(text, "#cloud-config\n") {
 		t.Fatalf("got user data %.40q, want a cloud-config", text)
@@ -24,16 +31,18 @@ func cloudConfig(t *testing.T, text string) (boot, install string) {
 	if err := yaml.Unmarshal([]byte(text), &parsed); err != nil {
 		t.Fatal(err)
 	}
-	if len(parsed.Files) != 2 || parsed.Files[0].Path != "/etc/underlay/boot.env" ||
-		len(parsed.Commands) != 1 {
-		t.Fatalf("got user data %+v, want boot.env, a script and one command", parsed)
+	files := make(map[string]string)
+	for _, f := range parsed.Files {
+		files[f.Path] = f.Content
+		if f.Path == installFile && f.Permissions != "0755" {
+			t.Errorf("got %s with mode %s, want 0755", f.Path, f.Permissions)
+		}
 	}
-	if f := parsed.Files[1]; f.Permissions != "0755" || len(parsed.Commands[0]) != 1 ||
-		parsed.Commands[0][0] != f.Path {
-		t.Errorf("got the script %s with mode %s and the command %v, want mode 0755 and a run of the "+
-			"script", f.Path, f.Permissions, parsed.Commands)
+	if files[bootFile] == "" || files[installFile] == "" ||
+		!equal(parsed.Commands, [][]string{{installFile}}) {
+		t.Fatalf("got user data %+v, want boot.env, a script and a run of it", parsed)
 	}
-	return parsed.Files[0].Content, parsed.Files[1].Content
+	return files
 }
 
 // checkCloudConfig validates user data with cloud-init.
@@ -52,7 +61,8 @@ func checkCloudConfig(t *testing.T, text []byte) {
 // TestInstallChecksThePackage runs the script in the user data with a right and a wrong package. It
 // must install and boot only with the right checksum.
 func TestInstallChecksThePackage(t *testing.T) {
-	boot, install := cloudConfig(t, readTemplate(t, "cluster.yaml").userData())
+	files := cloudConfig(t, evaluate(t, readTemplate(t, "cluster.yaml"), nil).userData())
+	boot, install := files[bootFile], files[installFile]
 	if !strings.Contains(boot, "SECRET_PARAMETER=") {
 		t.Errorf("got boot.env\n%s, want the name of the secret's parameter", boot)
 	}
@@ -61,7 +71,7 @@ func TestInstallChecksThePackage(t *testing.T) {
 	f.add("apt-get", `echo "apt-get $*" >>"$LOG"`)
 	f.add("curl", `while [ $# -gt 1 ]; do [ "$1" != -o ] || echo package >"$2"; shift; done`)
 	env := filepath.Join(dir, "boot.env")
-	install = strings.Replace(install, "/etc/underlay/boot.env", env, 1)
+	install = strings.Replace(install, bootFile, env, 1)
 	install = strings.Replace(install, "/usr/lib/underlay/aws-boot", "aws-boot", 1)
 	f.add("aws-boot", `echo "aws-boot" >>"$LOG"`)
 	for _, c := range []struct {
