@@ -63,6 +63,9 @@ type appliedState interface {
 	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)
 	Members(context.Context) ([]pinset.MemberRecord, error)
 	Next(context.Context) (pinset.Changes, error)
+	Unhandled() pinset.Changes
+	Totals() (_ pinset.Totals, counted bool)
+	KeepTotals(context.Context) error
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
 	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
 	Remembers(pinset.Position) bool

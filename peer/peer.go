@@ -108,6 +108,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.members.Serve(ctx) })
 	g.Go(func() error { return p.awaitForeign(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
+	g.Go(func() error { return p.consensus.KeepTotals(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })
 	g.Go(func() error { return p.watchOutages(ctx) })
 	g.Go(func() error { return p.servePublic(ctx) })

@@ -30,7 +30,7 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	replies := make([]any, len(logs))
 	a := application{Machine: m, batch: m.db.NewBatch(), slots: make(map[string]*slot),
-		index: m.Applied()}
+		index: m.Applied(), difference: make(groups)}
 	defer a.batch.Close()
 	for i, l := range logs {
 		// Leaders running earlier releases append entries without data, to announce a commit. After a
@@ -68,6 +68,8 @@ type application struct {
 	index uint64           // last entry applied
 	slots map[string]*slot // by key
 	undo  []undo           // changes of the current call
+
+	difference groups // that commit makes to the totals
 
 	events []Event
 	first  int       // first event of the current entry
@@ -169,6 +171,7 @@ func (a *application) applyOp(op *Op) (byte, error) {
 	data := op.Value.Data
 	if op.Kind == OpPin {
 		v.index = allKeys(op.Pin, op.claims)
+		v.pin = &op.Pin
 		data = op.encoded
 	}
 	v.value = appendStored(nil, a.index, data)

@@ -28,9 +28,10 @@ type Changes struct {
 type dirtySet struct {
 	wake chan struct{}
 
-	mu  sync.Mutex
-	all bool
-	set map[api.Cid]struct{}
+	mu    sync.Mutex
+	all   bool
+	set   map[api.Cid]struct{}
+	taken Changes // the consumer may still be handling them
 }
 
 func newDirtySet() *dirtySet {
@@ -68,13 +69,14 @@ func (d *dirtySet) addAll() {
 func (d *dirtySet) take() (Changes, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.taken = Changes{}
 	if !d.all && len(d.set) == 0 {
 		return Changes{}, false
 	}
-	ch := Changes{All: d.all, CIDs: slices.Collect(maps.Keys(d.set))}
+	d.taken = Changes{All: d.all, CIDs: slices.Collect(maps.Keys(d.set))}
 	d.all = false
 	d.set = make(map[api.Cid]struct{})
-	return ch, true
+	return d.taken, true
 }
 
 // Next waits for pin changes since the previous call and returns them. Only one consumer may use it
@@ -89,4 +91,14 @@ func (m *Machine) Next(ctx context.Context) (Changes, error) {
 			return Changes{}, err
 		}
 	}
+}
+
+// Unhandled returns the changes that the consumer of Next may not have handled yet: the waiting
+// ones, and those that it has last received. A CID may appear twice. Any goroutine may call it.
+func (m *Machine) Unhandled() Changes {
+	d := m.dirty
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return Changes{All: d.all || d.taken.All,
+		CIDs: slices.AppendSeq(slices.Clone(d.taken.CIDs), maps.Keys(d.set))}
 }

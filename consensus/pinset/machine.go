@@ -48,6 +48,7 @@ type Machine struct {
 	advanced syncs.Broadcast // when applied changes
 	dirty    *dirtySet
 	spaces   *spaces
+	totals   runningTotals
 
 	// Only raft's goroutine uses these.
 	clients *clientTable
@@ -70,6 +71,7 @@ func Open(o Options) (*Machine, error) {
 	m := &Machine{
 		Store: s, scratch: o.Scratch, fatal: o.Fatal, done: o.Done,
 		dirty: newDirtySet(), spaces: newSpaces(),
+		totals: runningTotals{wanted: make(chan struct{}, 1)},
 	}
 	if err := m.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), s.close())
@@ -108,6 +110,7 @@ func (m *Machine) load() error {
 	}); err != nil {
 		return err
 	}
+	m.totals.reset(index)
 	m.spaces.changedAll(index)
 	m.setApplied(index)
 	return nil

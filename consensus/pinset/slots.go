@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/space"
@@ -24,7 +23,8 @@ type version struct {
 	value    []byte // nil if there is none
 	revision uint64 // of a pin or value
 	index    [][]byte
-	touched  bool // an operation of the batch has changed it
+	pin      *api.Pin // that an operation of the batch has stored
+	touched  bool     // an operation of the batch has changed it
 }
 
 type undo struct {
@@ -101,7 +101,7 @@ func (a *application) commit() error {
 	if err := a.storeEvents(a.events); err != nil {
 		return err
 	}
-	if err := a.batch.Commit(pebble.NoSync); err != nil {
+	if err := a.totals.commit(a.batch, a.index, a.difference); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Flushed }) {
@@ -136,7 +136,8 @@ func (a *application) writeValue(s *slot) error {
 	}
 }
 
-// writeIndexes replaces the old version's index keys with the new version's.
+// writeIndexes replaces the old version's index keys with the new version's, and notes the
+// difference to the totals.
 func (a *application) writeIndexes(s *slot) error {
 	var old [][]byte
 	if s.before != nil {
@@ -145,6 +146,10 @@ func (a *application) writeIndexes(s *slot) error {
 			return err
 		}
 		old = allKeys(e.Pin, e.Claims)
+		a.difference.add(e.Pin, -1)
+	}
+	if s.pin != nil {
+		a.difference.add(*s.pin, 1)
 	}
 	added, removed := difference(s.index, old)
 	for _, k := range added {

@@ -82,6 +82,9 @@ type Reconciler struct {
 	scanning atomic.Bool
 	check    *startCheck
 	changes  changes
+	// scansAsked counts the requests for a scan after the first one. scansDone is greater once a
+	// scan that began after all of them has ended.
+	scansAsked, scansDone atomic.Uint64
 
 	mu        sync.Mutex
 	failures  failureLog
@@ -176,6 +179,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			return fmt.Errorf("follow the pinset: %w", err)
 		}
 		if changes.All {
+			r.scansAsked.Add(1)
 			syncs.Notify(r.rescan)
 		}
 		for _, c := range changes.CIDs {

@@ -27,11 +27,13 @@ const (
 // changed. Individual changes are followed meanwhile.
 func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 	for {
+		asked := r.scansAsked.Load()
 		r.scanning.Store(true)
 		if err := r.scan(ctx); err != nil {
 			return err
 		}
 		r.scanning.Store(false)
+		r.scansDone.Store(asked + 1)
 		r.check.scanned()
 		select {
 		case <-r.rescan:

@@ -1,0 +1,176 @@
+package pinset
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// Totals counts the pins by their holders. They are only in memory: KeepTotals counts the pins once
+// after a start or a restore, and applying an entry adds its difference.
+type Totals struct {
+	Index  uint64  // the last entry that they include
+	Groups []Group // in no order
+}
+
+// Group is the number of pins with the same type, holders and number of copies.
+type Group struct {
+	Like api.Pin // has only those fields; it must not be changed
+	Pins int
+}
+
+// groups holds groups, or differences of them, by their encoded fields.
+type groups map[string]Group
+
+func (g groups) add(pin api.Pin, pins int) {
+	holders := slices.Sorted(slices.Values(pin.Allocations))
+	key := binary.AppendUvarint(nil, uint64(pin.Type))
+	key = binary.AppendVarint(key, int64(pin.ReplicationFactorMin))
+	key = binary.AppendVarint(key, int64(pin.ReplicationFactorMax))
+	for _, id := range holders {
+		key = appendBytes(key, []byte(id))
+	}
+	like := api.Pin{Type: pin.Type, Allocations: holders}
+	like.ReplicationFactorMin = pin.ReplicationFactorMin
+	like.ReplicationFactorMax = pin.ReplicationFactorMax
+	g.addGroup(string(key), Group{like, pins})
+}
+
+func (g groups) addGroup(key string, more Group) {
+	more.Pins += g[key].Pins
+	if more.Pins == 0 {
+		delete(g, key)
+		return
+	}
+	g[key] = more
+}
+
+func (g groups) addAll(more groups) {
+	for key, group := range more {
+		g.addGroup(key, group)
+	}
+}
+
+// runningTotals keeps the totals. While the pins are being counted, it holds the difference since
+// the count's view of the state.
+type runningTotals struct {
+	wanted chan struct{} // has a token when the pins must be counted
+	// writing is held from a change of the state until its difference is added, so that a count sees
+	// each change once. Readers do not take it, because a write may stall.
+	writing sync.Mutex
+
+	mu      sync.Mutex
+	groups  groups
+	index   uint64
+	counted bool
+	resets  int // makes a count of a replaced state void
+}
+
+// reset forgets the totals, because the state at index is unknown.
+func (t *runningTotals) reset(index uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.groups = make(groups)
+	t.index = index
+	t.counted = false
+	t.resets++
+	syncs.Notify(t.wanted)
+}
+
+// commit writes a batch that ends with the entry at index, and adds its difference.
+func (t *runningTotals) commit(batch *pebble.Batch, index uint64, difference groups) error {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	if err := batch.Commit(pebble.NoSync); err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.groups.addAll(difference)
+	t.index = index
+	return nil
+}
+
+// Totals returns the totals, unless the pins are still being counted. Its cost depends only on the
+// number of groups.
+func (m *Machine) Totals() (_ Totals, counted bool) {
+	t := &m.totals
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.counted {
+		return Totals{}, false
+	}
+	return Totals{Index: t.index, Groups: slices.Collect(maps.Values(t.groups))}, true
+}
+
+// KeepTotals counts the pins after the start and after each restore, while entries are applied. It
+// returns nil when ctx ends or the machine closes. Only one call may run.
+func (m *Machine) KeepTotals(ctx context.Context) error {
+	for m.await(ctx, m.totals.wanted) == nil {
+		err := m.countTotals(ctx)
+		if ctx.Err() != nil || errors.Is(err, ErrClosed) {
+			break
+		}
+		if err != nil {
+			return fmt.Errorf("count the pins by their holders: %w", err)
+		}
+	}
+	return nil
+}
+
+func (m *Machine) countTotals(ctx context.Context) error {
+	if err := m.enter(); err != nil {
+		return err
+	}
+	defer m.mu.RUnlock()
+	it, resets, err := m.totals.beginCount(m.db)
+	if err != nil {
+		return err
+	}
+	found := make(groups)
+	for it.First(); it.Valid(); it.Next() {
+		if err := m.interrupted(ctx); err != nil {
+			return errors.Join(err, it.Close())
+		}
+		pin, err := decodeStored(it.Value())
+		if err != nil {
+			return errors.Join(err, it.Close())
+		}
+		found.add(pin, 1)
+	}
+	if err := it.Close(); err != nil { // it returns the error that ended the loop
+		return err
+	}
+	m.totals.endCount(found, resets)
+	return nil
+}
+
+// beginCount returns a view of the pins. From now on the groups are the difference to that view.
+func (t *runningTotals) beginCount(db *pebble.DB) (_ *pebble.Iterator, resets int, _ error) {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.groups = make(groups)
+	t.counted = false
+	it, err := db.NewIter(keysOf(keyPin))
+	return it, t.resets, err
+}
+
+func (t *runningTotals) endCount(found groups, resets int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.resets == resets {
+		t.groups.addAll(found)
+		t.counted = true
+	}
+}

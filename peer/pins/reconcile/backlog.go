@@ -1,0 +1,81 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus/pinset"
+)
+
+// maxBacklog bounds the CIDs that Backlog checks. It is more than a full queue holds.
+const maxBacklog = 2 * maxFresh
+
+// Backlog lists the pins that a peer should hold and does not. Members send it to each other.
+type Backlog struct {
+	// Known is false during a scan, and if there are too many pins to list.
+	Known bool `json:"known"`
+	// Pins has the bytes of their CIDs, by their status.
+	Pins map[int][][]byte `json:"pins,omitempty"`
+}
+
+// Backlog returns this peer's backlog. Its cost does not depend on the size of the pinset.
+// unhandled must have been read from the feed just before the call.
+func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Backlog, error) {
+	if unhandled.All || r.scansDone.Load() <= r.scansAsked.Load() {
+		return Backlog{}, nil
+	}
+	cids, few := r.inDoubt(unhandled.CIDs)
+	if !few {
+		return Backlog{}, nil
+	}
+	backlog := Backlog{Known: true, Pins: make(map[int][][]byte)}
+	if len(cids) == 0 {
+		return backlog, nil
+	}
+	err := r.eachOf(ctx, cids, func(pin api.Pin) error {
+		op, _ := r.stateOf(ctx, pin)
+		status := op.shown()
+		if status == api.TrackerStatusUnexpectedlyUnpinned { // its change has not been handled yet
+			status = api.TrackerStatusPinQueued
+		}
+		if status != IdleStatus(pin, r.id) {
+			backlog.Pins[int(status)] = append(backlog.Pins[int(status)], pin.Cid.Bytes())
+		}
+		return ctx.Err()
+	})
+	if err != nil {
+		return Backlog{}, err
+	}
+	return backlog, nil
+}
+
+// inDoubt returns the changed CIDs and those with outstanding work, unless they are too many.
+func (r *Reconciler) inDoubt(changed []api.Cid) (_ []api.Cid, few bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(changed) > maxBacklog || len(r.unsettled.operations) > maxBacklog {
+		return nil, false
+	}
+	all := make(map[api.Cid]bool)
+	for _, c := range changed {
+		all[c] = true
+	}
+	for c := range r.unsettled.operations {
+		all[api.NewCid(c)] = true
+	}
+	for _, c := range r.queue.list() { // one that changed during its attempt has no operation
+		all[api.NewCid(c)] = true
+	}
+	return slices.Collect(maps.Keys(all)), true
+}
+
+// list returns the CIDs that are queued or have a worker.
+func (q *queue) list() []cid.Cid {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.Collect(maps.Keys(q.entries))
+}
