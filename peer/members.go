@@ -144,7 +144,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 		}
 		var away []string
 		for _, id := range members {
-			if !p.members.Connected(id) {
+			if !p.members.Alive(id) {
 				away = append(away, id.String())
 			}
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/metrics"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -248,8 +247,8 @@ func (p *Peer) openReconciler(context.Context) error {
 
 func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
-		Host: p.host, Pinset: p.consensus, Local: p.reconciler, LastKnown: p.members.LastKnown,
-		Alive:   p.members.Alive,
+		Host: p.members.ForCalls(), Pinset: p.consensus, Local: p.reconciler,
+		LastKnown: p.members.LastKnown, Alive: p.members.Alive,
 		Stalled: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:  p.requests, Tracer: p.opts.Tracer,
 	})
@@ -268,7 +267,7 @@ func (p *Peer) openPins(context.Context) error {
 }
 
 func (p *Peer) openCalls(context.Context) error {
-	p.calls = link.NewCalls(p.host, p.consensus.Peers)
+	p.calls = link.NewCalls(p.members.ForCalls(), p.consensus.Peers)
 	p.onClose("requests of members", p.calls.Close)
 	return nil
 }
@@ -277,10 +276,8 @@ func (p *Peer) openFiles(context.Context) (err error) {
 	p.files, err = files.Open(files.Options{
 		ID: p.ID(), Node: p.node, Consensus: p.consensus, Sync: p.localPins.SyncBlocks,
 		Transport: p.Transport(),
-		Connected: func(id peer.ID) bool {
-			return p.host.Network().Connectedness(id) == network.Connected
-		},
-		Logger: p.logger, Reached: p.opts.FilesReached,
+		Alive:     p.members.Alive,
+		Logger:    p.logger, Reached: p.opts.FilesReached,
 	})
 	if err != nil {
 		return err

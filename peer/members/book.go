@@ -129,7 +129,7 @@ func (p *Membership) Count(ctx context.Context) (n Count) {
 		case m.ID == p.o.Host.ID():
 		case m.Removed:
 			n.Removed++
-		case p.Connected(m.ID):
+		case p.Alive(m.ID):
 			n.Connected++
 		default:
 			n.Unreachable++
@@ -169,7 +169,7 @@ func (p *Membership) SecretsOfMembers(ctx context.Context) (all []secrets.Member
 		return nil, err
 	}
 	for _, id := range ids {
-		m := secrets.Member{Name: id.String(), Connected: p.Connected(id)}
+		m := secrets.Member{Name: id.String(), Connected: p.Alive(id)}
 		if record, ok := book[id]; ok {
 			m.Name = record.Name
 			m.Mark = record.Secret

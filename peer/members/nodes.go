@@ -33,7 +33,7 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, er
 func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
-		if p.links.unreachable(s.Hello) && p.Connected(ids[i]) {
+		if p.links.unreachable(s.Hello) && p.Alive(ids[i]) {
 			names = append(names, cmp.Or(s.Name, ids[i].String()))
 		}
 	}

@@ -2,10 +2,14 @@ package members
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/host"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -17,11 +21,47 @@ const (
 	// silentAfter is the age at which the member is no longer alive. The connections to a machine that
 	// has frozen or lost power stay open much longer.
 	silentAfter = 5 * time.Second
+	// alivePoll is the pause between two checks of refuseSilent.
+	alivePoll = 10 * time.Millisecond
 )
+
+var errSilent = errors.New("it is connected, but has not answered for some seconds")
 
 // Alive reports whether a member answers, or is this peer. Whatever chooses among members, or waits
 // for one, asks here.
 func (p *Membership) Alive(id peer.ID) bool { return p.presence(id) == placement.Alive }
+
+// ForCalls returns the host for questions and requests to members. It opens no stream to a silent
+// member, so that no caller waits for its timeout.
+func (p *Membership) ForCalls() host.Host { return callingHost{p.o.Host, p} }
+
+type callingHost struct {
+	host.Host
+	members *Membership
+}
+
+// NewStream implements host.Host.
+func (h callingHost) NewStream(ctx context.Context, id peer.ID,
+	protocols ...protocol.ID) (network.Stream, error) {
+	if err := h.members.refuseSilent(ctx, id); err != nil {
+		return nil, err
+	}
+	return h.Host.NewStream(ctx, id, protocols...)
+}
+
+// refuseSilent returns an error if a member is silent. It waits only if the member has had no time
+// to answer: it has just connected, or this peer itself was frozen.
+func (p *Membership) refuseSilent(ctx context.Context, id peer.ID) error {
+	for began := time.Now(); p.presence(id) == placement.Silent && p.o.Consensus.IsMember(id); {
+		if p.roster.owesFor(id) > silentAfter-pulseInterval || time.Since(began) > silentAfter {
+			return errSilent
+		}
+		if !syncs.Sleep(ctx, alivePoll) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
 
 func (p *Membership) presence(id peer.ID) placement.Presence {
 	if id == p.o.Host.ID() {
@@ -51,6 +91,7 @@ func (p *Membership) pulse(ctx context.Context) error {
 			if _, busy := greeting.LoadOrStore(id, true); busy {
 				continue
 			}
+			p.roster.noteAsked(id)
 			running.Go(func() {
 				defer greeting.Delete(id)
 				_, _ = p.greet(ctx, id) // a failure shows as silence; greetMembers deals with its cause

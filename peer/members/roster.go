@@ -43,7 +43,8 @@ func (s greeting) expiry() time.Time { return s.at.Add(greetingTTL) }
 type roster struct {
 	mu        sync.Mutex
 	greetings map[peer.ID]greeting
-	refusals  map[peer.ID]refusal // of other processes with an identity, see refuse.go
+	asked     map[peer.ID]time.Time // the first pulse since its latest greeting
+	refusals  map[peer.ID]refusal   // of other processes with an identity, see refuse.go
 }
 
 func (r *roster) note(id peer.ID, hello Hello) {
@@ -53,6 +54,30 @@ func (r *roster) note(id peer.ID, hello Hello) {
 		r.greetings = make(map[peer.ID]greeting)
 	}
 	r.greetings[id] = greeting{Hello: hello, at: time.Now()}
+	delete(r.asked, id)
+}
+
+// noteAsked records that a member owes this peer a greeting.
+func (r *roster) noteAsked(id peer.ID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.asked == nil {
+		r.asked = make(map[peer.ID]time.Time)
+	}
+	if _, owes := r.asked[id]; !owes {
+		r.asked[id] = time.Now()
+	}
+}
+
+// owesFor returns how long a member has owed this peer a greeting.
+func (r *roster) owesFor(id peer.ID) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	since, owes := r.asked[id]
+	if !owes {
+		return 0
+	}
+	return time.Since(since)
 }
 
 func (r *roster) promise(ids []peer.ID, bytes uint64) {

@@ -32,7 +32,7 @@ type Options struct {
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper
-	Connected func(peer.ID) bool // reports whether a member is connected
+	Alive     func(peer.ID) bool // reports whether a member answers
 	Logger    *slog.Logger
 
 	// Reached is called at each step of a change. An error aborts the change there, as a crash would.
@@ -138,12 +138,12 @@ func (f *Files) Close() error {
 }
 
 const (
-	// placeLimit bounds the wait for a connected leader.
+	// placeLimit bounds the wait for a leader that answers.
 	placeLimit = 10 * time.Second
 	placeRound = 10 * time.Millisecond
 )
 
-// Place returns the peer that makes changes, which is the leader. If no leader connects in time, or
+// Place returns the peer that makes changes, which is the leader. If no leader answers in time, or
 // outside a cluster, it returns this peer. That is safe, because only the commit decides whether a
 // change takes effect.
 func (f *Files) Place(ctx context.Context) peer.ID {
@@ -151,7 +151,7 @@ func (f *Files) Place(ctx context.Context) peer.ID {
 	defer cancel()
 	for {
 		leader := f.opts.Consensus.Status().Leader
-		if leader == f.opts.ID || leader != "" && f.opts.Connected(leader) {
+		if leader == f.opts.ID || leader != "" && f.opts.Alive(leader) {
 			return leader
 		}
 		if len(f.opts.Consensus.Voters()) == 0 || !syncs.Sleep(ctx, placeRound) {
